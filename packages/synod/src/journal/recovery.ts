@@ -49,7 +49,7 @@ import { segmentFileName } from './segments.ts'
 // A range that the disk cannot read is always a hole, because it may have held records, even the last ones. So is the
 // end of a journal whose newest file is cut off or missing.
 
-/** What the journal holds, in order. A hole is given by its positions. */
+/** What the journal holds, in order. A _hole_ is a stretch of missing records, and is given by its positions. */
 export type Item<Durable> =
   | { readonly type: 'checkpoint'; readonly record: Durable }
   | { readonly type: 'records'; readonly records: readonly Durable[] }

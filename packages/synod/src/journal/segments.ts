@@ -104,6 +104,7 @@ export class Segments {
     this.dependencies = dependencies
   }
 
+  /** The number of the newest segment file. */
   get lastId(): number {
     return this.inUse.at(-1)?.id ?? 0
   }

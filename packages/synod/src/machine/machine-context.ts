@@ -2,8 +2,7 @@ import { Rejected, Unknown, type Caller } from '../core/index.ts'
 import type { Failure } from '../core/index.ts'
 import type { Outcome } from './values/outcome.ts'
 
-// How the state machine responds to the callers of operations, and the errors that it gives them. After `Unknown`, the
-// command may or may not have been applied. After `Rejected`, it was not.
+// How the state machine responds to the callers of operations, and the errors that it gives them.
 
 /**
  * The callbacks for one operation or read, on the member that accepted it. An operation ends with `applied`, a read
@@ -13,8 +12,7 @@ export interface MachineContext {
   /** Who waits for a command. Synod's own operations have no caller, and are proposed ahead of the commands. */
   readonly caller?: Caller
   /**
-   * Called when the operation is applied. A member numbers its commands within a _session_, so that a repeated command
-   * is applied only once.
+   * Called when the operation is applied.
    *
    * - For a command, `outcome` is its outcome, or undefined if its session has expired.
    * - For an operation that opens a session, `session` is the new ID. Other operations get the newest session's ID too.

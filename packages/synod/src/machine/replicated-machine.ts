@@ -10,15 +10,7 @@
  * | The storage is busy | When the storage wakes it, or shortly if the storage cannot |
  * | The members must vote on a command | When the guard wakes it |
  *
- * Terms:
- * - The _storage_ holds the user's data. It may keep its own files, from which the member then restarts. To _save_ is
- *   to write the current state to those files.
- * - The _head_ is Synod's own part of the state: counters, each member's session, and pending effects (work outside the
- *   state that commands have requested). A storage with files keeps it for Synod, as texts called _records_.
- * - The _system state_ holds timers, idempotency keys, events and clients. It is stored in texts called _pages_.
- * - The _guard_ ensures that all members apply and reject the same commands, even after the code has changed. It may
- *   make the machine wait while the members vote on a command, and it may halt the member. It must be told how many
- *   commands are applied (`applied`), and how many are in each state that is written to disk (`snapshotAt`).
+ * README.md explains the terms, and follows an entry through the module.
  *
  * @module
  */
@@ -92,7 +84,7 @@ interface InEntry extends Entry {
   readonly operations: readonly Operation[]
   /**
    * For each operation, by position, the callbacks (its _context_) that tell its caller the outcome. Undefined unless
-   * this member has proposed the entry. The inherited field `done` counts the operations that have been performed.
+   * this member has proposed the entry.
    */
   readonly contexts: readonly MachineContext[] | undefined
 }
@@ -147,8 +139,6 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private loadSaved(progress: StorageProgress): void {
     const { state, parts } = this
 
-    // `track` remembers what the files contain, and decodes the head. `checkUsable` throws if the user's code cannot
-    // work with the version of the state that the head names.
     const head = this.saved.track(progress)
     parts.code.checkUsable(head)
     state.replace(head, state.system)
@@ -226,9 +216,6 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   /**
    * Begins an entry, and performs its first step. Returns true if `proceed` must be called for more. If the entry is
    * skipped, `failAll` gives an error to each waiting caller, and returns false.
-   *
-   * `control` says when a step must end. It also lets the machine pause: after `control.block`, the member does not
-   * call `proceed` until the machine has called the function that `block` returned.
    */
   applyInSteps(index: Index, bytes: Uint8Array, contexts: InEntry['contexts'], control?: ApplyControl): boolean {
     assert(this.stage.type !== 'inEntry', 'an entry begins only when the previous one is complete')
@@ -334,7 +321,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       return
     }
 
-    // The operation `performed` reports that a pending effect is done, so the next save must delete its record.
+    // The next save must delete the record of an effect that is done.
     if (operation.type === 'performed' && state.effects.has(operation.effect))
       this.saved.effectPerformed(operation.effect)
 
@@ -354,15 +341,14 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   }
 
   /**
-   * For a machine with `execution: 'leader'`, lets `work` run commands ahead of the log, to record what they write. The
-   * writes are undone before this returns, and take effect only when the log commits them.
+   * Lets `work` run commands ahead of the log, to record what they write. The writes are undone before this returns,
+   * and take effect only when the log commits them.
    */
   speculate(parts: Omit<SpeculationParts, 'state' | 'thrown'>, work: (speculation: Speculation) => void): void {
     const { state } = this
     const recorder = present(state.recorder, 'the storage can record its writes')
     const thrown = (error: unknown): void => this.parts.observer?.thrown(error)
 
-    // `work` runs its commands through `speculation`. The recorder calls `work`, and undoes the writes afterwards.
     const speculation = new Speculation({ ...parts, state, thrown })
     this.haltOnFailure(() => recorder.speculate(() => work(speculation)))
   }

@@ -69,9 +69,6 @@ const ended: ApplyStage = { type: 'ended' }
  * `accept` takes the first step of 7, and puts 8 in the backlog. A millisecond later, `proceed` takes the second step.
  * The stage is then `idle` again, so `proceed` goes on to apply 8.
  *
- * A _tick_ is one turn of the event loop. A _time slice_ is how long the state machine may run before the loop pauses
- * for other work, and `core.applyTime` measures it. `core.hooks` calls the _host_, the program that runs the member.
- *
  * Any call into the state machine may halt the member. That is why the code so often checks `state.runsEngine`, which
  * is false from then on.
  */
@@ -125,7 +122,6 @@ export class ApplyLoop<Context> implements ApplyControl {
   /** Takes the outputs of one call into the engine. */
   accept(outputs: readonly Output[]): void {
     if (this.shouldAcknowledgeFirst(outputs)) {
-      // `effects` counts the journal's records. The wait ends once as many are `durable` as are `appended` now.
       this.waitIn({ type: 'awaitingSync', records: this.core.effects.appended }, syncWaitMax)
     }
     this.carryOutAll(outputs)
@@ -164,15 +160,15 @@ export class ApplyLoop<Context> implements ApplyControl {
       // An earlier output may have halted the member, and left the state machine in the middle of an entry.
       if (!state.runsEngine) return
 
-      // The output `led` says that the leader or the term has changed. The part that manages leadership is told at
-      // once, even if the output then goes into the backlog. Client requests are told later, by `carryOut`.
+      // The part that manages leadership is told at once, even if the output then goes into the backlog. Client
+      // requests are told later, by `carryOut`.
       if (output.type === 'led') this.parts.leadership.update()
 
       const mustYield = output.type === 'decided' && state.stage.type === 'idle' && this.isSliceOver
       if (mustYield) this.waitIn({ type: 'yielding' }, yieldTime)
 
-      // The output `readable` names the log index that must be applied before some reads may be served. It skips the
-      // backlog, because a peer may be waiting for that index. This is safe: no read is served until it is applied.
+      // `readable` skips the backlog, because a peer may be waiting for its index. This is safe: no read is served
+      // until it is applied.
       const overtakes = output.type === 'readable' && state.stage.type !== 'installing'
       if (state.stage.type === 'idle' || overtakes) this.carryOut(output)
       else this.backlog.push(output)
@@ -239,8 +235,6 @@ export class ApplyLoop<Context> implements ApplyControl {
 
     applyTime.start()
     try {
-      // A state machine may apply a long batch in steps. `applyInSteps` takes the first, and returns whether more
-      // follow. The result is undefined if the state machine does not work in steps.
       const hasMoreSteps = machine.applyInSteps?.(index, command.bytes, contexts, this)
       const worksInSteps = hasMoreSteps !== undefined
       if (!worksInSteps) machine.apply(index, command.bytes, contexts)

@@ -139,7 +139,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.health = health
     this.leadership = leadership
 
-    // `syncWatch` times the journal's syncs. The disk manager reports completed syncs by calling `durable`.
     const syncWatch = new SyncWatch(core, () => this.syncTimeChanged())
     const durable = (count: number): void => this.journalSynced(count)
     this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable })
@@ -197,7 +196,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
         if (this.state.runsEngine) this.core.hooks.decided?.(index, command)
       },
       mayPromote: (learner) => this.membership.promotion.allows(learner),
-      // Sequence numbers are handed out in blocks, called epochs. Each is recorded on disk, so that none is used twice.
       reserveEpoch: (epoch, done) => this.disk.reserveEpoch(epoch, done),
       afterEngineCall: () => this.afterEngineCall(),
       scheduleFlush: () => this.scheduleFlush(),
@@ -315,8 +313,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       return
     }
 
-    // Watermarks record how far the journal was written, so that an older copy of the directory is detected. Such a
-    // copy repeats an earlier epoch, so here the sequence numbers begin at a random point.
+    // An older copy of the directory repeats an earlier epoch, so here the sequence numbers begin at a random point.
     const reverted = (): void => state.enter({ type: 'reverted' })
     const { knownDisks } = this.membership
     this.watermarks = new Watermarks(core, { journal, knownDisks, reverted }, history, epoch)
@@ -338,7 +335,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       // A member that was stopped while it read its directory stays cancelled.
       state.enter(state.lifecycle.type === 'cancelled' ? { type: 'cancelled', isOpen: true } : { type: 'joining' })
       this.snapshots.compaction.removeSuperseded(opened.snapshot)
-      // The introducers are the peers through which a member that was added later joins.
       peerSet.begin(opened.peers?.introducers ?? {})
     }
 
@@ -351,8 +347,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.core.hooks.opened?.()
     done(opened)
 
-    // `opened.peers` is what earlier incarnations have saved about the peers, including whether they have accepted this
-    // disk.
     knownDisks.restore(opened.peers)
     if (knownDisks.isConfirmed) {
       this.join()
@@ -703,8 +697,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     // of the tick.
     if (!state.runsEngine || applyTime.isRunning) return
 
-    // `effects` collects what the engine requests: `inbox` has its messages to itself, and `outputs` has its events,
-    // such as decisions.
     for (let message = effects.inbox.shift(); message !== undefined; message = effects.inbox.shift())
       this.engine.receive(message, this.options.self)
     if (effects.outputs.length === 0) return

@@ -143,8 +143,8 @@ export class PeerRouter<Message> {
       fork = error
     }
 
-    // After most voters have lost data, the cluster may recover by discarding entries. A learner (a member without a
-    // vote) notices that from a jump in the term, and must halt if it may have applied those entries.
+    // After most voters have lost data, the cluster may recover by discarding entries. A learner notices that from a
+    // jump in the term, and must halt if it may have applied those entries.
     if (core.status.term !== termBefore) learnerCheck.check(termBefore, decidedBefore)
     if (fork !== undefined) this.haltAsForked(from, fork)
   }

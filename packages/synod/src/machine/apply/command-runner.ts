@@ -7,8 +7,7 @@
  *    members may have different code, so the guard may first have them vote, or may halt this member.
  * 4. The change is committed or rolled back. The caller gets the _outcome_: the code's `answer`, or the error.
  *
- * A migration counts as a command too, and passes through the same steps. So does a _run_: with `execution: 'leader'`,
- * only the leader executes a command, and the log gets a record of its writes.
+ * A migration counts as a command too, and passes through the same steps. So does a run.
  *
  * @module
  */
@@ -33,7 +32,7 @@ import { decodeValue } from '../values/values.ts'
 /** The operation has changed nothing, and must be performed again once the members have voted. */
 export class Postponed extends Error {}
 
-/** A command to apply, which comes from a caller or from a timer. `CommandRules` adds flags such as `isStrict`. */
+/** A command to apply, which comes from a caller or from a timer. */
 type GivenCommand = Pick<CommandOperation, 'text' | 'time'> & CommandRules
 
 /** The parts of `MachineState` that a command reads and changes. */
@@ -46,7 +45,7 @@ export interface CommandHost extends TransactionHost {
   /** Whether this member's code can run that version. */
   readonly isSupported: boolean
   readonly signedBatches: SignedBatches
-  /** The effects (actions outside the cluster) that commands have requested and that are not yet performed, by ID. */
+  /** The effects that commands have requested and that are not yet performed, by ID. */
   readonly effects: Map<number, unknown>
   /** The ID of the latest effect. */
   lastEffect: number
@@ -65,7 +64,6 @@ export class CommandRunner {
   /** What the last command has thrown on this member. Unlike its outcome, that has a stack trace. */
   lastError: unknown
   private readonly state: CommandHost
-  /** The user's `code`, the `guard`, and an `observer` that is told what happens. */
   private readonly parts: StateParts
 
   constructor(state: CommandHost, parts: StateParts) {
@@ -116,8 +114,7 @@ export class CommandRunner {
     this.state.inForce.command = usualCommandRules
 
     return this.runUserCode(entry, transaction, (context) => {
-      // The command comes straight from a client. So `checkSignedCall` first looks it up among the commands that this version of
-      // the machine declares (its handlers), and checks that clients may call it with this input.
+      // The command comes straight from a client. No member has checked it yet.
       const { name, input } = checkSignedCall(handlersOf(code.machine)?.at(this.state.version), 'commands', decodeValue(text))
       return this.state.storage.apply(input === undefined ? [name] : [name, input], context)
     })
@@ -148,20 +145,15 @@ export class CommandRunner {
     return thrown ?? outcome
   }
 
-  /**
-   * Prepares a command or a migration that runs at this version. `time` is its proposer's clock. The `Transaction`
-   * supplies the context that the user's code gets, and collects the effects, timers and events that the code requests.
-   */
+  /** Prepares a command or a migration that runs at this version. `time` is its proposer's clock. */
   beginTransaction({ index }: Entry, version: number, time: number | undefined, isStrict = true): Transaction {
-    // The time never goes backward, and a command without a time keeps the current one. `clockMax` is the latest time
-    // that a `Date` can represent.
+    // The time never goes backward, and a command without a time keeps the current one.
     const now = Math.max(this.state.clock, Math.min(time ?? 0, clockMax))
     return new Transaction(this.state, index, version, now, isStrict)
   }
 
   /** Runs the user's code as the next command, and commits its change unless that is rejected. */
   runUserCode(entry: Entry, transaction: Transaction, change: (context: CommandContext<unknown>) => unknown): Outcome {
-    // `withInputs` calls a function while `Date.now` and `Math.random` give results that are the same on all members.
     const { withInputs } = this.parts
 
     let answer: unknown

@@ -49,7 +49,6 @@ export class Deduplicator {
   isNew({ session, sequence, lowest, key, client }: CallIdentity): boolean {
     const { sessions, system, commands } = this.host
 
-    // A table `admits` a call if it neither has an outcome for it, nor refuses it.
     if (!sessions.admits(session, sequence, lowest)) return false
     if (client !== undefined && !system.clients.admits(client, commands)) return false
     return key === undefined || system.keys.admits(key)
@@ -76,8 +75,6 @@ export class Deduplicator {
     const { key, client } = call
     const { keys, clients } = host.system
 
-    // A table's `once` takes an `Attempt`, which has two callbacks. It calls `apply` if the call is new to that table,
-    // and `conclude` if the table has the outcome already.
     const conclude = (outcome: Outcome): Outcome => host.conclude(index, outcome)
 
     // The key table runs the command itself. The client table goes through the key table first, if there is a key.

@@ -3,14 +3,10 @@
  * order and on every member, so all of this is deterministic. `perform` makes the simple changes itself, and passes the
  * others on:
  *
- * - `CommandRunner` applies a _command_, which runs the user's code against the _storage_ with the user's data. A
- *   command may request _effects_, which are work outside the cluster, and may set timers.
- * - `TimerRunner` fires _timers_, which are commands that are scheduled for later.
- * - `RunApplier` applies a _run_: the recorded writes of a command that only the leader has executed.
- * - `Upgrader` switches to a later _version_ of the user's machine. Version 0 is a machine that declares none.
- *
- * The _cluster level_ is to Synod what the version is to the user's machine. It says which of Synod's own behaviors,
- * called _rules_, are enabled. A _raise_ increases it, once all members run a release that supports the new level.
+ * - `CommandRunner` applies a command.
+ * - `TimerRunner` fires timers.
+ * - `RunApplier` applies a run.
+ * - `Upgrader` switches to a later version of the user's machine.
  *
  * @module
  */
@@ -205,12 +201,10 @@ export class MachineState {
   perform(operation: Operation, entry: Entry): Outcome | undefined {
     switch (operation.type) {
       case 'open':
-        // A member begins a session. `opening` orders its starts, so that the sessions of earlier ones can be closed.
         this.sessions.open(operation.member, operation.opening)
         return undefined
       case 'inputs':
-        // The time and the random seed for the entry's commands. They count only if they come first in the entry, that
-        // is, if none of its operations is done yet.
+        // Inputs count only if they come first in the entry.
         if (entry.done === 0) entry.inputs = operation
         if (operation.lineage !== undefined) this.enterLineage(operation.lineage, operation.time)
         return undefined
@@ -223,29 +217,22 @@ export class MachineState {
         this.runApplier.apply(entry, operation)
         return undefined
       case 'repeat':
-        // The command need not run, as when a call is retried. This only reports its stored outcome, or its refusal.
         this.runApplier.repeatOutcome(entry, operation.command)
         return undefined
       case 'signedCommands':
-        // A batch of commands that a PBFT client has signed.
         this.commandRunner.applySignedBatch(entry, operation.text, operation.time)
         return undefined
       case 'orderedQueries':
-        // A client wants every member to run its queries at this point in the log. They do not change the state.
         this.parts.observer?.queriesOrdered?.(operation.text, entry.index)
         return undefined
       case 'attemptTimers':
-        // A leader is about to run these timers' commands. If one crashes it, the next leader can tell from this
-        // record.
         for (const name of operation.names) this.system.timers.attempt(name, operation.executor)
         return undefined
       case 'fire':
-        // Runs the earliest timer, if it is due. `isAmongDialects` says that the members have libraries, such as
-        // SQLite, that behave differently. A command that depends on such a difference is then rejected.
         this.timerRunner.fire(entry, operation.time, operation.isAmongDialects)
         return undefined
       case 'fireInVersion':
-        // The same, unless the version has changed since the proposal. The new one may lack the timer's command.
+        // A later version may lack the timer's command.
         if (operation.version === this.version) this.timerRunner.fire(entry, operation.time, operation.isAmongDialects)
         return undefined
       case 'suspendTimers':
@@ -254,15 +241,12 @@ export class MachineState {
       case 'dropTimers':
         return this.timerRunner.change(entry, operation)
       case 'retainKeys':
-        // Sets for how long idempotency keys are kept.
         this.system.keys.retain(operation.retention, Math.max(this.clock, operation.time))
         return undefined
       case 'performed':
-        // The leader reports that it has performed this effect.
         this.effects.delete(operation.effect)
         return undefined
       case 'digest':
-        // A member reports the checksum of its state.
         addReport(this.schedule, operation.digest, this.commands)
         return undefined
       case 'upgrade':

@@ -14,9 +14,6 @@ import { decodeValue } from '../values/values.ts'
  *
  * In the methods below, `entry` is the log entry that holds the operation, and `time` is the clock of the member that
  * has proposed it. `state.clock` is the cluster's time so far. It never goes back, so the later of the two counts.
- *
- * Members with different code may disagree on whether a command throws. The _guard_ therefore decides whether it is
- * applied or rejected, and may have the members vote, or halt this one. The _observer_ is only told what has happened.
  */
 export class TimerRunner {
   private readonly state: CommandHost
@@ -29,21 +26,16 @@ export class TimerRunner {
     this.runner = runner
   }
 
-  /**
-   * Applies the command of the earliest timer, if that is due. `isAmongDialects` is only passed on to the command. It
-   * says that the members' SQLite versions behave differently, so that SQL which depends on the difference is refused.
-   */
+  /** Applies the command of the earliest timer, if that is due. */
   fire(entry: Entry, time: number, isAmongDialects: boolean): void {
     const { timers } = this.state.system
     const timer = timers.pending.first()
     if (timer === undefined || timer.time > Math.max(this.state.clock, time)) return
 
-    // `Requests` collects changes to timers, which take effect when the command commits. The timer's removal comes
-    // first, so that the command can set a new timer with the same name.
+    // The timer's removal comes first, so that the command can set a new timer with the same name.
     const requests = new Requests(this.state.system, this.state.rules)
     requests.cancel(timer.name)
 
-    // A strict command is checked for common mistakes in the user's code.
     const command = { text: timer.value, time, isStrict: true, isAmongDialects }
     const outcome = this.runner.applyCommand(entry, command, requests)
 
@@ -62,7 +54,6 @@ export class TimerRunner {
 
     if (this.state.rules.keptTimers) {
       const failedAt = Math.min(Math.max(this.state.clock, time), clockMax)
-      // `timers.fail` returns the older failed timers that it has dropped to make room.
       for (const { name } of timers.fail(timer, failedAt, outcome)) observer?.timerDropped?.(name)
     } else {
       timers.pending.deleteFirst()

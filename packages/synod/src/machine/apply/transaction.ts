@@ -21,13 +21,13 @@ export interface TransactionHost {
 
 /**
  * One command or migration while it runs. The user's code gets a _context_, through which it can request timers, events
- * and effects (outside work, such as sending an email). This class creates that context, and collects the requests.
- * `MachineState` adds them to the state only if the command is committed.
+ * and effects. This class creates that context, and collects the requests. `MachineState` adds them to the state only
+ * if the command is committed.
  */
 export class Transaction implements Place {
   /** The index of the log entry that holds the command. It is 0 if there is none, as when the leader runs it first. */
   readonly index: Index
-  /** The version of the user's machine that runs it. Version 0 is a machine that declares no version. */
+  /** The version of the user's machine that runs it. */
   readonly version: number
   /** The command's time, in milliseconds since 1970. It is the same on all members. */
   readonly now: number

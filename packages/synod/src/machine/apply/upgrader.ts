@@ -16,14 +16,6 @@ interface UpgradeHost extends CommandHost {
 /**
  * Performs _upgrades_ for `MachineState`. An upgrade switches to a later version of the user's machine, and runs the
  * user's _migration_ to convert the state.
- *
- * It uses three of the state's `parts`:
- *
- * - `code` describes the versions that this member has. `code.kinds` gives each version's _kind_, which is the format
- *   of its state, such as `plain` for one immutable value.
- * - `guard` decides whether a command is applied or rejected, and remembers its decisions across restarts. It knows
- *   each command by its number. `state.commands` counts the commands so far, so the next one has that number plus 1.
- * - `observer` is told about migrations and changes of the state.
  */
 export class Upgrader {
   private readonly state: UpgradeHost
@@ -52,7 +44,6 @@ export class Upgrader {
 
     // Case 3. It skips both checks of this member's code: `checkKind` here, and `hasMigration` below.
     const isKnownToFail = this.state.commands > 0 && guard?.isRejected(this.state.commands + 1) === true
-    // `checkKind` throws if the log and this code disagree about the kind. Its first argument is for the message.
     if (!isKnownToFail) code.checkKind('the log', version, kind)
 
     if (this.state.commands === 0) {
@@ -64,7 +55,6 @@ export class Upgrader {
     const hasMigration = code.kinds.get(version) === kind
     if (!hasMigration && !isKnownToFail) throw code.unsupported(version)
 
-    // The runner calls the function as it would a command. If that throws, the outcome has the type `thrown`.
     const transaction = this.runner.beginTransaction(entry, version, time)
     const outcome = this.runner.runUserCode(entry, transaction, (context) => {
       // After the check above, the migration can be missing only if it is known to fail.
@@ -92,7 +82,7 @@ export class Upgrader {
    */
   tryMigration(time: number): Thrown | undefined {
     const version = Math.max(...this.parts.code.versions)
-    // The runner needs a log entry, so make one up, with no operations `done` and no time or random seed (`inputs`).
+    // The runner needs a log entry, so make one up.
     const entry = { index: 0, done: 0, inputs: undefined }
     const transaction = this.runner.beginTransaction(entry, version, time)
 
@@ -111,7 +101,6 @@ export class Upgrader {
     if (code.isOlderThan(version)) throw code.unsupported(version)
 
     this.state.setVersion(version)
-    // `clockMax` is the latest time that a `Date` can represent.
     this.state.clock = Math.min(time, clockMax)
     // Code that has only version 3, for example, cannot create the state of version 2. It waits for the next upgrade.
     if (!this.state.isSupported) return

@@ -2,9 +2,6 @@
  * `collections()`, with which a user defines a state machine whose state is a set of ordered in-memory tables. This
  * file validates the definition and links it to its earlier versions. table-storage.ts holds the data.
  *
- * A `TablesMachine` keeps all versions, because a member may have to replay old commands with old code. The earliest
- * versions may be _plain_: their state is one immutable value instead of tables.
- *
  * @module
  */
 import type { AnswerIn, ApiOf, CommandIn, Declares, EffectIn, MachineApi } from '../declared/api-types.ts'

@@ -9,8 +9,6 @@ import type { TableStorage } from './table-storage.ts'
  * The storage of a machine that has changed its kind. Its early versions are _plain_, which means that their state is
  * one immutable value, and its later versions have tables. This class holds one storage of each kind, and forwards each
  * call to the active one. It switches when a migration or a snapshot brings a version of the other kind.
- *
- * The change that a command or a migration makes is _tentative_ until `commit` keeps it or `rollback` undoes it.
  */
 export class ConvertingStorage implements Storage<unknown, unknown, unknown, unknown>, RecordingStorage {
   private readonly plain: PlainStorage
@@ -31,7 +29,7 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
     return this.active.state
   }
 
-  /** With `execution: 'leader'`, this records what a command writes. Only the tables have a recorder. */
+  /** Only the tables have a recorder. */
   get writeRecorder(): WriteRecorder | undefined {
     return this.active === this.tables ? this.tables.writeRecorder : undefined
   }

@@ -48,7 +48,6 @@ export class IterationBudget {
 }
 
 function costOfOnePass(tree: Tree): number {
-  // Each page is a string of several rows.
   const lengthOfAllRows = tree.pages().reduce((sum, page) => sum + page.length, 0)
   return lengthOfAllRows + fixedCostPerRow * tree.size
 }

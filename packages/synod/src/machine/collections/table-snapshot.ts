@@ -16,7 +16,7 @@ import { compareKeys } from './keys.ts'
 import type { Page } from './pages.ts'
 import type { Tree } from './tree.ts'
 
-/** The tables by name. A `Tree` holds the rows of one table in _pages_, which are strings of a few rows each. */
+/** The tables by name. */
 export type Trees = ReadonlyMap<string, Tree>
 
 /** What the header says about one table. */

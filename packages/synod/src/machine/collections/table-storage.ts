@@ -48,8 +48,8 @@ interface Contents {
  * - A command replaces the `current` state of a tree. A rollback returns to its `committed` state.
  * - A migration works on copies of the trees. A rollback returns to the originals, which are in `beforeMigration`.
  *
- * With `execution: 'leader'`, only the leader runs commands, and the replicated log carries their writes. The leader's
- * state must not change before the members have agreed on those writes. So `writeRecorder` offers three steps:
+ * When the leader makes a run, its state must not change before the members have agreed on the run's writes. So
+ * `writeRecorder` offers three steps:
  *
  * 1. `speculate` encloses a series of commands, and undoes all of them at its end, even the committed ones.
  * 2. `record` runs one command of that series, and collects its writes.

@@ -7,7 +7,7 @@ import { encodedValueOf, keyAt, rowEnd, rowOf, rowStart, type IsBefore } from '.
 import type { Table, TableRange } from './table.ts'
 import type { Tree } from './tree.ts'
 
-/** The storage behind a view. It keeps each entry as a _row_, a line of text with the key and the encoded value. */
+/** The storage behind a view. */
 export interface TableAccess {
   tree(name: string): Tree
   /**
@@ -124,7 +124,6 @@ export class TableView implements Table<TableKey, unknown> {
         const key = keyAt(row, 0)
         if (isOutside(key)) return
 
-        // This throws if the iteration has read so much that it seems endless.
         budget?.spend(row, tree)
         // Move the boundary past this key, in the direction of the iteration.
         boundary = boundaryBeside(key, side)

@@ -11,8 +11,7 @@ import { table, type Table } from './table.ts'
 // Goal: every member ends up with the rows that a command saw on the leader, and a speculation leaves nothing behind.
 // Method: record a command's writes in one storage, and replay them in another. A command is a function of the tables.
 //
-// With `execution: 'leader'`, the leader runs commands in a _speculation_, which undoes them at its end. A _run_ is a
-// command's recorded writes. It is _in flight_ until the log commits it, and all members replay it.
+// A run is _in flight_ until the log commits it, and all members replay it.
 
 type Views = Record<string, Table<TableKey, unknown>>
 type Work = (tables: Views) => void

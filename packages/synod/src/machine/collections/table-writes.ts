@@ -1,6 +1,5 @@
 /**
- * With `execution: 'leader'`, only the leader runs a command, and the log holds what the command has written. This file
- * turns one such write into a line of text and back. With → for a tab:
+ * Turns one write of a run into a line of text and back. With → for a tab:
  *
  * ```text
  * "hits"→"/home"→7    sets the key "/home" of the table "hits" to 7

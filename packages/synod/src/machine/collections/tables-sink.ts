@@ -5,9 +5,7 @@ import { compareKeys, parseKey, type TableKey } from './keys.ts'
 import { lineBreak, pageLengthMax, rowEnd, type Page } from './pages.ts'
 import { formatVersion, type TableSummary } from './table-snapshot.ts'
 
-// Reads a snapshot of `collections`. It is UTF-8 text: a JSON header line with the name, size and checksum of each
-// table, and then the rows of each table in key order. A _row_ is a line with the key, a tab and the value. A `Tree`
-// holds the rows of one table in _pages_, which are strings of a few rows each.
+// Reads a snapshot of `collections`. table-snapshot.ts describes the format, and pages.ts its rows.
 
 /** What the sink needs of a `Tree`. A check of a snapshot passes one that keeps no rows. */
 export interface GrowingTree {

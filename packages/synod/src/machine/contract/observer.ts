@@ -24,7 +24,7 @@ export interface MachineObserver {
   emitted?(): void
   /**
    * Called when a call's outcome is known, because the leader has run its command or because the call was a retry. It
-   * is used only with `execution: 'leader'`, where the other members do not run commands themselves.
+   * is used only with `execution: 'leader'`.
    *
    * `outcome` is undefined if the session of the member that proposed the call has expired.
    */

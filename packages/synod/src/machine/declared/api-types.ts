@@ -31,10 +31,7 @@ export interface Declares<Api extends MachineApi = MachineApi> {
   readonly handlers: { readonly types?: Api }
 }
 
-/**
- * The type that a handler returns. That may be a `reply`, which bundles the caller's answer with effects. `AnswerOf`
- * and `EffectOf` extract those two parts.
- */
+/** The type that a handler returns. That may be a `reply`. */
 type ResultOf<Handler> = Handler extends (...parameters: never) => infer Result ? Result : never
 
 /**

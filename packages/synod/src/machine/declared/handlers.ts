@@ -141,7 +141,6 @@ export class Handlers {
     if (rollout === undefined) return false
 
     const isDeclared = this.at(version)?.commands.has(name) === true
-    // `runsEarly` checks that the rollout covers this version, lists this command, and accepts this input.
     return isDeclared && runsEarly(rollout, version, name, input)
   }
 }

@@ -1,7 +1,6 @@
 import type { Digest } from '../log/operations.ts'
 
-// Members detect divergence by comparing _digests_, which are checksums of their states after the same log entry. Each
-// member reports its own through the log. This file decides when a digest is due, and keeps the reports.
+// Decides when a digest is due, and keeps the reports.
 
 /** When members next compare their states, and the digests that they have reported. It is the same on every member. */
 export interface DigestSchedule {

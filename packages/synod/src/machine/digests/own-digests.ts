@@ -24,14 +24,12 @@ interface Work {
 
 /**
  * Scheduled digests stop after this many commands, by which time most bugs have shown up. Later digests follow only a
- * request or a migration. This is the rule `comparisonOnRequest`. It is in force once the cluster's _level_, which says
- * what features all members support, has reached 2.
+ * request or a migration. This is the rule `comparisonOnRequest`.
  */
 const earlyCommands = 1000
 
 /**
- * A digest is a checksum of the state after a log entry, which members compare to detect divergence. This class decides
- * after which entries this member computes one, and computes it in steps while commands continue.
+ * Decides after which entries this member computes a digest, and computes it in steps while commands continue.
  *
  * A digest is due in three cases:
  *
@@ -76,7 +74,7 @@ export class OwnDigests {
     const { state } = this
     const isAfterMigration = index === state.lastMigrationIndex
     const isRequested = index === this.requestedIndex
-    // The user's state machine has versions. A request is served only if this member's code can run the current one.
+    // A request is served only if this member's code can run the current version.
     const servesRequest = isRequested && state.isSupported
     const isScheduled = this.advanceSchedule()
     if (!isScheduled && !isAfterMigration && !servesRequest) return
@@ -123,7 +121,6 @@ export class OwnDigests {
     const { storage, commands, system } = this.state
     this.cancel()
 
-    // Some storages keep extra checksums, for the parts of the state that their digest omits.
     const extra = extraSumsKeeperOf(storage)?.extraSums()
     const known = { index, commands, ...(extra && { extra }) }
     this.work = { known, systemSum: system.sum, source: storage.digest(), isUrgent, hasBegun: false }

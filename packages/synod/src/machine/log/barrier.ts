@@ -2,9 +2,8 @@ import { firstPlainLevel, reservedKinds, reservedVersion } from './earlier-encod
 
 // Keeps release 0.1.0 from discarding a snapshot that a newer release has written.
 //
-// A snapshot normally begins with its _head_, the JSON with Synod's own counters. The _cluster level_ rises once all
-// members run a newer release. From level 1 on, the head has a format that 0.1.0 cannot read, so that release would
-// discard the snapshot as damaged.
+// A snapshot normally begins with its head. From cluster level 1 on, the head has a format that 0.1.0 cannot read, so
+// that release would discard the snapshot as damaged.
 //
 // Such a snapshot therefore begins with a _barrier_: a fake head in the old format, followed by the real one. The
 // barrier names `reservedVersion`, a version that no user's state machine has. When 0.1.0 reads a valid head with a

@@ -2,9 +2,9 @@
  * Turns the operations of `replicate()` into bytes and back. A log entry is a list of operations, each as its length
  * (u32), one byte for its kind, and its fields.
  *
- * There are two encodings. The _cluster level_ is a number that rises once all members run a newer release. Levels 0
- * and 1 use the _earlier_ encoding, and later levels the _plain_ one. The writer follows the cluster's level. The
- * reader accepts both encodings, because the log may be old, and operations are in flight while the level is raised.
+ * There are two encodings. Cluster levels 0 and 1 use the _earlier_ encoding, and later levels the _plain_ one. The
+ * writer follows the cluster's level. The reader accepts both encodings, because the log may be old, and operations are
+ * in flight while the level is raised.
  *
  * Old releases must be able to read the earlier encoding, so it _disguises_ newer operations as ones that they know.
  * For example, a _note_ (a message to the other members) is written as a command of session 0. That session never
@@ -52,7 +52,7 @@ export function readEntry(entry: Uint8Array): Operation[] {
  * cost more than reading the operation.
  */
 export function nextOperation(input: Reader): boolean {
-  // Lift the previous operation's limit. `control` is the reader's whole buffer, which here is the entry.
+  // Lift the previous operation's limit.
   input.end = input.control.length
   if (input.at === input.end) return false
 
@@ -94,8 +94,7 @@ export function notesIn(entry: Uint8Array): Note[] {
   return notes
 }
 
-// The frequent kinds of operations: a command, the writes of a command that only the leader has run, and the time and
-// random seed for an entry's commands.
+// The frequent kinds of operations.
 const commandKind = encodingOf('command').kind
 const runKind = encodingOf('run').kind
 const inputsKind = encodingOf('inputs').kind

@@ -1,15 +1,13 @@
 /**
- * How log operations are encoded at cluster levels 0 and 1. The _cluster level_ rises once all members run a newer
- * release. At these two levels, a member of an earlier release, back to 0.1.0, may still have to read the log. Later
- * levels use plain-encoding.ts.
+ * How log operations are encoded at cluster levels 0 and 1. At these two levels, a member of an earlier release, back
+ * to 0.1.0, may still have to read the log. Later levels use plain-encoding.ts.
  *
  * An earlier release cannot read a new field or a new kind of operation. Each addition is therefore disguised as
  * something that such a release either ignores or safely stops at. No other module knows these disguises:
  *
- * - The flag `isStrict` has a command checked for mistakes in the user's code. It is written as a space before the
- *   command's JSON text. A _rich_ text, which has values beyond JSON, gets no space, because it is always strict.
- * - The flag `isAmongDialects` says that the members' libraries, such as SQLite, were known to behave differently when
- *   the command was proposed. It is written as a tab after the text.
+ * - The flag `isStrict` is written as a space before the command's JSON text. A _rich_ text, which has values beyond
+ *   JSON, gets no space, because it is always strict.
+ * - The flag `isAmongDialects` is written as a tab after the text.
  * - A _note_, which is a message between members, is written as JSON in a command of session 0. That session never
  *   exists. The same is done for an entry's _inputs_: the time and the random seed of its commands.
  * - A _raise_ of the cluster level is written as an `upgrade`, the operation that switches the user's machine to
@@ -34,8 +32,7 @@ import { encodingOf } from './plain-encoding.ts'
  * An operation's _kind_ is its first byte. It is unrelated to a machine's kind, a text that only `reservedKinds` and
  * the field `kind` of an `upgrade` hold here.
  *
- * A timed command has a time, and an identified one has an idempotency key or a client. A digest is a checksum of a
- * member's state.
+ * A timed command has a time, and an identified one has an idempotency key or a client.
  */
 const kinds = { command: 2, digest: 4, timedCommand: 5, identifiedCommand: 7 } as const
 
@@ -119,7 +116,6 @@ function markedText({ text, isStrict, isAmongDialects }: CommandOperation): stri
 }
 
 function writeCommand(command: CommandOperation, text: string, out: Writer): void {
-  // `parts` has one bit for each optional part: 1 for the time, 2 for the key, and 4 for the client.
   const parts = partsOf(command)
   const isIdentified = (parts & (commandParts.key | commandParts.client)) !== 0
 
@@ -127,7 +123,6 @@ function writeCommand(command: CommandOperation, text: string, out: Writer): voi
   else if (parts === commandParts.time) out.u8(kinds.timedCommand)
   else out.u8(kinds.command)
 
-  // `session` and `sequence` identify the command. Its proposer no longer waits for any sequence number below `lowest`.
   out.u53(command.session)
   out.u53(command.sequence)
   out.u53(command.lowest)

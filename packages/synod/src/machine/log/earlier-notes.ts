@@ -4,15 +4,8 @@
  * - _notes_, which are messages that members send each other through the log
  * - _inputs_, which begin every entry, and have the time and the random seed for its commands
  *
- * notes.ts defines the four types of note:
- *
- * - `votes` says which commands a member has rejected, and which it has applied.
- * - `clock` asks the voters for their wall clocks, or responds to that request.
- * - `compare` asks all members for a checksum of their state.
- * - `content` adds further checksums to one that a member has reported.
- *
- * The _cluster level_ rises once all members run a newer release. The JSON form is used at levels 0 and 1, where the
- * cluster may still have members of a release before 0.2.0. earlier-encoding.ts puts the text into a dummy command.
+ * The JSON form is used at cluster levels 0 and 1, where the cluster may still have members of a release before 0.2.0.
+ * earlier-encoding.ts puts the text into a dummy command.
  *
  * @module
  */
@@ -68,17 +61,14 @@ function isValid(fields: Fields): boolean {
       const { time, seed } = fields
       return Number.isSafeInteger(time) && typeof seed === 'string'
     }
-    // Without a `time`, a request for the voters' wall clocks. With one, a response to the request `id`.
     case 'clock': {
       const { id, time } = fields
       return Number.isSafeInteger(id) && (time === undefined || Number.isSafeInteger(time))
     }
-    // The number of voters, and the numbers of the commands that one member has rejected and applied.
     case 'votes': {
       const { voters, rejected, applied } = fields
       return Number.isSafeInteger(voters) && areIntegers(rejected) && areIntegers(applied)
     }
-    // Further checksums (`content` and `extra`) of a state that the member has reported with this `index` and `sum`.
     case 'content': {
       const { index, sum, content, extra = [] } = fields
       return areIntegers([index, sum]) && isSum(content) && Array.isArray(extra) && extra.every(isSum)

@@ -27,7 +27,7 @@ export function partsOf({ time, key, client }: Parts): number {
   return parts
 }
 
-/** Writes the parts that are present, but not their flags. `u53` is an unsigned integer of up to 53 bits. */
+/** Writes the parts that are present, but not their flags. */
 export function writeParts(out: Writer, { time, key, client }: Parts): void {
   if (time !== undefined) out.u53(time)
 
@@ -81,7 +81,6 @@ export function writeTexts(out: Writer, texts: readonly string[]): void {
 
 export function readTexts(input: Reader): string[] {
   const texts: string[] = []
-  // `count` reads the number of items. It throws if the rest of the input is too short for that many.
   const bytesPerItemMin = 1
   for (let left = input.count(bytesPerItemMin); left > 0; left--) texts.push(input.text())
   return texts

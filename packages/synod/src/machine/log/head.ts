@@ -33,10 +33,10 @@ import { newestLevel, unknownLevelMessage } from './levels.ts'
 export interface Head {
   /** How many commands were applied or rejected. */
   readonly commands: number
-  /** The number of the newest session. Members propose commands in sessions, by which a repeat is recognized. */
+  /** The number of the newest session. */
   readonly lastSession: number
   readonly sessions: WrittenSessions
-  /** The ID of the newest effect: an action outside the state, such as sending a mail, that a command has requested. */
+  /** The ID of the newest effect. */
   readonly lastEffect: number
   /** The effects that are still to be performed, as pairs of an ID and an effect. */
   readonly effects: readonly (readonly [number, unknown])[]
@@ -57,10 +57,7 @@ export interface Head {
   readonly lineage?: string
   /** How long idempotency keys are kept. Absent until the cluster has set it. */
   readonly keyRetention?: KeyRetention
-  /**
-   * With `execution: 'leader'`, the unique number (_stamp_) of the state after the last command that the leader ran.
-   * Absent if something else has changed the state since.
-   */
+  /** The stamp of the state after the last run. Absent if something else has changed the state since. */
   readonly lastRun?: number
   /** See `MachineState.onLeaderAfter`. Absent while commands run on every member. */
   readonly onLeaderAfter?: Index | undefined
@@ -72,7 +69,6 @@ const newestFormat = 4
 
 /** Returns the field `v`, as in the table above. */
 function formatOf({ version, level }: Head): number {
-  // `firstPlainLevel` is 2. It is named after the encoding of log operations that begins at that level.
   if (level >= firstPlainLevel) return newestFormat
   if (level === 1) return 3
   return version === undefined ? 1 : 2
@@ -150,7 +146,6 @@ function isHead(head: unknown): head is Head {
   return isSchedule && isList(sessions, isSession) && isNumbered(effects, () => true)
 }
 
-/** `opening` counts the member's earlier starts, and `lowest` is the first command whose outcome is still kept. */
 function isSession(session: unknown): boolean {
   return (
     hasFields(session, { number: 'number', member: 'string', opening: 'number', lowest: 'number' }) &&
@@ -158,7 +153,6 @@ function isSession(session: unknown): boolean {
   )
 }
 
-/** A report is one member's checksum (`sum`) of its state at a log index. */
 function isReport(report: unknown): boolean {
   return hasFields(report, { member: 'string', index: 'number', sum: 'number' })
 }

@@ -2,9 +2,6 @@ import type { Index } from '../../core/index.ts'
 import type { ExtraSums } from '../digests/extra-sums.ts'
 
 // A _note_ is a message from one member, its _origin_, to all the others. It travels through the log, like a command.
-//
-// Two kinds of note concern _digests_. A digest has the checksums of one member's state after some log entry. Members
-// compare their digests to detect divergence.
 
 /** A message to the origin's peers. They read it as soon as its entry is decided, even if they have not applied it. */
 export type Note = VotesNote | ContentNote | CompareNote | ClockNote

@@ -8,18 +8,7 @@ import type { Note } from './notes.ts'
 
 /**
  * What members put into the log, however it is encoded. A log entry is a list of operations from one member, which is
- * the entry's _origin_. These terms recur below:
- *
- * - A _command_ is an input to the user's state machine, and a _call_ is a caller's request to apply one. The call's
- *   _outcome_ is the command's result, or its rejection.
- * - A _session_ belongs to one member, which numbers its commands in it, so that a repeated command is recognized.
- * - A _timer_ is a command that is scheduled for later. It is _pending_ until it fires.
- * - A _note_ is a message from one member to the others that travels through the log.
- * - A _rule_, such as `keptTimers`, is a behavior that is turned on once all members run a release that has it. The
- *   _cluster level_ is the number that says which rules are on.
- *
- * Normally every member runs each command. With the option `execution: 'leader'`, only the leader does, and the log
- * gets a _run_: a record of what the command did.
+ * the entry's _origin_. The module's README explains the terms.
  *
  * Numbers of sessions, commands and effects begin at 1.
  */
@@ -38,13 +27,13 @@ export type Operation =
   | TimerOperation
   | RunOperation
   /**
-   * With `execution: 'leader'`, the leader proposes this instead of a run for a call that has run before, such as a
-   * retry. It reports the call's stored outcome, or its refusal. If the call is new after all, it does nothing.
+   * The leader proposes this instead of a run for a call that has run before, such as a retry. It reports the call's
+   * stored outcome, or its refusal. If the call is new after all, it does nothing.
    */
   | { readonly type: 'repeat'; readonly command: CommandOperation }
   /**
-   * With `execution: 'leader'`, records that a leader is about to run the commands of these timers. `executor`
-   * identifies that leader. If one of the commands crashes it, the next leader can tell from this record.
+   * Records that a leader is about to run the commands of these timers. `executor` identifies that leader. If one of
+   * the commands crashes it, the next leader can tell from this record.
    */
   | { readonly type: 'attemptTimers'; readonly executor: number; readonly names: readonly string[] }
   /** Commands that a PBFT client has signed. `text` is the batch as it was signed, and `time` the proposer's clock. */

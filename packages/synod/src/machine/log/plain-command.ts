@@ -12,16 +12,10 @@ import type { CommandOperation } from './operations.ts'
 // - Up to three optional _parts_: the proposer's time, an idempotency key, and the remote client that made the call.
 //   The flags 1, 2 and 4 say which of them are present.
 
-/**
- * The flag for `isAmongDialects`. It means that the members have libraries, such as SQLite, whose versions behave
- * differently. A command that depends on the difference is then rejected.
- */
+/** The flag for `isAmongDialects`. */
 const amongDialectsBit = 8
 
-/**
- * `isStrict`, which has a command checked for mistakes in the user's code, is not written. It is always true in a
- * cluster that uses this encoding.
- */
+/** `isStrict` is not written. It is always true in a cluster that uses this encoding. */
 export function writeCommand(out: Writer, command: CommandOperation): void {
   out.u53(command.session)
   out.u53(command.sequence)

@@ -2,19 +2,10 @@ import { Malformed, present, type Reader, type Writer } from '../../core/index.t
 import { readDigest, writeDigest } from './fields.ts'
 import type { Digest } from './operations.ts'
 
-// A _digest_ is a member's checksum of its state, which it puts into the log so that the members can compare theirs.
-//
-// This file writes and reads a digest in the _plain_ encoding, the newer format for log operations. A cluster uses it
-// from cluster level 2 on, when all members can read it. plain-encoding.ts writes the operation's kind first.
+// Writes and reads a digest in the _plain_ encoding, the newer format for log operations. A cluster uses it from
+// cluster level 2 on, when all members can read it. plain-encoding.ts writes the operation's kind first.
 
-/**
- * Writes the fields that the earlier encoding has too (`writeDigest`), and then the `details`:
- *
- * - `content`: a checksum that does not depend on the format of snapshots.
- * - `extra`: checksums of the parts of the state that the main checksum omits.
- * - `isCopy`: the state came from a peer's snapshot, and has not been confirmed since.
- * - `isDisputed`: an earlier comparison found different states, and no majority has decided between them.
- */
+/** Writes the fields that the earlier encoding has too (`writeDigest`), and then the `details`. */
 export function writeDetailedDigest(out: Writer, digest: Digest): void {
   const { content, extra, isCopy, isDisputed } = present(digest.details, 'a digest has details at this level')
 
@@ -33,7 +24,6 @@ export function readDetailedDigest(input: Reader): Digest {
   const digest = readDigest(input)
   const content = readSum(input)
 
-  // `count` reads the number of items, and checks that the input has at least one byte for each.
   const count = input.count(1)
   if (count > extraSumsMax) throw new Malformed(`a digest has ${count} extra checksums`)
   const extra = Array.from({ length: count }, () => readSum(input))

@@ -2,10 +2,8 @@
  * The _plain_ encoding of log operations: one byte for the operation's kind, and then its fields. operations.ts says
  * what each operation means.
  *
- * The _cluster level_ is a number that rises once all members run a newer release. From level 2 on, every operation is
- * written as in `encodings` below. At lower levels, some are written as in earlier-encoding.ts instead.
- *
- * `u8`, `u32` and `u53` are unsigned integers of that many bits, and a `flag` is a boolean.
+ * From cluster level 2 on, every operation is written as in `encodings` below. At lower levels, some are written as in
+ * earlier-encoding.ts instead.
  *
  * @module
  */
@@ -35,7 +33,6 @@ export interface Encoding<Op> {
 
 /** Each `read` must take the fields in the same order in which `write` puts them. */
 const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<Operation, { type: Type }>> } = {
-  // A member opens a session for its commands. `opening` counts the member's starts.
   open: {
     kind: 1,
     needs: undefined,
@@ -45,7 +42,6 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'open', member: input.text(), opening: input.u53() }),
   },
-  // The leader has performed the side effect with this ID.
   performed: {
     kind: 3,
     needs: undefined,
@@ -67,7 +63,6 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
       return hasLaterField(input) ? { ...upgrade, execution: readExecution(input) } : upgrade
     },
   },
-  // Runs the earliest timer. `isAmongDialects` says that the members' libraries, such as SQLite, behave differently.
   fire: {
     kind: 8,
     needs: 'timersAndEvents',
@@ -78,8 +73,6 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     read: (input) => ({ type: 'fire', time: input.u53(), isAmongDialects: input.flag() }),
   },
   command: { kind: 9, needs: 'plainEncoding', write: writeCommand, read: readCommand },
-  // The time and the random seed for an entry's commands. `lineage` names the history since the last restore or
-  // recovery.
   inputs: {
     kind: 10,
     needs: 'plainEncoding',
@@ -94,7 +87,6 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
       return input.flag() ? { ...inputs, lineage: input.text() } : inputs
     },
   },
-  // Without a `time`, asks the voters for their wall clocks. With one, responds to the request `id`.
   clock: {
     kind: 11,
     needs: 'plainEncoding',
@@ -105,7 +97,6 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'clock', id: input.u53(), time: input.flag() ? input.u53() : undefined }),
   },
-  // Asks all members for a checksum of their state.
   compare: {
     kind: 12,
     needs: 'plainEncoding',
@@ -115,7 +106,6 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'compare', resetsSum: input.flag(), isUrgent: input.flag() }),
   },
-  // A command may throw on only some members, so they vote on its outcome. The lists hold the numbers of commands.
   votes: {
     kind: 13,
     needs: 'plainEncoding',
@@ -131,21 +121,18 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
       applied: readNumbers(input),
     }),
   },
-  // A checksum of one member's state.
   digest: {
     kind: 14,
     needs: 'plainEncoding',
     write: (out, { digest }) => writeDetailedDigest(out, digest),
     read: (input) => ({ type: 'digest', digest: readDetailedDigest(input) }),
   },
-  // Raises the cluster level.
   raise: {
     kind: 15,
     needs: 'plainEncoding',
     write: (out, { level }) => out.u53(level),
     read: (input) => ({ type: 'raise', level: input.u53() }),
   },
-  // Like `fire`, but does nothing once the user's machine has switched to another version.
   fireInVersion: {
     kind: 16,
     needs: 'keptTimers',
@@ -161,7 +148,6 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
       isAmongDialects: input.flag(),
     }),
   },
-  // The timers with this command are suspended while some member's code lacks the command, and resumed afterward.
   suspendTimers: {
     kind: 17,
     needs: 'keptTimers',
@@ -174,7 +160,6 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     write: (out, { command }) => out.text(command),
     read: (input) => ({ type: 'resumeTimers', command: input.text() }),
   },
-  // A timer whose command has thrown is kept, until it is retried or dropped by its name.
   retryTimers: {
     kind: 19,
     needs: 'keptTimers',
@@ -187,7 +172,6 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     write: (out, { names }) => writeTexts(out, names),
     read: (input) => ({ type: 'dropTimers', names: readTexts(input) }),
   },
-  // Sets for how many milliseconds idempotency keys are kept.
   retainKeys: {
     kind: 21,
     needs: 'sharedKeyRetention',
@@ -197,16 +181,13 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'retainKeys', retention: input.u53(), time: input.u53() }),
   },
-  // The next three are used if only the leader runs commands (`execution: 'leader'`). A run records what one did.
   run: { kind: 22, needs: 'runs', write: writeRun, read: readRun },
-  // Responds to a call whose command need not run, because it already has an outcome or must be refused.
   repeat: {
     kind: 23,
     needs: 'runs',
     write: (out, { command }) => writeCommand(out, command),
     read: (input) => ({ type: 'repeat', command: readCommand(input) }),
   },
-  // The leader `executor` is about to run these timers. If one of them crashes it, the next leader can tell.
   attemptTimers: {
     kind: 24,
     needs: 'runs',
@@ -216,7 +197,6 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'attemptTimers', executor: input.u53(), names: readTexts(input) }),
   },
-  // These two hold a batch of calls from a PBFT client.
   signedCommands: {
     kind: 25,
     needs: 'signedBatches',
@@ -270,7 +250,6 @@ function writeNumbers(out: Writer, numbers: readonly number[]): void {
 }
 
 function readNumbers(input: Reader): number[] {
-  // `count` reads the number of items, and checks that the input is long enough for them.
   const bytesPerNumber = 8
   return Array.from({ length: input.count(bytesPerNumber) }, () => input.u53())
 }

@@ -1,9 +1,5 @@
 /**
- * With the option `execution: 'leader'`, only the leader runs a command. It then logs a _run_: a record of the
- * command's outcome and writes, which the other members apply. A run's _subject_ is the call or the timer whose command
- * ran.
- *
- * This file encodes a run's fields. plain-encoding.ts writes the byte before them, which identifies the operation.
+ * Encodes a run's fields. plain-encoding.ts writes the byte before them, which identifies the operation.
  *
  * @module
  */
@@ -28,8 +24,6 @@ import type { Requested, RunOperation } from './operations.ts'
 const timerMark = 0x80
 
 export function writeRun(out: Writer, run: RunOperation): void {
-  // Each state has a unique number. `basis` is that of the state before the command, and `stamp` that of the state
-  // after it. `version` is the version of the user's state machine.
   out.u53(run.basis)
   out.u53(run.version)
   out.u53(run.stamp)
@@ -65,13 +59,11 @@ function writeSubject(out: Writer, subject: RunOperation['subject']): void {
     out.u8(timerMark)
     out.text(subject.name)
     out.u53(subject.time)
-    // A hash of the timer's command.
     out.u32(subject.sum)
     return
   }
 
-  // A call's optional _parts_ are its key and its client. `partsOf` returns their flags, and `writeParts` writes them.
-  // `session` and `sequence` identify the call. Its proposer no longer waits for any sequence number below `lowest`.
+  // A call's optional _parts_ are its key and its client.
   out.u8(partsOf(subject))
   out.u53(subject.session)
   out.u53(subject.sequence)
@@ -114,11 +106,10 @@ function writeTimers(out: Writer, timers: Requested['timers']): void {
 function readTimers(input: Reader): Requested['timers'] {
   const timers: (TimedRow | string)[] = []
 
-  // `count` reads the number of items, and checks that the input has at least one byte for each.
   for (let left = input.count(1); left > 0; left--) {
     const name = input.text()
     const isCancelled = input.flag()
-    // In a timer, `value` is the encoded command. `unchecked` lists the attempts to run it, and a new timer has none.
+    // A new timer has no attempts in `unchecked`.
     timers.push(isCancelled ? name : { name, time: input.u53(), value: input.text(), unchecked: '' })
   }
   return timers

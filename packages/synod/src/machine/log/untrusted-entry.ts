@@ -22,10 +22,7 @@ export interface Readers {
   readonly rules: Rules
   /** The version of the user's machine, or 0 if it has none. */
   readonly version: number
-  /**
-   * Whether every member claims to run a build that knows _strict_ commands. A strict command is checked for mistakes
-   * in the user's code, and may contain _rich_ values, which are values beyond JSON.
-   */
+  /** Whether every member claims to run a build that knows _strict_ commands. */
   readonly allKnowStrict: boolean
 }
 
@@ -66,7 +63,7 @@ function checkedCommand(command: CommandOperation, { rules, version, allKnowStri
   // An honest proposer adds its clock's `time` to a command only once the machine has a version.
   if (time !== undefined && version === 0) throw new Malformed('a command has a time before the first version')
 
-  // `key` is the caller's idempotency key, and `client` is set for a call from `connect()`. Both are new in level 1.
+  // Keys and clients are new in level 1.
   const hasKeyOrClient = key !== undefined || client !== undefined
   if (hasKeyOrClient && !rules.keysAndClients) throw new Malformed('a command needs level 1')
   if (key !== undefined && !isName(key.name)) throw new Malformed('a command has an invalid key')

@@ -8,8 +8,7 @@ import type { StorageMachine, StorageOptions } from '../contract/storage.ts'
 // The simplest kind of machine is a _plain_ one, whose `apply` returns a new immutable state. This file adapts it to
 // `StorageMachine`, the interface through which a member opens every kind of machine.
 //
-// Version 0 is a machine that declares no version. Later versions are defined with `versioned`. A `Definition` has one
-// version's functions, such as `apply`, and `migrate`, which converts the state of the previous version.
+// Version 0 is a machine that declares no version. Later versions are defined with `versioned`.
 
 /** The name under which stored data identifies the state of a plain machine. */
 export const plainKind = 'plain'
@@ -45,10 +44,7 @@ export class PlainMachine implements StorageMachine<unknown, unknown, unknown, u
     return plainKind
   }
 
-  /**
-   * Creates the storage that holds one member's state. `rules` says which of Synod's newer behaviors the cluster has
-   * enabled. Outside a cluster, `standaloneRules` apply.
-   */
+  /** Creates the storage that holds one member's state. Outside a cluster, `standaloneRules` apply. */
   open({ checksum, rules = standaloneRules }: StorageOptions): PlainStorage {
     return new PlainStorage(this.definitions, checksum, rules)
   }

@@ -70,7 +70,6 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   /** All versions that this code has, oldest first. */
   private readonly definitions: readonly Definition[]
   private readonly checksum: Checksum
-  /** `rules.command` always has the rules of the command that is being applied, such as whether it is strict. */
   private readonly rules: RulesInForce
 
   constructor(definitions: readonly Definition[], checksum: Checksum, rules: RulesInForce) {
@@ -95,7 +94,6 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     const result = this.definition.apply(this.state, command, context)
     if (isStrict) checkResult(result, this.state, this.initialShape)
 
-    // `apply` returns either the next state, or a `Reply` with that state, a separate answer, and effects.
     const isReply = result instanceof Reply
     if (isReply) for (const effect of result.effects) context.effect(effect)
     this.next = isReply ? result.state : result

@@ -107,7 +107,6 @@ export function versioned(
   // A member notices changed code by comparing the source text of `apply` and `migrate`. The generated `apply` has the
   // same text for every machine, so the text of the commands, `handlers.source`, takes its place.
   const source = sourceText(handlers ? { ...definition, apply: handlers.source } : definition)
-  // A `PlainMachine` has the definitions of all versions of a machine with an immutable state, oldest first.
   const newest = { ...definitionOf(definition, version), source }
   return new PlainMachine([...earlier.definitions, newest], handlers)
 }

@@ -1,10 +1,5 @@
 /**
- * With `execution: 'leader'`, only the leader executes a command. The log then gets a _run_: a record of what the
- * command wrote, requested and returned. This file applies runs, on every member.
- *
- * A run's writes are valid only for the state on which its command ran. So each state has a unique number, its _stamp_.
- * A run names the stamp that it needs (`basis`), and the one that it leaves (`stamp`). It also names the `version` of
- * the user's machine in which the command ran.
+ * Applies runs, on every member. README.md explains stamps, and when a run is void.
  *
  * @module
  */
@@ -54,7 +49,6 @@ export class RunApplier {
   apply(entry: Entry, run: RunOperation): void {
     if (run.basis !== this.state.stamp || run.version !== this.state.version) return
 
-    // The subject says whose command it was: a caller's or a timer's.
     const { subject } = run
     if (subject.type === 'call') this.applyCallRun(entry, run, subject)
     else this.applyTimerRun(entry, run, subject)
@@ -66,7 +60,6 @@ export class RunApplier {
 
     // A run does not include the command's text. That is needed only to recognize a repeated call, and this one is new.
     const commandText = ''
-    // `once` calls the function, and stores its outcome for later attempts of the call.
     const outcome = this.state.deduplicator.once(entry.index, subject, commandText, () => this.replayRun(entry, run))
     // If the caller waits at this member, this is how it gets the outcome.
     this.parts.observer?.concluded?.(subject, outcome)
@@ -74,7 +67,7 @@ export class RunApplier {
 
   /** Applies the run of a timer's command, unless the timer has been cancelled or replaced since the leader ran it. */
   private applyTimerRun(entry: Entry, run: RunOperation, subject: TimerSubject): void {
-    // `sum` is a hash of the timer's command. It tells the timer from a replacement with the same name and time.
+    // The hash tells the timer from a replacement with the same name and time.
     const timer = this.state.system.timers.pending.get(subject.name)
     if (timer?.time !== subject.time || sumOfTimer(timer) !== subject.sum) return
 
@@ -91,12 +84,11 @@ export class RunApplier {
     // The replay sees the same time and the same random numbers as the command did on the leader.
     const inputs = { now: run.time, random: randomOf(run.stamp, run.time) }
     const place = { index: entry.index, version: this.state.version }
-    // The storage reads the current command's flags from `inForce`. A run gets the default ones.
+    // A run gets the default flags.
     this.state.inForce.command = usualCommandRules
 
-    // `attemptChange` makes the writes tentatively. If they are rejected, it rolls them back and returns the error.
-    // That happens only if a member's state or library differs from the leader's, and the members then vote on whether
-    // the run counts as applied or as rejected.
+    // The writes are rejected only if a member's state or library differs from the leader's, and the members then vote
+    // on whether the run counts as applied or as rejected.
     const rowSumBefore = recorder.rowSum()
     const failure = this.runner.attemptChange(place, () => recorder.replay(run.writes, inputs))
     if (failure !== undefined) return failure

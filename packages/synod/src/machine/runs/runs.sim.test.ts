@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest'
 import { exploreRuns } from '../../../test/fixtures/replicate/run-model.ts'
 
-// With `execution: 'leader'`, only the leader executes a command. It then proposes a _run_: the command's writes and
-// outcome, which all members apply. A run is _void_ if the members skip it, because the state has changed since it was
-// made. It is _pipelined_ if the leader made it on top of a run that was not applied yet.
+// A run is _pipelined_ if the leader made it on top of a run that was not applied yet.
 //
 // Goal: however runs are lost, duplicated or reordered, the result is as if the calls had executed one after the other.
 // Method: `exploreRuns` builds every log of up to `depth` effective operations, with the production classes, and

@@ -1,7 +1,4 @@
 /**
- * With `execution: 'leader'`, only the leader runs a command. The log then gets a _run_: a record of what the command
- * wrote, requested and returned, which all members apply.
- *
  * The leader does not wait for one run to be committed before it runs the next command. It therefore runs commands on a
  * _speculative_ state: the applied state plus the runs that are still in flight. If one of those runs is lost, the
  * later ones must not be applied either. For that purpose each state has a unique number, its _stamp_. A run's _basis_
@@ -75,7 +72,6 @@ export class Speculation {
     this.parts = parts
     this.recorder = present(state.recorder, 'the storage can record its writes')
     this.stamp = state.stamp
-    // `state.clock` is the time of the applied state.
     this.now = Math.max(state.clock, Math.min(time, clockMax))
   }
 
@@ -88,8 +84,7 @@ export class Speculation {
     const { state } = this.parts
     if (run.basis !== this.stamp || run.version !== state.version) return false
 
-    // The storage reads a command's flags from `inForce.command`. Members replay every run with the default flags,
-    // whichever ones its command ran with, so do the same here.
+    // Members replay every run with the default flags, whichever ones its command ran with, so do the same here.
     state.inForce.command = usualCommandRules
     try {
       // The stamp and the time seed the random numbers, so the replay draws the same ones on every member.
@@ -122,7 +117,6 @@ export class Speculation {
 
   /** Runs a timer's command, and returns the run to propose. If `failure` is given, the run only reports that error. */
   runTimer(timer: TimedRow, failure?: Error): RunOperation {
-    // `system` holds the stored timers.
     const { system, rules: clusterRules } = this.parts.state
     const { name, time, value: encodedCommand } = timer
 
@@ -152,11 +146,9 @@ export class Speculation {
     const { state, rules: commandFlags, thrown } = this.parts
     const command = decodeValue(text)
 
-    // A transaction gives the command its context, and collects the effects, timers and events that it requests. The
-    // command has no log index yet.
+    // The command has no log index yet.
     const index = 0
-    // A strict transaction allows effects with values beyond JSON, such as a `Map`. Only commands in the log format of
-    // the earliest releases are not strict.
+    // Only commands in the log format of the earliest releases are not strict.
     const isStrict = true
     const transaction = new Transaction(state, index, state.version, this.now, isStrict)
     transaction.requests = requests

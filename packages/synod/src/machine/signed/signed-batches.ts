@@ -10,7 +10,6 @@ export type VerifyBatch = (batch: CommandBatch) => boolean
 
 /** The parts of the replicated state that batches use. */
 interface BatchHost {
-  /** Synod's own part of the state, as opposed to the user's. */
   readonly system: SystemState
   /** How many commands the cluster has applied so far. */
   readonly commands: number
@@ -34,8 +33,6 @@ interface Progress {
  *
  * The outcomes are kept in `system.signers`, a table with one record for each signing client. Ordinary clients have a
  * separate table, so nobody can write to a signing client's record without its private key.
- *
- * A batch has a `head`, which identifies it and has the client's public key as `signer`, and its encoded `commands`.
  */
 export class SignedBatches {
   private readonly host: BatchHost
@@ -89,12 +86,10 @@ export class SignedBatches {
    */
   private remember(head: BatchHead, commandsBefore: number, texts: readonly string[]): void {
     const { signers, options } = this.host.system
-    // `length` is the total size of the table's outcomes, and `clientsLength` is the limit on that size.
     const hasSpace = signers.length < options.limits.clientsLength
     const outcome: Outcome = hasSpace ? { type: 'answer', answer: texts } : { type: 'forgotten' }
 
-    // `once` is made to run a call at most once: it stores what `apply` returns, or passes a retry's stored outcome to
-    // `conclude`. This batch is new and its commands have already run, so `once` serves only to store the outcome.
+    // This batch is new and its commands have already run, so `once` serves only to store the outcome.
     signers.once(asClientCall(head), commandsBefore, { apply: () => outcome, conclude: (known) => known })
   }
 
@@ -103,8 +98,7 @@ export class SignedBatches {
     const { system, commands: commandsApplied } = this.host
     const call = asClientCall(head)
 
-    // `head.since` is how many commands the client knew to be applied when it first sent the batch. A member that has
-    // applied fewer lags behind, and cannot tell yet.
+    // A member that has applied fewer commands than the client knew of lags behind, and cannot tell yet.
     const isLagging = commandsApplied < head.since
     if (isLagging || system.signers.admits(call, commandsApplied)) return undefined
 
@@ -114,12 +108,7 @@ export class SignedBatches {
   }
 }
 
-/**
- * The table treats a whole batch as one call, of a client that is named by both its key and its ID.
- *
- * - `sequence` numbers the client's batches, and `lowest` is the oldest one for which the client still waits.
- * - `since` dates the batch, so that the table can refuse it if it may have been in a record that was evicted.
- */
+/** The table treats a whole batch as one call, of a client that is named by both its key and its ID. */
 function asClientCall({ signer, id, sequence, lowest, since }: BatchHead): ClientCall {
   return { id: `${signer} ${id}`, sequence, lowest, since }
 }

@@ -1,9 +1,4 @@
 /**
- * The _head_ is Synod's own part of the replicated state, as opposed to the user's data. It has counters, the pending
- * effects (outside work that commands have requested), and each member's session. A session numbers the member's
- * commands, and keeps their _outcomes_, so that a retried command is not applied twice. It drops the outcomes below its
- * sequence number `lowest`, because the member no longer waits for those.
- *
  * A storage with its own files, such as SQLite, keeps the head as text records by key, so that a save writes only what
  * has changed. The record of an effect or of some outcomes is written once, and deleted once.
  *

@@ -24,7 +24,6 @@ export class OpenBackups {
     this.interrupters.add(interruptThisBackup)
 
     return {
-      // `isBorrowed` tells the source that it may reuse the chunk's memory.
       next: (isBorrowed) => {
         if (interruption !== undefined) throw interruption
         return source.next(isBorrowed)

@@ -9,9 +9,8 @@ import type { SystemState } from '../system/system-state.ts'
  * Some storages of the user's data, such as SQLite, have files of their own. This class tracks what those files
  * contain, so that a save writes only the difference.
  *
- * Beside the user's data, the files hold Synod's own state as texts called _records_. Those have the _head_ (counters,
- * sessions and pending effects) and the _system state_ (timers, idempotency keys, events and clients). A damaged record
- * causes a `StorageFailure`, which halts the member.
+ * Beside the user's data, the files hold Synod's own state as texts called _records_. Those have the head and the
+ * system state. A damaged record causes a `StorageFailure`, which halts the member.
  */
 export class SavedState {
   /** The last log entry that the files contain. */

@@ -155,7 +155,6 @@ export class Clients implements Paged {
   }
 
   private markChanged(record: ClientRecord): void {
-    // `text` caches the record's page.
     record.text = undefined
     // Remember which page is on disk, so that `takeUnsaved` can delete it. That is `latest` before the first change.
     if (this.unsaved?.has(record) === false) this.unsaved.set(record, record.latest)

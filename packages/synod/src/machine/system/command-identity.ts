@@ -11,8 +11,6 @@ import { hashOf } from './pages.ts'
 
 /** Hashes an encoded command, whatever the order of its fields. The result is stored, so it must never change. */
 export function fingerprintOf(text: string): number {
-  // A value with a Map, a Date or the like is encoded as _rich text_: the mark `~`, followed by JSON. `canonicalText`
-  // writes the JSON again with sorted keys. It uses 'command' only in error messages.
   const sorted = canonicalText(JSON.parse(isRichText(text) ? text.slice(1) : text), 'command')
 
   // Two 32-bit hashes with different seeds each give their top 26 bits. A number can hold those 52 bits exactly.

@@ -114,8 +114,7 @@ export class Keys {
 
   /**
    * If the key is known, returns its first outcome. Otherwise runs the command with `attempt.apply`, and stores the
-   * outcome under the key. `attempt.conclude` ends a command with a given outcome, without running it. Nothing changes
-   * if `attempt` throws.
+   * outcome under the key. Nothing changes if `attempt` throws.
    */
   once(key: CommandKey, command: string, { clock, rules }: Cluster, attempt: Attempt): Outcome {
     const { name, fingerprint, time: proposerTime } = key
@@ -137,7 +136,6 @@ export class Keys {
     const value = identityOf(fingerprint, command, this.isByzantine)
     const unchecked = outcomeText(outcome)
 
-    // The row's time is capped at `clockMax`, the latest time that a `Date` can represent.
     if (rules.sharedKeyRetention) {
       // The other table may still have an expired row for this key.
       this.byExpiry.delete(name)

@@ -24,7 +24,6 @@ export class Requests implements Requested {
   /** The length of all requests so far, which counts toward the limit for one command. */
   private length = 0
 
-  /** `system` has the stored timers and events. `rules` says which features the cluster's upgrades have turned on. */
   constructor(system: SystemState, rules: Rules) {
     if (!rules.timersAndEvents)
       throw new Error(
@@ -55,13 +54,12 @@ export class Requests implements Requested {
     if (isFull && value.length > this.replaceableLength(name))
       throw new RangeError('too many timers are pending: cancel some, or give them smaller commands')
 
-    // In a timer, `unchecked` lists the attempts to run it. A new timer has none.
+    // A new timer has no attempts in `unchecked`.
     this.timers.push({ name, time: Math.max(0, Math.ceil(time)), value, unchecked: '' })
   }
 
   /** The length of the command that a new timer with this name would replace, or 0 if it would replace none. */
   private replaceableLength(name: string): number {
-    // A `pending` timer fires when it is due. A `waiting` one is suspended until all members have its command.
     const { pending, waiting } = this.system.timers
     return (pending.get(name) ?? waiting.get(name))?.value.length ?? 0
   }

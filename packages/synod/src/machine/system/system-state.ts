@@ -64,7 +64,6 @@ export class SystemState {
       // A key is stored with the time of its first use. At earlier cluster levels, it was stored with its expiry.
       ['keys', keys.byExpiry],
       ['used-keys', keys.byUse],
-      // A timer is pending until it fires, waits while some member's code lacks its command, and fails if that throws.
       ['timers', timers.pending],
       ['waiting-timers', timers.waiting],
       ['failed-timers', timers.failed],
@@ -90,7 +89,6 @@ export class SystemState {
     // could otherwise keep deleted data readable in every later backup.
     const currentPagesOf = (part: Paged): ReturnType<Paged['all']> =>
       isBackup && part instanceof Clients ? part.allEvicted() : part.all()
-    // For each kind, `texts[i]` is the text of the page `ids[i]`.
     const parts = this.paged.map(([kind, part]) => ({ kind, ...currentPagesOf(part) }))
 
     function* pages(): Generator<string> {

@@ -55,8 +55,6 @@ export class TimerTables {
   constructor(isSaved: boolean, seed: number, limits: SystemLimits) {
     this.limits = limits
 
-    // A table calls its callback for each row that it gains (`sign` is 1) or loses (-1), which keeps the counts
-    // current.
     this.pending = new TimedTable(isSaved, seed, (value, sign) => countCommand(this.pendingCommands, value, sign))
     this.waiting = new TimedTable(isSaved, seed, (value, sign) => countCommand(this.waitingCommands, value, sign))
     this.failed = new TimedTable(isSaved, seed, (value, sign) => {

@@ -25,7 +25,7 @@ export function deferringErrors(sink: SnapshotSink, run = (step: () => unknown):
 
   return {
     write: (bytes) => void attempt(() => sink.write(bytes)),
-    // `prepare` does a part of the work of `finish`, and returns true to be called again. After damage, it is done.
+    // After damage, there is nothing more to prepare.
     prepare: () => attempt(() => sink.prepare?.()) === true,
     finish: () => {
       attempt(() => sink.finish())

@@ -8,7 +8,7 @@
  * Do not add messages here either. For a new error, store a short code, and turn it into text only for the caller.
  */
 export const storedOutcomes: Readonly<Record<'noEffects' | 'rejectedByMajority', string>> = {
-  /** A command has requested an effect, which is outside work such as sending an email, under the PBFT engine. */
+  /** A command has requested an effect under the PBFT engine. */
   noEffects:
     'with pbft there are no effects, since the member that performs them may lie: let each member act on `changes()`, and ' +
     'the receiver wait until more of them ask than may lie',

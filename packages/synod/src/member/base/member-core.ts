@@ -57,9 +57,6 @@ function withConsent(options: MemberOptions): MemberOptions {
  * the core first, and passes it to each part. A part declares what it uses with `Pick<MemberCore, …>`. The core knows
  * none of the parts: a part that needs another one gets it as a constructor argument.
  *
- * A _tick_ is one turn of the event loop. The member collects work during a tick, and _flushes_ it at the end: it
- * writes the journal, for example, and proposes the writes that have arrived.
- *
  * `Context` identifies a waiting client. `Message` is what the engine sends, and `Durable` is what it stores.
  */
 export class MemberCore<Context = unknown, Message = unknown, Durable = unknown> {
@@ -182,14 +179,12 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       // These let the engine tell slow disks from failed members.
       syncs: {
         isSyncSlow: () => {
-          // Both are counts of journal records: those that are synced, and those that are written.
           const hasUnsyncedRecords = this.effects.durable < this.effects.appended
           // For a fast disk, `expectedSyncTime` returns 0.
           return hasUnsyncedRecords && expectedSyncTime(this.syncTimes.own) > 0
         },
         quorumSyncTime: () => this.syncTimes.ofQuorum,
         allowForSyncs: (timer, syncs) => this.syncAllowances.allow(timer, syncs),
-        // Tells the leader that a heartbeat has arrived, while the real response still waits for the disk.
         sendSignOfLife: (leader, term, round) => void this.transmit(leader, { type: 'signOfLife', term, round }),
       },
       decided: (index, command) => owner.decided(index, command),

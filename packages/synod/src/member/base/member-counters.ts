@@ -11,10 +11,7 @@ export class MemberCounters {
   /** The part of `proposalsFailed` whose callers had given up before the operation was proposed. */
   proposalsAbandoned = 0
   readsFailed = 0
-  /**
-   * Before a linearizable read, a member asks the leader how much of the log it must have applied (the read index).
-   * This counts how often the response was too slow.
-   */
+  /** How often the response to a request for a read index was too slow. */
   slowReadIndexes = 0
   /** Urgent protocol messages, mostly heartbeats, that the links dropped while this member was the leader. */
   heartbeatsDropped = 0

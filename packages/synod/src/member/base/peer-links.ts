@@ -30,8 +30,8 @@ export class PeerLinks<Message> {
   }
 
   /**
-   * Called when a peer's handshake is accepted. `lastSeen` is a watermark: how far this member had synced its journal,
-   * as the peer remembers it. Earlier releases do not send that field, so its presence tells the two kinds apart.
+   * Called when a peer's handshake is accepted. Earlier releases do not send `lastSeen`, so its presence tells the two
+   * kinds apart.
    */
   greeted({ from, lastSeen }: Hello): void {
     this.releases.set(from, lastSeen === undefined ? 'earlier' : 'current')

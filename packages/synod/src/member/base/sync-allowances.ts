@@ -21,10 +21,7 @@ export class SyncAllowances {
   private readonly stepMax: Milliseconds
   private readonly allowances = new Map<TimerName, Allowance>()
 
-  /**
-   * `syncTimes.ofQuorum` is how long a quorum currently needs for one sync, or 0 if the disks are fast. A timer is
-   * postponed by at most `stepMax` at a time, so that it fires soon after the disks have recovered.
-   */
+  /** A timer is postponed by at most `stepMax` at a time, so that it fires soon after the disks have recovered. */
   constructor(syncTimes: Pick<SyncTimes, 'ofQuorum'>, stepMax: Milliseconds) {
     this.syncTimes = syncTimes
     this.stepMax = stepMax

@@ -230,7 +230,6 @@ export class Directory {
       if (input.u32() !== this.checksum(bytes.subarray(headerBytes))) throw new Malformed('checksum mismatch')
 
       const value = parse(input)
-      // Throws if any bytes are left over.
       input.done()
       return value
     } catch (error) {
@@ -244,7 +243,7 @@ export class Directory {
     const bytes = this.encode(file, fields)
     const write = (): void =>
       runTask(this.writeAtomically(file.name, bytes), (error) => {
-        // `lacks` is set if the disk is short of space or file descriptors. Such a shortage may be temporary.
+        // A shortage of space or file descriptors may be temporary.
         if (error?.lacks !== undefined && this.mayWait(error)) this.delayedWrites.push(write)
         else done(error)
       })
@@ -265,7 +264,6 @@ export class Directory {
     return bytes
   }
 
-  /** A `Task` is a generator that works like an async function: `yield*` waits for the disk. */
   private *writeAtomically(name: string, bytes: Uint8Array): Task<DiskError | undefined> {
     const temporary = `${name}-aside`
     // A longer file from an interrupted attempt would leave stale bytes after the new contents.
@@ -330,7 +328,7 @@ function writeTexts(out: Writer, texts: Readonly<Record<NodeId, string>>): void 
 
 function readTexts(input: Reader): Record<NodeId, string> {
   const texts: Record<NodeId, string> = {}
-  // An entry takes at least the space for the lengths of its two texts. `count` rejects a number that cannot fit.
+  // An entry takes at least the space for the lengths of its two texts.
   const entryBytesMin = 8
   const count = input.count(entryBytesMin)
   for (let i = 0; i < count; i++) {

@@ -30,9 +30,8 @@ const spaceRetryMs = 1000
 /**
  * Owns a member's journal and its metadata files, and handles a full disk.
  *
- * The consensus engine appends records during a tick, which is one turn of the event loop. At the end of the tick,
- * `flush` writes them all with one sync. While the disk is full, the member accepts no log entries, tells its peers so,
- * and keeps checking for space.
+ * The consensus engine appends records during a tick. At the end of the tick, `flush` writes them all with one sync.
+ * While the disk is full, the member accepts no log entries, tells its peers so, and keeps checking for space.
  */
 export class DiskManager<Durable> {
   readonly journal: Journal<Durable>
@@ -55,10 +54,8 @@ export class DiskManager<Durable> {
     this.directory = new Directory(disk, checksum, (error) => this.scheduleMetadataRetry(error))
     const journalOptions = { segmentBytes: options.segmentBytes, checksum, random: () => ports.random() }
     this.journal = new Journal(disk, parts.codec, journalOptions, {
-      // The journal consists of segment files. Each begins with a checkpoint: the engine's state, apart from its log.
       checkpoint: () => ({ record: core.engine.checkpoint(), index: core.status.lastIndex }),
-      // A mark is a record that changes nothing. An idle journal writes one after its last sync, as evidence that the
-      // sync completed. If the engine has no such record, a checkpoint serves as well.
+      // If the engine has no record for a mark, a checkpoint serves as well.
       mark: () => core.engine.mark?.() ?? core.engine.checkpoint(),
       durable: (count) => {
         this.syncWatch.done()
@@ -121,10 +118,7 @@ export class DiskManager<Durable> {
     if (this.space.hasSpaceHere) this.core.engine.persistDecided?.()
   }
 
-  /**
-   * The member numbers its batches from blocks called epochs. This records that it has begun a further epoch, so that
-   * no later start reuses those numbers. The record goes into the file that counts the member's starts ("openings").
-   */
+  /** Records in the file `openings` that a further epoch has begun, so that no later start reuses its numbers. */
   reserveEpoch(epoch: number, done: () => void): void {
     this.directory.writeOpenings({ epoch }, (error) => {
       if (error === undefined) done()
@@ -149,7 +143,6 @@ export class DiskManager<Durable> {
   private spaceChanged(state: 'ready' | 'low', cause: DiskError | undefined): void {
     const { core } = this
 
-    // This logs the change, and updates `space.hasSpaceHere`.
     const isFull = this.space.journalChanged(state, cause, core.ports.log)
     if (isFull) this.reportFullDisk()
     // A member with a full disk should not lead.

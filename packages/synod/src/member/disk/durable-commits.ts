@@ -58,7 +58,6 @@ export class DurableCommits implements RequestTracker {
 
   /**
    * Called periodically. Fails the requests whose deadline is at or before `expired`, and returns true if any are left.
-   * While the disks are slow, the caller extends all timeouts by passing an `expired` that is earlier than `now`.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     for (const request of this.waiting) {

@@ -2,9 +2,7 @@
  * Opens a member's data directory at startup: checks who owns it, restores the consensus engine from the journal, and
  * loads the snapshot. The function `open` lists the steps.
  *
- * Each step is a `Task`, which is a generator that works like an async function: `yield*` waits for the disk. If the
- * operation fails, `waitOrThrow` throws its error, whereas `waitFor` returns it. A step handles a problem in one of
- * three ways:
+ * Each step is a `Task`, and handles a problem in one of three ways:
  *
  * - If the member cannot use the directory, for example because it is another member's, the step returns a `Halt`: the
  *   reason why the member must stop. The test `'code' in result` recognizes a `Halt`.
@@ -72,8 +70,8 @@ export function openMember(parts: StartupParts, done: (outcome: OpenedWithHistor
     return
   }
 
-  // The host, which is the program that runs this member, gets to look at the directory first. It may move the saved
-  // state away on purpose ("set it aside"), so that the member gets a new copy from its peers.
+  // The host gets to look at the directory first. It may move the saved state away on purpose ("set it aside"), so that
+  // the member gets a new copy from its peers.
   hooks.prepare((outcome) => {
     if ('code' in outcome) done(outcome)
     else start(outcome.isSetAside)
@@ -91,8 +89,7 @@ function* open(parts: StartupParts, isSetAside: boolean): Task<OpenedWithHistory
   snapshots.files.add(names)
 
   const peers = yield* waitOrThrow<Peers | undefined>((done) => directory.readPeers(done))
-  // The _watermarks_ record how far the journal had been written. The _scan_ has the records that it holds now. If the
-  // scan ends before the watermarks do, records were lost.
+  // If the scan ends before the watermarks do, records were lost.
   const watermarks = yield* readWatermarks(parts, identity)
   const scan = yield* readJournal(parts, names, watermarks)
   if ('code' in scan) return scan
@@ -208,7 +205,6 @@ function* reformatIfNeverUsed(parts: StartupParts, names: readonly string[]): Ta
   // another disk. The `peers` file records that confirmation. So an intact file without it proves that the member never
   // took part. A missing or damaged file proves nothing.
   const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
-  // A "full file" holds a complete snapshot, as opposed to an incremental one.
   const hasSnapshot = names.some(isFullFile)
   if (!isUnused || hasSnapshot) return undefined
 
@@ -296,7 +292,6 @@ function* readJournal(
   watermarks?: StoredWatermarks,
 ): Task<Scan<unknown> | Halt> {
   const { journal, run } = parts
-  // If the journal ends before this position, the scan reports that in `lostEnd`.
   const expectedEnd = expectedPosition(watermarks)
   const scan = yield* waitFor<Scan<unknown> | Error>((done) => journal.open(names, done, run, expectedEnd))
   // A journal that could be read may still contain a file from another directory, for which `checkJournalOwner` returns
@@ -326,9 +321,9 @@ function* replayJournal({ engine, ports, state }: StartupParts['core'], found: S
     state.lastIndexInJournal = Math.max(state.lastIndexInJournal, lastIndexIn(engine, item))
   }
 
-  // Holes, which are stretches of missing records, are logged in a second pass. A hole stays in the journal even after
-  // a repair, so only after the last record does the engine know whether anything is still missing. The message names
-  // no cause, because damage and an older copy of the directory leave the same kind of hole.
+  // Holes are logged in a second pass. A hole stays in the journal even after a repair, so only after the last record
+  // does the engine know whether anything is still missing. The message names no cause, because damage and an older
+  // copy of the directory leave the same kind of hole.
   for (const item of found.items) {
     if (item.type !== 'hole') continue
     const range = { from: item.from, to: item.to }
@@ -385,7 +380,6 @@ function* loadSnapshot({ core, snapshots }: StartupParts, isSetAside: boolean): 
   if (outcome instanceof Malformed) return reportLost(outcome.message)
   if (!(outcome instanceof DiskError)) return { snapshot: outcome }
 
-  // `isStored` means that the state machine keeps its state in its own files, instead of in snapshot files.
   if (outcome.code === 'not-found' && snapshots.isStored) return filesMissing(snapshots.storedIndex, snapshot)
   if (outcome.code === 'not-found' || outcome.code === 'unreadable') {
     // A snapshot may consist of several files. If one of them is missing, say so.

@@ -41,7 +41,7 @@ export class Replay {
     this.isRepairing = status.repairing
   }
 
-  /** Called when the consensus engine has started. `decided` is the commit index that it has restored. */
+  /** Called when the consensus engine has started. */
   started({ decided, remembersDecided, membership }: EngineStatus): void {
     this.settledAt = decided
     // If the engine stores its commit index, the replay need only reach that, and not the end of the log. The exception

@@ -8,8 +8,6 @@
  * 1. The snapshot at 200 with the journal's entries, which reaches 250.
  * 2. The snapshot at 200 alone.
  * 3. The snapshot at 100 alone.
- *
- * The generators in this file are `Task`s, which work like async functions: `yield*` waits for the disk.
  */
 import {
   DiskError,
@@ -73,10 +71,6 @@ export class NothingToSalvage extends Malformed {
 interface Source {
   /** The membership is known only if the snapshot was named by the journal. */
   readonly snapshot: Position & { readonly membership?: Membership }
-  /**
-   * Has the `commands` of the entries after the snapshot, the last index that is known to be committed (`decided`), and
-   * the number of entries that were `omitted` because an earlier one is missing.
-   */
   readonly log: SalvagedLog
 }
 
@@ -191,8 +185,8 @@ function readJournalSource<Message, Durable>(
   if (!fromAllItems.isIncomplete) return fromAllItems
 
   damage.push(lostRecords(scan))
-  // A hole is a stretch of missing records. A Byzantine engine discards its whole log when it meets one. To save the
-  // log up to the hole, replay only the items before the hole.
+  // A Byzantine engine discards its whole log when it meets a hole. To save the log up to the hole, replay only the
+  // items before the hole.
   const firstHole = items.findIndex(({ type }) => type === 'hole')
   return fromAllItems.discardsLogAfterLoss && firstHole >= 0 ? replay(member, items.slice(0, firstHole)) : fromAllItems
 }
@@ -208,7 +202,6 @@ function replay<Message, Durable>(
 
   for (const item of items) restoreItem(engine, item)
   const log = engine.salvage()
-  // An engine is `repairing` if it has noticed that records are missing.
   const { snapshot = { index: 0, term: 0 }, repairing } = engine.status
   return { snapshot, log, isIncomplete: repairing, discardsLogAfterLoss: engine.faultModel.isByzantine }
 }

@@ -7,8 +7,8 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'timers' | 'hooks' | 'syncTim
 /** A disk's usual time is that of the slowest of this many syncs, so that one quick sync does not make it look fast. */
 const syncsRemembered = 8
 /**
- * Slow syncs are forgotten after this many times `syncTimeMax` without a sync. `syncTimeMax` is the longest sync that
- * the member's timeouts allow for. With an election timeout of a second, it is 5 seconds, so forgetting takes 30.
+ * Slow syncs are forgotten after this many times `syncTimeMax` without a sync. With an election timeout of a second,
+ * `syncTimeMax` is 5 seconds, so forgetting takes 30.
  */
 const forgetFactor = 6
 
@@ -46,7 +46,6 @@ export class SyncWatch {
   /** Called when a sync begins. A repeated call during the same sync has no effect. */
   begin(): void {
     this.syncStartedAt ??= this.core.ports.clock.now()
-    // Unlike `set`, `ensure` leaves a running timer alone.
     this.core.timers.ensure('sync', this.stepDuration)
   }
 

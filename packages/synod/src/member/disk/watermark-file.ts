@@ -82,7 +82,6 @@ export function historyBefore(
   { segments, items, position }: Scan<unknown>,
 ): StoredWatermarks {
   const journalSeed = seedOf(1, present(segments[0], 'an open journal has a segment'))
-  // `items` lists what was found in the journal, in order. A hole is a stretch of missing records.
   const isEndLost = items.at(-1)?.type === 'hole'
   const freshHistory = {
     diskId,
@@ -155,8 +154,7 @@ export function readStoredWatermarks(input: Reader): StoredWatermarks {
   const readIncarnation = (): Incarnation => ({ epoch: input.u32(), run: input.u32(), position: input.u53() })
   const readPeer = (): [NodeId, Watermark] => [input.text(), readWatermark(input)]
 
-  // `input.count` reads the length of a list, and checks that so many items of the given size can fit in the input. An
-  // incarnation takes 4 + 4 + 8 bytes. A peer takes the same, plus two texts with 4 bytes each for their lengths.
+  // An incarnation takes 4 + 4 + 8 bytes. A peer takes the same, plus two texts with 4 bytes each for their lengths.
   const incarnationBytes = 16
   const peerBytesMin = 24
   return {

@@ -23,7 +23,6 @@ type Core = Pick<
 >
 
 interface Parts {
-  /** `synced` is how far the journal is synced, and `lastId` is the number of its newest segment file. */
   readonly journal: { readonly synced: number; readonly segments: { readonly lastId: number } }
   /** Knows the ID of each peer's disk. */
   readonly knownDisks: { diskOf(id: NodeId): string | undefined }
@@ -173,15 +172,15 @@ export class Watermarks {
       if (lastReported === watermark.position) continue
 
       if (core.transmit(id, { type: 'watermark', watermark })) this.reportedPositions.set(id, watermark.position)
-      // Limit the rate of reports: while this timer runs, `journalSynced` sends none. `ensure` starts the timer unless
-      // it is running. The first report after a handshake does not count toward that limit.
+      // Limit the rate of reports: while this timer runs, `journalSynced` sends none. The first report after a
+      // handshake does not count toward that limit.
       if (lastReported > nothingReported) core.timers.ensure('report-watermark', reportInterval)
     }
   }
 
   /**
-   * Checks an otherwise acceptable handshake. `lastSeen` is the latest watermark that the peer has from this member.
-   * Returns a refusal if that shows writes which this directory lacks.
+   * Checks an otherwise acceptable handshake. Returns a refusal if its `lastSeen` shows writes which this directory
+   * lacks.
    */
   greeted({ from, lastSeen }: Hello): Refusal | undefined {
     const { options, engine } = this.core
@@ -287,7 +286,7 @@ export class Watermarks {
 
   // The file
 
-  /** Schedules a save, unless an earlier one is scheduled. `own.usual` is this disk's sync time, or 0 if fast. */
+  /** Schedules a save, unless an earlier one is scheduled. */
   private saveLater(delay: Milliseconds = saveInterval): void {
     const { timers, syncTimes } = this.core
     timers.ensureWithin('save-watermarks', Math.max(delay, syncsBetweenSaves * syncTimes.own.usual))
@@ -313,7 +312,7 @@ export class Watermarks {
     this.directory.writeWatermarks(current, (error) => {
       this.isSaving = false
 
-      // `lacks` is set if space or file descriptors have run out, which may pass. Any other error halts the member.
+      // A shortage of space or file descriptors may pass. Any other error halts the member.
       if (error !== undefined && error.lacks === undefined) {
         core.diskFailed(error)
         return

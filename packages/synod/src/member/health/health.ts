@@ -25,10 +25,7 @@ type Core = Pick<
   | 'syncTimes'
 >
 
-/**
- * What the member's other parts tell this class. `OwnFacts` covers its disk and its reads. `candidacy` returns what
- * this member says about itself as a possible leader, such as its priority.
- */
+/** What the member's other parts tell this class. */
 type Parts = OwnFacts & { candidacy(): Candidacy }
 
 /** A query carries a survey ID. This ID marks a routine query, which is not part of any survey. */
@@ -36,10 +33,7 @@ const routineQuery = 0
 
 /**
  * Tracks the condition of every member, and the number of failures that the cluster tolerates. Leadership transfers,
- * membership changes and the health endpoints of the _host_, the program that runs this member, rely on it.
- *
- * A _condition_ is one word, such as `healthy`, `lagging`, `disk-full` or `unreachable`. The table `conditions` says
- * for each whether the member still `votes`, that is, helps to commit entries.
+ * membership changes and the health endpoints of the host rely on it.
  *
  * Members exchange health reports in three ways:
  *
@@ -329,7 +323,7 @@ export class Health {
   private syncAndRespond(to: NodeId, survey: number): void {
     const { effects, engine } = this.core
     this.waitingForSync.add(to)
-    // A mark is the engine's small record for this purpose. A checkpoint, which restates its state, does as well.
+    // If the engine has no record for a mark, a checkpoint does as well.
     effects.persist(engine.mark?.() ?? engine.checkpoint())
     effects.onceDurable(() => {
       this.waitingForSync.delete(to)
@@ -353,7 +347,6 @@ export class Health {
     // Keep what the peer says about itself as a possible leader.
     const candidate = this.candidates.of(from)
     candidate.candidacy = report.candidacy
-    // A peer's priority counts only after a _probation_: a number of checks in a row at which it was healthy.
     if (report.condition !== 'healthy') candidate.restartProbation()
   }
 
@@ -365,8 +358,7 @@ export class Health {
     this.core.syncTimes.disconnected(id)
     this.updateAbsent()
     this.candidates.of(id).restartProbation()
-    // A leadership transfer or a survey may be waiting for this peer. They notice its absence in the next flush, the
-    // work that the member does at the end of a tick.
+    // A leadership transfer or a survey may be waiting for this peer. They notice its absence in the next flush.
     if (this.isShared) this.core.scheduleFlush()
   }
 

@@ -7,10 +7,6 @@ type Core = Pick<MemberCore, 'state' | 'status' | 'hooks' | 'options' | 'syncTim
 
 /** What a member's other parts know about its health. */
 export interface OwnFacts {
-  /**
-   * `probe` asks the leader for a read index (see `OwnHealth`). `confirmations` has how many read indexes have arrived,
-   * and the highest of them.
-   */
   readonly reads: Pick<Reads<never>, 'probe' | 'confirmations'>
   /** Whether this member's own disk has room. */
   readonly space: { readonly hasSpaceHere: boolean }
@@ -175,8 +171,8 @@ export class OwnHealth {
   }
 
   /**
-   * Whether the state machine is making progress that does not show in its applied index. That is so while it is in
-   * the middle of a long entry, or is installing a snapshot. `stage` says what it is doing at the moment.
+   * Whether the state machine is making progress that does not show in its applied index. That is so while it is in the
+   * middle of a long entry, or is installing a snapshot.
    */
   private get isBusy(): boolean {
     switch (this.core.state.stage.type) {

@@ -40,8 +40,7 @@ export class PeerHealth {
    */
   reported(id: NodeId, report: HealthReport, committed: Index): void {
     this.reports.set(id, { ...report, lag: Math.max(0, committed - report.applied) })
-    // Only a response to a query proves that the link works in both directions. `survey` is the ID of that query, and
-    // is undefined if the peer sent its report unasked.
+    // Only a response to a query proves that the link works in both directions.
     if (report.survey !== undefined) this.checksSinceResponse.delete(id)
   }
 

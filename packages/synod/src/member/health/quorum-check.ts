@@ -72,13 +72,11 @@ export class QuorumCheck {
     this.survey ??= { id: sequences.take(), baseDeadline: now + timeout, nextQueryAt: now }
     const { survey } = this
 
-    // `ofQuorum` is the time that a quorum needs for one sync, or 0 if no disk is slow. It counts twice, because a
-    // voter may have to finish one sync before it begins the one for the survey.
+    // The sync time counts twice, because a voter may have to finish one sync before it begins the one for the survey.
     const timeForDisks = 2 * this.core.syncTimes.ofQuorum
     const deadline = survey.baseDeadline + timeForDisks
 
-    // `health.awaits` holds for a connected voter that can respond to this survey, but has not yet. If the change is
-    // safe even without the awaited voters, there is no need to wait for them.
+    // If the change is safe even without the awaited voters, there is no need to wait for them.
     const awaited = voters.filter((id) => this.health.awaits(id, survey.id) || this.isUnproven(id, survey, now))
     const refusal = this.findRefusal(voters, awaited)
     if (refusal === undefined) return 'passed'

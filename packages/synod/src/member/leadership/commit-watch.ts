@@ -83,8 +83,8 @@ export class CommitWatch {
     const { voters, outgoing } = status.membership
     if (this.excusedChecks * this.interval >= transferTimeMax) return false
 
-    // `backlog` is how long the oldest message with entries has been in transit on the link. One round trip is normal,
-    // so a link counts as busy only if the message has taken a whole interval longer than that.
+    // One round trip is normal, so a link counts as busy only if its oldest message has taken a whole interval longer
+    // than that.
     return [...voters, ...outgoing].some((id) => links.backlog(id) > links.roundTrip(id) + this.interval)
   }
 }

@@ -106,7 +106,6 @@ export class Handover {
   /** The other voters that are healthy enough to lead. */
   private get ableVoters(): readonly NodeId[] {
     const { health, otherVoters } = this
-    // `view` has the condition of every member, as far as this one knows it.
     const voters = health.view().members.filter(({ id }) => otherVoters.includes(id))
 
     let able = voters.filter(({ condition }) => isHealthy(condition))

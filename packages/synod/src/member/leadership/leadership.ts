@@ -158,8 +158,7 @@ export class Leadership {
   update(): void {
     const { status, state, timers } = this.core
     // A member is _unfit_ to lead if its disk is full, if it is a follower that is stopping, if it is installing a
-    // snapshot, or during its back-off. `condition` is this member's own health, and `isShared` is true if the members
-    // exchange health reports.
+    // snapshot, or during its back-off.
     const { condition, isShared } = this.health
     const isStoppingFollower = isShared && condition === 'stopping' && !status.leading
     const isUnfit =
@@ -250,8 +249,7 @@ export class Leadership {
 
   /** Returns this leader's worst handicap among those for which the other voters would do better. */
   private reasonToLeave(): HandicapName | undefined {
-    // Waits come first, because a leader that is stuck serves nobody, whatever else is wrong with it. Given a time,
-    // `areQuorum` counts only the voters whose disks sync faster than that.
+    // Waits come first, because a leader that is stuck serves nobody, whatever else is wrong with it.
     for (const { name, waited, limit, syncs } of this.waits) {
       const syncTimeToBeat = waited / syncs
       if (waited >= limit && this.otherVoters.areQuorum(syncTimeToBeat)) return name

@@ -32,7 +32,6 @@ export class OtherVoters {
     this.survey ??= this.core.sequences.take()
     const { survey } = this
 
-    // `health.awaits` is true while the voter has not responded to this survey, but is able to.
     for (const id of this.otherVoterIds)
       if (this.isFasterThan(id, limit) && this.health.awaits(id, survey)) this.health.ask(id, survey)
   }
@@ -52,8 +51,7 @@ export class OtherVoters {
     const able = new Set(this.otherVoterIds.filter(counts))
 
     // During a membership change, the others may not know the new membership yet. So they must form a quorum of both
-    // the latest membership and the committed one. A membership without voters needs no quorum. `spare` returns by how
-    // many the able voters exceed a quorum.
+    // the latest membership and the committed one. A membership without voters needs no quorum.
     const formQuorumOf = (group: Membership): boolean =>
       group.voters.length === 0 || health.spare(group, (id) => able.has(id)) >= 0
     return formQuorumOf(membership) && formQuorumOf(committedMembership)
@@ -64,7 +62,6 @@ export class OtherVoters {
     const condition = this.health.conditionOf(id)
     if (condition === 'unreachable') return !this.isDown(id)
     const { votes: helpsToCommit } = conditions[condition]
-    // `isFull` says that the voter has recently refused entries for lack of disk space.
     return helpsToCommit && !this.health.peers.isFull(id)
   }
 

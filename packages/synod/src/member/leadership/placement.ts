@@ -20,8 +20,6 @@ const transferChecks = 6
 /**
  * The extra probation, in election timeouts, for a voter that is not the best one. Suppose that b with priority 1 and c
  * with priority 2 start at about the same time. Because b has to wait longer, leadership moves straight to c.
- *
- * A voter's _probation_ is the time for which it must have been healthy before it may take over.
  */
 const waitForBetter = 10
 
@@ -57,7 +55,7 @@ const none: Move = { type: 'none' }
  */
 export class Placement {
   private readonly core: Core
-  /** Has the peers' health reports. Its `candidates` have a record for each peer, with its priority and probation. */
+  /** Has the peers' health reports. */
   private readonly health: Health
   /** Carries out a transfer of leadership. */
   private readonly handover: Handover
@@ -133,7 +131,6 @@ export class Placement {
    * over to such a member, unless an operator had asked it to.
    */
   private judgePredecessor(predecessor: NodeId, leader: NodeId): void {
-    // `record.candidacy` comes from the predecessor's own health reports.
     const record = this.health.candidates.of(predecessor)
     if (record.priority > this.health.priorityOf(leader) && !record.candidacy.wasAskedToTransfer) record.failed()
   }
@@ -209,7 +206,6 @@ export class Placement {
     // changing.
     if (health.condition !== 'healthy' || handover.isInProgress || isJoint(membership)) return undefined
 
-    // `handover.preferred` has the healthy voters that have a priority and have caught up, the best first.
     const better = handover.preferred.filter((id) => health.priorityOf(id) > this.ownPriority && this.reachesAll(id))
     const highest = Math.max(...better.map((id) => health.priorityOf(id)))
     return better.find((id) => {
@@ -222,7 +218,6 @@ export class Placement {
   /** Whether a peer can reach every healthy voter, so that none of them would be cut off if that peer led. */
   private reachesAll(id: NodeId): boolean {
     const { voters } = this.core.status.membership
-    // A report lists as `silent` the members that do not respond to its sender.
     const silent = this.health.peers.reportOf(id)?.silent ?? []
     return !silent.some((other) => voters.includes(other) && isHealthy(this.health.conditionOf(other)))
   }

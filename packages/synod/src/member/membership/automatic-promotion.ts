@@ -6,7 +6,7 @@ import type { MemberCore } from '../base/member-core.ts'
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status'>
 
 /**
- * Decides, on the leader, whether a learner (a member without a vote) may become a voter.
+ * Decides, on the leader, whether a learner may become a voter.
  *
  * The engine wants to promote a new member as soon as its log has caught up. But the engine sees only that the learner
  * stores entries, not whether it is otherwise healthy. So it asks here first, and the same two conditions apply as when
@@ -39,8 +39,8 @@ export class AutomaticPromotion {
     const voters = [...this.core.status.membership.voters, learner]
     const helpsToCommit = (id: NodeId): boolean => conditions[health.conditionOf(id)].votes
 
-    // `spare` returns by how many the helpful voters exceed a quorum. Only the final set of voters is judged, so the
-    // list of `outgoing` voters, which would need a quorum too, is left empty.
+    // Only the final set of voters is judged, so the list of `outgoing` voters, which would need a quorum too, is left
+    // empty.
     const votersBeyondQuorum = health.spare({ voters, outgoing: [] }, helpsToCommit)
     return votersBeyondQuorum >= 0
   }

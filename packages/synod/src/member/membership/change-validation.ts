@@ -10,7 +10,7 @@ export interface ValidationContext {
   readonly membership: Membership
   /** The ID of the disk with which the origin has connected to the leader, if the leader knows it. */
   readonly originDisk: string | undefined
-  /** The maximum number of learners, which are members without a vote. */
+  /** The maximum number of learners. */
   readonly learnersMax: number
 }
 
@@ -18,9 +18,8 @@ export interface ValidationContext {
  * Checks membership changes before the leader passes them to its engine. Returns the first refusal, or else the changes
  * with their contacts completed.
  *
- * A contact is a member's metadata: a JSON text with its name, its addresses and the random ID of its disk. Engines do
- * not look inside a contact, so its rules are checked here. A change may give only some of the fields, and completing
- * the contact means adding the other fields from the member's existing one.
+ * Engines do not look inside a contact (a member's metadata), so its rules are checked here. A change may give only
+ * some of the fields, and completing the contact means adding the other fields from the member's existing one.
  */
 export function validateChanges(
   changes: readonly MembershipChange[],
@@ -37,7 +36,6 @@ export function validateChanges(
     }
     return completed
   } catch (error) {
-    // `Malformed` is thrown for a contact that cannot be parsed.
     if (!(error instanceof Malformed)) throw error
     return { code: 'malformed', message: error.message }
   }

@@ -82,7 +82,6 @@ export class Consents {
     }
     this.lastCommitIndex = commitIndex
 
-    // While the disks are slow, a request expires only when its deadline is `extraPatience` milliseconds in the past.
     const expiredThrough = now - this.core.syncTimes.extraPatience
     const finished = this.awaited.filter(
       ({ change, deadline }) => isInForce(change, status) || deadline <= expiredThrough,

@@ -154,7 +154,6 @@ export class KnownDisks {
       return { code: 'busy', message: `member ${self} does not know member ${hello.from} yet` }
     }
 
-    // `contacts` has each member's metadata, which may record its disk ID.
     const known = diskIn(membership.contacts, hello.from) ?? this.diskOf(hello.from)
     if (known !== undefined && known !== hello.diskId) {
       return { code: 'lost-disk', message: `member ${hello.from} is registered with another disk` }

@@ -182,7 +182,6 @@ export class MembershipChanges {
     const now = this.core.ports.clock.now()
     const state = { type: 'waiting', until: now, why: undefined } as const
     const consentCheck = consentsTo === undefined ? undefined : new QuorumCheck(this.core, this.health, consentsTo)
-    // `patience` is the timeout of a change.
     const deadline = now + this.limits.patience
     this.queue.push({ changes, answer, consentCheck, deadline, state })
     return undefined
@@ -475,9 +474,6 @@ export class MembershipChanges {
   /**
    * Called periodically. Resends a request that the links may have dropped, and fails changes that have timed out.
    * Returns true if any changes are left.
-   *
-   * A change has timed out if its deadline is at or before `expired`. The caller passes a time before `now` to extend
-   * all timeouts while the disks are slow.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const queued = this.queue.slice()

@@ -100,7 +100,6 @@ export class MembershipManager {
     const reporters = this.refusedBy.get(code) ?? new Set()
     reporters.add(by)
     this.refusedBy.set(code, reporters)
-    // In a Byzantine cluster, `believes` requires more reporters than can be faulty.
     if (!believes(core.engine, reporters)) return
 
     if (code === 'removed') {

@@ -24,8 +24,7 @@ interface UnknownPeer {
 }
 
 /**
- * Decides to which peers this member keeps links (connections), and at which addresses. A peer's addresses are in its
- * contact, which is its metadata as a JSON text.
+ * Decides to which peers this member keeps links (connections), and at which addresses.
  *
  * The peers are the members of the newest membership in the log, even before it is committed (§4.1 of Ongaro's thesis
  * on Raft). Two other kinds of peers have temporary links:
@@ -147,7 +146,6 @@ export class PeerSet {
       const peer = this.unknownPeers.get(id)
       if (peer === undefined) continue
       this.unknownPeers.delete(id)
-      // `checkDisk` returns false if the member is known with another disk.
       if (!this.knownDisks.checkDisk(id, peer.disk)) this.requireHandshake(id)
     }
   }

@@ -91,7 +91,6 @@ export class SelfDescription {
     const { state, status } = this.core
     const { diskId } = state
     const { self } = this.core.options
-    // `membership` is the latest one in this member's log, and may not be committed yet.
     const { membership, committedMembership, leader } = status
 
     // Nothing can be published until the member has read its disk and started its consensus engine.
@@ -114,14 +113,13 @@ export class SelfDescription {
         // If the update is discarded, a voter learns of that from the new leader, and then publishes again.
         if (!membership.learners.includes(self)) return
 
-        // A learner (a member without a vote) might never learn of it: a leader ignores a learner until the membership
-        // has the learner's disk ID, and that ID would be discarded with the update. So a learner publishes again after
-        // one retry interval, provided that it knows a leader.
+        // A learner might never learn of it: a leader ignores a learner until the membership has the learner's disk ID,
+        // and that ID would be discarded with the update. So a learner publishes again after one retry interval,
+        // provided that it knows a leader.
         const shouldWait = trigger !== 'retry-timer' || leader === undefined
         if (shouldWait) return this.scheduleRetry()
       }
     } catch (error) {
-      // `mergeContact` throws `Malformed` if the contact is invalid, for example too long.
       if (!(error instanceof Malformed)) throw error
       this.logProblem(error.message)
       return

@@ -5,7 +5,7 @@ import type { LogReport } from '../base/peer-messages.ts'
 type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'faultModel' | 'halt'>
 
 /**
- * Halts a learner (a member without a vote) whose log may contradict that of its cluster.
+ * Halts a learner whose log may contradict that of its cluster.
  *
  * That can happen after most voters have lost data, for example because their volumes were restored from old copies.
  * The cluster may then recover from the best log that a voter has left. A learner's log is not considered, so the
@@ -55,7 +55,6 @@ export class LearnerCheck {
     // In generation 0, there has never been a recovery. A Byzantine cluster has none at all.
     if (generationOf(status.term) === 0 || faultModel.isByzantine) return
 
-    // `snapshotAt` takes no snapshot. It only describes the log at an index, including that entry's term.
     const lastCommitted = engine.snapshotAt(status.decided)
     this.check(lastCommitted.term, status.decided)
   }

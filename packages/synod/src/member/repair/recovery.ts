@@ -318,7 +318,7 @@ export class Recovery {
     return isStillInLog && this.termAt(decided) !== decidedTerm
   }
 
-  /** Returns the term of a committed entry. `snapshotAt` only describes that position, and takes no snapshot. */
+  /** Returns the term of a committed entry. */
   private termAt(index: Index): Term {
     return this.core.engine.snapshotAt(index).term
   }

@@ -86,7 +86,6 @@ export class RepairProgress {
     const { health } = this.parts
     if (status.leader !== undefined || acceptsRecovery(this.core)) return undefined
 
-    // `spare` counts the voters that meet the condition, and subtracts the size of a quorum.
     const intactBeyondQuorum = health.spare(status.membership, (id) => health.conditionOf(id) !== 'repairing')
     if (intactBeyondQuorum >= 0) return undefined
 

@@ -34,7 +34,6 @@ export class ForwardedBatches {
   /** The term to which `outcomes` belongs. */
   private outcomesTerm: Term = 0
 
-  /** `admission` passes a batch to the consensus engine, unless that is overloaded. */
   constructor(core: Core, admission: Admission) {
     this.core = core
     this.admission = admission

@@ -234,8 +234,7 @@ export class ProposalQueue<Context> {
     slices: Slice<Context>[] = [],
   ): Slice<Context>[] {
     const isShedding = this.shedding.isActive(now)
-    // `bytesBehind` is the total size of the operations that are queued after one. Passing over a write whose client
-    // still waits helps only if those can fill the batch instead.
+    // Passing over a write whose client still waits helps only if the operations behind it can fill the batch instead.
     const mayShed = (bytesBehind: number): boolean => isShedding && bytesBehind >= bytesMax
     const findDropReason: Inspector<Context, DropReason | undefined> = (context, arrival, bytesBehind) =>
       this.reasonToDrop(context, now - arrival, mayShed(bytesBehind))
@@ -306,8 +305,7 @@ export class ProposalQueue<Context> {
     deferral: Milliseconds = 0,
   ): DropReason | undefined {
     const { hooks, options, syncTimes } = this.core
-    // The option `patience` is the request timeout. While disks are slow, it is extended by `extraPatience`. That is
-    // costly to compute, so it is read only once the plain timeout has passed.
+    // `extraPatience` is costly to compute, so it is read only once the plain timeout has passed.
     const requestTimeout = options.proposals.patience
     const overdue = waited - deferral - requestTimeout
     const isOverdue = overdue >= 0 && overdue >= syncTimes.extraPatience

@@ -58,10 +58,6 @@ interface Pending<Context> {
   /**
    * The batch's operations (`bytes`) and their callers (`contexts`). Undefined once those were answered, or put back in
    * the queue.
-   *
-   * A draft has up to three sections. First comes a _preface_, one operation that the host program may add to every
-   * batch. The host's internal operations, such as lease expiries, follow from `internalStart`, and the clients'
-   * operations from `clientStart`.
    */
   draft: Draft<Context> | undefined
   readonly command: Command
@@ -91,8 +87,8 @@ interface InFlight<Context> {
  * Takes the writes of this member's clients through consensus, and tracks each until it is decided or known to be lost.
  *
  * 1. `submit` queues an operation, which is one write. Its `Context` identifies the client that waits for it.
- * 2. At the end of the tick (one turn of the event loop), `flush` groups the queued operations into a batch, which
- *    becomes one log entry. A leader gives the batch to its consensus engine. A follower forwards it to the leader.
+ * 2. At the end of the tick, `flush` groups the queued operations into a batch, which becomes one log entry. A leader
+ *    gives the batch to its consensus engine. A follower forwards it to the leader.
  * 3. When the batch is decided, the apply loop calls `decided` to learn which clients wait for it.
  *
  * A batch is bound to one term: the leader of that term proposes it in that term or never. Once an entry of a later
@@ -229,7 +225,6 @@ export class Proposals<Context> implements RequestTracker {
     // Step 3: remember the batch until it is decided, and send it to the leader if that is another member.
     const bytes = inFlight.bytes + draft.bytes.length
     const departure = { at: now, batches: inFlight.batches + 1, bytes, commitIndex: status.decided }
-    // `applyTime.total` is how long the state machine has worked since the member started.
     const flight = this.window.depart(now, bytes, applyTime.total)
     const pending = { draft, command, term, receiver, departure, flight, forwardedAt: now, isTaken: false }
     assert(!this.pending.has(command.sequence), 'no batch is proposed twice')
@@ -253,10 +248,7 @@ export class Proposals<Context> implements RequestTracker {
     return this.window.isCongested(now) ? congestedSplit * this.limits.undecided : this.limits.undecided
   }
 
-  /**
-   * The latency that this member's own disk and the links explain. `roundTripsVia` adds two round trips: the one to the
-   * receiver, and the one to the farthest voter.
-   */
+  /** The latency that this member's own disk and the links explain. */
   private unavoidableLatency(receiver: NodeId): Milliseconds {
     const phases = this.core.faultModel.isByzantine ? byzantinePhases : 1
     return phases * (this.syncTime() + roundTripsVia(this.core, receiver))
@@ -350,8 +342,8 @@ export class Proposals<Context> implements RequestTracker {
       return
     }
 
-    // `backlog` is how long the link's oldest message has been in transit. If that message is about as old as this
-    // batch, or older, the batch is probably still queued on the link and not lost.
+    // If the link's oldest message is about as old as this batch, or older, the batch is probably still queued on the
+    // link and not lost.
     const sinceForwarded = now - pending.forwardedAt
     if (links.backlog(pending.receiver) > sinceForwarded - options.retry / 2) return
 
@@ -439,8 +431,7 @@ export class Proposals<Context> implements RequestTracker {
   private recordTimings(draft: Draft<Context>, departure: Departure, now: Milliseconds): void {
     const { timings } = this
     const { arrivals, internalStart, clientStart } = draft
-    // `opened` is when the batch's oldest operation arrived. `arrivals` has that time for each operation. The oldest is
-    // the first of either the internal section or the clients' section.
+    // The oldest operation is the first of either the internal section or the clients' section.
     timings.opened = Math.min(arrivals[internalStart.index] ?? now, arrivals[clientStart.index] ?? now)
     timings.proposed = departure.at
     timings.decided = now
@@ -506,14 +497,11 @@ export class Proposals<Context> implements RequestTracker {
   /**
    * Called by the retry timer. Resends batches that the links may have dropped, and fails the operations that have
    * timed out. Returns true if any operations or batches are left.
-   *
-   * A batch has timed out if its deadline is at or before `expired`. The caller passes a time before `now` to extend
-   * all timeouts while the disks are slow.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const { term, leading } = this.core.status
     for (const pending of this.pending.values()) {
-      // `patience` is the request timeout. A batch that times out stays pending, because it may still be decided.
+      // A batch that times out stays pending, because it may still be decided.
       const hasTimedOut = pending.departure.at + this.limits.patience <= expired
       if (hasTimedOut && pending.draft !== undefined) {
         this.fail(

@@ -176,7 +176,6 @@ export class Reads<Context> implements RequestTracker {
     this.wantsProbe = false
     const id = this.nextId()
     const sentAt = this.core.ports.clock.now()
-    // `roundTripsVia` is a round's travel time: to the leader and back, and to the farthest voter and back.
     const dueAt = sentAt + this.retry + roundTripsVia(this.core, leader)
     this.rounds.set(id, { lastRead: this.lastReadNumber, leader, term, sentAt, dueAt })
 
@@ -307,7 +306,6 @@ export class Reads<Context> implements RequestTracker {
     const oldest = covered[0]
     if (oldest === undefined) return
 
-    // `opened`, `asked` and `confirmed` are the times of the oldest read's arrival, the request and the response.
     const oldestArrival = oldest.deadline - this.patience
     this.confirmed.push({
       opened: oldestArrival,
@@ -375,8 +373,7 @@ export class Reads<Context> implements RequestTracker {
 
   /**
    * Called by the retry timer. Handles overdue rounds, and fails the reads whose deadline is at or before the time
-   * `expired`. That time is normally `now`, but is earlier while the disks are slow, so that reads get more time.
-   * Returns true if it needs to be called again.
+   * `expired`. Returns true if it needs to be called again.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     for (const [id, round] of this.rounds) {

@@ -36,7 +36,6 @@ export class Requests {
     // After any timer has fired, the member sends all requests that are due. So a tracker that wants to send requests
     // later only needs to wake the member at that time. It does so with the timer `departure`, which has no action.
     core.timers.on('departure', () => undefined)
-    // The retry timer has the name `repeat`.
     core.timers.on('repeat', (now) => this.retryAndExpire(now))
   }
 

@@ -71,9 +71,9 @@ export function loadFiles(
 
   // Finishes the sink, unless there was a problem, and reports the outcome.
   const conclude = (snapshot: SnapshotId): void => {
-    // The sink may have lengthy work to do before it can finish. Each call of `prepare` does one step of it, and
-    // returns true if more remain. The event loop must run between two steps. The only asynchronous service available
-    // here is the disk, so the next step waits for a cheap disk call, whose result is ignored.
+    // The sink may have lengthy work to do before it can finish. The event loop must run between two steps of that. The
+    // only asynchronous service available here is the disk, so the next step waits for a cheap disk call, whose result
+    // is ignored.
     if (problem === undefined && sink.prepare?.() === true) return disk.size(names[0] ?? '', () => conclude(snapshot))
 
     problem ??= dataErrorOf(() => sink.finish())

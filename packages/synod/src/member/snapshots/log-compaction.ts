@@ -93,7 +93,7 @@ export class LogCompaction {
     // Such entries are _obsolete_, and a snapshot should replace them soon.
     const hasObsoleteEntries = (this.core.machine.obsoleteThrough ?? 0) > lastSnapshotIndex
     const isUrgent = entries > 0 && (hasObsoleteEntries || this.isReplayLong())
-    // `due` compares the new entries and journal bytes with this fraction of their limits. With 0, it is due at once.
+    // With the fraction 0, a snapshot is due at once.
     const fraction = isUrgent ? 0 : this.dueFraction
     if (!this.taker.due(entries, this.journal.position - this.journalPositionAtSnapshot, fraction)) return
 
@@ -160,7 +160,6 @@ export class LogCompaction {
   removeSuperseded(snapshot: SnapshotId | undefined): void {
     const { engine } = this.core
     const { compacted, repairing } = engine.status
-    // `clear` deletes the files that this snapshot replaces, and not the snapshot itself.
     if (snapshot !== undefined) this.store.clear(snapshot)
 
     // `cut` releases the segments that are no longer needed. It has to be repeated after a restart: a released segment
@@ -207,13 +206,11 @@ export class LogCompaction {
   private keptAfter(snapshot: SnapshotId): Index {
     const { options } = this.core
     const { keepEntries, keepBytes } = options.snapshots
-    // Compacting up to `indexWithin(bytes)` leaves at most that many bytes of the journal, if that is possible.
     const oldestAllowed = Math.max(
       snapshot.index - keepEntries,
       this.journal.segments.indexWithin(keepBytes, this.journal.position),
     )
 
-    // Compacting up to `indexBefore(bytes)` leaves at least that many bytes.
     const recent = this.journal.segments.indexBefore(alwaysKeptFraction * keepBytes, this.journal.position)
     return Math.max(oldestAllowed, Math.min(recent, this.reachedByAll()))
   }
@@ -228,7 +225,6 @@ export class LogCompaction {
     if (!status.leading) return Infinity
 
     const peers = membersOf(status.membership).filter((id) => id !== options.self)
-    // `reached` says how much of the log a peer has.
     return Math.min(...peers.map((id) => status.reached?.(id) ?? 0))
   }
 

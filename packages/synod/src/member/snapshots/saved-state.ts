@@ -58,7 +58,6 @@ export class SavedStates {
     // The machine knows all changes only since the version `oldest`, so an earlier state cannot be a base.
     if (newest.version < increments.oldest || newest.files >= filesMax) return undefined
 
-    // `wholeBytes` is the size that a whole snapshot would have now.
     const areFilesSmallEnough = newest.bytes <= 2 * increments.wholeBytes
     return areFilesSmallEnough || now < this.incrementalUntil ? newest : undefined
   }

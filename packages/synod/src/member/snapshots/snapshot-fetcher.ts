@@ -138,7 +138,6 @@ export class SnapshotFetcher {
     const { turns } = this
 
     if (turns !== undefined) {
-      // `stallFactor` grows each time that a sender stalls, so that later senders get more time.
       this.endTurnIfSlow(fetching, turns, timeWithoutProgress >= stallTime * turns.stallFactor, now)
     } else if (timeWithoutProgress >= stallTime) {
       // Outside a Byzantine cluster, `other` is normally a new leader. It may have the same file, so the fetch keeps
@@ -185,7 +184,7 @@ export class SnapshotFetcher {
     const { from, requests, total } = fetching
     const { at, inFlight } = present(requests.shift(), 'chunks arrive only after a request')
 
-    // `windowAfter` estimates how many requests keep the link busy, from how long this one took. Two more are a margin.
+    // The two extra requests are a margin.
     const needed = 2 + windowAfter(inFlight, ports.clock.now() - at, links.roundTrip(from))
 
     // A peer with an earlier release ignores a request while it serves another, so it gets only one at a time.
@@ -248,7 +247,7 @@ export class SnapshotFetcher {
 
   private writeFailed(fetching: Fetching, error: DiskError): void {
     const { clock, log } = this.core.ports
-    // `lacks` names a resource that has run out, such as space. Any other error is fatal.
+    // Any error but a shortage is fatal.
     if (error.lacks === undefined) {
       this.core.diskFailed(error)
       return

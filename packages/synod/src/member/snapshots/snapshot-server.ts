@@ -62,7 +62,7 @@ export class SnapshotServer {
       return
     }
 
-    // `served` lists the files that peers are fetching, so that those are not deleted meanwhile.
+    // The file must not be deleted while the peer fetches it.
     this.store.served.asked(name, index, now)
 
     // A peer that starts over after the last byte has found its copy damaged. The damage may be on this member's disk.

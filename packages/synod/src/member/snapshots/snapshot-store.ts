@@ -10,8 +10,8 @@ import { ServedSnapshots } from './served-snapshots.ts'
 import { SnapshotFiles, snapshotName } from './snapshot-files.ts'
 
 /**
- * The parts of a member that are needed to store, take, serve and fetch snapshots. `machine` is its state machine, and
- * `transmit` sends a message to a peer. The consensus engine is not among them.
+ * The parts of a member that are needed to store, take, serve and fetch snapshots. The consensus engine is not among
+ * them.
  */
 export interface SnapshotHost extends Pick<
   MemberCore,
@@ -107,13 +107,11 @@ export class SnapshotStore {
     // is wrong.
     const names = this.files.of(snapshot) ?? [snapshotName(snapshot)]
     const parts = { names, membership: snapshot.membership }
-    // `install` returns the sink through which the files' contents replace the machine's state.
     loadFiles(ports.disk, ports.checksum, parts, machine.install(snapshot.index), (outcome) => {
       if (outcome instanceof Incompatible) return this.core.halt({ code: 'incompatible', message: outcome.message })
       if (isError(outcome)) return done(outcome)
 
-      // The loaded state becomes the base for the next incremental snapshot. `version` is the machine's own number for
-      // that state, such as the store's revision. `bytes` and `files` are the total size and the number of its files.
+      // The loaded state becomes the base for the next incremental snapshot.
       const { snapshot: position, bytes, files } = outcome
       this.saved.save({ position, version: this.saved.increments?.version ?? 0, bytes, files })
       done(position)
@@ -143,9 +141,7 @@ export class SnapshotStore {
    * journal has durably recorded `newest`, or else a restart could still need those files.
    */
   clear(newest: SnapshotId): void {
-    // `supersede` forgets the snapshots that no peer needs any more, and returns the file names of the rest.
     const neededByPeers = this.served.supersede(newest.index, this.core.ports.clock.now())
-    // `superseded` never lists the files of the next incremental snapshot's base (`saved.position`).
     for (const name of this.files.superseded(newest, this.saved.position)) {
       if (!neededByPeers.has(name)) this.remove(name)
     }

@@ -51,8 +51,6 @@ const syncShare = 1 / 64
  * Meanwhile, the snapshot may be cancelled or abandoned, which clears `taking`. So each disk callback first checks that
  * its snapshot is still the one in `taking`.
  *
- * A snapshot is either whole, or incremental: it then has only the changes since an earlier one.
- *
  * Some state machines, such as SQLite's, keep their state in files of their own (`machine.stored`). For those, taking a
  * snapshot only means syncing their files (`syncOwnFiles`). A snapshot file is written only if a peer needs a copy.
  */
@@ -62,10 +60,7 @@ export class SnapshotTaker {
   /** The number of steps in all snapshots so far. It grows while the disk makes progress. */
   steps = 0
   private readonly core: SnapshotHost
-  /**
-   * The snapshot files, not the key-value store. `store.saved` knows the newest saved state, and decides whether the
-   * next snapshot can build on it. `store.served` knows which snapshots peers are fetching.
-   */
+  /** The snapshot files, not the key-value store. */
   private readonly store: SnapshotStore
   private readonly events: TakerEvents
   private taking: Taking | undefined
@@ -138,10 +133,8 @@ export class SnapshotTaker {
    */
   take(snapshot: SnapshotId): void {
     const { ports, machine, digests } = this.core
-    // `increments` lists the machine's changes `since` an earlier version. It is undefined if snapshots must be whole.
     const { increments } = this.store.saved
     if (machine.stored !== undefined) {
-      // `stored.index` is the last log entry that the machine's own files include.
       if (machine.stored.index < snapshot.index) machine.stored.save(snapshot.index)
       // If the index is still behind, the save has failed, and has halted the member.
       if (machine.stored.index < snapshot.index) return

@@ -59,7 +59,7 @@ export class Snapshots<Message> {
   ) {
     this.core = core
     this.store = new SnapshotStore(core)
-    // Both events may call the engine. `afterEngineCall` then handles whatever the engine has produced.
+    // Both events may call the engine.
     this.taker = new SnapshotTaker(core, this.store, {
       taken: (snapshot) => {
         leadership.snapshotSaved()

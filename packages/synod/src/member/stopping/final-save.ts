@@ -12,13 +12,8 @@ export type FinalSaveCore = Pick<
 
 export interface FinalSaveParts {
   readonly applyLoop: Pick<ApplyLoop<never>, 'end'>
-  /**
-   * `probe` asks the leader how far it has committed, as a linearizable read would. The response is a _read index_.
-   * `confirmations.count` is the number of responses so far, and `confirmations.index` is the highest read index.
-   */
   readonly reads: Pick<Reads<never>, 'probe' | 'confirmations'>
   readonly health: Pick<Health, 'conditionOf' | 'spare'>
-  /** `compaction` starts a snapshot, and `taker` writes it. */
   readonly snapshots: Pick<Snapshots<never>, 'taker' | 'compaction'>
   readonly space: { readonly hasSpaceHere: boolean }
 }
@@ -261,12 +256,10 @@ export class FinalSave {
     const { applyTime, syncTimes } = this.core
     if (this.stage === 'finished') return
 
-    // `steps` grows while a snapshot is being written, and `applyTime.total` while entries are being applied.
     const progress = `${this.stage} ${this.parts.snapshots.taker.steps} ${applyTime.total}`
     this.stalledFor = progress === this.lastProgress ? this.stalledFor + checkInterval : 0
     this.lastProgress = progress
 
-    // `extraPatience` is the time that is added to every timeout while the disks are known to be slow.
     if (this.stalledFor < stallTime + syncTimes.extraPatience) {
       this.watchProgress()
       return

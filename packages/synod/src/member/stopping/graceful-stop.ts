@@ -14,10 +14,7 @@ interface Parts extends FinalSaveParts {
   readonly requests: Pick<Requests, 'areOutstanding'>
   readonly snapshots: Pick<Snapshots<never>, 'saveStored' | 'taker' | 'compaction'>
   readonly disk: Pick<DiskManager<unknown>, 'journal'>
-  /**
-   * Watermarks record how far the members' journals have got, which exposes a data directory that was replaced by an
-   * older copy. Returns undefined until the directory has been read, or if watermarks are turned off.
-   */
+  /** Returns undefined until the directory has been read, or if watermarks are turned off. */
   watermarks(): Watermarks | undefined
 }
 
@@ -66,8 +63,8 @@ export class GracefulStop {
     const { state } = this.core
     if (this.callbacks.length === 0) return
 
-    // `reverted` means that the data directory has turned out to be an older copy. The process must not end before that
-    // is recorded on disk. The member then halts, and `halted` completes the stop.
+    // The process must not end before a revert is recorded on disk. The member then halts, and `halted` completes the
+    // stop.
     if (state.lifecycle.type === 'reverted') return
 
     if (state.runsEngine) {
@@ -91,7 +88,6 @@ export class GracefulStop {
 
     // Through a hook, the application may report requests of its own.
     const hasRequests = requests.areOutstanding || hooks.hasRequests?.() === true
-    // `allows.stopping` is false while committed entries are still being applied.
     return !leadership.needsSuccessor && !hasRequests && state.allows.stopping
   }
 
