@@ -231,6 +231,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     const operations = filter === undefined ? readTrustedEntry(bytes) : filter.admit(index, bytes, this.state)
     if (operations === undefined) return failAll(contexts, refusedError)
 
+    assert(contexts === undefined || contexts.length === operations.length, 'each operation has its own context')
     this.stage = { type: 'inEntry', index, operations, contexts, done: 0, inputs: undefined }
     return this.proceed(control)
   }
@@ -292,6 +293,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     } catch (error) {
       // A postponed operation is waiting for a vote. It has changed nothing, and is performed again in a later step.
       if (!(error instanceof Postponed)) throw error
+      assert(this.parts.guard?.isWaiting === true, 'an operation is postponed only while the members vote')
     }
 
     const hasMigrated = index === state.lastMigrationIndex

@@ -209,6 +209,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     const { state, machine, options, applyTime } = this.core
     const { proposals } = this.parts
 
+    assert(state.stage.type === 'idle', 'an entry begins only when the loop is idle')
     // This runs for every entry, so the message is built only if the check fails.
     if (index !== state.applied + 1) assert(false, `decisions are applied in order: ${index} after ${state.applied}`)
 
@@ -279,6 +280,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     applyTime.stop()
 
     if (!state.runsEngine) return
+    assert(index === state.applied + 1, 'an entry counts as applied only after its last step')
 
     if (hasMoreSteps) {
       // Schedule the next step, unless the state machine is blocked. In that case, it wakes the loop itself.
@@ -362,6 +364,7 @@ export class ApplyLoop<Context> implements ApplyControl {
   installed(snapshot: SnapshotId): void {
     const { core, parts } = this
     if (!core.state.runsEngine) return
+    assert(core.state.stage.type === 'installing', 'the state is replaced only while the loop waits for that')
 
     this.becomeIdle()
     this.startAfter(snapshot)

@@ -11,7 +11,7 @@
  *
  * @module
  */
-import type { Index } from '../../core/index.ts'
+import { assert, type Index } from '../../core/index.ts'
 import type { CommandContext } from '../contract/command-context.ts'
 import type { Place } from '../contract/guard.ts'
 import { handlersOf } from '../declared/handlers.ts'
@@ -155,6 +155,7 @@ export class CommandRunner {
   /** Runs the user's code as the next command, and commits its change unless that is rejected. */
   runUserCode(entry: Entry, transaction: Transaction, change: (context: CommandContext<unknown>) => unknown): Outcome {
     const { withInputs } = this.parts
+    assert(!transaction.isClosed, 'each attempt of a command has a new transaction')
 
     let answer: unknown
     const thrown = this.attemptChange(transaction, () => {
@@ -214,6 +215,7 @@ export class CommandRunner {
     }
 
     const thrown = guard === undefined ? attempt() : guard.outcomeOf(this.state.commands, attempt, place)
+    assert(thrown !== undefined || isAttempted, 'the guard accepts a command only after it has attempted it')
     if (thrown !== undefined && isAttempted) this.state.storage.rollback()
 
     // A vote has begun. Give the command number back, because the command will take it again after the vote.

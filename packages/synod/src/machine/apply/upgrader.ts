@@ -1,4 +1,4 @@
-import type { Index } from '../../core/index.ts'
+import { assert, type Index } from '../../core/index.ts'
 import type { CommandHost, CommandRunner } from './command-runner.ts'
 import type { UpgradeOperation, WayOfExecution } from '../log/operations.ts'
 import type { Thrown } from '../values/outcome.ts'
@@ -41,6 +41,7 @@ export class Upgrader {
    */
   upgrade(entry: Entry, { version, time, kind, execution }: UpgradeOperation): void {
     const { code, guard, observer } = this.parts
+    assert(version > this.state.version, 'an upgrade leads to a later version')
 
     // Case 3. It skips both checks of this member's code: `checkKind` here, and `hasMigration` below.
     const isKnownToFail = this.state.commands > 0 && guard?.isRejected(this.state.commands + 1) === true

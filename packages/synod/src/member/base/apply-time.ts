@@ -1,4 +1,4 @@
-import type { Clock, Milliseconds } from '../../core/index.ts'
+import { assert, type Clock, type Milliseconds } from '../../core/index.ts'
 
 /** The length of a time slice: how long the state machine may block the event loop before it has to pause. */
 export const sliceMs = 15
@@ -37,6 +37,7 @@ export class ApplyTime {
   }
 
   start(): void {
+    assert(!this.isRunning, 'a call into the state machine begins only when the previous one has ended')
     this.callStartedAt = this.clock.now()
   }
 

@@ -215,6 +215,7 @@ export class OperationQueue<Context> {
     this.bytes -= bytes
     if (bucket.firstIndex < bucket.contexts.length) return
 
+    assert(bucket.start === bucket.end, 'a bucket has one context for each of its operations')
     this.buckets.shift()
     if (bucket.bytes.length <= spareBytesMax) this.spareBuffer = bucket.bytes
   }

@@ -329,6 +329,8 @@ export class Proposals<Context> implements RequestTracker {
   private forward(pending: Pending<Context>): void {
     // The oldest batch that is still pending. The leader may forget what it has done with all earlier ones.
     const lowest = this.pending.keys().next().value ?? pending.command.sequence
+    assert(lowest <= pending.command.sequence, 'batches are pending in the order of their sequence numbers')
+
     this.core.transmit(pending.receiver, { type: 'forward', term: pending.term, lowest, command: pending.command })
   }
 
@@ -408,6 +410,9 @@ export class Proposals<Context> implements RequestTracker {
    * undefined if none does: they may have timed out, or the batch may date from before a restart.
    */
   decided(command: Command): readonly Context[] | undefined {
+    assert(command.origin === this.core.options.self, 'only this member’s own batches are pending here')
+    assert(this.applying === undefined, 'a batch is reported as applied before the next one is decided')
+
     const pending = this.pending.get(command.sequence)
     if (pending === undefined) return undefined
 
@@ -419,6 +424,8 @@ export class Proposals<Context> implements RequestTracker {
 
     const now = this.core.ports.clock.now()
     const draft = this.detachDraft(pending)
+    assert(this.pending.size > 0 || this.pendingOperations.count === 0, 'an operation in flight has a pending batch')
+
     this.pipeline.batchDecided(pending.receiver, pending.departure, now)
     if (draft === undefined || draft.contexts.length === 0) return undefined
 
@@ -477,6 +484,8 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   private requeue(lost: Pending<Context>): void {
+    assert(!this.pending.has(lost.command.sequence), 'operations are queued again only once their batch is given up')
+
     const draft = this.detachDraft(lost)
     if (draft !== undefined) this.queue.putBack(draft)
   }
