@@ -115,7 +115,11 @@ export class CommandRunner {
 
     return this.runUserCode(entry, transaction, (context) => {
       // The command comes straight from a client. No member has checked it yet.
-      const { name, input } = checkSignedCall(handlersOf(code.machine)?.at(this.state.version), 'commands', decodeValue(text))
+      const { name, input } = checkSignedCall(
+        handlersOf(code.machine)?.at(this.state.version),
+        'commands',
+        decodeValue(text),
+      )
       return this.state.storage.apply(input === undefined ? [name] : [name, input], context)
     })
   }

@@ -20,7 +20,11 @@ export interface CheckedCall {
  *
  * Throws if the call is refused. The caller treats that error as if the command itself had thrown it.
  */
-export function checkSignedCall(handlers: Handlers | undefined, kind: 'commands' | 'queries', call: unknown): CheckedCall {
+export function checkSignedCall(
+  handlers: Handlers | undefined,
+  kind: 'commands' | 'queries',
+  call: unknown,
+): CheckedCall {
   const [givenName, input] = call as readonly unknown[]
   // A name that is not a string is treated as an unknown name.
   const name = typeof givenName === 'string' ? givenName : ''

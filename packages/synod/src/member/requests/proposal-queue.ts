@@ -129,7 +129,8 @@ export class ProposalQueue<Context> {
 
   /** Whether the operations do not fit in one batch of this size. */
   exceeds(batchBytes: number): boolean {
-    const hasSecondBucket = this.internal.bucketCount > 1 || this.clients.bucketCount > 1 || this.deferred.bucketCount > 1
+    const hasSecondBucket =
+      this.internal.bucketCount > 1 || this.clients.bucketCount > 1 || this.deferred.bucketCount > 1
     return hasSecondBucket || this.nextBytes > batchBytes
   }
 

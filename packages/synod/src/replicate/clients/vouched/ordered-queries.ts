@@ -1,5 +1,12 @@
 import { Rejected, type Index } from '../../../core/index.ts'
-import { checkSignedCall, answerText, asThrowable, decodeValue, handlersOf, missingOutcome } from '../../../machine/index.ts'
+import {
+  checkSignedCall,
+  answerText,
+  asThrowable,
+  decodeValue,
+  handlersOf,
+  missingOutcome,
+} from '../../../machine/index.ts'
 import { outcomesLengthMax, outcomeText, readQueryBatch, thrownOf } from '../../../machine/index.ts'
 import { readContact, signerIn } from '../../../member/index.ts'
 import { callQuery } from '../../calls/run-query.ts'
@@ -61,7 +68,11 @@ export class OrderedQueries {
   private runUserQuery(query: string): unknown {
     const { code, version, storage, position } = this.replica.machine.state
     // Find the query's handler in the version of the machine that the cluster runs, and validate its input.
-    const { name, handler, input } = checkSignedCall(handlersOf(code.machine)?.at(version), 'queries', decodeValue(query))
+    const { name, handler, input } = checkSignedCall(
+      handlersOf(code.machine)?.at(version),
+      'queries',
+      decodeValue(query),
+    )
 
     return callQuery(name, handler, storage.state, input, { position })
   }
