@@ -10,12 +10,13 @@ export function canUse(program: string): boolean {
 }
 
 /** The options with which Playwright starts the machine's Chromium. Throws if there is none. */
-export function chromiumOptions(): { executablePath: string } {
+export function chromiumOptions(): { executablePath: string; args: string[] } {
   const executablePath = findProgram('chromium-headless-shell') ?? findProgram('chromium')
   if (executablePath === undefined)
     throw new Error('The browser tests need Chromium. Put chromium-headless-shell or chromium on the PATH.')
 
-  return { executablePath }
+  // Without a graphics card, Chromium would emulate one, which costs more than drawing directly.
+  return { executablePath, args: ['--disable-gpu', '--disable-software-rasterizer'] }
 }
 
 function findProgram(name: string): string | undefined {

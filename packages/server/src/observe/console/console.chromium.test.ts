@@ -1,9 +1,8 @@
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { chromium, type Browser, type Locator, type Page } from 'playwright'
-import { build } from 'vite'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { chromiumOptions } from '../../../../../scripts/programs.ts'
+import { refreshPages } from '../../../test/fixtures/built-pages.ts'
 import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
 import { synodVersion } from '../../base/version.ts'
 
@@ -23,8 +22,7 @@ let browser: Browser
 let cluster: RealCluster
 
 beforeAll(async () => {
-  const root = join(import.meta.dirname, '../../../../web')
-  await build({ configFile: join(root, 'vite.console.config.ts'), root, logLevel: 'error' })
+  await refreshPages('console')
   browser = await chromium.launch(chromiumOptions())
 
   cluster = await new RealCluster({ console: 'write', bcryptCost: 4 }).start(3)

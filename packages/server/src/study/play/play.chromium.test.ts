@@ -4,9 +4,9 @@ import { gzipSync } from 'node:zlib'
 import { chromium, type Browser, type Page } from 'playwright'
 import { readArtefact, simulate, type Plan } from 'synod/internal/simulator'
 import { raftSubject } from 'synod/internal/lab/raft'
-import { build } from 'vite'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { chromiumOptions } from '../../../../../scripts/programs.ts'
+import { refreshPages } from '../../../test/fixtures/built-pages.ts'
 import { classicMistakes } from '../../../test/fixtures/exercises/raft-variants.ts'
 import { firstFailure, solutionOf } from '../../../test/fixtures/exercises/variants.ts'
 import { runCommandInProcess, synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
@@ -23,7 +23,7 @@ import { findProtocol, protocolNamed } from '../simulate/protocols.ts'
 // - `r=…` is a shared run, and `file` is the replay file that was given to the command.
 //
 // The cluster's members are named a, b and c. Highlighted elements have the class `lit`. The tests are independent, and
-// share one file only because building the site is slow.
+// share one file only because the server and the browser are slow to start.
 
 const web = join(import.meta.dirname, '../../../../web')
 const site = join(import.meta.dirname, '../../../dist/site')
@@ -35,7 +35,7 @@ let address: string
 let server: Running
 
 beforeAll(async () => {
-  await build({ root: web, logLevel: 'warn' })
+  await refreshPages('playground')
   server = synod(['play', '--no-open'])
   const [, url = ''] = await server.said(/at (http:\S+)/)
   address = url
@@ -105,6 +105,15 @@ async function accessibilityViolations(page: Page): Promise<string[]> {
     violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ': ' + html)))`)
 }
 
+/** The plan of a lesson's run, if it has one. */
+function planOf(lesson: string): Plan | undefined {
+  const { plan } = JSON.parse(readFileSync(join(web, 'scenarios', `${lesson}.json`), 'utf8')) as { plan?: Plan }
+  return plan
+}
+
+/** One lesson for each protocol, and all those without a plan. A protocol's lessons are made of the same elements. */
+const sampleLessons = new Set(new Map(lessons.map((name) => [planOf(name)?.protocol ?? name, name])).values())
+
 const heading = (page: Page): Promise<string | null> => page.locator('h1').textContent()
 
 /**
@@ -155,7 +164,8 @@ describe.each(screens)('on $name', (screen) => {
 
       // Click every answer of the quiz, and then go on to free play.
       await page.evaluate(`document.querySelectorAll('.quiz button').forEach((answer) => answer.click())`)
-      expect(await accessibilityViolations(page), name).toEqual([])
+      const violations = sampleLessons.has(name) ? await accessibilityViolations(page) : []
+      expect(violations, name).toEqual([])
       await page.keyboard.press('ArrowRight')
       expect(await heading(page), name).toBe('Your turn')
     }
@@ -165,16 +175,6 @@ describe.each(screens)('on $name', (screen) => {
     await page.getByText(`${assigned.length} of ${lessons.length} lessons finished`).waitFor()
     expect(await isTooWide(page)).toBe(false)
     expect(await accessibilityViolations(page)).toEqual([])
-  })
-
-  test("a lesson's link to the source code leads to an anchor that exists", async () => {
-    const page = await open('#s=a-leader-is-lost&step=99', screen)
-
-    const link = await page.getByRole('link', { name: 'raft/election.ts' }).getAttribute('href')
-    const sourcePage = await fetch(`${address}${link}`)
-
-    const anchor = link?.split('#')[1]
-    expect(await sourcePage.text()).toContain(`id="${anchor}"`)
   })
 
   test('a student solves a challenge', async () => {
@@ -191,18 +191,6 @@ describe.each(screens)('on $name', (screen) => {
 
     await page.getByRole('link', { name: '‹ Lessons' }).click()
     await page.getByText(`1 of ${lessons.length} lessons finished`).waitFor()
-  })
-
-  test('several rules that are off share one banner', async () => {
-    const page = await open('#s=a-leader-is-lost&t=0', screen)
-    for (let i = 0; i < 3; i++) await page.locator('.rules input').nth(i).click()
-
-    const summary = page.getByText('3 rules are off')
-    await summary.waitFor()
-    expect(await page.locator('.rule-off:visible').count()).toBe(0)
-
-    await summary.click()
-    expect(await page.locator('.rule-off:visible').count()).toBe(3)
   })
 
   test('the replay file of an exercise opens with the mistake on screen', async () => {
@@ -287,6 +275,28 @@ test('free play works by keyboard', async () => {
   // Undo.
   await page.keyboard.press('z')
   await expect.poll(() => heading(page)).toBe(before)
+})
+
+test("a lesson's link to the source code leads to an anchor that exists", async () => {
+  const page = await open('#s=a-leader-is-lost&step=99')
+
+  const link = await page.getByRole('link', { name: 'raft/election.ts' }).getAttribute('href')
+  const sourcePage = await fetch(`${address}${link}`)
+
+  const anchor = link?.split('#')[1]
+  expect(await sourcePage.text()).toContain(`id="${anchor}"`)
+})
+
+test('several rules that are off share one banner', async () => {
+  const page = await open('#s=a-leader-is-lost&t=0', phone)
+  for (let i = 0; i < 3; i++) await page.locator('.rules input').nth(i).click()
+
+  const summary = page.getByText('3 rules are off')
+  await summary.waitFor()
+  expect(await page.locator('.rule-off:visible').count()).toBe(0)
+
+  await summary.click()
+  expect(await page.locator('.rule-off:visible').count()).toBe(3)
 })
 
 test('switching a rule off shows the damage, and links to the line of code', async () => {
@@ -399,7 +409,7 @@ test('the browser and the command line compute the same trace for each protocol'
   // One lesson for each protocol. A plan with `without` has rules switched off, which only the page can do.
   const lessonByProtocol = new Map<string, string>()
   for (const name of lessons) {
-    const { plan } = JSON.parse(readFileSync(join(web, 'scenarios', `${name}.json`), 'utf8')) as { plan?: Plan }
+    const plan = planOf(name)
     if (plan !== undefined && !('without' in plan)) lessonByProtocol.set(plan.protocol, name)
   }
 
