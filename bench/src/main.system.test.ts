@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { runBench } from './benches.ts'
 
 /** `npm run bench -- …`, without npm. */
 function bench(...args: readonly string[]): { status: number | null; stdout: string; stderr: string } {
@@ -47,6 +48,12 @@ test.each([
   { line: 'scale --beside /nowhere/etcd', reason: '--beside is /nowhere/etcd: there is no such file' },
   { line: 'chains --blocks 1000,10', reason: '--blocks is 10: expected at least 200' },
   { line: 'etcd --rounds many', reason: '--rounds is many: expected a positive integer' },
-])('$line is rejected', ({ line, reason }) => {
-  expect(bench(...line.split(' '))).toMatchObject({ status: 2, stderr: expect.stringContaining(reason) })
+])('$line is rejected', async ({ line, reason }) => {
+  // This runs in the test's process, because a new one would spend most of its time on loading the benchmark.
+  using printError = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+
+  const status = await runBench(line.split(' '))
+
+  expect(status).toBe(2)
+  expect(printError).toHaveBeenCalledWith(expect.stringContaining(reason))
 })
