@@ -96,7 +96,8 @@ test('every guarantee is in force in some run', { timeout: 300_000 }, async () =
 
 describe('synod simulate server', () => {
   test('prints the timeline of one seed, and what it has checked', async () => {
-    const { code, stdout } = await run(['simulate', 'server', '--seed', '1'])
+    // This seed is quick, because it has none of the optional checks.
+    const { code, stdout } = await run(['simulate', 'server', '--seed', '27'])
 
     expect(stdout).toMatch(/became the leader[^]*calls that had to succeed[^]*No violation in 1 run\./)
     expect(code).toBe(0)
