@@ -103,6 +103,8 @@ export class Machines {
           process.env['PATH'],
         ].join(delimiter),
         HOME: join(machine, 'home'),
+        // All machines share their compiled code: Node's cache, and that of `synod start`.
+        XDG_CACHE_HOME: join(root, 'node_modules/.cache'),
         NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
         MACHINE: machine,
         REPOSITORY: root,
