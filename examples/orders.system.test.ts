@@ -1,9 +1,8 @@
-import { spawn, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { Subprocess } from '../scripts/subprocess.ts'
 import { freePorts } from '../verify/free-ports.ts'
 import type { Order } from './orders-machine.ts'
 
@@ -17,7 +16,7 @@ const httpPortOffset = 1000
 /** Runs orders.ts as the members a, b and c. */
 class Service {
   private readonly folder = mkdtempSync(join(tmpdir(), 'synod-orders-'))
-  private readonly children = new Map<string, ChildProcess>()
+  private readonly members = new Map<string, Subprocess>()
   private readonly firstPort: number
 
   constructor(firstPort: number) {
@@ -31,14 +30,17 @@ class Service {
   async start(name: string, version: string): Promise<void> {
     const args = ['-C', '@synod/source', join(import.meta.dirname, 'orders.ts'), name, `${this.firstPort}`]
     const env = { ...process.env, VERSION: version }
-    const child = spawn(process.execPath, args, { cwd: this.folder, env, stdio: ['ignore', 'pipe', 'inherit'] })
-    this.children.set(name, child)
-    await once(child.stdout, 'data')
+    const member = new Subprocess(process.execPath, args, {
+      cwd: this.folder,
+      env,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    })
+    this.members.set(name, member)
+    await member.said(/\n/)
   }
 
   async stop(name: string, signal: NodeJS.Signals): Promise<void> {
-    const child = this.children.get(name)
-    if (child?.kill(signal) === true) await once(child, 'exit')
+    await this.members.get(name)?.kill(signal)
   }
 
   private url(name: string, path: string): string {

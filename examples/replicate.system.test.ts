@@ -1,9 +1,8 @@
-import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { Subprocess } from '../scripts/subprocess.ts'
 import { freePorts } from '../verify/free-ports.ts'
 
 // Runs each `replicate` example as three processes, kills some, and checks what its header comment promises.
@@ -24,26 +23,16 @@ afterEach(async () => {
 })
 
 /** One member of an example. `type` writes lines to its standard input. */
-class Process {
-  output = ''
-  private readonly child: ChildProcessWithoutNullStreams
-
+class Process extends Subprocess {
   constructor(example: string, node: string, ...more: readonly string[]) {
     const file = join(import.meta.dirname, example)
     const args = ['-C', '@synod/source', file, node, `${firstPort}`, ...more]
-    this.child = spawn(process.execPath, args, { cwd: folder })
-    for (const stream of [this.child.stdout, this.child.stderr]) stream.on('data', (data) => (this.output += data))
+    super(process.execPath, args, { cwd: folder })
     running.push(this)
   }
 
   type(...lines: readonly string[]): void {
-    this.child.stdin.write(lines.map((line) => `${line}\n`).join(''))
-  }
-
-  async kill(): Promise<void> {
-    if (this.child.exitCode !== null || this.child.signalCode !== null) return
-    this.child.kill('SIGKILL')
-    await once(this.child, 'exit')
+    this.child.stdin?.write(lines.map((line) => `${line}\n`).join(''))
   }
 }
 

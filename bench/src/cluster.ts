@@ -1,8 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs'
+import { mkdirSync, readFileSync, statSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { refreshCommand } from '../../scripts/build/fresh-bundle.ts'
+import { Subprocess } from '../../scripts/subprocess.ts'
 import type { Certificates } from './certificates.ts'
 import { paths, readStatus, type StatusResponse } from './etcd-api.ts'
 import { Endpoint } from './endpoint.ts'
@@ -85,7 +85,7 @@ export class ServerProcess {
   readonly logFile: string
   private readonly command: ServerCommand
   private readonly flags: readonly string[]
-  private child: ChildProcess | undefined
+  private subprocess: Subprocess | undefined
   private exited: Promise<void> = Promise.resolve()
   private killed = false
   /** Called when the process exits without `kill` or `terminate`. */
@@ -126,71 +126,64 @@ export class ServerProcess {
   }
 
   get running(): boolean {
-    return this.child !== undefined
+    return this.subprocess !== undefined
   }
 
   get pid(): number {
-    const pid = this.child?.pid
+    const pid = this.subprocess?.child.pid
     if (pid === undefined) throw new Error(`${this.name} is not running`)
     return pid
   }
 
   /** Starts the process. `flags` apply only to this start. */
   start(flags: readonly string[] = []): void {
-    if (this.child !== undefined) throw new Error(`${this.name} is already running`)
+    if (this.subprocess !== undefined) throw new Error(`${this.name} is already running`)
 
     exitOnSignals()
     mkdirSync(dirname(this.logFile), { recursive: true })
-    const log = openSync(this.logFile, 'a')
-    const child = spawn(this.command.program, [...this.command.arguments, ...this.flags, ...flags], {
-      stdio: ['ignore', log, log],
+    const subprocess = new Subprocess(this.command.program, [...this.command.arguments, ...this.flags, ...flags], {
+      stdio: ['ignore'],
+      logFile: this.logFile,
       env: { ...process.env, ...this.command.environment },
       // With a separate process group, Ctrl-C reaches only the parent, which then kills its members.
       detached: true,
     })
-    closeSync(log)
 
-    // Kill the member when this process exits, before another listener removes its directory.
-    const reap = (): boolean => child.kill('SIGKILL')
-    process.prependOnceListener('exit', reap)
-
-    this.child = child
+    this.subprocess = subprocess
     this.killed = false
-    this.exited = new Promise((resolve) => {
-      const ended = (how: string, exitCode: number | null): void => {
-        if (this.child !== child) return
-        this.child = undefined
-        process.off('exit', reap)
-        this.endpoint.close()
-        if (!this.killed) this.onDeath(how, exitCode)
-        resolve()
-      }
-      child.once('error', (error) => ended(`could not be started: ${error.message}`, null))
-      child.once('exit', (code, signal) => ended(`exited unexpectedly with ${signal ?? `exit code ${code}`}`, code))
-    })
+    this.exited = subprocess.ended().then(
+      ({ code }) => this.onEnd(`exited unexpectedly with ${subprocess.exitStatus}`, code),
+      (error: Error) => this.onEnd(`could not be started: ${error.message}`, null),
+    )
+  }
+
+  private onEnd(how: string, exitCode: number | null): void {
+    this.subprocess = undefined
+    this.endpoint.close()
+    if (!this.killed) this.onDeath(how, exitCode)
   }
 
   /** Sends SIGKILL, which also ends a stopped process. Resolves when the process is gone. */
   async kill(): Promise<void> {
     this.killed = true
-    this.child?.kill('SIGKILL')
+    this.subprocess?.signal('SIGKILL')
     await this.exited
   }
 
   /** Sends SIGTERM, as an operator would: the member hands leadership over and exits. Resolves when the process is gone. */
   async terminate(): Promise<void> {
     this.killed = true
-    this.child?.kill('SIGTERM')
+    this.subprocess?.signal('SIGTERM')
     await this.exited
   }
 
   /** Sends SIGSTOP: the process does nothing, and its connections stay open. */
   freeze(): void {
-    this.child?.kill('SIGSTOP')
+    this.subprocess?.signal('SIGSTOP')
   }
 
   thaw(): void {
-    this.child?.kill('SIGCONT')
+    this.subprocess?.signal('SIGCONT')
   }
 
   async status(timeoutMs: number): Promise<StatusResponse> {

@@ -1,5 +1,6 @@
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { readFileSync, rmSync } from 'node:fs'
+import { Subprocess } from '../../scripts/subprocess.ts'
 import { MissingProgram } from './options.ts'
 
 /** One load: a number of requests, connections, and streams per connection. */
@@ -61,7 +62,7 @@ export async function h2load(load: Load): Promise<LoadResult> {
   rmSync(logFile, { force: true })
   // bash's `time` measures the load generator's CPU time.
   const script = 'TIMEFORMAT="cpu %U %S"; time h2load "$@"'
-  const output = await textOf('bash', ['-c', script, 'h2load', ...args])
+  const output = await new Subprocess('bash', ['-c', script, 'h2load', ...args]).succeeded()
 
   const [, rate] = /finished in [^,]+, ([\d.]+) req\/s/.exec(output) ?? []
   const [, succeeded] = /(\d+) succeeded/.exec(output) ?? []
@@ -82,17 +83,4 @@ export async function h2load(load: Load): Promise<LoadResult> {
     dataBytes: Number(dataBytes),
     cpuUs: (Number(user) + Number(system)) * 1e6,
   }
-}
-
-async function textOf(program: string, args: readonly string[]): Promise<string> {
-  const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-  let text = ''
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (text += chunk.toString()))
-
-  const code = await new Promise((resolve, reject) => {
-    child.once('error', reject)
-    child.once('close', resolve)
-  })
-  if (code !== 0) throw new Error(`${program} ${args.join(' ')} exited with ${String(code)}:\n${text}`)
-  return text
 }

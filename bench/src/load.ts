@@ -1,7 +1,6 @@
-import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Readable, Writable } from 'node:stream'
+import { Subprocess } from '../../scripts/subprocess.ts'
 import { putRequest, rangeRequest } from './etcd-api.ts'
 import type { Call, GeneratorPlan, GeneratorResult } from './generator/plan.ts'
 import { h2load, type LoadResult } from './h2load.ts'
@@ -73,7 +72,7 @@ const openEndedMax = 10_000_000
 
 /** A load from our own generator that runs until it is stopped. */
 export class OpenEndedLoad {
-  private readonly generator: Generator
+  private readonly generator: Subprocess
   private readonly result: Promise<GeneratorResult>
 
   constructor(row: Row, destination: Destination) {
@@ -85,29 +84,19 @@ export class OpenEndedLoad {
 
   /** Waits for the requests in flight, and returns all requests. */
   async stop(): Promise<readonly Call[]> {
-    this.generator.stdin.end()
+    this.generator.endInput()
     const { calls = [], failed } = await this.result
     if (failed > 0) console.error(`${failed} of ${calls.length} requests got no response message`)
     return calls
   }
 }
 
-type Generator = ChildProcessByStdio<Writable, Readable, null>
-
-function spawnGenerator(plan: GeneratorPlan): Generator {
-  return spawn(process.execPath, [generator, JSON.stringify(plan)], { stdio: ['pipe', 'pipe', 'inherit'] })
+function spawnGenerator(plan: GeneratorPlan): Subprocess {
+  return new Subprocess(process.execPath, [generator, JSON.stringify(plan)], { stdio: ['pipe', 'pipe', 'inherit'] })
 }
 
-async function resultOf(child: Generator): Promise<GeneratorResult> {
-  const chunks: Buffer[] = []
-  child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk))
-  const code = await new Promise((resolve, reject) => {
-    child.once('error', reject)
-    child.once('close', resolve)
-  })
-
-  if (code !== 0) throw new Error(`the load generator exited with ${String(code)}`)
-  return JSON.parse(Buffer.concat(chunks).toString()) as GeneratorResult
+async function resultOf(running: Subprocess): Promise<GeneratorResult> {
+  return JSON.parse(await running.succeeded()) as GeneratorResult
 }
 
 /** Writes the body that h2load sends to a file. gRPC's frame is a byte for no compression and four bytes of length. */

@@ -1,6 +1,6 @@
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Subprocess } from '../../scripts/subprocess.ts'
 import { etcd, synod, type ServerCommand, type ServerProcess } from './cluster.ts'
 import { CallFailed } from './endpoint.ts'
 import { paths, putRequest } from './etcd-api.ts'
@@ -117,12 +117,9 @@ async function firstWrite(member: ServerProcess | undefined): Promise<number> {
 
 /** The resident memory of a Node.js that has done nothing for `idleMs`. The members are idle for as long. */
 async function bareNodeBytes(): Promise<number> {
-  const bare = spawn(process.execPath, ['-e', `setTimeout(() => {}, ${restartMaxMs})`])
-  await once(bare, 'spawn')
+  await using bare = new Subprocess(process.execPath, ['-e', `setTimeout(() => {}, ${restartMaxMs})`])
   await sleep(idleMs)
-  const bytes = residentBytes(bare.pid ?? 0)
-  bare.kill()
-  return bytes
+  return residentBytes(bare.child.pid ?? 0)
 }
 
 function commandTimes(options: Options, member: ServerProcess): { bareMs: number; getMs: number } {

@@ -1,9 +1,8 @@
-import { fork, type ChildProcess } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { present } from 'synod'
+import { Subprocess } from '../../scripts/subprocess.ts'
 import { atHalfSpeed, realClock } from './chain-clock.ts'
 import type { NodeSettings, Report, Request } from './node-messages.ts'
 
@@ -35,7 +34,7 @@ interface NetworkOptions {
 
 /** The processes of one chain's nodes (node-process.ts), which the test starts, kills and polls. */
 export class Network {
-  private readonly processes = new Map<string, ChildProcess>()
+  private readonly processes = new Map<string, Subprocess>()
   private readonly shared: Omit<NodeSettings, 'node' | 'data' | 'unreachable' | 'clock'>
   private readonly joinerAddress: string
   private readonly program: string
@@ -57,14 +56,15 @@ export class Network {
     const data = join(this.root, this.shared.engine, node)
     const joining = founders.includes(node) ? {} : { join: { address: this.joinerAddress } }
     const settings: NodeSettings = { ...this.shared, ...joining, node, data, unreachable, clock: this.clock }
-    this.processes.set(node, fork(this.program, [JSON.stringify(settings)], { execArgv: [] }))
-    await this.nextMessage(node)
+    const started = Subprocess.fork(this.program, [JSON.stringify(settings)], [])
+    this.processes.set(node, started)
+    await started.nextMessage()
   }
 
   async kill(node: string): Promise<void> {
-    const child = this.processOf(node)
+    const killed = this.processOf(node)
     this.processes.delete(node)
-    if (child.kill('SIGKILL')) await once(child, 'exit')
+    await killed.kill()
   }
 
   /** Makes each of these nodes lose its messages to the nodes in `unreachable`. This replaces any earlier cut. */
@@ -79,8 +79,7 @@ export class Network {
 
   /** Sends a request to a node's process, and returns its report, or undefined if the node has not been admitted yet. */
   private async ask(node: string, request: Request): Promise<Report | undefined> {
-    this.processOf(node).send(request)
-    const response = await this.nextMessage(node)
+    const response = await this.processOf(node).ask<Report | string>(request)
     return typeof response === 'string' ? undefined : response
   }
 
@@ -111,19 +110,7 @@ export class Network {
     return Promise.all(nodes.map(async (node) => this.ask(node, { type: 'report', clock: this.clock })))
   }
 
-  private async nextMessage(node: string): Promise<Report | string> {
-    const child = this.processOf(node)
-    return new Promise((resolve, reject) => {
-      const exited = (): void => reject(new Error(`the process of ${node} has ended`))
-      child.once('exit', exited)
-      child.once('message', (message: Report | string) => {
-        child.off('exit', exited)
-        resolve(message)
-      })
-    })
-  }
-
-  private processOf(node: string): ChildProcess {
+  private processOf(node: string): Subprocess {
     return present(this.processes.get(node), `${node} is running`)
   }
 

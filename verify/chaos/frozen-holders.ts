@@ -1,7 +1,7 @@
-import { type ChildProcess, fork } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, Rejected, type Client } from '@synod/client'
 import { choose, random, type RandomState, seeded } from 'synod/internal/core'
+import { Subprocess } from '../../scripts/subprocess.ts'
 import type { HolderReport } from './frozen-holder.ts'
 import { clientLock, type Violation } from './history.ts'
 
@@ -31,9 +31,9 @@ export class FrozenHolders {
   readonly holds: Hold[] = []
   private readonly ports: () => readonly number[]
   private readonly rng: RandomState
-  private readonly children: ChildProcess[] = []
+  private readonly clients: Subprocess[] = []
   private readonly failures: string[] = []
-  private holder: ChildProcess | undefined
+  private holder: Subprocess | undefined
   private highestToken = 0
   private readonly end = new AbortController()
   private freezing: Promise<void> = Promise.resolve()
@@ -46,29 +46,28 @@ export class FrozenHolders {
   /** `program` is the bundle of frozen-holder.ts. */
   start(program: string): void {
     for (let i = 0; i < processes; i++) {
-      const child = fork(program)
-      this.children.push(child)
-      process.once('exit', () => child.kill('SIGKILL'))
-      child.on('message', (message: HolderReport) => this.receive(child, message))
-      child.on('exit', (code) => {
-        if (!this.end.signal.aborted) this.failures.push(`a client process exited unexpectedly with code ${code}`)
+      const client = Subprocess.fork(program)
+      this.clients.push(client)
+      client.child.on('message', (message: HolderReport) => this.receive(client, message))
+      client.child.on('exit', () => {
+        if (!this.end.signal.aborted) this.failures.push(`a client exited unexpectedly with ${client.exitStatus}`)
       })
-      this.takeLock(child)
+      this.takeLock(client)
     }
 
     this.freezing = this.freeze()
   }
 
-  private takeLock(child: ChildProcess): void {
-    if (child.connected) child.send(this.ports().map((port) => `127.0.0.1:${port}`))
+  private takeLock(client: Subprocess): void {
+    client.child.send(this.ports().map((port) => `127.0.0.1:${port}`))
   }
 
-  private receive(child: ChildProcess, message: HolderReport): void {
-    if (message.type === 'done') return this.takeLock(child)
+  private receive(client: Subprocess, message: HolderReport): void {
+    if (message.type === 'done') return this.takeLock(client)
 
     const { type, token, at } = message
     if (type === 'held') {
-      this.holder = child
+      this.holder = client
       this.holds.push({ token, from: at, until: at })
       return
     }
@@ -89,9 +88,9 @@ export class FrozenHolders {
       if (holder === undefined) continue
 
       this.freezes++
-      holder.kill('SIGSTOP')
+      holder.signal('SIGSTOP')
       await sleep(frozenMs.min + choose(this.rng, frozenMs.span))
-      holder.kill('SIGCONT')
+      holder.signal('SIGCONT')
     }
   }
 
@@ -99,7 +98,7 @@ export class FrozenHolders {
   async stop(): Promise<void> {
     this.end.abort()
     await this.freezing
-    for (const child of this.children) child.kill('SIGKILL')
+    await Promise.all(this.clients.map(async (one) => one.kill()))
 
     const client = connect(
       this.ports().map((port) => `127.0.0.1:${port}`),

@@ -34,7 +34,7 @@ async function runDefaultImage(): Promise<void> {
   const health = containerCommand(image, { command: image.config.Healthcheck?.Test.slice(1) ?? [], mounts })
 
   await using member = new Supervised(containerCommand(image, { mounts }))
-  await member.awaitOutput(/serves clients/)
+  await member.said(/serves clients/)
   run(health)
 
   assert.equal(await member.stop(), 0)
@@ -61,7 +61,7 @@ async function runWithConfigFile(): Promise<void> {
   const synod = (...args: string[]): string[] => containerCommand(builtImage(), { args, mounts })
 
   await using member = new Supervised(synod('start', '--config-file=/data/synod.yaml'))
-  await member.awaitOutput(/serves clients/)
+  await member.said(/serves clients/)
 
   for (const port of [2379, 2380, 2381]) {
     const socket = connect(port, '::1')
@@ -165,7 +165,7 @@ async function runKubeadmManifest(): Promise<void> {
   const command = container.command.filter((word) => !/^--(feature-gates|watch-progress)/.test(word))
   const program = { source: join(debianHost(), 'usr/bin/etcd'), target: '/usr/local/bin/synod', readOnly: true }
   await using etcd = new Supervised(containerCommand(image, { command, mounts: [...mounts, program] }))
-  await etcd.awaitOutput(/ready to serve client requests/)
+  await etcd.said(/ready to serve client requests/)
   shell(`${etcdctl} put /registry/a before`)
   // A slow disk makes doctor exit with 1.
   const report = shell(`synod doctor --etcd ${manifest} || true`)
@@ -178,7 +178,8 @@ async function runKubeadmManifest(): Promise<void> {
   const pod = { command: container.command, mounts }
   assert.match(attempt(containerCommand(builtImage(), pod)).stderr, /permission denied/i)
   await using synod = new Supervised(containerCommand(image, pod))
-  assert.doesNotMatch(await synod.awaitOutput(/ready to serve client requests/), /ignoring|has no effect|"error"/)
+  await synod.said(/ready to serve client requests/)
+  assert.doesNotMatch(synod.output, /ignoring|has no effect|"error"/)
   for (const { httpGet } of [container.startupProbe, container.livenessProbe, container.readinessProbe]) {
     const port = container.ports.find(({ name }) => name === httpGet.port)?.containerPort
     await eventually(async () => assert.ok((await fetch(`http://${httpGet.host}:${port}${httpGet.path}`)).ok))

@@ -1,7 +1,8 @@
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
+import { Subprocess } from '../../scripts/subprocess.ts'
 
 /** A command that hangs fails the check after this many milliseconds. */
 const timeout = 600_000
@@ -51,15 +52,14 @@ export class Project {
   async whileRunning(words: readonly string[], ready: string, use: () => Promise<void> | void): Promise<void> {
     const [command = '', ...args] = words
     // In its own process group, as in a terminal, which sends Ctrl-C to the whole group.
-    const child = spawn(command, args, { ...this.options(), detached: true, timeout })
-    const closed = new Promise((resolve) => child.once('close', resolve))
+    const started = new Subprocess(command, args, { ...this.options(), detached: true, timeout })
+    const { pid } = started.child
 
     const stopListening = (): void => {
       for (const signal of stopSignals) process.off(signal, stopBoth)
     }
     const stop = (): void => {
-      if (child.pid !== undefined && child.exitCode === null && child.signalCode === null)
-        process.kill(-child.pid, 'SIGINT')
+      if (pid !== undefined && started.isRunning) process.kill(-pid, 'SIGINT')
     }
     // A signal that ends this process does not reach the command's group.
     const stopBoth = (signal: NodeJS.Signals): void => {
@@ -69,23 +69,12 @@ export class Project {
     }
     for (const signal of stopSignals) process.on(signal, stopBoth)
 
-    let output = ''
     try {
-      await new Promise<void>((resolve, reject) => {
-        for (const stream of [child.stdout, child.stderr]) {
-          stream.on('data', (chunk) => {
-            output += String(chunk)
-            if (output.includes(ready)) resolve()
-          })
-        }
-        child.once('error', reject)
-        void closed.then(() => reject(new Error(`${words.join(' ')} exited before it was ready:\n${output}`)))
-      })
+      await started.said(new RegExp(RegExp.escape(ready)))
       await use()
     } finally {
       stop()
-      await closed
-      stopListening()
+      await started.ended().finally(stopListening)
     }
   }
 

@@ -1,32 +1,25 @@
-import { execFile, spawn, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { build } from 'rolldown'
 import { afterAll, expect, test } from 'vitest'
+import { Subprocess } from '../../scripts/subprocess.ts'
 import { freePorts } from '../free-ports.ts'
 
 // Goal: the programs in docs/learn/blockchains.md work as the page says. Method: run them, with only the ports changed.
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-manual-chain-'))
-const children: ChildProcess[] = []
+const nodes: Subprocess[] = []
 
 afterAll(async () => {
-  for (const child of children) if (child.kill('SIGKILL')) await once(child, 'exit')
+  for (const node of nodes) await node.kill()
   rmSync(folder, { recursive: true })
 })
 
-/** Starts a node, and returns a function that returns its output so far. */
-function startNode(...args: string[]): () => string {
-  const child = spawn(process.execPath, ['bundle.mjs', ...args], { cwd: folder })
-  children.push(child)
-
-  let output = ''
-  child.stdout.on('data', (chunk) => (output += String(chunk)))
-  child.stderr.on('data', (chunk) => (output += String(chunk)))
-  return () => output
+function startNode(...args: string[]): Subprocess {
+  const node = new Subprocess(process.execPath, ['bundle.mjs', ...args], { cwd: folder })
+  nodes.push(node)
+  return node
 }
 
 test('three members make a payment, and a late joiner learns of it', { timeout: 400_000 }, async () => {
@@ -48,12 +41,12 @@ test('three members make a payment, and a late joiner learns of it', { timeout: 
   })
   const paid = /^[1-9]\d* blocks are irreversible, and bob has 4$/m
 
-  await promisify(execFile)(process.execPath, ['setup.mjs'], { cwd: folder })
+  await new Subprocess(process.execPath, ['setup.mjs'], { cwd: folder }).succeeded()
   startNode('a')
   startNode('b')
   const member = startNode('c')
-  await expect.poll(member, { timeout: 180_000 }).toMatch(paid)
+  await expect.poll(() => member.output, { timeout: 180_000 }).toMatch(paid)
 
   const joiner = startNode('d', `localhost:${firstPort + 3}`)
-  await expect.poll(joiner, { timeout: 180_000 }).toMatch(paid)
+  await expect.poll(() => joiner.output, { timeout: 180_000 }).toMatch(paid)
 })

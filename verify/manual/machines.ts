@@ -1,18 +1,8 @@
-import { spawn, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
-import {
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  closeSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join, resolve } from 'node:path'
+import { killProcessTree } from '../../packages/server/src/base/process-tree.ts'
+import { Subprocess } from '../../scripts/subprocess.ts'
 import { freePorts } from '../free-ports.ts'
 import { workstation } from './steps.ts'
 
@@ -37,7 +27,7 @@ export interface Run {
 export class Machines {
   private readonly folder = mkdtempSync(join(tmpdir(), 'synod-manual-'))
   private readonly firstPort: number
-  private readonly children: ChildProcess[] = []
+  private readonly shells: Subprocess[] = []
 
   static async create(): Promise<Machines> {
     return new Machines(await freePorts(portRanges.length * portsInRange))
@@ -84,17 +74,17 @@ export class Machines {
   /** Starts a script in the machine's terminal, whose variables and working directory outlast it. */
   start(host: string, script: string): Run {
     const machine = join(this.folder, host)
-    const log = join(machine, `run/output-${this.children.length}`)
-    const output = openSync(log, 'a')
+    const logFile = join(machine, `run/output-${this.shells.length}`)
 
     const terminal = `set -eao pipefail
       if [[ -f $MACHINE/run/terminal ]]; then source "$MACHINE/run/terminal"; fi
       ${this.translate(script, host)}
       { export -p; printf 'cd %q\\n' "$PWD"; } >"$MACHINE/run/terminal"`
-    const child = spawn('bash', ['-c', terminal], {
+    const shell = new Subprocess('bash', ['-c', terminal], {
       cwd: join(machine, 'home'),
       detached: true,
-      stdio: ['ignore', output, output],
+      stdio: ['ignore'],
+      logFile,
       env: {
         PATH: [
           join(import.meta.dirname, 'bin'),
@@ -113,12 +103,11 @@ export class Machines {
         SYNOD_ENDPOINTS: `127.0.0.1:${this.firstPort}`,
       },
     })
-    closeSync(output)
-    this.children.push(child)
+    this.shells.push(shell)
 
     return {
-      exited: once(child, 'exit').then(([code]) => code as number | null),
-      output: () => readFileSync(log, 'utf8').replaceAll(machine, ''),
+      exited: shell.ended().then(({ code }) => code),
+      output: () => readFileSync(logFile, 'utf8').replaceAll(machine, ''),
     }
   }
 
@@ -131,13 +120,7 @@ export class Machines {
 
   /** Kills every script with the processes that it started, and deletes the machines. */
   [Symbol.dispose](): void {
-    for (const { pid } of this.children) {
-      try {
-        if (pid !== undefined) process.kill(-pid, 'SIGKILL')
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
-      }
-    }
+    for (const { child } of this.shells) if (child.pid !== undefined) killProcessTree(child.pid)
     rmSync(this.folder, { recursive: true, maxRetries: 5 })
   }
 }

@@ -1,73 +1,33 @@
-import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { hasProcessGroups, killProcessTree } from '../../packages/server/src/base/process-tree.ts'
-import { eventually } from '../deployment/programs.ts'
+import { Subprocess, type SubprocessOptions } from '../../scripts/subprocess.ts'
 
 export const isWindows: boolean = process.platform === 'win32'
 export const root: string = join(import.meta.dirname, '../..')
 const command = join(root, 'packages/server/bin/synod.js')
 
-/** A running program. Disposing of it kills it and its descendants. */
-export class Program implements AsyncDisposable {
-  /** Its standard output and error so far. */
-  output = ''
-  private readonly child: ChildProcess
-  private readonly exited: Promise<number | null>
-
-  constructor(file: string, args: readonly string[], options: SpawnOptions = {}) {
-    this.child = spawn(file, args, { ...options, detached: hasProcessGroups(), stdio: ['ignore', 'pipe', 'pipe'] })
-    for (const stream of [this.child.stdout, this.child.stderr])
-      stream?.setEncoding('utf8').on('data', (text: string) => (this.output += text))
-
-    this.child.on('error', (error) => (this.output += error.message))
-    this.exited = new Promise((resolve) => this.child.on('close', resolve))
+/** A running program. Killing it, or disposing of it, also kills its descendants. */
+export class Program extends Subprocess {
+  constructor(file: string, args: readonly string[], options: SubprocessOptions = {}) {
+    const stdio = ['ignore', 'pipe', 'pipe'] as const
+    super(file, args, { ...options, stdio, detached: hasProcessGroups(), waitTimeoutMs: 90_000 })
   }
 
-  /** Waits until the output matches, and returns the pattern's first group. */
-  async printed(pattern: RegExp): Promise<string> {
-    await eventually(() => {
-      if (!pattern.test(this.output) && this.child.exitCode === null) throw this.failure(`has not printed ${pattern}`)
-    })
-    const match = pattern.exec(this.output)
-    if (match === null) throw this.failure(`has exited without printing ${pattern}`)
-    return match[1] ?? match[0]
-  }
-
-  /** Waits until the program, and all that share its output, have exited. Returns its exit code. */
-  async ended(): Promise<number | null> {
-    const timeout = AbortSignal.timeout(90_000)
-    return new Promise((resolve, reject) => {
-      timeout.addEventListener('abort', () => reject(this.failure('has not ended')))
-      void this.exited.then(resolve)
-    })
-  }
-
-  /** Waits for the exit code 0, and returns the output. */
-  async succeeded(): Promise<string> {
-    const code = await this.ended()
-    if (code !== 0) throw this.failure(`has exited with ${code}`)
-    return this.output.trim()
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    const { pid, exitCode, signalCode } = this.child
-    if (pid === undefined || exitCode !== null || signalCode !== null) return
+  override async kill(): Promise<void> {
+    const { pid } = this.child
+    if (pid === undefined || !this.isRunning) return
     killProcessTree(pid)
     await this.ended()
   }
-
-  private failure(problem: string): Error {
-    return new Error(`${this.child.spawnargs.join(' ')} ${problem}:\n${this.output}`)
-  }
 }
 
-export function synod(args: readonly string[], options: SpawnOptions = {}): Program {
+export function synod(args: readonly string[], options: SubprocessOptions = {}): Program {
   return new Program(process.execPath, [command, ...args], options)
 }
 
 /** Runs the npm that has started this check. It runs scripts in the system's shell, which is cmd.exe on Windows. */
-export function npm(args: readonly string[], options: SpawnOptions = {}): Program {
+export function npm(args: readonly string[], options: SubprocessOptions = {}): Program {
   const cli = process.env['npm_execpath']
   if (cli === undefined) throw new Error('npm was not found: start this check with npm run')
   return new Program(process.execPath, [cli, '--no-update-notifier', ...args], { cwd: root, ...options })

@@ -13,17 +13,17 @@ export async function clusterSurvivesKill(folder: string): Promise<void> {
   const port = await freePorts(6)
   const everyMember = ['--endpoints', [0, 2, 4].map((offset) => `127.0.0.1:${port + offset}`).join(), ...patiently]
   await using cluster = npm(['start', '--', '--data-dir', folder, '--base-port', String(port)])
-  await cluster.printed(/Logs are in/)
+  await cluster.said(/Logs are in/)
   await synod(['put', 'before', 'the kill', ...everyMember]).succeeded()
 
-  const leader = await cluster.printed(/^ +(m\d .* leader)\s*$/m)
+  const [, leader = ''] = await cluster.said(/^ +(m\d .* leader)\s*$/m)
   const [, url = '', pid = ''] = /(http\S+) .* pid (\d+)/.exec(leader) ?? []
   process.kill(Number(pid), 'SIGKILL')
-  const restart = await cluster.printed(/To start it:\s+(.+)\n/)
+  const [, restart = ''] = await cluster.said(/To start it:\s+(.+)\n/)
   await synod(['put', 'after', 'the kill', ...everyMember]).succeeded()
 
   await using restarted = paste(restart)
-  await restarted.printed(/serves clients/)
+  await restarted.said(/serves clients/)
   const keys = await synod(['get', '', '--prefix', '--keys-only', '--endpoints', url, ...patiently]).succeeded()
   assert.deepEqual(keys.split('\n'), ['after', 'before'])
 }
@@ -35,7 +35,7 @@ export async function scheduledBackupSucceeds(folder: string): Promise<void> {
   const upload = isWindows ? 'upload "%BACKUP_FILE%"' : 'upload "$BACKUP_FILE"'
 
   await using member = startMember(folder, await freePorts(2), ['--backup-dir', backups, '--backup-command', upload])
-  const outcome = await member.printed(/saved backup|the backup failed.*/)
+  const [outcome] = await member.said(/saved backup|the backup failed.*/)
 
   assert.equal(outcome, 'saved backup')
   assert.equal(readdirSync(backups).filter((name) => name.endsWith('.db')).length, 1)
@@ -51,12 +51,12 @@ export async function lockRunsTool(folder: string): Promise<void> {
 
   const args = ['two words', '', 'a&b|c', '" & echo>injected & "', 'C:\\folder\\', "it's", '$HOME', '%PATH%', '^!']
   const found = lock('tool', ...args)
-  assert.equal(await found.ended(), 7, found.output)
+  assert.equal((await found.ended()).code, 7, found.output)
   assert.deepEqual(JSON.parse(found.output), args)
   assert.equal(existsSync(join(folder, 'injected')), false)
 
   const missing = lock('no-such-tool')
-  const code = await missing.ended()
+  const { code } = await missing.ended()
   assert.ok(code === 127 || code === notFoundUnderWine, `exit code ${code}: ${missing.output}`)
   assert.match(missing.output, /no-such-tool/)
   assert.doesNotMatch(missing.output, /^ +at /m)
@@ -68,12 +68,12 @@ export async function lostLockEndsTool(folder: string): Promise<void> {
   // It outlasts the wait for its end, but does not stay forever if the check fails.
   installTool(folder, 'work', 'console.log(process.env.ETCD_LOCK_KEY); setTimeout(() => {}, 120_000)')
   await using holder = synod(['lock', 'L', ...flags, '--', 'work'], { env: withPath(folder) })
-  const lease = await holder.printed(/^L\/(\w+)\n/m)
+  const [, lease = ''] = await holder.said(/^L\/(\w+)\n/m)
 
   await synod(['lease', 'revoke', lease, ...flags]).succeeded()
 
   // The tool shares the holder's output, so this waits for the tool as well.
-  assert.notEqual(await holder.ended(), 0)
+  assert.notEqual((await holder.ended()).code, 0)
   assert.match(holder.output, /terminating the command/)
 }
 
@@ -104,6 +104,6 @@ function startMember(folder: string, port: number, settings: readonly string[] =
 
 /** Waits until the member serves, and returns the flags that connect a command to it. */
 async function clientFlagsOf(member: Program): Promise<string[]> {
-  const url = await member.printed(/serves clients on (http:[\d/.:]+)/)
+  const [, url = ''] = await member.said(/serves clients on (http:[\d/.:]+)/)
   return ['--endpoints', url, ...patiently]
 }

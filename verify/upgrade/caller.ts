@@ -1,8 +1,8 @@
-import { spawn, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
-import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import type { ChildProcess } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Subprocess } from '../../scripts/subprocess.ts'
 import type { Programs } from './programs.ts'
 
 const timeoutMs = 120_000
@@ -21,7 +21,7 @@ export abstract class Caller {
   /** The build of its latest start. */
   build: Programs | undefined
   protected readonly directory: string
-  protected child: ChildProcess | undefined
+  private subprocess: Subprocess | undefined
 
   constructor(name: string, folder: string) {
     this.name = name
@@ -42,7 +42,7 @@ export abstract class Caller {
   /** Runs a program, and waits until it logs `ready`. */
   protected async run(program: readonly string[], ready: string): Promise<ChildProcess> {
     const starts = this.timesLogged(ready)
-    const child = this.spawn(program)
+    const { child } = this.spawn(program)
     await until(`${this.name} serves`, () => {
       this.assertAlive()
       return this.timesLogged(ready) > starts
@@ -50,22 +50,16 @@ export abstract class Caller {
     return child
   }
 
-  protected spawn(program: readonly string[]): ChildProcess {
-    const log = openSync(`${this.directory}.log`, 'a')
-    const child = spawn(process.execPath, program, { stdio: ['ignore', log, log, 'ipc'] })
-    closeSync(log)
-
-    const kill = (): boolean => child.kill('SIGKILL')
-    process.once('exit', kill)
-    child.once('exit', () => process.off('exit', kill))
-
-    this.child = child
-    return child
+  protected spawn(program: readonly string[]): Subprocess {
+    const logFile = `${this.directory}.log`
+    this.subprocess = new Subprocess(process.execPath, program, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'], logFile })
+    return this.subprocess
   }
 
   assertAlive(): void {
-    const end = this.child?.exitCode ?? this.child?.signalCode ?? undefined
-    if (end !== undefined) throw new Error(`${this.name} exited by itself (${end}): see ${this.directory}.log`)
+    const { subprocess } = this
+    if (subprocess === undefined || subprocess.isRunning) return
+    throw new Error(`${this.name} exited by itself with ${subprocess.exitStatus}: see ${this.directory}.log`)
   }
 
   async stop(signal: NodeJS.Signals): Promise<void> {
@@ -75,9 +69,9 @@ export abstract class Caller {
 
   /** Does nothing if the process has ended. */
   async kill(signal: NodeJS.Signals): Promise<void> {
-    const { child } = this
-    this.child = undefined
-    if (child?.kill(signal) === true) await once(child, 'exit')
+    const { subprocess } = this
+    this.subprocess = undefined
+    await subprocess?.kill(signal)
   }
 
   /** Counts over all starts. */

@@ -33,7 +33,7 @@ export abstract class Replica<Request extends { readonly type: string }> extends
     const countRefusals = (): number => refusals.reduce((sum, text) => sum + this.timesLogged(text), 0)
     const before = countRefusals()
 
-    const child = this.spawn([await build.bundled(this.program), ...this.args])
+    const { child } = this.spawn([await build.bundled(this.program), ...this.args])
     await until(`${this.name} refuses the finalized data`, () => child.exitCode !== null)
 
     assert.ok(countRefusals() > before, `${this.name} has stopped for another reason`)

@@ -1,8 +1,7 @@
-import { fork, type ChildProcess } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { once } from 'node:events'
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { Subprocess } from '../../../scripts/subprocess.ts'
 import { freePorts } from '../cluster.ts'
 import { positiveInteger, readOptions, runProgram, WrongOption } from '../options.ts'
 import { scratchFolder } from '../scratch-folder.ts'
@@ -101,21 +100,17 @@ async function measure(variant: string, blocks: number, folder: string): Promise
     key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
   }
 
-  const producer = startNode({ ...job, step: 'produce', date: genesisTime * 1000 })
-  const { date } = await reportOf(producer)
-  await stop(producer)
+  await using producer = startNode({ ...job, step: 'produce', date: genesisTime * 1000 })
+  const { date } = await producer.nextMessage<Report>()
+  await producer.kill('SIGTERM')
   const stored = bytesIn(folder)
 
-  const restarted = startNode({ ...job, step: 'restart', date })
-  try {
-    const restart = await reportOf(restarted)
-    const joiner = startNode({ ...job, step: 'catch-up', date })
-    const catchUp = await reportOf(joiner)
-    await stop(joiner)
-    return { blocks, diskBytes: stored, restart, catchUp }
-  } finally {
-    await stop(restarted)
-  }
+  await using restarted = startNode({ ...job, step: 'restart', date })
+  const restart = await restarted.nextMessage<Report>()
+
+  await using joiner = startNode({ ...job, step: 'catch-up', date })
+  const catchUp = await joiner.nextMessage<Report>()
+  return { blocks, diskBytes: stored, restart, catchUp }
 }
 
 function bytesIn(folder: string): number {
@@ -123,20 +118,9 @@ function bytesIn(folder: string): number {
   return files.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0)
 }
 
-function startNode(job: Job): ChildProcess {
+function startNode(job: Job): Subprocess {
   const execArgv = [...process.execArgv, '--expose-gc']
-  return fork(join(import.meta.dirname, 'node.ts'), [JSON.stringify(job)], { execArgv })
-}
-
-async function reportOf(node: ChildProcess): Promise<Report> {
-  return new Promise((resolve, reject) => {
-    node.once('message', (report) => resolve(report as Report))
-    node.once('exit', (code, signal) => reject(new Error(`a node exited with ${signal ?? code} before it reported`)))
-  })
-}
-
-async function stop(node: ChildProcess): Promise<void> {
-  if (node.kill()) await once(node, 'exit')
+  return Subprocess.fork(join(import.meta.dirname, 'node.ts'), [JSON.stringify(job)], execArgv)
 }
 
 function printRow(name: string, measured: Measured, previous: Measured | undefined): void {

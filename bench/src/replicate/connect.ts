@@ -56,7 +56,7 @@ async function run({ rounds, seconds, tls }: Options): Promise<number> {
     names.map(async (node, i) => {
       const settings = { node, data: join(folder, node), members, clients: { listen: addresses[i] ?? '' } }
       const security = certificates && { tls: certificates.contentsOf(node) }
-      return forkMember('connect-member.ts', { ...settings, ...security } satisfies MemberSettings)
+      return forkMember('connect-member.ts', JSON.stringify({ ...settings, ...security } satisfies MemberSettings))
     }),
   )
 

@@ -228,7 +228,7 @@ async function startCluster(
 
   const starting = Array.from(listening, async ([node, listen]) => {
     const placement = { node, listen, members, data: join(parent, node) }
-    return forkMember(program, { service, execution, placement } satisfies MemberSettings)
+    return forkMember(program, JSON.stringify({ service, execution, placement } satisfies MemberSettings))
   })
   const processes = await Promise.all(starting)
 

@@ -1,9 +1,9 @@
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Subprocess } from '../../../scripts/subprocess.ts'
 import { freePorts, synod } from '../cluster.ts'
 import { table } from '../engines/tables.ts'
 import { LoadedCluster } from '../loaded-cluster.ts'
@@ -196,20 +196,19 @@ interface MemberProcess {
 }
 
 function startMember([program = '', ...commandLine]: readonly string[]): MemberProcess {
-  const child = spawn(program, commandLine, { stdio: ['pipe', 'pipe', 'inherit'] })
-  const exited = once(child, 'exit')
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
+  const member = new Subprocess(program, commandLine, { stdio: ['pipe', 'pipe', 'inherit'] })
+  const { stdin, stdout } = member.child
+  if (stdin === null || stdout === null) throw new Error('the input and the output of a member are pipes')
+
+  const lines = createInterface(stdout)[Symbol.asyncIterator]()
   return {
-    write: (request) => void child.stdin.write(`${JSON.stringify(request)}\n`),
+    write: (request) => void stdin.write(`${JSON.stringify(request)}\n`),
     read: async () => {
       const line = await lines.next()
       if (line.done === true) throw new Error(`a member has exited early: ${[program, ...commandLine].join(' ')}`)
       return JSON.parse(line.value) as LoadResponse
     },
-    stop: async () => {
-      child.kill()
-      await exited
-    },
+    stop: async () => member.kill('SIGTERM'),
   }
 }
 

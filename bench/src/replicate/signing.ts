@@ -1,8 +1,7 @@
-import { fork } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { once } from 'node:events'
 import { join } from 'node:path'
 import { connect, type ConnectOptions } from 'synod'
+import { Subprocess } from '../../../scripts/subprocess.ts'
 import { freePorts } from '../cluster.ts'
 import { conditions } from '../machine.ts'
 import { median } from '../median.ts'
@@ -151,17 +150,7 @@ async function createAddress(roundTrip: number, stack: AsyncDisposableStack): Pr
 }
 
 async function startMember(settings: MemberSettings, stack: AsyncDisposableStack): Promise<void> {
-  const member = fork(join(import.meta.dirname, 'signing-member.ts'), { execArgv: ['-C', '@synod/source'] })
-
-  // This also ends a wait for its message.
-  member.on('exit', (code) => {
-    if (code !== 0) member.emit('error', new Error(`${settings.node} has exited with code ${code}`))
-  })
-  stack.defer(async () => {
-    member.disconnect()
-    await once(member, 'exit')
-  })
-
-  member.send(settings)
-  await once(member, 'message')
+  const member = Subprocess.fork(join(import.meta.dirname, 'signing-member.ts'), [], ['-C', '@synod/source'])
+  stack.use(member)
+  await member.ask(settings)
 }

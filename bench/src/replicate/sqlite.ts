@@ -1,13 +1,13 @@
-import { fork, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
+import type { Subprocess } from '../../../scripts/subprocess.ts'
 import { freePorts } from '../cluster.ts'
 import { conditions } from '../machine.ts'
 import { median } from '../median.ts'
 import { positive, readOptions, runProgram, positiveInteger } from '../options.ts'
 import { scratchFolder } from '../scratch-folder.ts'
+import { forkMember, stopMembers } from './forked-members.ts'
 import type { Report, Task } from './sqlite-member.ts'
 import { insertSql, rowOf, schema } from './sqlite-table.ts'
 
@@ -74,7 +74,7 @@ async function compareInserts(folder: string, { rounds, seconds }: Options): Pro
     theirs.push(unreplicated(join(folder, 'alone.sqlite'), seconds))
   }
 
-  await Promise.all(members.map(stop))
+  await stopMembers(members)
   rmSync(folder, { recursive: true })
 
   const oursMedian = median(ours)
@@ -105,7 +105,7 @@ async function copyLargeDatabase(folder: string, megabytes: number): Promise<voi
 
   const first = await start(folder, 'a', alone)
   print('fill', await ask(first, { type: 'fill', bytes: megabytes * 1e6 }))
-  await stop(first)
+  await first.kill()
 
   const began = performance.now()
   const sender = await start(folder, 'a', alone)
@@ -120,7 +120,7 @@ async function copyLargeDatabase(folder: string, megabytes: number): Promise<voi
   print('send to a new member', sent)
   print('receive', received)
   console.log(`\nThe new member's database has ${Math.round(statSync(join(folder, 'b/state.sqlite')).size / 1e6)} MB.`)
-  await Promise.all([sender, receiver].map(stop))
+  await stopMembers([sender, receiver])
 }
 
 function print(step: string, { seconds, inserts, residentBytes, stall }: Report): void {
@@ -133,22 +133,10 @@ async function addressesOf(names: readonly string[]): Promise<Record<string, str
   return Object.fromEntries(names.map((name, i) => [name, `127.0.0.1:${ports[i]}`]))
 }
 
-async function start(folder: string, name: string, members: object, ...more: readonly string[]): Promise<ChildProcess> {
-  const commandLine = [name, join(folder, name), JSON.stringify(members), ...more]
-  const member = fork(join(import.meta.dirname, 'sqlite-member.ts'), commandLine, { execArgv: ['-C', '@synod/source'] })
-  // This also ends a wait for its next message.
-  member.on('exit', (code) => !member.killed && member.emit('error', new Error(`${name} has exited with code ${code}`)))
-  await once(member, 'message')
-  return member
+async function start(folder: string, name: string, members: object, ...more: readonly string[]): Promise<Subprocess> {
+  return forkMember('sqlite-member.ts', name, join(folder, name), JSON.stringify(members), ...more)
 }
 
-async function ask(member: ChildProcess, task: Task): Promise<Report> {
-  member.send(task)
-  const [report] = (await once(member, 'message')) as [Report]
-  return report
-}
-
-async function stop(member: ChildProcess): Promise<void> {
-  member.kill('SIGKILL')
-  await once(member, 'exit')
+async function ask(member: Subprocess, task: Task): Promise<Report> {
+  return member.ask(task)
 }

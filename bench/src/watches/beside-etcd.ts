@@ -1,7 +1,6 @@
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Subprocess } from '../../../scripts/subprocess.ts'
 import { type LoadedCluster, measureAll, total } from '../loaded-cluster.ts'
 import { cpuUs, residentBytes } from '../machine.ts'
 import { median } from '../median.ts'
@@ -92,29 +91,24 @@ async function measureRow(cluster: LoadedCluster, row: WatchRow, seconds: number
     seconds,
     warmUpSeconds: row.name.startsWith('idle') || row.type === 'expiry' ? 0 : warmUpSeconds,
   }
-  const clients = fork(join(import.meta.dirname, 'clients.ts'), [JSON.stringify(plan)], {
-    execArgv: ['-C', '@synod/source'],
-  })
-  const failed = once(clients, 'exit').then(([code]) => {
-    throw new Error(`${cluster.name} ${row.name}: the clients exited with code ${code}`)
-  })
+  const clients = Subprocess.fork(
+    join(import.meta.dirname, 'clients.ts'),
+    [JSON.stringify(plan)],
+    ['-C', '@synod/source'],
+  )
 
   // The clients report after each phase, and wait for `go`. First they open their watches.
-  await Promise.race([once(clients, 'message'), failed])
+  await clients.nextMessage()
   await sleep(500)
   const mebibytes = (residentBytes(leader.pid) - memoryBefore) / 2 ** 20
 
   // They warm up.
-  clients.send('go')
-  await Promise.race([once(clients, 'message'), failed])
+  await clients.ask('go')
 
   // The measured run.
   const cpuBefore = cpu()
-  clients.send('go')
-  const [result] = (await Promise.race([once(clients, 'message'), failed])) as [WatchResult]
+  const result = await clients.ask<WatchResult>('go')
   const used = cpu() - cpuBefore
-  // The clients are expected to exit after sending their result.
-  failed.catch(() => {})
 
   const { count } = result
   return {

@@ -1,8 +1,7 @@
-import { spawn } from 'node:child_process'
-import type { ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
+import { Subprocess } from '../../../scripts/subprocess.ts'
 import { printLine } from '../src/terminal/output.ts'
 import { EtcdProcess, findEtcd } from './fixtures/etcd-process.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
@@ -100,20 +99,11 @@ async function startSynod(): Promise<Target> {
   }
 }
 
-function start(folder: string, command: string, endpoints: string): ChildProcess {
-  return spawn('sh', ['-c', command], {
-    cwd: folder,
-    env: { ...process.env, ENDPOINTS: endpoints },
-    stdio: ['pipe', 'pipe', 'inherit'],
-  })
-}
-
 /** Prints what the command prints, and restarts the leader when it asks for that. Returns whether it succeeded. */
 async function run(folder: string, command: string, target: Target): Promise<boolean> {
-  const child = start(folder, command, target.endpoints)
-  const ended = new Promise<number | null>((done) => {
-    child.on('close', done)
-  })
+  const env = { ...process.env, ENDPOINTS: target.endpoints }
+  const shell = new Subprocess('sh', ['-c', command], { cwd: folder, env, stdio: ['pipe', 'pipe', 'inherit'] })
+  const { child } = shell
   if (child.stdout === null) throw new Error('the output of a command is a pipe')
 
   for await (const line of createInterface({ input: child.stdout })) {
@@ -124,7 +114,9 @@ async function run(folder: string, command: string, target: Target): Promise<boo
     await target.restart()
     child.stdin?.write('done\n')
   }
-  return (await ended) === 0
+
+  const { code } = await shell.ended()
+  return code === 0
 }
 
 async function runProgram(name: string, program: Program): Promise<boolean> {

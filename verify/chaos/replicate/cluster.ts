@@ -1,9 +1,8 @@
-import { fork, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ReplicationEngine } from 'synod'
 import { freePorts } from '../../../bench/src/cluster.ts'
+import { Subprocess } from '../../../scripts/subprocess.ts'
 import { Network } from '../proxy.ts'
 import type { ApplicationName } from './applications.ts'
 import type { Order, Report, Setup } from './member.ts'
@@ -22,7 +21,7 @@ export interface ClusterOptions {
 }
 
 interface Running {
-  readonly child: ChildProcess
+  readonly subprocess: Subprocess
   readonly isUpgraded: boolean
   readonly reported: Set<Report['type']>
 }
@@ -77,16 +76,17 @@ export class Cluster {
       seed: seed * 1009 + start,
     }
 
-    const child = fork(program, [JSON.stringify(setup)])
+    const subprocess = Subprocess.fork(program, [JSON.stringify(setup)])
     const reported = new Set<Report['type']>()
-    child.on('message', (report: Report) => {
+    subprocess.child.on('message', (report: Report) => {
       this.reports.push(report)
       reported.add(report.type)
     })
-    child.once('exit', (code, signal) => {
-      if (this.running.get(node)?.child === child) this.exits.push(`${node} exited unexpectedly (${code ?? signal})`)
+    subprocess.child.once('exit', () => {
+      const wasKilled = this.running.get(node)?.subprocess !== subprocess
+      if (!wasKilled) this.exits.push(`${node} exited unexpectedly with ${subprocess.exitStatus}`)
     })
-    this.running.set(node, { child, isUpgraded, reported })
+    this.running.set(node, { subprocess, isUpgraded, reported })
   }
 
   /** The items that were begun but not acknowledged. Those of running processes are then added twice at once. */
@@ -97,15 +97,14 @@ export class Cluster {
   }
 
   signal(name: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.running.get(name)?.child.kill(signal)
+    this.running.get(name)?.subprocess.signal(signal)
   }
 
-  /** The signal is sent before this returns, so it also works while this process exits. */
+  /** Resolves after the process's last report. */
   async kill(name: string): Promise<void> {
-    const child = this.running.get(name)?.child
+    const subprocess = this.running.get(name)?.subprocess
     this.running.delete(name)
-    // Unlike `exit`, `close` follows the process's last report.
-    if (child?.kill('SIGKILL') === true) await once(child, 'close')
+    await subprocess?.kill()
   }
 
   /** Restarts the processes that still run the older code, one at a time. */
@@ -151,7 +150,7 @@ export class Cluster {
   }
 
   private async order(order: Order, response: Report['type']): Promise<void> {
-    for (const { child } of this.running.values()) if (child.connected) child.send(order)
+    for (const { subprocess } of this.running.values()) subprocess.child.send(order)
     await this.reported(response)
   }
 }

@@ -144,12 +144,8 @@ async function run(options: Options): Promise<number> {
   })
 
   const cluster = new Cluster({ ...options, folder, program })
-  const killAll = async (): Promise<unknown> => Promise.all(names.map(async (name) => cluster.kill(name)))
   exitOnSignals()
-  process.once('exit', () => {
-    void killAll()
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
-  })
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
 
   try {
     console.log(`${options.application} on ${options.engine}, seed ${options.seed}`)
@@ -164,7 +160,7 @@ async function run(options: Options): Promise<number> {
     console.log(found.length === 0 ? 'no violation' : found.slice(0, 20).join('\n'))
     return found.length === 0 ? 0 : 1
   } finally {
-    await killAll()
+    await Promise.all(names.map(async (name) => cluster.kill(name)))
     await cluster.network.close()
   }
 }

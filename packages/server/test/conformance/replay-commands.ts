@@ -1,18 +1,12 @@
-import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { Subprocess, type Ended } from '../../../../scripts/subprocess.ts'
 import type { Bindings, Line } from './transcript.ts'
 
 // Replays the transcript lines that run etcdctl, for replay.ts. It is not part of this project:
 // `apt-get install etcd-client` installs it.
 
 export const etcdctl: string | undefined = ['/usr/bin/etcdctl', '/usr/local/bin/etcdctl'].find(existsSync)
-
-interface Ended {
-  readonly code: number | null
-  readonly stdout: string
-  readonly stderr: string
-}
 
 /** How long commands in the background have for their output. */
 const backgroundMs = 10_000
@@ -44,31 +38,19 @@ async function run(
   { stdin = '', stdout: expected = '' }: Line,
   together: Together | undefined,
 ): Promise<Ended> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(file, args, { env: { ...process.env, ETCDCTL_API: '3' }, stdio: 'pipe' })
-    let stdout = ''
-    let stderr = ''
+  const timeout = together === undefined ? commandMs : backgroundMs
+  const command = new Subprocess(file, args, { env: { ...process.env, ETCDCTL_API: '3' }, timeout })
+  command.endInput(stdin)
 
-    const isWhole = (): boolean => stdout.split('\n').length >= expected.split('\n').length
-    child.stdout.on('data', (chunk) => {
-      const wasWhole = isWhole()
-      stdout += String(chunk)
-      if (!wasWhole && isWhole()) together?.printed()
-    })
-    void together?.over.then(() => child.kill())
-    child.stderr.on('data', (chunk) => (stderr += String(chunk)))
-
-    // The command may close its input before it has read everything.
-    child.stdin.on('error', () => {})
-    child.stdin.end(stdin)
-
-    const timer = setTimeout(() => child.kill(), together === undefined ? commandMs : backgroundMs)
-    child.on('error', reject)
-    child.on('close', (code) => {
-      clearTimeout(timer)
-      resolve({ code, stdout, stderr })
-    })
+  const isWhole = (): boolean => command.stdout.split('\n').length >= expected.split('\n').length
+  let wasWhole = isWhole()
+  command.child.stdout?.on('data', () => {
+    if (!wasWhole && isWhole()) together?.printed()
+    wasWhole = isWhole()
   })
+  void together?.over.then(() => command.signal('SIGTERM'))
+
+  return command.ended()
 }
 
 /** `missing` means that the server lacks the feature that the command needs. */

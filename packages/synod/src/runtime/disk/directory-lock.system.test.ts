@@ -1,22 +1,21 @@
-import { spawn, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
 import fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { Subprocess } from '../../../../../scripts/subprocess.ts'
 import { lockDirectory } from './directory-lock.ts'
 
 // Only one process at a time can lock a data directory. Child processes compete for real locks. The lock is on the file
 // `.lock`, and `.lock-owner` has the owner's PID for error messages.
 
 let directory: string
-let children: ChildProcess[]
+let children: Subprocess[]
 beforeEach(() => {
   directory = fs.mkdtempSync(join(tmpdir(), 'synod-lock-'))
   children = []
 })
 afterEach(async () => {
-  await Promise.all(children.map(kill))
+  await Promise.all(children.map(async (child) => child.kill()))
   fs.rmSync(directory, { recursive: true })
 })
 
@@ -33,20 +32,14 @@ const lockingProgram = `
 `
 
 /** Runs `lockingProgram` on the directory, and returns the first line that it prints. */
-async function lockInChild(): Promise<{ process: ChildProcess; output: string }> {
+async function lockInChild(): Promise<{ process: Subprocess; output: string }> {
   const lockModule = new URL('directory-lock.ts', import.meta.url).href
-  const child = spawn(process.execPath, ['--input-type=module', '-e', lockingProgram, lockModule, directory], {
+  const child = new Subprocess(process.execPath, ['--input-type=module', '-e', lockingProgram, lockModule, directory], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   children.push(child)
-  const [chunk] = (await once(child.stdout, 'data')) as [Buffer]
-  return { process: child, output: chunk.toString().trim() }
-}
-
-async function kill(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return
-  child.kill('SIGKILL')
-  await once(child, 'exit')
+  await child.said(/\n/)
+  return { process: child, output: child.stdout.trim() }
 }
 
 test('a second process is refused, and the error names the owner and the directory', async () => {
@@ -55,18 +48,18 @@ test('a second process is refused, and the error names the owner and the directo
 
   await expect(lockDirectory(directory)).rejects.toMatchObject({
     name: 'StartFailed',
-    detail: { code: 'locked', directory, pid: first.process.pid },
+    detail: { code: 'locked', directory, pid: first.process.child.pid },
   })
 
   const second = await lockInChild()
   expect(second.output).toContain(directory)
-  expect(second.output).toContain(`process ${first.process.pid}`)
+  expect(second.output).toContain(`process ${first.process.child.pid}`)
 })
 
 test('an owner that was killed with SIGKILL leaves nothing that has to be cleaned up', async () => {
   // The file stays, but the kernel has released the lock on it.
   const first = await lockInChild()
-  await kill(first.process)
+  await first.process.kill()
   expect(fs.readdirSync(directory)).toContain('.lock')
 
   const lock = await lockDirectory(directory)
@@ -78,7 +71,7 @@ test('an owner that was killed with SIGKILL leaves nothing that has to be cleane
 
 test('the PID of a dead owner may have been reused', async () => {
   const first = await lockInChild()
-  await kill(first.process)
+  await first.process.kill()
   // Pretend that the system has given the dead owner's PID to another live process.
   fs.writeFileSync(join(directory, '.lock-owner'), `${process.ppid}\n`)
 
@@ -89,7 +82,7 @@ test('the PID of a dead owner may have been reused', async () => {
 
 test('of several that race for the lock of a dead owner, exactly one wins', async () => {
   const first = await lockInChild()
-  await kill(first.process)
+  await first.process.kill()
 
   const racers = await Promise.all(Array.from({ length: 4 }, lockInChild))
 
