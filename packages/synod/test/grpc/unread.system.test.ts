@@ -10,7 +10,7 @@
 //     unreadBytesInAllMax    closes the connection that has the most unread bytes     unread_answers
 //     backlogBytesMax        writes no more messages until the socket drains
 import net from 'node:net'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { FrameType, Setting } from '../../src/grpc/http2/frames.ts'
 import type { Unary } from '../../src/grpc/index.ts'
 import { frame, hello, isAnswer, number, request, setting, split, type RawClient } from '../fixtures/grpc/raw-client.ts'
@@ -120,16 +120,19 @@ test('the server stops reading from a client until that client reads', async () 
   const socket = net.connect(port, '127.0.0.1')
   atEnd(() => void socket.destroy())
   socket.pause()
+  using serverPause = vi.spyOn(net.Socket.prototype, 'pause')
 
   const total = 30_000
   socket.write(Buffer.concat([hello, ...requests(total, '/t.T/Fail')]))
 
-  // Wait until the server has begun, and then makes no more progress.
+  // Wait until the server has paused its socket, and then makes no more progress. A busy machine alone could cause the
+  // latter.
+  await expect.poll(() => serverPause.mock.calls.length > 0 || handled.length === total).toBe(true)
   let handledBefore: number
   do {
     handledBefore = handled.length
     await pause(100)
-  } while (handledBefore === 0 || handled.length > handledBefore)
+  } while (handled.length > handledBefore)
 
   expect(handled.length).toBeLessThan(total)
 

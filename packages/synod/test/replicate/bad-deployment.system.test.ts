@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { collections, table, type Replicated, type ReplicateOptions } from '../../src/api/index.ts'
+import { ComparisonRequests } from '../../src/replicate/agreement/comparison-requests.ts'
 import { sqlite } from '../../src/sqlite/index.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
@@ -39,6 +40,14 @@ async function eventTypesOf(member: Pick<Replicated<unknown, number, unknown>, '
   return types
 }
 
+/** Keeps all members from asking for a comparison of their states, until the result is disposed of. */
+function holdComparisons(): Disposable {
+  const spies = new DisposableStack()
+  spies.use(vi.spyOn(ComparisonRequests.prototype, 'checkSoon').mockReturnValue())
+  spies.use(vi.spyOn(ComparisonRequests.prototype, 'checkSoonIfIdle').mockReturnValue())
+  return spies
+}
+
 test.each(['plain', 'collections', 'sqlite'] as const)(
   '%s: a member with changed code stops before it is ready, and runs again with the previous code',
   async (kind) => {
@@ -72,18 +81,25 @@ test('a member with changed code saves nothing while it waits for a majority to 
   const cluster = await LocalCluster.create()
   const start = async (node: string, round: Round) =>
     cluster.start({ ...cluster.options(node, 'abc'), machine: kinds.sqlite(round) })
-  const [a, b, c] = await Promise.all([start('a', Math.floor), start('b', Math.floor), start('c', Math.floor)])
-  await c.propose(1)
-  await c.close()
 
-  // Only a and b round this price, to 2. Then b stops, so that a alone will contradict the changed code of c.
-  await a.propose(2.5)
-  await b.close()
+  {
+    // If b reported its state before it stopped, the log would hold a majority against c, which would not wait at all.
+    using _ = holdComparisons()
+    const [a, b, c] = await Promise.all([start('a', Math.floor), start('b', Math.floor), start('c', Math.floor)])
+    // A member that became ready only after the first command would need a comparison.
+    await Promise.all([a, b, c].map(async (member) => member.read()))
+    await c.propose(1)
+    await c.close()
+
+    // Only a and b round this price, to 2. Then b stops, so that a alone will contradict the changed code of c.
+    await a.propose(2.5)
+    await b.close()
+  }
 
   const changedRound = vi.fn<Round>(Math.round)
   const changed = await start('c', changedRound)
   await vi.waitFor(() => expect(changedRound).toHaveBeenCalledWith(2.5), { timeout: 20_000 })
-  // A member normally saves its database 50 ms after a command. Leave it ample time to do so wrongly.
+  // A member normally saves its database 50 ms after a command. That timer runs in this process, and so fires first.
   await sleep(500)
 
   // With b, there is a majority against c.

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { MeteredDisk } from './metered-disk.ts'
 import { NodeDisk } from './node-disk.ts'
 
@@ -41,13 +41,13 @@ test('journal writes and syncs are counted separately from those of other files'
 })
 
 test('the hook before a journal write is not counted in its duration', () => {
-  const hookMs = 30
+  // Only the hook takes time on this clock.
+  using now = vi.spyOn(performance, 'now').mockReturnValue(0)
   const journal = join(folder, 'journal-1')
   let sizeInHook: number | undefined
   const withSlowHook = new MeteredDisk(disk, () => {
     sizeInHook = existsSync(journal) ? statSync(journal).size : 0
-    const until = performance.now() + hookMs
-    while (performance.now() < until);
+    now.mockReturnValue(30)
   })
 
   // The hook does not run for other files.
@@ -57,7 +57,7 @@ test('the hook before a journal write is not counted in its duration', () => {
   // For the journal, it runs before the write, when the file is still empty.
   withSlowHook.write('journal-1', 0, new Uint8Array(10))
   expect(sizeInHook).toBe(0)
-  expect(withSlowHook.journalWrite.sum).toBeLessThan(hookMs / 1000)
+  expect(withSlowHook.journalWrite.sum).toBe(0)
 })
 
 test('all operations reach the underlying disk', async () => {

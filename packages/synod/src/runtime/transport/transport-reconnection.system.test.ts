@@ -1,9 +1,9 @@
-import { setTimeout as pause } from 'node:timers/promises'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { cleanUp, start } from '../../../test/fixtures/transport/transport-fixture.ts'
 import { eventually } from '../../../test/fixtures/transport/eventually.ts'
 import { freePorts } from '../../../../../verify/free-ports.ts'
 import { receivedTexts, sendWhenConnected, startAtPort, text } from '../../../test/fixtures/transport/exchanges.ts'
+import { ConnectionFailures } from './connection-failures.ts'
 
 // A transport keeps dialing a peer that is down or refuses it. `start('a', { b: port }, limits)` starts a transport for
 // member a that dials b. Its `recorder` notes what the member would receive, such as each new connection. The recorder's
@@ -41,10 +41,10 @@ test('a restarted peer is dialed again, and the member is notified', async () =>
 
 test('a peer that connects is dialed immediately, whatever the backoff', async () => {
   const port = await freePorts(1)
+  using failed = vi.spyOn(ConnectionFailures.prototype, 'record')
   const a = await start('a', { b: port }, { backoffMin: 3_600_000, backoffMax: 3_600_000 })
-  // Let a's first attempt fail. Its next one would be in an hour.
-  await pause(50)
-  expect(a.recorder.connections).toEqual([])
+  // Let a's first attempt fail on each of its three channels. The next one would be in an hour.
+  await eventually(() => expect(failed).toHaveBeenCalledTimes(3))
 
   const b = await startAtPort(port, 'b', { a: a.port })
   await sendWhenConnected(a, 'b', 'snapshot', text('piece'))

@@ -129,6 +129,21 @@ test('after a replay with the wrong code, the previous code runs again', async (
   })
 })
 
+test('a member that restarts with changed code serves nothing before it is compared', async () => {
+  await simulateReplicas({ ...calm, machine: sumWithLocalValue(1) }, async (replicas) => {
+    await replicas.replica('c').propose(1)
+    replicas.crash('c')
+    await replicas.replica('a').propose(addLocalValue)
+
+    // c catches up before the others have compared this state, so the log does not contradict it yet.
+    replicas.deploy('c', sumWithLocalValue(2))
+    const read = Promise.allSettled([replicas.replica('c').read()])
+
+    expect(await expectedStop(replicas, 'c')).toMatchObject({ code: 'diverged' })
+    expect(await read).toMatchObject([{ reason: { name: 'Rejected' } }])
+  })
+})
+
 test('a simulation fails if its last command makes the members differ', async () => {
   const run = simulateReplicas({ ...calm, machine: sumWithLocalValue(1) }, async (replicas) => {
     replicas.deploy('c', sumWithLocalValue(2))
