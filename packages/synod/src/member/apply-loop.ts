@@ -130,7 +130,8 @@ export class ApplyLoop<Context> implements ApplyControl {
   /**
    * A follower often receives new entries together with the news that earlier ones are decided. If it applied the
    * earlier ones first, the leader would have to wait that much longer for the acknowledgement of the new ones. With
-   * the option `acknowledgesFirst`, the follower therefore syncs and acknowledges first, unless its own clients wait.
+   * the option `acknowledgesFirst`, the follower therefore syncs and acknowledges first, unless it has proposals
+   * or reads of its own in flight. Calls that its host has sent straight to the leader do not count.
    */
   private shouldAcknowledgeFirst(outputs: readonly Output[]): boolean {
     const { options, state, status } = this.core

@@ -12,7 +12,7 @@ type Core<Context> = Pick<
  * The content of one batch, which is one log entry. It has three sections, any of which may be empty:
  *
  * 1. The preface: one operation that the host program adds, with data that the other operations share.
- * 2. The host's internal operations, such as those that expire leases.
+ * 2. The host's internal operations, which are all that have no caller: the expiration of a lease, or a leader's run.
  * 3. The operations of clients.
  */
 export interface Draft<Context> extends Slice<Context> {

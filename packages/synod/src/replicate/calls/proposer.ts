@@ -131,7 +131,7 @@ export class Proposer {
   // 1. Queueing
 
   /**
-   * Returns the state machine's response. Throws `Rejected`, `Unknown`, or `NotPlain` if the command cannot be encoded.
+   * Returns the command's result. Throws `Rejected`, `Unknown`, or `NotPlain` if the command cannot be encoded.
    */
   propose(command: unknown, options: ProposalOptions = {}): Promise<unknown> {
     const { signal, key, unvalidated, client, remote } = options

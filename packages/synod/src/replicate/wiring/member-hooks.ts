@@ -16,7 +16,8 @@ import type { Subscriptions } from '../streams/subscriptions.ts'
 import type { LevelRaiser } from '../upgrade/level-raiser.ts'
 
 // The callbacks through which the member reaches the replica around it. The member calls them while it handles an
-// event, so they must not call it back.
+// event, so they must not call it back. The exception is `proposing`, which may submit operations and send
+// messages.
 
 /** The parts that run inside the member. */
 export interface InnerParts {
