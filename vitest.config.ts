@@ -9,6 +9,7 @@ import {
   filesEndingWith,
   filesWithKind,
   nodeSettings,
+  nodeSetupFiles,
   sourceCondition,
 } from './scripts/vitest/settings.ts'
 
@@ -30,7 +31,15 @@ const projects: TestProjectInlineConfiguration[] = [
   {
     test: { ...nodeSettings, name: 'browser', include: filesEndingWith('.chromium.test.ts'), globalSetup: bundleSetup },
   },
-  { test: { ...nodeSettings, name: 'system', include: filesEndingWith('.system.test.ts'), globalSetup: bundleSetup } },
+  {
+    test: {
+      ...nodeSettings,
+      name: 'system',
+      include: filesEndingWith('.system.test.ts'),
+      globalSetup: bundleSetup,
+      setupFiles: [...nodeSetupFiles, 'scripts/vitest/small-segments-setup.ts'],
+    },
+  },
   { test: { ...nodeSettings, name: 'smoke', include: filesEndingWith('.smoke.test.ts'), globalSetup: bundleSetup } },
   {
     plugins: [ruleSwitches()],

@@ -35,15 +35,18 @@ export const commonSettings: InlineConfig = {
   env: { NODE_COMPILE_CACHE: resolve('node_modules/.cache/node-compile'), TEST_SEED: String(seed) },
 }
 
+/** These run before each test file that Node.js loads. */
+export const nodeSetupFiles: string[] = [
+  cpuTimeSetup,
+  'scripts/vitest/seed-setup.ts',
+  ...(process.env['SYNOD_COVERAGE'] === undefined ? [] : ['verify/coverage/test-setup.ts']),
+]
+
 /** Node.js loads the source itself. Under Vite each use of an import goes through a getter, which costs a fifth. */
 export const nodeSettings: InlineConfig = {
   ...commonSettings,
   experimental: { viteModuleRunner: false, nodeLoader: false },
-  setupFiles: [
-    cpuTimeSetup,
-    'scripts/vitest/seed-setup.ts',
-    ...(process.env['SYNOD_COVERAGE'] === undefined ? [] : ['verify/coverage/test-setup.ts']),
-  ],
+  setupFiles: nodeSetupFiles,
 }
 
 /** Brings the bundled `synod` command up to date, before the first test that may start it. */

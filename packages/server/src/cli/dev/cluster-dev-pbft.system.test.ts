@@ -11,8 +11,8 @@ import { memberPids, startCluster } from '../../../test/fixtures/start/dev-clust
 //
 // `startCluster` starts `synod cluster dev`, and waits until the cluster serves. `said` waits until its output matches.
 
-/** The flags for journal segments of only 8 MiB. */
-const smallSegments = ['--journal-segment-bytes', '8388608']
+/** The flags for journal segments of only 1 MiB. */
+const smallSegments = ['--journal-segment-bytes', '1048576']
 
 test('with PBFT a second start finds its primary, names the engine, and refuses the directory of an equivocator', async () => {
   using folder = temporaryFolder()
