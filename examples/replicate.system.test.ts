@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Subprocess } from '../scripts/subprocess.ts'
 import { freePorts } from '../verify/free-ports.ts'
+import { flagsForKilledExample } from './run-example.ts'
 
 // Runs each `replicate` example as three processes, kills some, and checks what its header comment promises.
 
@@ -26,7 +27,7 @@ afterEach(async () => {
 class Process extends Subprocess {
   constructor(example: string, node: string, ...more: readonly string[]) {
     const file = join(import.meta.dirname, example)
-    const args = ['-C', '@synod/source', file, node, `${firstPort}`, ...more]
+    const args = [...flagsForKilledExample, file, node, `${firstPort}`, ...more]
     super(process.execPath, args, { cwd: folder })
     running.push(this)
   }
@@ -82,25 +83,25 @@ test('configuration: settings can be read at any member, and are restored from a
 })
 
 test('bank: a transfer is made once, a failed one is rolled back, and both survive a crash', async () => {
-  const accounts = 1_000_000
+  // It takes three commands to open this many.
+  const accounts = 2500
   const [a, b] = ['a', 'b', 'c'].map((node) => new Process('bank.ts', node, `${accounts}`))
 
   // The syntax is `pay ID FROM TO CENTS`. Accounts are numbered from 0, and start with 10,000 cents.
   const payRent = `pay rent 7 ${accounts - 1} 500`
   const payMissingAccount = `pay lost 7 ${accounts} 100`
-  const startupTimeout = 400_000
 
   a?.type(payRent, payMissingAccount)
-  await expect.poll(() => a?.output, { timeout: startupTimeout }).toContain(`account ${accounts} does not exist`)
+  await expect.poll(() => a?.output).toContain(`account ${accounts} does not exist`)
   expect(a?.output).toContain(`${accounts} accounts are open`)
 
   // After a crash, member a still knows the transfer's ID.
   await a?.kill()
   const restarted = new Process('bank.ts', 'a', `${accounts}`)
   restarted.type(payRent)
-  await expect.poll(() => restarted.output, { timeout: startupTimeout }).toContain('rent repeated')
+  await expect.poll(() => restarted.output).toContain('rent repeated')
 
   // Account 7 has paid once, and the failed transfer has left no trace.
   b?.type('show 7')
   await expect.poll(() => b?.output).toMatch(/account 7 has 9500 cents\n {2}\S+ rent: 500 from 7 to \d+\n$/)
-}, 840_000)
+})

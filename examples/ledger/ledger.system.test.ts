@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../verify/free-ports.ts'
+import { flagsForKilledExample } from '../run-example.ts'
 
 // Goal: the ledger does what its README shows, and leaves nothing behind. Method: run it with a temporary folder of its
 // own. The members inherit its output, which therefore ends only once all of them have exited.
@@ -13,7 +14,7 @@ import { freePorts } from '../../verify/free-ports.ts'
 async function startLedger(): Promise<{ child: ChildProcessWithoutNullStreams; folder: string }> {
   const folder = mkdtempSync(join(tmpdir(), 'synod-examples-'))
   const firstPort = await freePorts(9)
-  const args = ['-C', '@synod/source', join(import.meta.dirname, 'main.ts'), `${firstPort}`]
+  const args = [...flagsForKilledExample, join(import.meta.dirname, 'main.ts'), `${firstPort}`]
   const child = spawn(process.execPath, args, { env: { ...process.env, TMPDIR: folder } })
 
   onTestFinished(() => {
