@@ -32,9 +32,7 @@ async function useKeys(cli: Etcdctl): Promise<void> {
   await cli.runUntil('elect chief me', /\nme\n/)
 }
 
-async function mirror(cli: Etcdctl): Promise<void> {
-  const other = await new RealNode().start()
-  onTestFinished(async () => other.stop())
+async function mirror(cli: Etcdctl, other: RealNode): Promise<void> {
   const atDestination = new Etcdctl(other.url)
   const copied = async (): Promise<string> => atDestination.run('get mirrored/ --prefix --print-value-only', /.*/)
 
@@ -60,10 +58,18 @@ async function maintain(cli: Etcdctl): Promise<void> {
 
   await cli.run(`snapshot save ${join(folder.path, 'saved.db')}`, /Snapshot saved/)
   expect(existsSync(join(folder.path, 'saved.db'))).toBe(true)
+}
+
+/** These commands make thousands of writes, which cost a single member much less than a cluster. */
+async function checkUnderLoad(cli: Etcdctl, single: RealNode): Promise<void> {
+  const clusterEndpoint = cli.endpoint
+  cli.endpoint = single.url
 
   await cli.run('check datascale --load=s', /PASS/)
   // It takes a minute, and its verdict depends on the machine's speed. The first second shows that it works.
   await cli.runUntil('check perf', /\b[1-9] \/ 60/)
+
+  cli.endpoint = clusterEndpoint
 }
 
 async function changeMembers(cli: Etcdctl, cluster: RealCluster): Promise<void> {
@@ -129,12 +135,15 @@ function commandsIn(help: string): string[] {
 test('every etcdctl command that contacts a server', async () => {
   const cluster = await new RealCluster({ bcryptCost: 4 }).start(3)
   onTestFinished(async () => cluster.stop())
+  const single = await new RealNode().start()
+  onTestFinished(async () => single.stop())
   const cli = new Etcdctl(cluster.member(1).url)
   const help = await cli.run('--help', /COMMANDS/)
 
   await useKeys(cli)
-  await mirror(cli)
+  await mirror(cli, single)
   await maintain(cli)
+  await checkUnderLoad(cli, single)
   await changeMembers(cli, cluster)
   await manageUsers(cli)
 

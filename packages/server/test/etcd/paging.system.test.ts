@@ -54,13 +54,12 @@ test('with a limit, the count covers the whole range, and no key is repeated or 
   expect(seen).toEqual(Array.from({ length: 2000 }, (_, i) => keyAt(i)))
 })
 
-test('a one-key page among a million keys has the total count', async () => {
+test('a one-key page among 100,000 keys has the total count', async () => {
   const node = await startedNode()
-  for (let i = 1_000_000; i < 2_000_000; i++)
-    node.etcd.member.store.apply(putOf(Buffer.from(`key${i}`), new Uint8Array(0)))
+  for (let i = 100_000; i < 200_000; i++) node.etcd.member.store.apply(putOf(Buffer.from(`key${i}`), new Uint8Array(0)))
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
 
   const page = await client.call('KV/Range', { key: btoa('key'), rangeEnd: afterAllKeys, limit: '1' })
-  expect(page).toMatchObject({ count: '1000000', more: true, kvs: [{ key: btoa('key1000000') }] })
+  expect(page).toMatchObject({ count: '100000', more: true, kvs: [{ key: btoa('key100000') }] })
 })

@@ -3,7 +3,7 @@ import type { X509Certificate } from 'node:crypto'
 import { copyFileSync, cpSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
-import { run, runCommandInProcess, synod } from '../fixtures/processes.ts'
+import { run, runCommandInProcess, synod, type Ended } from '../fixtures/processes.ts'
 import { canUse } from '../../../../scripts/programs.ts'
 import { clientFlags, grownNames, startCluster, type Cluster } from '../fixtures/tls/cluster-processes.ts'
 
@@ -54,10 +54,11 @@ async function expectClientsServed(cluster: Cluster): Promise<void> {
   expect(await put(cluster, 'first')).toBe(0)
 
   // Repeat until each member has published its client URLs.
-  let status = { code: 1 as number | null, stdout: '' }
-  while (status.code !== 0)
-    status = await runCommandInProcess(['status', '--cluster', `--endpoints=${endpoints}`, ...client])
-  expect(status.stdout.match(/https:\/\/127.0.0.1/g)).toHaveLength(3)
+  const status = async (): Promise<Ended> =>
+    runCommandInProcess(['status', '--cluster', `--endpoints=${endpoints}`, ...client])
+  await expect.poll(status, { interval: 100 }).toMatchObject({ code: 0 })
+  const { stdout } = await status()
+  expect(stdout.match(/https:\/\/127.0.0.1/g)).toHaveLength(3)
 
   // etcd's client uses another language and another TLS library.
   if (canUse('etcdctl')) {

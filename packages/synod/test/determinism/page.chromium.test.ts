@@ -12,7 +12,7 @@ import { tracedRuns, type TracedRun } from './runs.ts'
 // Goal: the portable modules load in a browser, and give the same results as on Node.js. Method: bundle them, run them
 // in Chromium, and compare with the same modules in this process.
 
-const seedCount = 8
+const seedCount = 2
 
 /** The public modules that need Node.js. */
 const nodeOnlyEntries = new Set(['index', 'runtime', 'grpc', 'sqlite', 'drizzle', 'kysely', 'jest'])

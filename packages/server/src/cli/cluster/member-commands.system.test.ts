@@ -40,11 +40,12 @@ test('a member is added with the printed command, promoted, made leader, and exi
   await first.said(/serves clients on/)
   const ask = async (...args: readonly string[]): Promise<Ended> =>
     runCommandInProcess([...args, '--endpoints', urls.m1Client])
-  const repeatUntilOutput = async (pattern: RegExp, ...args: readonly string[]): Promise<string> => {
-    for (;;) {
+  const repeatUntilOutput = async (pattern: RegExp, ...args: readonly string[]): Promise<void> => {
+    const output = async (): Promise<string> => {
       const { stdout, stderr } = await ask(...args)
-      if (pattern.test(stdout + stderr)) return stdout
+      return stdout + stderr
     }
+    await expect.poll(output, { interval: 100 }).toMatch(pattern)
   }
   expect((await ask('put', 'greeting', 'hello')).code).toBe(0)
 

@@ -78,7 +78,7 @@ test('--progress-notify prints the revision up to which nothing has changed', as
 })
 
 test('a watch without permission fails with the same message as other commands', async () => {
-  const node = await startedNode()
+  const node = await startedNode({ bcryptCost: 4 })
   for (const name of ['root', 'guest']) await runAtEach([node], 'user', 'add', `${name}:secret`)
   await runAtEach([node], 'user', 'grant-role', 'root', 'root')
   await runAtEach([node], 'auth', 'enable')

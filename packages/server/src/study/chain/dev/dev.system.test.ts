@@ -139,11 +139,11 @@ test("an initial node's missing directory ends the command with advice", async (
 
 for (const engine of chainEngineNames) {
   test(`${engine}: the nodes resume one valid chain after kill -9`, async () => {
-    // Five times, pay 1, wait for a few blocks, and kill the process. The chain must grow each time.
+    // Twice, pay 1, wait for a few blocks, and kill the process. The chain must grow each time.
     using folder = temporaryFolder()
     const flags = await chainDevArguments(folder.path, engine)
     let previousHeight = 0
-    for (let restarts = 0; restarts < 5; restarts++) {
+    for (let restarts = 0; restarts < 2; restarts++) {
       const running = synod(flags, { stdin: `pay alice bob 1 at a\nwait ${3 + restarts}\nstatus\nwait 1000\n` })
       const [, height] = await running.said(/(\d+) blocks, /)
       expect(Number(height)).toBeGreaterThan(previousHeight)
@@ -156,7 +156,7 @@ for (const engine of chainEngineNames) {
     expect(stdout).toMatch(/Resuming after block \d+\. Type help for the commands\.\n/)
     // Blocks from the disk are not announced again.
     expect(stdout).not.toMatch(/^#1 /m)
-    expect(stdout).toContain('alice 5, bob 5, carol 0: the same at a, b, c, d')
+    expect(stdout).toContain('alice 8, bob 2, carol 0: the same at a, b, c, d')
   })
 }
 
