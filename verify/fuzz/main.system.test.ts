@@ -2,6 +2,7 @@ import { spawnSync, type SpawnSyncReturns } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { Draw, mutate } from './draw.ts'
+import { readOptions } from './options.ts'
 import { accepts, checkRoundTrip } from './target.ts'
 import { targets } from './targets.ts'
 import { protocolTargets } from './targets/protocols.ts'
@@ -76,11 +77,16 @@ describe('the command', () => {
   })
 
   test.each([
-    [['nope'], 'there is no target nope'],
     [['--minutes', '0'], '--minutes 0'],
     [['--input', '3'], 'needs the --seed'],
-    [['--what'], "Unknown option '--what'"],
   ])('rejects %j', (args, why) => {
+    expect(() => readOptions(args)).toThrow(why)
+  })
+
+  test.each([
+    [['nope'], 'there is no target nope'],
+    [['--what'], "Unknown option '--what'"],
+  ])('exits with 2 for %j', (args, why) => {
     const { status, stderr } = fuzz(...args)
 
     expect(status).toBe(2)

@@ -24,12 +24,12 @@ const maxStates = 8_000_000
 /** The output of a process that explores one mutant. */
 type Explored = Omit<Caught, 'model' | 'bounds'> | { readonly states: number }
 
-// The program starts itself with `--one NAME [STATES]` for each exploration.
+// The program starts itself with `--one NAME` for each mutant. The control runs share the first process.
 const [first, ...rest] = process.argv.slice(2)
-if (first === '--one') console.log(JSON.stringify(await exploreHere(rest[0] ?? '', rest[1])))
-else process.exitCode = checkAll(process.argv.slice(2))
+if (first === '--one') console.log(JSON.stringify(await exploreHere(rest[0] ?? '')))
+else process.exitCode = await checkAll(process.argv.slice(2))
 
-function checkAll(args: readonly string[]): number {
+async function checkAll(args: readonly string[]): Promise<number> {
   const options = { record: { type: 'boolean' }, 'at-most': { type: 'string' }, help: { type: 'boolean' } } as const
   const { values, positionals: names } = parseArgs({ args: [...args], allowPositionals: true, options })
   if (values.help === true) {
@@ -48,7 +48,8 @@ function checkAll(args: readonly string[]): number {
   for (const [name, expected] of chosen) {
     const outcome = exploreInChild(name)
     const actual = 'property' in outcome ? { ...expected, ...outcome } : undefined
-    const why = mismatch(values.record === true ? actual : expected, outcome, exploreInChild(name, outcome.states))
+    const control = await exploreHere(name, outcome.states)
+    const why = mismatch(values.record === true ? actual : expected, outcome, control)
 
     if (actual !== undefined) found[name] = actual
     if (why !== undefined) failed++
@@ -70,16 +71,9 @@ function mismatch(expected: Caught | undefined, outcome: Explored, control: Expl
   return `expected ${expected.events} events, ${expected.states} states, "${expected.property}"; got ${events}, ${states}, "${property}"`
 }
 
-/** Explores with the bug; or without it, up to a number of states. */
-function exploreInChild(name: string, states?: number): Explored {
-  const words = [
-    '-C',
-    '@synod/source',
-    fileURLToPath(import.meta.url),
-    '--one',
-    name,
-    ...(states === undefined ? [] : [String(states)]),
-  ]
+/** Explores with the mutant, which needs a new process. */
+function exploreInChild(name: string): Explored {
+  const words = ['-C', '@synod/source', fileURLToPath(import.meta.url), '--one', name]
 
   const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8' })
   if (status !== 0) throw new Error(`${name} could not be explored:\n${stderr}`)
@@ -87,7 +81,7 @@ function exploreInChild(name: string, states?: number): Explored {
 }
 
 /** Explores with the mutant. With `controlStates`, explores that many states without it instead. */
-async function exploreHere(name: string, controlStates: string | undefined): Promise<Explored> {
+async function exploreHere(name: string, controlStates?: number): Promise<Explored> {
   if (controlStates === undefined) mutate(mutantNamed(name))
 
   // Imported only here, because a mutant has no effect on a module that is already loaded.
@@ -101,7 +95,7 @@ async function exploreHere(name: string, controlStates: string | undefined): Pro
 
   const defaults = model.parameters.map((parameter) => [parameter.name, parameter.fallback] as const)
   const space = model.space({ ...Object.fromEntries(defaults), ...bounds })
-  const { states, findings } = search(space, { maxStates: Number(controlStates ?? maxStates) })
+  const { states, findings } = search(space, { maxStates: controlStates ?? maxStates })
   const found = findings.find(({ kind }) => kind === 'always')
   return found === undefined ? { states } : { property: found.property, events: found.path.length, states }
 }
