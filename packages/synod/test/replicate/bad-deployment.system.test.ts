@@ -88,7 +88,10 @@ test('a member with changed code saves nothing while it waits for a majority to 
     const [a, b, c] = await Promise.all([start('a', Math.floor), start('b', Math.floor), start('c', Math.floor)])
     // A member that became ready only after the first command would need a comparison.
     await Promise.all([a, b, c].map(async (member) => member.read()))
+
+    // Members also report unasked, after 1, 2 and 4 commands. So the disputed command must be the third.
     await c.propose(1)
+    await c.propose(0)
     await c.close()
 
     // Only a and b round this price, to 2. Then b stops, so that a alone will contradict the changed code of c.
@@ -100,7 +103,7 @@ test('a member with changed code saves nothing while it waits for a majority to 
   const changed = await start('c', changedRound)
   await vi.waitFor(() => expect(changedRound).toHaveBeenCalledWith(2.5), { timeout: 20_000 })
   // A member normally saves its database 50 ms after a command. That timer runs in this process, and so fires first.
-  await sleep(500)
+  expect(await Promise.race([changed.closed, sleep(500, 'waiting')])).toBe('waiting')
 
   // With b, there is a majority against c.
   await start('b', Math.floor)
