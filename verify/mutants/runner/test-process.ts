@@ -1,6 +1,5 @@
 /** The child process of test-pool.ts. It runs each job in a thread, in which mutant-setup.ts applies the mutant. */
 import { on } from 'node:events'
-import { flushCompileCache } from 'node:module'
 import { resolve } from 'node:path'
 import { BaseSequencer, createVitest, type Reporter, type TestSpecification } from 'vitest/node'
 import { SharedThread } from './shared-thread.ts'
@@ -82,8 +81,5 @@ for await (const [{ mutant, files, cpuSeconds }] of jobs) {
       ),
     ),
   )
-
-  // Node.js would save this cache only at a normal exit, and the pool kills its processes.
-  flushCompileCache()
   send({ type: 'idle' })
 }
