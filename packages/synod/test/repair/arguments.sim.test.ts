@@ -11,12 +11,14 @@ import { raftRepair, type Bounds as RaftBounds } from './raft-specification.ts'
 // it may have acknowledged, and is then repaired. `elections` and `ballots` limit how many follow the first one, and
 // `entries` limits the entries that leaders append.
 
+type Order = 'breadth' | 'depth'
+
 /**
  * Searches the model. Returns whether the search was `complete`, the invariants that were `violated`, and the coverage
  * goals that were `reached`.
  */
-function outcomeOf<Process, Shared>(model: Model<Process, Shared, never>): object {
-  const { complete, findings } = search(new ModelSpace(model))
+function outcomeOf<Process, Shared>(model: Model<Process, Shared, never>, order: Order = 'breadth'): object {
+  const { complete, findings } = search(new ModelSpace(model), { order })
   const violated = findings.filter(({ kind }) => kind === 'always').map(({ property }) => property)
   const reached = findings.filter(({ kind }) => kind === 'sometimes').map(({ property }) => property)
   return { complete, violated, reached }
@@ -61,7 +63,10 @@ describe('Raft', () => {
 
   for (const bounds of mistakes) {
     test(`loses a committed entry with this mistake: ${bounds.mistake}`, () => {
-      expect(outcomeOf(raftRepair(bounds))).toMatchObject({ violated: ['leader completeness'] })
+      // These violations take many steps, so a depth-first search finds them sooner.
+      const order = bounds.hasRemoved === true ? 'depth' : 'breadth'
+
+      expect(outcomeOf(raftRepair(bounds), order)).toMatchObject({ violated: ['leader completeness'] })
     })
   }
 })

@@ -9,7 +9,8 @@ export function interchangeable<Process, Shared>(
   return permutations(count)
     .slice(1)
     .map((order) => ({
-      number: (process) => first + (order[process - first] ?? process - first),
+      number: (process) =>
+        process >= first && process < first + count ? first + (order[process - first] ?? 0) : process,
       process: (process) => process,
       shared: (shared) => shared,
       message: (message) => message,

@@ -1,6 +1,7 @@
 import { majority, present } from '../../src/core/index.ts'
 import type { Model, ModelState, Take } from '../../src/explorer/index.ts'
 import { interchangeable } from './interchangeable.ts'
+import { remembered } from './remembered.ts'
 
 // A model of how Multi-Paxos repairs a member that has lost records (see protocols/multi-paxos/README.md), for one
 // slot. arguments.sim.test.ts checks it. Member 0 may lose its promises and its value at any time. It then asks its
@@ -82,6 +83,9 @@ export function multiPaxosRepair(bounds: Bounds): Model<Member, Shared, never> {
   }
 }
 
+const rememberedPromise = remembered<Member, Shared, Step>(promise)
+const rememberedAccept = remembered<Member, Shared, Step>(accept)
+
 function takeActions(step: Step): void {
   const { stage } = step.shared.repair
 
@@ -97,9 +101,9 @@ function takeActions(step: Step): void {
 
     if (!isRepairing) {
       campaign(step, id, member)
-      promise(step, id, member)
+      rememberedPromise(step, id, member)
     }
-    if (!isAsking) accept(step, id, member)
+    if (!isAsking) rememberedAccept(step, id, member)
     if (id !== damaged) report(step, id, member)
   }
 
@@ -162,6 +166,10 @@ function propose(step: Step): void {
 function accept(step: Step, id: number, member: Member): void {
   for (const [ballot, { value }] of step.shared.ballots.entries()) {
     if (value === undefined || isLower(step, ballot, member.promised)) continue
+
+    const changesNothing =
+      member.promised === ballot && member.accepted === ballot && member.acceptances.includes(ballot)
+    if (changesNothing) continue
 
     const acceptances = [...new Set([...member.acceptances, ballot])].toSorted((a, b) => a - b)
     step.take(`${id} accepts ballot ${ballot}`, {

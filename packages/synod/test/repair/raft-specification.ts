@@ -1,6 +1,7 @@
 import { majority, present } from '../../src/core/index.ts'
 import type { Model, ModelState, Take } from '../../src/explorer/index.ts'
 import { interchangeable } from './interchangeable.ts'
+import { remembered } from './remembered.ts'
 
 // A model of how Raft repairs a member that has lost records (see protocols/raft/README.md). arguments.sim.test.ts
 // checks it. Member 0 may lose its vote and the end of its log at any time. It then asks its peers for reports, fetches
@@ -120,6 +121,9 @@ function afterFirstElection({ elections }: Bounds, isLeader: boolean): Member {
   }
 }
 
+const rememberedVote = remembered<Member, Shared, Step>(vote)
+const rememberedFollow = remembered<Member, Shared, Step>(follow)
+
 function takeActions(step: Step): void {
   // Once the reports have served their purpose, dropping them before anything else saves most of the states.
   if (step.shared.repair.stage !== 'asking' && step.processes.some(({ hasReported }) => hasReported)) {
@@ -134,10 +138,10 @@ function takeActions(step: Step): void {
 
     if (!isRepairing) {
       campaign(step, id, member)
-      vote(step, id, member)
+      rememberedVote(step, id, member)
       lead(step, id, member)
     }
-    if (!isAsking || step.bounds.mistake === 'acknowledges without knowing its term') follow(step, id, member)
+    if (!isAsking || step.bounds.mistake === 'acknowledges without knowing its term') rememberedFollow(step, id, member)
     if (id !== damaged) report(step, id, member)
   }
 
@@ -212,6 +216,9 @@ function follow({ shared, take }: Step, id: number, member: Member): void {
     for (let length = commonPrefixLength(member.log, log); length <= log.length; length++) {
       const merged = length > commonPrefixLength(member.log, log) ? log.slice(0, length) : member.log
       const isProgress = isCounted && length > present(member.acknowledged[number], 'the election')
+      const changesNothing = term === member.term && member.own === undefined && merged === member.log && !isProgress
+      if (changesNothing) continue
+
       const acknowledged = isProgress ? member.acknowledged.with(number, length) : member.acknowledged
       take(`${id} accepts ${length} entries in term ${term}`, {
         process: [id, { ...follower, log: merged, acknowledged }],
