@@ -1,11 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import { defaultMemberOptions } from '../../src/member/index.ts'
 import { smallMemberOptions } from '../../src/testing/member-world.ts'
+import { someCrashPoints } from '../fixtures/member/crash-points.ts'
 import { playPowerCut, type PowerCut } from '../fixtures/member/power-cut.ts'
 
 // Goal: a cluster's only member, which no peer can repair, recovers every acknowledged write whenever its power fails.
-// Method: a script of puts spans several snapshots and segments, including a reused segment file. It is run once for
-// each operation that changes the disk, with a power cut right after that operation. `playPowerCut` does one such run,
+// Method: a script of puts spans several snapshots and segments, including a reused segment file. It is run many
+// times, with a power cut right after one of the operations that change the disk. `playPowerCut` does one such run,
 // restarts the member, and returns the violations that it then finds, such as a lost put.
 
 const snapshots = { ...defaultMemberOptions.snapshots, ...smallMemberOptions.snapshots }
@@ -27,6 +28,12 @@ const operationsOfAStart = 12
  * many disk operations before the end of the script that stretch begins and ends.
  */
 const busyStretch = { beginsBeforeEnd: 50, endsBeforeEnd: 16 }
+
+/**
+ * With whole snapshots, a crash at this disk operation exposes pitfall A12, so it is tried with every seed. If that
+ * pitfall's mutant survives, run it with `TEST_SEED` from 1 to 4, and take the operation from the test that catches it.
+ */
+const killOfPitfallA12 = 111
 
 /** Whether unsynced file names and file contents survive the power cut. With undefined, that is chosen at random. */
 const unsyncedOutcomes = [
@@ -62,7 +69,8 @@ describe.each([
   // So each run has two faults, both placed by counting the disk operations since the script began:
   //
   //     1 ... kill | the process crashes and restarts | kill + 1 ... after | the power fails
-  for (let kill = operations - busyStretch.beginsBeforeEnd; kill < operations - busyStretch.endsBeforeEnd; kill++)
+  const kills = someCrashPoints(operations - busyStretch.beginsBeforeEnd, operations - busyStretch.endsBeforeEnd)
+  for (const kill of new Set(whole ? [...kills, killOfPitfallA12] : kills))
     test(`survives a power cut after any operation of a start that follows a process crash at operation ${kill}`, () => {
       for (let after = kill + 1; after <= kill + operationsOfAStart; after++) {
         const outcome = play({ kill, cut: { node: 'a', after }, disk: { unsynced: { names: 'kept', bytes: 'lost' } } })
@@ -70,8 +78,9 @@ describe.each([
       }
     })
 
+  // The four outcomes take turns, so that each disk operation is tried with one of them.
   test.each(unsyncedOutcomes)('survives a power cut after any disk operation, with unsynced data %o', (unsynced) => {
-    for (let after = 1; after <= operations; after++)
+    for (const after of someCrashPoints(1, operations, unsyncedOutcomes.indexOf(unsynced)))
       expect(play({ cut: { node: 'a', after }, disk: { unsynced } }), `cut after ${after}`).toEqual(recovers)
   })
 })

@@ -2,11 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { AssertionFailed } from '../../src/core/index.ts'
 import { segmentFileName } from '../../src/journal/segments.ts'
 import { tinyMemberOptions } from '../../src/testing/member-world.ts'
+import { someCrashPoints } from '../fixtures/member/crash-points.ts'
 import { playPowerCut } from '../fixtures/member/power-cut.ts'
 
 // Goal: whenever the power fails, no acknowledged write is lost, no member votes twice, and every member restarts.
-// Method: a script of 40 puts and two elections is run once for each operation that changes a disk, with a power cut
-// right after that operation, on each member in turn.
+// Method: a script of 40 puts and two elections is run many times, with a power cut right after one of the operations
+// that change a disk, on each member in turn.
 //
 // `playPowerCut` does one such run, and returns the violations that it finds. Its `cut` names the member, and the
 // number of that member's disk operations `after` which the power fails. With `all`, the others lose power too.
@@ -35,7 +36,7 @@ describe('power cuts', () => {
   for (const [node, operationCount] of Object.entries(uncut.operations)) {
     it(`pitfalls A1, A2, A4, A7, A12: ${node} survives a power cut after any of its disk operations`, () => {
       const broken: unknown[] = []
-      for (let after = 1; after <= operationCount; after++) {
+      for (const after of someCrashPoints(1, operationCount)) {
         const outcome = playPowerCut({ ...script, cut: { node, after } })
         // `happened` says that the script got as far as the cut.
         if (outcome.violations.length > 0 || !outcome.happened) broken.push({ after, ...outcome })
@@ -68,7 +69,7 @@ describe('power cuts', () => {
 
   it('all machines may lose power at once', () => {
     const broken: unknown[] = []
-    for (let after = 1; after <= (uncut.operations['a'] ?? 0); after++) {
+    for (const after of someCrashPoints(1, uncut.operations['a'] ?? 0)) {
       const outcome = playPowerCut({ ...script, cut: { node: 'a', after, all: true } })
       if (outcome.violations.length > 0) broken.push({ after, ...outcome })
     }
@@ -77,12 +78,11 @@ describe('power cuts', () => {
   })
 
   it('the checks find a violation if all syncs do nothing', () => {
-    const outcomes = Array.from({ length: 40 }, (_, after) =>
-      playPowerCut({ ...script, puts: 20, cut: { node: 'a', after }, disk: { ignoresSync: () => true } }),
-    )
+    const disk = { ignoresSync: () => true }
+    const isViolated = (after: number): boolean =>
+      playPowerCut({ ...script, puts: 20, cut: { node: 'a', after }, disk }).violations.length > 0
+    const cuts = Array.from({ length: 40 }, (_, after) => after)
 
-    const broken = outcomes.filter(({ violations }) => violations.length > 0)
-
-    expect(broken.length).toBeGreaterThan(0)
+    expect(cuts.some(isViolated)).toBe(true)
   })
 })

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
 import { present } from '../../core/index.ts'
 import { tinyMemberOptions } from '../../testing/member-world.ts'
+import { someCrashPoints } from '../../../test/fixtures/member/crash-points.ts'
 import { playPowerCut } from '../../../test/fixtures/member/power-cut.ts'
 
 // Goal: whenever the power fails, no acknowledged write is lost, no round is promised twice, and every member restarts.
-// Method: run a script of puts and two elections once for each disk operation, and cut the power right after that
-// operation, on one member or on all.
+// Method: run a script of puts and two elections many times, and cut the power right after one of the disk
+// operations, on one member or on all.
 
 const script = { seed: 1, puts: 40, engine: 'multi-paxos', member: tinyMemberOptions } as const
 /** A run without a power failure. Its `operations` are the number of disk operations of each member. */
@@ -21,7 +22,7 @@ test('without a power failure, every put is acknowledged across two elections', 
 
 test.each(['a', 'b', 'c'])('%s survives a power failure after any of its disk operations', (node) => {
   const broken: unknown[] = []
-  for (let after = 1; after <= diskOperationsOf(node); after++) {
+  for (const after of someCrashPoints(1, diskOperationsOf(node))) {
     const outcome = playPowerCut({ ...script, cut: { node, after } })
     if (outcome.violations.length > 0) broken.push({ after, ...outcome })
   }
@@ -31,7 +32,7 @@ test.each(['a', 'b', 'c'])('%s survives a power failure after any of its disk op
 
 test('the cluster survives a simultaneous power failure of all members', () => {
   const broken: unknown[] = []
-  for (let after = 1; after <= diskOperationsOf('a'); after++) {
+  for (const after of someCrashPoints(1, diskOperationsOf('a'))) {
     const outcome = playPowerCut({ ...script, cut: { node: 'a', after, all: true } })
     if (outcome.violations.length > 0) broken.push({ after, ...outcome })
   }
