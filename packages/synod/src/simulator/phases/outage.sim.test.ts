@@ -10,21 +10,24 @@ import type { LastingFault, SimulatedNode, Subject } from '../index.ts'
 // go away. A `deaf` member receives nothing, a `mute` one sends nothing, and a `partial` one reaches only one healthy
 // member, and the rest of the minority. A run returns the members that got these faults as `minority`.
 
+/** That of a drawn plan. A single fault is overcome much sooner, so most tests use a shorter one. */
+const usualPatience = 40_000
+
 /**
  * Runs the outage in an otherwise healthy cluster of `nodes` members. Each fault must hit a member, and no check may
- * fail. `subject` is the protocol under test.
+ * fail. `subject` is the protocol under test. The outage's phases and time limits are fractions of `patience`.
  */
 function expectSurvival<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   nodes: number,
   outage: readonly LastingFault[],
-  seed = 1,
+  { seed = 1, patience = 16_000 } = {},
 ): void {
   const drawn = drawPlan(subject, seed, { nodes, duration: 2000, without: 'all' })
   // PBFT's settings may make members Byzantine (`liars`), in addition to the outage.
   const settings = { ...(drawn.settings as object), liars: {} }
 
-  const { violation, minority } = simulate(subject, { ...drawn, settings, outage })
+  const { violation, minority } = simulate(subject, { ...drawn, settings, outage, patience })
 
   expect(violation).toBeUndefined()
   expect(minority).toHaveLength(outage.length)
@@ -50,21 +53,24 @@ test('a leader that depends on a follower with a full disk is replaced', () => {
     { type: 'fullDisk', role: 'follower' },
   ] as const
 
-  expectSurvival(raftSubject, 5, outage)
-  expectSurvival(multiPaxosSubject, 5, outage)
+  expectSurvival(raftSubject, 5, outage, { patience: usualPatience })
+  expectSurvival(multiPaxosSubject, 5, outage, { patience: usualPatience })
 })
 
 // The two `partial` members reach each other, one healthy member and the member with the full disk. These four of seven
 // can elect either of the two. But only three of them can store entries, so neither could commit anything.
-for (let seed = 1; seed <= 40; seed++)
-  test(`two members that cannot commit do not take turns as the leader, with seed ${seed}`, () => {
-    const outage = [
-      { type: 'partial', role: 'leader' },
-      { type: 'fullDisk', role: 'follower' },
-      { type: 'partial', role: 'follower' },
-    ] as const
-    expectSurvival(raftSubject, 7, outage, seed)
-  })
+//
+// Only some seeds give the timing in which they would take turns. If the mutant `outage-stalled-leaders-take-turns`
+// survives, try other seeds until it is caught again.
+test('two members that cannot commit do not take turns as the leader', () => {
+  const outage = [
+    { type: 'partial', role: 'leader' },
+    { type: 'fullDisk', role: 'follower' },
+    { type: 'partial', role: 'follower' },
+  ] as const
+
+  expectSurvival(raftSubject, 7, outage, { seed: 9, patience: usualPatience })
+})
 
 // The first seed draws a plan in which one write fills the leader's limit on uncommitted bytes, and round trips take up
 // to 300 ms. The test keeps its settings, slow links and outage, and removes its other faults, its admin operations

@@ -72,15 +72,25 @@ function checksOf<Simulated extends SimulatedNode, Node>(subject: Subject<Simula
 /** A plan for the smallest cluster that tolerates a failure, with few client operations. */
 function shortPlan<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>, seed: number): Plan {
   const nodes = Math.max(3, Math.min(...subject.sizes))
-  return drawPlan(subject, seed, { nodes, duration: 20_000, load: 2 })
+  const plan = drawPlan(subject, seed, { nodes, duration: 20_000, load: 2 })
+  return { ...plan, patience: 16_000 }
 }
 
-/** Returns the checks that were in force in none of the runs. */
-function neverInForce<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
+/**
+ * Returns the checks that were in force in none of the runs. `firstSeeds` are known to reach rare checks, so they are
+ * tried first. If this file becomes slow, print the seeds whose runs shorten `missing`, and list those.
+ */
+function neverInForce<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  firstSeeds: readonly number[] = [],
+): string[] {
+  const allSeeds = Array.from({ length: seeds }, (_, seed) => seed)
   let missing = checksOf(subject)
   let runs = 0
 
-  for (let seed = 0; seed < seeds && runs < runsMax && missing.length > 0; seed++) {
+  for (const seed of new Set([...firstSeeds, ...allSeeds])) {
+    if (runs === runsMax || missing.length === 0) break
+
     const plan = shortPlan(subject, seed)
     if (!isWorthRunning(plan, missing)) continue
 
@@ -111,9 +121,9 @@ test('every check of Raft is in force in some run', () => {
 })
 
 test('every check of Multi-Paxos is in force in some run', () => {
-  expect(neverInForce(multiPaxosSubject)).toEqual([])
+  expect(neverInForce(multiPaxosSubject, [35, 9])).toEqual([])
 })
 
 test('every check of PBFT is in force in some run', () => {
-  expect(neverInForce(pbftSubject)).toEqual([])
+  expect(neverInForce(pbftSubject, [40, 25, 20, 13, 6])).toEqual([])
 })
