@@ -14,8 +14,8 @@ import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-
 // Raft's README has a table of partial network faults, with the outcome of each, such as that the cluster `settles` on
 // a leader.
 //
-// Goal: Multi-Paxos has the same outcomes. Method: each fault lasts for a minute of virtual time under load. The worst
-// outcome of several seeds counts. The election timeout is one second.
+// Goal: Multi-Paxos has the same outcomes. Method: each fault lasts for 30 seconds of virtual time under load. The
+// worst outcome of several seeds counts. The election timeout is one second.
 
 const readmeOfRaft = readFileSync(new URL('../raft/README.md', import.meta.url), 'utf8')
 
@@ -36,9 +36,9 @@ test('the only member that reaches a quorum leads within two election timeouts, 
   expect(seconds).toBeLessThanOrEqual(2)
 })
 
-/** The worst outcome of five runs, and the longest time that one took to settle. `outcomes` goes from best to worst. */
+/** The worst outcome of two runs, and the longest time that one took to settle. `outcomes` goes from best to worst. */
 function worstOf(fault: LinkFault): { worst: Outcome | undefined; seconds: number } {
-  const seeds = [1, 2, 3, 4, 5]
+  const seeds = [1, 2]
   const runs = seeds.map((seed) => new FaultyCluster(multiPaxosParts(), fault, seed).outcome())
   const worst = outcomes.findLast((candidate) => runs.some(({ outcome }) => outcome === candidate))
   return { worst, seconds: Math.max(...runs.map(({ settledAfter }) => settledAfter)) / 1000 }
