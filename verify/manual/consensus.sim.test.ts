@@ -51,11 +51,17 @@ test('each command that opens a lesson is followed by a link to it, under its ti
     expect(JSON.parse(readFileSync(join(folder, file), 'utf8'))).toHaveProperty('listing.title', title)
 })
 
+/** Makes a command that repeats random runs do fewer of them. Other tests run those simulations at length. */
+function shortened(command: string): string {
+  const runsDefaultSeeds = /^synod simulate [\w-]+$/.test(command)
+  return runsDefaultSeeds ? `${command} --seed 2` : command.replace(/--runs \d+/, '--runs 100')
+}
+
 for (const [, command = '', verb] of commands) {
   test(`${command} works`, async () => {
     // `Machines` imitates the hosts that the manual speaks of. `workstation` is the reader's own.
     using machines = await Machines.create()
-    const run = machines.start(workstation, command)
+    const run = machines.start(workstation, shortened(command))
 
     const code = await run.exited
 

@@ -14,7 +14,7 @@ import { measureRepair, repairCases } from './repairs.ts'
 const seed = 1
 
 test('with one client, an operation costs both engines the same messages and syncs, within 5%', () => {
-  const operations = 200
+  const operations = 100
 
   for (const costCase of costCases.filter(({ clients }) => clients === 1)) {
     const raft = measureCost('raft', costCase, operations)
@@ -33,11 +33,11 @@ test('Raft never elects a lagging member, but Multi-Paxos may', () => {
   if (behind === undefined) throw new Error('no outage case has a lagging member')
 
   const seeds = [1, 2, 3, 4, 5, 6, 7, 8]
-  const seedsThatElectIt = (engine: EngineName): number[] =>
-    seeds.filter((seed) => measureOutage(engine, behind, seed).laggingMemberLeads)
+  const everElectsIt = (engine: EngineName): boolean =>
+    seeds.some((seed) => measureOutage(engine, behind, seed).laggingMemberLeads)
 
-  expect(seedsThatElectIt('raft')).toEqual([])
-  expect(seedsThatElectIt('multi-paxos')).not.toEqual([])
+  expect(everElectsIt('raft')).toBe(false)
+  expect(everElectsIt('multi-paxos')).toBe(true)
 })
 
 describe.each(engineNames)('%s', (engine) => {

@@ -29,6 +29,9 @@ export interface Cost {
 /** The time of the request. By then, all participants are connected and have exchanged heartbeats. */
 const requestedAt: Milliseconds = 300
 
+/** Many times the longest timeout of any protocol. Participants that have not decided by then never will. */
+const decisionTimeMax: Milliseconds = 6000
+
 /** Counts the messages and syncs that the participants report. */
 export function costOf<Simulated extends SimulatedNode, Node>(decision: OneDecision<Simulated, Node>, n: number): Cost {
   let messages = 0
@@ -50,7 +53,7 @@ export function decidesWithout<Simulated extends SimulatedNode, Node>(
   n: number,
   crashed: number,
 ): boolean {
-  const plan = planOf(decision, n, 60_000)
+  const plan = planOf(decision, n, decisionTimeMax)
   const dead = plan.nodes.slice(n - crashed)
   const faults = dead.map((node) => ({ type: 'crash' as const, node, at: requestedAt - 1, for: 2 * plan.duration }))
 
