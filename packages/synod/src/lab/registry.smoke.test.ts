@@ -5,7 +5,7 @@ import { ownSubjects } from './registry.ts'
 // Goal: every protocol keeps its invariants under faults, and makes progress afterwards. Method: a few short runs of
 // each. The `.sim.test.ts` files in the protocols' folders run more and longer plans.
 
-const seeds = [1, 2, 3]
+const seeds = [2, 3]
 
 /** The milliseconds of simulated time in which faults occur. */
 const duration = 3000

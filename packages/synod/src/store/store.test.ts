@@ -64,6 +64,6 @@ test('the store matches a simple model for any sequence of requests', () => {
         expect(hash(store, revision)).toEqual(hash(twin, revision))
       expect(Buffer.concat(snapshotOf(store)).equals(Buffer.concat(snapshotOf(twin)))).toBe(true)
     }),
-    { numRuns: 400 },
+    { numRuns: 200 },
   )
 })

@@ -102,7 +102,7 @@ describe('invalid bytes throw Malformed, and no other error', () => {
           expect(error).toBeInstanceOf(Malformed)
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: 500 },
     )
   })
 

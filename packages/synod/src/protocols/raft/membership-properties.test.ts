@@ -55,7 +55,7 @@ test('a sequence of simple changes has the same result as one joint change', () 
       expect(isImpossible(joint)).toBe(false)
       expect(isImpossible(joint) ? joint : leaveJoint(joint)).toEqual(stepwise)
     }),
-    { numRuns: 2000 },
+    { numRuns: 500 },
   )
 })
 

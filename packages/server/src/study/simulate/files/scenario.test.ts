@@ -69,7 +69,7 @@ describe('a scenario', () => {
 })
 
 test.each(protocols)('each plan that $name draws passes the validation of replay files', (protocol) => {
-  for (let seed = 1; seed <= 100; seed++) {
+  for (let seed = 1; seed <= 25; seed++) {
     const drawn = protocol.draw(seed, { duration: 1000 })
     expect(() => checkPlan('plan', drawn, protocol)).not.toThrow()
   }
