@@ -21,17 +21,23 @@ async function deposit(world: World, { usesToken }: { usesToken: boolean }): Pro
 }
 
 test('without faults, workers that ignore the fencing token seem correct', async () => {
-  const run = simulateCluster({ seeds: 1, faults: [] }, async (world) => deposit(world, { usesToken: false }))
+  const run = simulateCluster({ members: 1, seeds: 1, faults: [] }, async (world) =>
+    deposit(world, { usesToken: false }),
+  )
   await expect(run).resolves.toMatchObject({ faults: 0 })
 })
 
 test('with pauses, workers that ignore the fencing token lose a deposit', async () => {
-  const run = simulateCluster({ seeds: 200, faults: ['pause'] }, async (world) => deposit(world, { usesToken: false }))
+  const run = simulateCluster({ members: 1, seeds: 200, faults: ['pause'] }, async (world) =>
+    deposit(world, { usesToken: false }),
+  )
   // The error has the failed check, followed by the faults that led to it.
   await expect(run).rejects.toThrow(/a deposit was lost[^]*pause at worker/)
 })
 
 test('workers that send the fencing token lose nothing', async () => {
-  const run = simulateCluster({ seeds: 5, faults: ['pause'] }, async (world) => deposit(world, { usesToken: true }))
+  const run = simulateCluster({ members: 1, seeds: 5, faults: ['pause'] }, async (world) =>
+    deposit(world, { usesToken: true }),
+  )
   await expect(run).resolves.toMatchObject({ seeds: 5 })
 })

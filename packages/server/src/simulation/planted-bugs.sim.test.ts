@@ -6,29 +6,26 @@ import { simulateCluster } from './simulate-cluster.ts'
 // such a program as a scenario. Their string argument names the bug to plant, and without it they are correct.
 
 describe('planted bugs', () => {
-  test.each([1, 21, 41])(
-    'a blind retry of a single write is found, shrunk and replayed, from seed %i',
-    async (first) => {
-      const jobCount = 1
-      const scenario = producer(jobCount, 'blind retry')
+  test('a blind retry of a single write is found, shrunk and replayed', async () => {
+    const jobCount = 1
+    const scenario = producer(jobCount, 'blind retry')
 
-      // The simulation should fail. Its error is a report with a timeline and the options that replay the failure.
-      const report = await simulateCluster({ members: 1, seed: first, seeds: 20 }, scenario).then(
-        () => 'passed',
-        (error: unknown) => String(error),
-      )
+    // The simulation should fail. Its error is a report with a timeline and the options that replay the failure.
+    const report = await simulateCluster({ members: 1, seeds: 20 }, scenario).then(
+      () => 'passed',
+      (error: unknown) => String(error),
+    )
 
-      // The producer's put had an unknown outcome but was applied, so the retry is a duplicate.
-      expect(report).toMatch(/put\("queue\/1", "job-1"\) → Unknown.*it WAS APPLIED at revision 2/)
+    // The producer's put had an unknown outcome but was applied, so the retry is a duplicate.
+    expect(report).toMatch(/put\("queue\/1", "job-1"\) → Unknown.*it WAS APPLIED at revision 2/)
 
-      // Shrinking has left a single fault. A replay with only that fault must show the same timeline.
-      const [, seed, fault] = /seed: (\d+), onlyFaults: \[(\d+)\]/.exec(report) ?? []
-      const replay = simulateCluster({ members: 1, seed: Number(seed), onlyFaults: [Number(fault)] }, scenario)
-      // The timeline is the report's second paragraph.
-      const timeline = report.split('\n\n')[1]
-      await expect(replay).rejects.toThrow(timeline)
-    },
-  )
+    // Shrinking has left a single fault. A replay with only that fault must show the same timeline.
+    const [, seed, fault] = /seed: (\d+), onlyFaults: \[(\d+)\]/.exec(report) ?? []
+    const replay = simulateCluster({ members: 1, seed: Number(seed), onlyFaults: [Number(fault)] }, scenario)
+    // The timeline is the report's second paragraph.
+    const timeline = report.split('\n\n')[1]
+    await expect(replay).rejects.toThrow(timeline)
+  })
 
   // `report` matches the failure's message, followed by the lines of the timeline that explain it.
   test.each([

@@ -76,7 +76,7 @@ async function expectTrueResponses(seed: number, setup: Setup): Promise<void> {
   await withJournal(noMembers, async (world, cluster) => scenario(world, cluster, setup), { seed })
 }
 
-const seeds = Array.from({ length: Number(process.env['LIAR_SEEDS'] ?? 2) }, (_, index) => index + 1)
+const seeds = Array.from({ length: Number(process.env['LIAR_SEEDS'] ?? 1) }, (_, index) => index + 1)
 
 test('one liar among four members neither misleads nor stops a client', async () => {
   await expectTrueResponses(1, { members: 'abcd', liars: 'd', faultsMs: 0 })

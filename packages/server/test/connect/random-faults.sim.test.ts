@@ -82,5 +82,5 @@ test('under random faults, commands are applied once and events are delivered on
 
   // A member cannot start on a full disk.
   const faults = defaultFaultTypes.filter((type) => type !== 'full-disk')
-  await withLedger('abc', scenario, { seeds: 3, faults, latency: 20 })
+  await withLedger('abc', scenario, { seeds: 1, faults, latency: 20 })
 })

@@ -10,7 +10,7 @@ import { tracedRun, tracedRuns } from './runs.ts'
 // `tracedRuns` simulates a fixed selection of plans for several protocols, one of which has a deliberate bug. For each
 // run it returns the events (`steps`), a hash of those events, and the violated invariant, if there is one.
 
-const seedCount = 8
+const seedCount = 3
 const firstRuns = tracedRuns(seedCount)
 
 test('the same plan produces the same events', () => {

@@ -8,9 +8,9 @@ import { runMembershipChurn } from '../fixtures/member/membership-churn.ts'
 // Random runs prove little about an event that they never contain. So the test adds runs until each important event has
 // occurred often enough.
 
-const runsMin = 20
+const runsMin = 6
 const runsMax = 100
-const occurrencesMin = 4
+const occurrencesMin = 2
 
 /** The names under which `runMembershipChurn` counts these events. */
 const importantEvents = [

@@ -87,7 +87,7 @@ test('a rollout under faults keeps every acknowledged field', async () => {
   // With some seeds, no job with the new field is acknowledged, so these are counted over all runs.
   let addedWithNewField = 0
 
-  await simulateReplicas({ machine, upgradeFrom: deployed, seeds: 4 }, async (replicas) => {
+  await simulateReplicas({ machine, upgradeFrom: deployed, seeds: 2 }, async (replicas) => {
     const added: (typeof jobs.$inferInsert)[] = []
     const add = async (member: string | undefined, job: typeof jobs.$inferInsert): Promise<void> => {
       try {

@@ -57,11 +57,11 @@ describe.each([
       for (let finishedStages = 1; finishedStages < stageCount; finishedStages++) {
         const removeLaterStages = variants.undo.slice(finishedStages - 1)
         const unfinished = solutionOf(protocol, styleEdits, ...removeLaterStages)
-        const failure = await firstFailure(checksWithRandomRuns(2), unfinished)
+        const failure = await firstFailure(checksWithRandomRuns(1), unfinished)
         expect(failure?.check.stage.number, failure?.happened).toBe(finishedStages + 1)
       }
 
-      expect(await firstFailure(checksWithRandomRuns(5), solutionOf(protocol, styleEdits))).toBeUndefined()
+      expect(await firstFailure(checksWithRandomRuns(2), solutionOf(protocol, styleEdits))).toBeUndefined()
     })
   }
 

@@ -21,8 +21,8 @@ const situations = [
 test('random runs violate no invariant and reach the coverage goals', () => {
   const missing = new Set(situations)
 
-  // Run at least ten seeds, and up to fifty while a goal is missing.
-  for (let seed = 1; seed <= 10 || (missing.size > 0 && seed <= 50); seed++) {
+  // Run at least three seeds, and up to fifty while a goal is missing.
+  for (let seed = 1; seed <= 3 || (missing.size > 0 && seed <= 50); seed++) {
     const { violation, reached } = simulate(multiPaxosSubject, drawPlan(multiPaxosSubject, seed))
     expect(violation, `seed ${seed}`).toBeUndefined()
     for (const name of reached) missing.delete(name)

@@ -10,7 +10,9 @@ import { pbftSubject } from './index.ts'
 
 /** Simulates a cluster of this size, whose only faults are these Byzantine replicas with their attacks. */
 function simulateAttacks(nodes: number, liars: Readonly<Record<string, Attack>>, seed: number): Outcome {
-  const plan = drawPlan(pbftSubject, seed, { nodes, without: 'all', duration: 1000, load: 20 })
+  // The number of messages for a request grows with the square of the cluster's size.
+  const load = nodes === 4 ? 20 : 6
+  const plan = drawPlan(pbftSubject, seed, { nodes, without: 'all', duration: 1000, load })
   const pbft = { checkpointInterval: 4, window: 8, viewChangeTimeout: 400, statusInterval: 40 }
   // `patience` is the time limit of the liveness check.
   return simulate(pbftSubject, { ...plan, settings: { pbft, liars }, patience: 6000 })

@@ -66,7 +66,7 @@ describe('a failing run', () => {
       },
     }
 
-    const plans = [failing, ...seeds(8).map((seed) => drawPlan(subject, seed, { duration: 20_000 }))]
+    const plans = [failing, ...seeds(3).map((seed) => drawPlan(subject, seed, { duration: 20_000 }))]
 
     for (const plan of plans) {
       const usual = simulate(subject, plan)

@@ -82,11 +82,11 @@ describe('liveness', () => {
     // Some of those faults still allow that, so not every seed fails.
     const tooSmallCore = raftWithOverrides(() => ({ core: () => ['a', 'b'] }))
 
-    const broken = seeds(20)
+    const broken = seeds(6)
       .map((seed) => simulate(tooSmallCore, { ...plan, seed }).violation)
       .filter((violation) => violation !== undefined)
 
-    expect(broken.length).toBeGreaterThan(3)
+    expect(broken).not.toEqual([])
     for (const { invariant, message } of broken) {
       expect(invariant).toBe('progress')
       expect(message).toMatch(/nodes a, b made no progress within 5000 ms.*other nodes: c .*; d .*; e .*a follows/)

@@ -54,10 +54,13 @@ test('in random runs, an irrelevant message has no effect and stays irrelevant',
   const options = { electionTimeoutMin: 100, heartbeatInterval: 20, alpha: 4, maxMessageBytes: 300 }
   const parts = multiPaxosParts(options, (env, all) => new CheckedMember(env, all, found))
 
-  // Each call is one random run of a cluster. Every third run also changes the membership.
-  for (let seed = 1; seed <= 150; seed++) randomWorld(parts, seed, { changes: seed % 3 === 0 })
-
   // The checks prove something only if the runs have produced irrelevant messages.
   const types = ['promise', 'accepted', 'support', 'refused', 'handOver', 'chosen', 'installSnapshot']
-  expect([...found]).toEqual(expect.arrayContaining(types))
+  const missingTypes = (): string[] => types.filter((type) => !found.has(type))
+
+  // Each call is one random run of a cluster. Every third run also changes the membership.
+  for (let seed = 1; seed <= 150 && missingTypes().length > 0; seed++)
+    randomWorld(parts, seed, { changes: seed % 3 === 0 })
+
+  expect(missingTypes()).toEqual([])
 })

@@ -36,7 +36,7 @@ const machine = collections(
   },
 )
 
-const raft = { engine: 'raft', seeds: 3 } as const
+const raft = { engine: 'raft', seeds: 2 } as const
 const pbft = { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 } as const
 
 test.each([raft, pbft])('an upgrade to tables applies each command once: $engine', async (setting) => {

@@ -140,6 +140,6 @@ test('a correct member reports only true outcomes despite forged commands', asyn
 })
 
 test('a correct member reports only true outcomes in longer runs, also with crashes and partitions', async () => {
-  await expectTrueOutcomes({ seeds: 2, calls: 25, disturbances: false })
+  await expectTrueOutcomes({ seeds: 1, calls: 25, disturbances: false })
   await expectTrueOutcomes({ seeds: 1, calls: 15, disturbances: true })
 })

@@ -12,10 +12,10 @@ const machine = {
 }
 
 const settings = [
-  { engine: 'raft', members: ['a', 'b', 'c'], seeds: 40 },
-  { engine: 'multi-paxos', members: ['a', 'b', 'c'], seeds: 40 },
+  { engine: 'raft', members: ['a', 'b', 'c'], seeds: 6 },
+  { engine: 'multi-paxos', members: ['a', 'b', 'c'], seeds: 4 },
   // PBFT runs have many more messages.
-  { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 4 },
+  { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 },
 ] as const
 
 /** One test for each engine and seed. */

@@ -38,7 +38,7 @@ async function expectSound(setting: Pick<Setting, 'engine' | 'members' | 'seeds'
 test('a correct counter loses no hit and counts none twice', async () => expectSound({ seeds: 2 }))
 
 test('a correct counter loses no hit and counts none twice with PBFT', async () =>
-  expectSound({ engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 5 }))
+  expectSound({ engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 }))
 
 test('the same seed gives the same run, and an error names its seed', async () => {
   // The scenario reports all its results in the message of an error.

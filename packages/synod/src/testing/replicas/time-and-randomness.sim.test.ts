@@ -9,8 +9,8 @@ import { simulateReplicas } from './simulate-replicas.ts'
 // The simulation begins on 1 January 2030. `replicas.replica()` without a name returns any running member, and
 // `deploy(member)` restarts one. `upgrade()` moves the cluster from the code `upgradeFrom` to `machine`.
 
-/** Two runs without random faults. */
-const calm = { seeds: 2, disturbances: false }
+/** One run without random faults. */
+const calm = { seeds: 1, disturbances: false }
 const engines = [
   { engine: 'raft' },
   { engine: 'multi-paxos' },

@@ -48,27 +48,6 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
     expect(termsOf(cluster)).toEqual(terms)
   })
 
-  // A leader makes way for disks that are twice as fast as its own, so it must not mistake two syncs for one.
-  test('the two syncs at the end of a journal segment are measured separately', () => {
-    const cluster = new HealthCluster(engine)
-    const { disk, core } = cluster.runningMember(cluster.leaderId)
-    const lastSegment = disk.journal.segments.nextId + 8
-    const stream = seeded(1)
-    setSyncTime(cluster, cluster.members, slowSync)
-
-    let slowestSync = 0
-    while (disk.journal.segments.nextId < lastSegment) {
-      expectWritesAt(cluster, [cluster.leaderId])
-      slowestSync = Math.max(slowestSync, core.syncTimes.own.usual)
-      // The extra sync is needed only if a segment ends with a mark, which an idle journal writes without a sync.
-      // The pauses vary, so that the segments end in different ways.
-      cluster.run(5 * slowSync * random(stream))
-    }
-
-    expect(slowestSync).toBeGreaterThan(slowSync / 2)
-    expect(slowestSync).toBeLessThanOrEqual(slowSync)
-  })
-
   test('a hang of all disks is reported, and the same leader serves after it', () => {
     const cluster = new HealthCluster(engine)
     const leader = cluster.leaderId
@@ -111,4 +90,26 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     expect(termsOf(cluster, [leader])).toEqual(terms)
   })
+})
+
+// A leader makes way for disks that are twice as fast as its own, so it must not mistake two syncs for one.
+// The member does the measuring, so one engine is enough. The mutant of this test survives with Raft's timing.
+test('the two syncs at the end of a journal segment are measured separately', () => {
+  const cluster = new HealthCluster('multi-paxos')
+  const { disk, core } = cluster.runningMember(cluster.leaderId)
+  const lastSegment = disk.journal.segments.nextId + 8
+  const stream = seeded(1)
+  setSyncTime(cluster, cluster.members, slowSync)
+
+  let slowestSync = 0
+  while (disk.journal.segments.nextId < lastSegment) {
+    expectWritesAt(cluster, [cluster.leaderId])
+    slowestSync = Math.max(slowestSync, core.syncTimes.own.usual)
+    // The extra sync is needed only if a segment ends with a mark, which an idle journal writes without a sync.
+    // The pauses vary, so that the segments end in different ways.
+    cluster.run(5 * slowSync * random(stream))
+  }
+
+  expect(slowestSync).toBeGreaterThan(slowSync / 2)
+  expect(slowestSync).toBeLessThanOrEqual(slowSync)
 })

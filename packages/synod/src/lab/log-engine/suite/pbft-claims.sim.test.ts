@@ -79,10 +79,13 @@ const cannotHold: readonly Exception[] = [
   },
 ]
 
+/** A PBFT decision takes many more events than one of Raft, so the primary is crashed only after every fifth. */
+const crashStride = 5
+
 /** Returns the suite's claims for a PBFT cluster of this size. Each has a `prove` function that throws on failure. */
 function claimsWith(size: number): readonly Claim[] {
   const parts = pbftParts('abcde'.slice(0, size).split(''))
-  return logEngineClaims(parts, { size, takesCommands: 'every member', consentTo })
+  return logEngineClaims(parts, { size, takesCommands: 'every member', consentTo, crashStride })
 }
 
 // Goal: PBFT passes each conformance test, or the list above says why it cannot. Method: run every test. A listed one

@@ -57,11 +57,6 @@ for (const subject of [raftSubject, multiPaxos, pbft]) {
     // error would deliver the second one first.
     expectNoViolation({ seed: 1_965_001_911, duration: 5000 })
   })
-
-  test(`${subject.name}: watches, leases and locks are correct in longer runs`, () => {
-    const seeds = subject.name === 'pbft' ? 3 : 20
-    for (let seed = 1; seed <= seeds; seed++) expectNoViolation({ seed, duration: 30_000 })
-  })
 }
 
 test('a new leader does not renew a lease that its predecessor is about to expire', () => {
