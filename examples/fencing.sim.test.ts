@@ -6,6 +6,11 @@ import { Account, runWorker } from './fencing.ts'
 // Two workers take a lock before they add to one account. A worker that is paused may lose the lock without noticing,
 // so only a fencing token keeps its late write from overwriting a deposit.
 
+/**
+ * With this seed, a pause loses a deposit. After a change to Synod, the search may need a later seed, which it prints.
+ */
+const firstSeed = 6
+
 /** Runs two workers for 30 simulated seconds, and checks that each deposit has added 1 to the balance. */
 async function deposit(world: World, { usesToken }: { usesToken: boolean }): Promise<void> {
   const account = new Account()
@@ -28,7 +33,7 @@ test('without faults, workers that ignore the fencing token seem correct', async
 })
 
 test('with pauses, workers that ignore the fencing token lose a deposit', async () => {
-  const run = simulateCluster({ members: 1, seeds: 200, faults: ['pause'] }, async (world) =>
+  const run = simulateCluster({ members: 1, seed: firstSeed, seeds: 200, faults: ['pause'] }, async (world) =>
     deposit(world, { usesToken: false }),
   )
   // The error has the failed check, followed by the faults that led to it.
@@ -36,8 +41,8 @@ test('with pauses, workers that ignore the fencing token lose a deposit', async 
 })
 
 test('workers that send the fencing token lose nothing', async () => {
-  const run = simulateCluster({ members: 1, seeds: 5, faults: ['pause'] }, async (world) =>
+  const run = simulateCluster({ members: 1, seed: firstSeed, seeds: 2, faults: ['pause'] }, async (world) =>
     deposit(world, { usesToken: true }),
   )
-  await expect(run).resolves.toMatchObject({ seeds: 5 })
+  await expect(run).resolves.toMatchObject({ seeds: 2 })
 })

@@ -17,7 +17,6 @@ import type { JournalCluster } from '../fixtures/signed-journal.ts'
 // members is a string with one letter for each, such as 'abcd'.
 
 const authors = ['alice', 'bob']
-const callersPerAuthor = 2
 
 interface Setup {
   readonly members: string
@@ -35,6 +34,8 @@ async function scenario(world: World, cluster: JournalCluster, { members, liars,
     author,
     client: connectThroughLiars(author, conspiracy, { timeout: 3000 }),
   }))
+  // Seven members are slow to simulate, so they get fewer calls.
+  const callersPerAuthor = members.length === 4 ? 2 : 1
   const callers = clients.flatMap((caller) => Array.from({ length: callersPerAuthor }, () => caller))
 
   // The reader must see every event, so its subscription must begin before anybody appends. A client's own commands

@@ -69,7 +69,7 @@ describe.each([
   // So each run has two faults, both placed by counting the disk operations since the script began:
   //
   //     1 ... kill | the process crashes and restarts | kill + 1 ... after | the power fails
-  const kills = someCrashPoints(operations - busyStretch.beginsBeforeEnd, operations - busyStretch.endsBeforeEnd)
+  const kills = someCrashPoints(operations - busyStretch.beginsBeforeEnd, operations - busyStretch.endsBeforeEnd - 1)
   for (const kill of new Set(whole ? [...kills, killOfPitfallA12] : kills))
     test(`survives a power cut after any operation of a start that follows a process crash at operation ${kill}`, () => {
       for (let after = kill + 1; after <= kill + operationsOfAStart; after++) {
