@@ -6,7 +6,6 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 const longest = new Set([
   'packages/server/src/study/play/play.chromium.test.ts',
   'verify/manual/manual.system.test.ts',
-  'packages/synod/src/simulator/phases/outage.sim.test.ts',
   'packages/synod/test/repair/arguments.sim.test.ts',
 ])
 
