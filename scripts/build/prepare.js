@@ -15,9 +15,12 @@ const marker = join(root, 'node_modules/.synod-built')
 const isTemporaryClone = process.env['_PACOTE_NO_PREPARE_'] !== undefined
 
 /** `npx synod` in a clone links the clone into npm's cache, which runs `prepare` although `npm ci` has built it. */
-const isRunByNpx = process.env['npm_command'] === 'exec' && existsSync(join(root, 'packages/server/dist/command'))
+const isRunByNpx = process.env['npm_command'] === 'exec'
 
-if (!existsSync(marker) && !isRunByNpx) {
+/** @type {boolean} */
+const isBuilt = existsSync(isRunByNpx ? join(root, 'packages/server/dist/command') : marker)
+
+if (!isBuilt) {
   // On Windows, npm is a batch file, which only a shell can start.
   const { status, error } = spawnSync('npm run --silent build:installation', { shell: true, stdio: 'inherit' })
   if (error !== undefined) throw error
