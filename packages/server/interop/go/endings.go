@@ -128,8 +128,9 @@ func endStalledWrite(ctx context.Context, observer *clientv3.Client, cause strin
 	client.isStalled.Store(true)
 	ended := make(chan error, 1)
 	go func() {
+		// A member drops the largest responses first, so this one is twice as large as those of claimMemory.
 		largeRange := clientv3.OpGet(largePrefix, clientv3.WithPrefix())
-		_, err := client.Txn(writing).Then(clientv3.OpPut(key, "v"), largeRange).Commit()
+		_, err := client.Txn(writing).Then(clientv3.OpPut(key, "v"), largeRange, largeRange).Commit()
 		ended <- err
 	}()
 	waitUntil(ctx, func() bool { return timesApplied(ctx, observer, key) > 0 })
