@@ -129,7 +129,7 @@ export class CommandRunner {
    * outcome of its first attempt. The call still takes a command number and passes through the guard, so that a
    * majority confirms a repeated rejection just like the first one.
    *
-   * Returns `outcome`, or the guard's error if the guard rejects the command. Throws `Postponed` if a vote begins.
+   * Returns `outcome`, or the guard's error if the guard rejects the command.
    */
   conclude(index: Index, outcome: Outcome): Outcome {
     const { guard } = this.parts
@@ -142,8 +142,8 @@ export class CommandRunner {
     const needsVotes = outcome.type === 'thrown' && outcome.isLogged !== true
     const attempt = (): Thrown | undefined => (needsVotes ? outcome : undefined)
 
-    const thrown = guard?.outcomeOf(this.state.commands + 1, attempt, { index, version: this.state.version })
-    if (guard?.isWaiting === true) throw new Postponed()
+    const place = { index, version: this.state.version, runsNoCode: true }
+    const thrown = guard?.outcomeOf(this.state.commands + 1, attempt, place)
 
     this.state.commands++
     return thrown ?? outcome

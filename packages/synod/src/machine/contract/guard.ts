@@ -5,6 +5,8 @@ import type { Thrown } from '../values/outcome.ts'
 export interface Place {
   readonly index: Index
   readonly version: number
+  /** Set if the outcome follows from the state, as for a retry. It is then the same with any code. */
+  readonly runsNoCode?: boolean
 }
 
 /**

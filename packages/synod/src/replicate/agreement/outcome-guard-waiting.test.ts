@@ -120,3 +120,24 @@ test('a blocked member halts after five seconds with a leader, and a late verdic
   expect(wake).not.toHaveBeenCalled()
   expect(machine.hasHalted).toBe(true)
 })
+
+test('a member with changed code does not wait at a retry, which only repeats a stored rejection', () => {
+  const code = { initial: () => 0, apply: applyChangedCode }
+  const key = { name: 'once', fingerprint: 1, time: 0, retention: 60_000 }
+  const attempt = (sequence: number) => commandWith({ sequence, key, text: `${throwingCommand}` })
+  const firstEntry = entryOf({ type: 'open', member: 'b', opening: 1 }, attempt(1))
+
+  // The previous incarnation rejects the first attempt, and stops when the retry is in its log.
+  const previous = new GuardedProcess({ codeSum: 1 })
+  standaloneMachine(code, { guard: previous.guard }).applyInSteps(1, firstEntry, /* contexts */ undefined)
+  const { guard, member } = previous.restart({ codeSum: 2, isOpen: false })
+  Object.assign(member.status, { lastIndex: 2, leader: 'b' })
+  guard.opened(member)
+
+  const machine = standaloneMachine(code, { guard })
+  machine.applyInSteps(1, firstEntry, /* contexts */ undefined)
+  machine.applyInSteps(2, entryOf(attempt(2)), /* contexts */ undefined)
+
+  expect(guard.isWaiting).toBe(false)
+  expect(guard.isRejected(2)).toBe(true)
+})

@@ -239,7 +239,10 @@ export class OutcomeGuard implements Guard {
    * Waiting in this case protects acknowledged commands. Such a command is in the logs of a majority, and if all those
    * members withhold their vote, no majority can reject it.
    */
-  private mayHaveBeenApplied({ index, version }: Place): boolean {
+  private mayHaveBeenApplied({ index, version, runsNoCode }: Place): boolean {
+    // The previous code would have repeated the same stored rejection.
+    if (runsNoCode === true) return false
+
     // The code has one checksum for each version of the machine.
     const previous = this.file.code?.[version]
     return previous !== undefined && previous !== this.parts.code[version] && !this.isCoveredBySnapshot(index)
