@@ -13,8 +13,8 @@ import { simulateReplicas } from './simulate-replicas.ts'
 // `replicas.replica()` without a name returns any running member. A member that stops by itself sets `replicas.fault`,
 // which fails the simulation. `expectedStop` waits for such a stop, clears the fault, and returns the reason.
 
-/** One run without random faults. */
-const calm = { seeds: 1, disturbances: false }
+/** Two runs without random faults. */
+const calm = { seeds: 2, disturbances: false }
 const engines = [
   { engine: 'raft' },
   { engine: 'multi-paxos' },
