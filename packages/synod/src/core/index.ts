@@ -127,6 +127,7 @@ export { anIntegerFrom, aNonNegativeNumber, aNumber, aPositiveNumber } from './o
 export type { Advice, Rule, Rules } from './options.ts'
 export { readSwitch, withSwitches } from './switches.ts'
 export { hasGivenUp, type Caller } from './caller.ts'
+export { Queue } from './queue.ts'
 export { Slab } from './slab.ts'
 export { finish, sortedInSteps, type RunSteps, type Steps } from './steps.ts'
 export { noWatermark, readWatermark, writeWatermark } from './watermark.ts'

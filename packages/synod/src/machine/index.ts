@@ -74,7 +74,8 @@ export type { TimedRow } from './system/row-text.ts'
 export { attemptsOfOthers, commandNameIn, errorOfFailed, isAttemptedBy } from './system/timer-tables.ts'
 
 // Commands that run on the leader alone
-export type { Speculation } from './runs/speculation.ts'
+export type { OpenChange, RunMaker, Speculation } from './runs/speculation.ts'
+export type { ChangeInputs, Draft, InteractiveChange } from './runs/write-recorder.ts'
 export { isRecordingStorage, recorderOf, type RecordingStorage, type WriteRecorder } from './runs/write-recorder.ts'
 export { forEachWrite, type Writes } from './runs/writes.ts'
 

@@ -14,7 +14,7 @@
  *
  * @module
  */
-import { assert, Malformed, present } from '../core/index.ts'
+import { assert, Malformed } from '../core/index.ts'
 import type {
   ApplyControl,
   Failure,
@@ -44,7 +44,7 @@ import {
   type MachineContext,
 } from './machine-context.ts'
 import { OpenBackups } from './snapshots/open-backups.ts'
-import { Speculation, type SpeculationParts } from './runs/speculation.ts'
+import type { RunMaker, Speculation } from './runs/speculation.ts'
 import { isRecordingStorage } from './runs/write-recorder.ts'
 import { SavedState } from './snapshots/saved-state.ts'
 import { deferringErrors } from './values/deferring-errors.ts'
@@ -343,16 +343,17 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   }
 
   /**
-   * Lets `work` run commands ahead of the log, to record what they write. The writes are undone before this returns,
-   * and take effect only when the log commits them.
+   * Lets `work` run commands ahead of the log, after the maker's runs in flight. Their writes take effect only when the
+   * log commits them. Returns false instead if one of those runs will not be applied, or if the machine has halted.
    */
-  speculate(parts: Omit<SpeculationParts, 'state' | 'thrown'>, work: (speculation: Speculation) => void): void {
-    const { state } = this
-    const recorder = present(state.recorder, 'the storage can record its writes')
-    const thrown = (error: unknown): void => this.parts.observer?.thrown(error)
+  speculate(maker: RunMaker, work: (speculation: Speculation) => void): boolean {
+    const { speculation } = this.state
+    return this.haltOnFailure(() => speculation.enter(maker, () => work(speculation))) === true
+  }
 
-    const speculation = new Speculation({ ...parts, state, thrown })
-    this.haltOnFailure(() => recorder.speculate(() => work(speculation)))
+  /** Undoes the speculative writes that are left. A member that has no runs in flight should not hold a draft. */
+  endSpeculation(): void {
+    this.haltOnFailure(() => this.state.speculation.discard())
   }
 
   /** Called when the state is recent enough for a linearizable read. */
@@ -468,6 +469,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       finish: () => {
         this.backups.interrupt('this member had fallen behind, and received a snapshot during the backup: try again')
 
+        this.state.speculation.discard()
         storageSink?.finish()
         const hasReplacedFiles = storageSink !== undefined && this.stored !== undefined
         if (hasReplacedFiles) this.saved.track({ index, records: headRecords })

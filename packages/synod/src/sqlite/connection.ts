@@ -3,6 +3,7 @@ import { present } from '../core/index.ts'
 import { standaloneRules, type RulesInForce } from '../machine/index.ts'
 import type { StorageFailure } from '../machine/index.ts'
 import { ChangeChecksum, type RowSums } from './checksums/change-checksum.ts'
+import type { ConnectionMark, DraftHost } from './draft.ts'
 import { statementErrorOf, type Disk } from './error-causes.ts'
 import { checkForeignKeys, MigrationForeignKeys } from './statements/foreign-keys.ts'
 import { replaceDateFunctions, replaceRandomFunctions, type Inputs } from './statements/functions.ts'
@@ -46,7 +47,7 @@ const cachedMax = 500
  * Members may run different releases of Synod. `rules.cluster` says which new behaviors they have all agreed to switch
  * on. While a behavior is off, this class must act exactly as earlier releases do.
  */
-export class Connection {
+export class Connection implements DraftHost {
   readonly db: DatabaseSync
   /**
    * The checksum of the ordinary tables. Its `mark` saves its sums, and `rewind` goes back to them. It follows the
@@ -60,6 +61,8 @@ export class Connection {
    * finish its upgrade of Synod before it may run them.
    */
   readonly scriptsNeedingUpgrade: Set<string> = new Set()
+  /** Whether a change has begun, and is neither kept nor undone. */
+  isChanging = false
   /** The checksum of the virtual tables, such as full-text indexes. It records changes from `watch` to `unwatch`. */
   private readonly virtualChecksum: VirtualChecksum
   /** Detects that a virtual table has reached the largest rowid, after which SQLite would pick rowids at random. */
@@ -211,7 +214,7 @@ export class Connection {
   }
 
   /** Marks the storage as failed, and returns the error to throw. */
-  private failStorage(error: unknown): StorageFailure {
+  failStorage(error: unknown): StorageFailure {
     this.failure = failureOf(error)
     return this.failure
   }
@@ -242,6 +245,7 @@ export class Connection {
 
   private readonly releaseSavepoint = (): void => {
     this.exec('RELEASE change')
+    this.isChanging = false
 
     if (this.hasChangedSettings) this.reload()
     this.hasChangedSettings = false
@@ -264,6 +268,7 @@ export class Connection {
     this.redo.add(this.openSavepoint)
     this.sumsBefore = this.checksum.mark()
     this.isMigration = false
+    this.isChanging = true
   }
 
   /** Ends the current change, and keeps its effects. */
@@ -288,39 +293,46 @@ export class Connection {
     this.orFailStorage(() => this.virtualChecksum.watch())
   }
 
-  /**
-   * Calls `work`, and then undoes all its changes, even those that it has ended with `keep`. With the option
-   * `execution: 'leader'`, the leader runs commands in this way to record their writes, which all members then replay.
-   */
-  speculate(work: () => void): void {
-    const wasInTransaction = this.db.isTransaction
-    const sums = this.checksum.mark()
-    const redo = this.redo.mark()
-    const reloadsBefore = this.reloadCount
+  // What a `ConnectionDraft` needs
 
-    // Inside an open transaction, the speculation is a savepoint. Otherwise it is a transaction of its own.
+  mark(): ConnectionMark {
+    return { redo: this.redo.mark(), sums: this.checksum.mark(), reloadCount: this.reloadCount }
+  }
+
+  openDraftSavepoint(name: string): void {
     const open = (): void => {
       // If the transaction is lost, the redo log calls this again with no transaction open. BEGIN is then needed even
       // before the savepoint, because releasing a savepoint outside a transaction would commit.
       if (!this.db.isTransaction) this.exec('BEGIN')
-      if (wasInTransaction) this.exec('SAVEPOINT speculation')
+      this.exec(`SAVEPOINT ${name}`)
     }
     open()
     this.redo.add(open)
-
-    try {
-      work()
-    } finally {
-      // A transaction that began here also ends here. Left open, it would block checks and shrinking of the database
-      // file until the next save, which may never come.
-      this.exec(wasInTransaction ? 'ROLLBACK TO speculation' : 'ROLLBACK')
-      if (wasInTransaction) this.exec('RELEASE speculation')
-      if (this.reloadCount !== reloadsBefore) this.reload()
-
-      this.redo.rewind(redo)
-      this.checksum.rewind(sums)
-    }
   }
+
+  returnTo({ redo, sums, reloadCount }: ConnectionMark, statements: readonly string[]): void {
+    for (const sql of statements) this.exec(sql)
+    if (this.hasChangedSettings || this.reloadCount !== reloadCount) this.reload()
+
+    this.isChanging = false
+    this.hasChangedSettings = false
+    this.nestedSums.length = 0
+    this.redo.rewind(redo)
+    this.checksum.rewind(sums)
+  }
+
+  stepsBetween(start: ConnectionMark, end: ConnectionMark): readonly (() => void)[] {
+    return this.redo.stepsBetween(start.redo, end.redo)
+  }
+
+  repeatSteps(steps: readonly (() => void)[], end: ConnectionMark): void {
+    for (const step of steps) step()
+
+    this.redo.restore(steps, end.redo)
+    this.checksum.rewind(end.sums)
+  }
+
+  // Nested transactions and commits
 
   /** Begins or ends a part of a command that can be undone by itself. */
   nested(boundary: Boundary): void {
@@ -344,7 +356,7 @@ export class Connection {
     }
   }
 
-  private execWithRedo(sql: string): void {
+  execWithRedo(sql: string): void {
     this.exec(sql)
     this.redo.add(() => this.exec(sql))
   }

@@ -7,6 +7,7 @@ import { folder, run, save, type Store } from '../../test/fixtures/sqlite-store.
 import { openStore, rankedQuery } from '../../test/fixtures/sqlite/tricky-schema.ts'
 import { present } from '../core/index.ts'
 import { Connection } from './connection.ts'
+import { ConnectionDraft } from './draft.ts'
 
 // Tests the speculations of `execution: 'leader'`. `replay` fails unless a run gives the same rows as on the leader.
 //
@@ -45,15 +46,18 @@ test.each<[string, (store: Store) => void]>([
   expect(contentsOf(openStore(directory))).toEqual(present(lastRun, 'it has run').seen)
 })
 
-test('a speculation leaves no transaction open that would delay the maintenance of the file', () => {
+test('a discarded draft leaves no transaction open that would delay the maintenance of the file', () => {
   using db = new DatabaseSync(':memory:')
   const connection = new Connection(db)
 
-  connection.speculate(() => {
+  const draft = new ConnectionDraft(connection, () => {})
+  draft.enter(() => {
     // An empty command that succeeds.
     connection.begin()
     connection.keep()
   })
+
+  draft.discard()
 
   expect(db.isTransaction).toBe(false)
 })

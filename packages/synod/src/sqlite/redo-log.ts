@@ -41,6 +41,16 @@ export class RedoLog {
     this.bytes = bytes
   }
 
+  stepsBetween(start: RedoMark, end: RedoMark): (() => void)[] {
+    return this.steps.slice(start.steps, end.steps)
+  }
+
+  /** Puts back the steps up to `end`, which `rewind` has removed. */
+  restore(steps: readonly (() => void)[], end: RedoMark): void {
+    for (const step of steps) this.steps.push(step)
+    this.bytes = end.bytes
+  }
+
   clear(): void {
     this.steps = []
     this.bytes = 0

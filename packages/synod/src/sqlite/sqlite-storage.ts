@@ -3,12 +3,13 @@ import { assert, present, type Logger, type SnapshotSink, type SnapshotSource } 
 import { checkSynchronous, checkValue, standaloneRules, StorageFailure } from '../machine/index.ts'
 import type { CommandContext, DigestSource, Storage, StorageFiles, StorageProgress } from '../machine/index.ts'
 import type { DatabaseStorage, ExtraSums, ExtraSumsKeeper, RulesInForce, StorageOptions } from '../machine/index.ts'
-import type { RecordingStorage, WriteRecorder, Writes } from '../machine/index.ts'
+import type { Draft, RecordingStorage, WriteRecorder, Writes } from '../machine/index.ts'
 import { emptyBookmark, readBookmark, writeBookmark } from './bookmark.ts'
 import { readRecords, replaceRecords, writeRecords } from './records.ts'
 import { compactedSnapshot } from './files/compacted-copy.ts'
 import { Connection } from './connection.ts'
 import type { Database, ReadonlyDatabase } from './database.ts'
+import { ConnectionDraft } from './draft.ts'
 import { pendingByVersion, type Definition } from './definitions.ts'
 import { databaseOn, type Runner } from './statements/prepare.ts'
 import { refusalAmongDialects } from './statements/dialect.ts'
@@ -56,7 +57,7 @@ export class SqliteStorage<Command, Result, Effect>
    * With `execution: 'leader'`, the leader records a command's statements through this, and all members replay them.
    */
   readonly writeRecorder: WriteRecorder = {
-    speculate: (work) => this.speculate(work),
+    openDraft: () => this.openDraft(),
     record: (command, context, writes) => this.record(command, context, writes),
     replay: (writes, inputs) => this.replay(writes, inputs),
     rowSum: () => totalOf(this.connection.checksum),
@@ -80,7 +81,9 @@ export class SqliteStorage<Command, Result, Effect>
   private readonly writer: Database
   /** An empty database with the oldest schema. It serves reads until the cluster has chosen its first version. */
   private readonly preview: Connection
-  private connection: Connection
+  /** The connection, in which a draft may be open. Anything that reads or changes data uses `connection` instead. */
+  private sharedConnection: Connection
+  private draft: ConnectionDraft | undefined
   /** The number of migrations that the database has had. It is 0 until the cluster has chosen its first version. */
   private version = 0
   /** The migration sum, or null if it is unknown. */
@@ -110,7 +113,7 @@ export class SqliteStorage<Command, Result, Effect>
   }
   /** The running command's nested transactions that are open, or whose beginning or end has thrown. */
   private unfinishedTransactions = 0
-  /** The time of the last command. A read in a simulation has no other clock. */
+  /** The time of the last applied command. A read in a simulation has no other clock. */
   private lastTime = 0
   private isClosed = false
 
@@ -129,7 +132,7 @@ export class SqliteStorage<Command, Result, Effect>
     const file = directory === undefined ? undefined : openFile(directory, log)
     this.medium = file ?? new MemoryMedium()
     try {
-      this.connection = this.connect()
+      this.sharedConnection = this.connect()
     } catch (error) {
       this.close()
       throw error
@@ -144,6 +147,12 @@ export class SqliteStorage<Command, Result, Effect>
 
     ormChecksOf.set(this.writer, this.commandChecks)
     ormChecksOf.set(this.state, { isEnabled: () => true })
+  }
+
+  /** The only way to the data. Unless the caller is working in the draft, this discards it, so that it stays unseen. */
+  private get connection(): Connection {
+    if (this.draft?.isEntered === false) this.draft.discard()
+    return this.sharedConnection
   }
 
   private get oldestVersion(): number {
@@ -304,7 +313,7 @@ export class SqliteStorage<Command, Result, Effect>
       isBusy: () => file.isBusy,
       whenReady: (wake) => file.whenReady(wake),
       verify: () => {
-        this.connection.check()
+        this.sharedConnection.check()
         orFail(() => file.verify())
         this.reconnectIfReopened()
       },
@@ -331,7 +340,7 @@ export class SqliteStorage<Command, Result, Effect>
 
   /** Reconnects if the medium has opened its database again. */
   private reconnectIfReopened(): void {
-    if (this.connection.db !== this.medium.db) this.connection = this.connect()
+    if (this.sharedConnection.db !== this.medium.db) this.sharedConnection = this.connect()
   }
 
   // Commands and migrations
@@ -357,7 +366,7 @@ export class SqliteStorage<Command, Result, Effect>
   private asCommand<Value>(inputs: Inputs, work: () => Value): Value {
     this.begin()
     this.inputs = inputs
-    this.lastTime = inputs.now
+    if (this.draft?.isEntered !== true) this.lastTime = inputs.now
     if (this.unusedWrites.size > 0) this.unusedWrites.clear()
     runningCommand.checks = this.commandChecks
 
@@ -373,16 +382,12 @@ export class SqliteStorage<Command, Result, Effect>
     }
   }
 
-  /** Calls `work`, and then undoes all the commands that it has applied. */
-  private speculate(work: () => void): void {
-    const { lastTime } = this
+  private openDraft(): Draft {
     assert(this.version > 0, 'the cluster has chosen its first version')
-
-    try {
-      this.connection.speculate(work)
-    } finally {
-      this.lastTime = lastTime
-    }
+    this.draft = new ConnectionDraft(this.connection, (time) => {
+      this.lastTime = time
+    })
+    return this.draft
   }
 
   /** Applies a command, and adds the statements with which it writes to `writes`. */
@@ -522,6 +527,7 @@ export class SqliteStorage<Command, Result, Effect>
     return {
       ...sink,
       finish: () => {
+        this.draft?.discard()
         sink.finish()
         this.reconnectIfReopened()
       },
@@ -544,6 +550,8 @@ export class SqliteStorage<Command, Result, Effect>
   close(): void {
     if (this.isClosed) return
     this.isClosed = true
+    // Closing the database undoes the draft.
+    if (this.draft !== undefined) this.draft.isOpen = false
     this.preview.db.close()
     this.medium.close()
   }

@@ -173,7 +173,8 @@ export class CommandRunner {
     })
     if (thrown !== undefined) return thrown
 
-    this.commit(transaction.now, transaction.effects, transaction.requests)
+    const isChanged = this.state.storage.commit()
+    this.complete(isChanged, transaction.now, transaction.effects, transaction.requests)
     return transaction.isStrict ? { type: 'answer', answer, strict: true } : { type: 'answer', answer }
   }
 
@@ -195,8 +196,10 @@ export class CommandRunner {
    * - If the command is accepted, this returns undefined, and the caller must commit or roll back.
    * - If it is rejected, the change is rolled back, and this returns the error.
    * - If the members must vote first, the change is rolled back, and this throws `Postponed`.
+   *
+   * `undo` replaces the storage's rollback.
    */
-  attemptChange(place: Place, change: () => void): Thrown | undefined {
+  attemptChange(place: Place, change: () => void, undo: () => void = this.rollBack): Thrown | undefined {
     const { guard, observer } = this.parts
     this.state.commands++
     this.lastError = undefined
@@ -220,7 +223,7 @@ export class CommandRunner {
 
     const thrown = guard === undefined ? attempt() : guard.outcomeOf(this.state.commands, attempt, place)
     assert(thrown !== undefined || isAttempted, 'the guard accepts a command only after it has attempted it')
-    if (thrown !== undefined && isAttempted) this.state.storage.rollback()
+    if (thrown !== undefined && isAttempted) undo()
 
     // A vote has begun. Give the command number back, because the command will take it again after the vote.
     if (thrown !== undefined && guard?.isWaiting === true) {
@@ -232,12 +235,22 @@ export class CommandRunner {
     return thrown
   }
 
-  /** Keeps the storage's tentative change, together with the effects, timers and events that were requested. */
-  commit(now: number, effects: readonly unknown[] | undefined, requested: Requested | undefined): void {
-    const { observer } = this.parts
-    const isChanged = this.state.storage.commit()
+  private readonly rollBack = (): void => this.state.storage.rollback()
 
-    this.state.clock = now
+  /**
+   * Completes a command whose writes the storage has just kept, by adding the effects, timers and events that it has
+   * requested. `isChanged` is false if the storage's state is certainly the same as before.
+   */
+  complete(
+    isChanged: boolean,
+    now: number,
+    effects: readonly unknown[] | undefined,
+    requested: Requested | undefined,
+  ): void {
+    const { observer } = this.parts
+
+    // An interactive transaction has the time at which it began, and may be committed after a later one.
+    this.state.clock = Math.max(this.state.clock, now)
     if (effects !== undefined) {
       for (const effect of effects) {
         this.state.lastEffect++

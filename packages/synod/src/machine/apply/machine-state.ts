@@ -23,6 +23,7 @@ import type { CallIdentity, InputsOperation, Operation, WayOfExecution } from '.
 import type { MachineCode } from './machine-code.ts'
 import type { Outcome, Thrown } from '../values/outcome.ts'
 import { RunApplier } from '../runs/run-applier.ts'
+import { Speculation } from '../runs/speculation.ts'
 import { recorderOf, type WriteRecorder } from '../runs/write-recorder.ts'
 import { Sessions } from './sessions.ts'
 import { SignedBatches } from '../signed/signed-batches.ts'
@@ -75,6 +76,8 @@ export class MachineState {
   system: SystemState
   readonly deduplicator: Deduplicator
   readonly signedBatches: SignedBatches
+  /** Makes this member's runs. It is not replicated. */
+  readonly speculation: Speculation
   readonly storage: Storage<unknown, unknown, unknown, unknown>
   /**
    * What the storage must know while it runs a command: the rules of the cluster level, and the command's own flags.
@@ -95,6 +98,7 @@ export class MachineState {
     this.upgrader = new Upgrader(this, parts, this.commandRunner)
 
     this.deduplicator = new Deduplicator(this, parts.options.isByzantine)
+    this.speculation = new Speculation(this, (error) => parts.observer?.thrown(error))
     this.signedBatches = new SignedBatches(this, parts.verifyBatch)
     // `isFinalized` is deprecated. It tells a storage that no member can go back to Synod 0.1.0, which has no levels.
     this.storage = parts.code.machine.open({ ...parts.options, rules: this.inForce, isFinalized: () => this.level > 0 })
@@ -182,11 +186,14 @@ export class MachineState {
   }
 
   setVersion(version: number): void {
+    // A cluster's first version, and a raise before its first command, leave the stamp as it is.
+    this.speculation.discard()
     this.version = version
     if (this.kind !== undefined) this.parts.observer?.reachedKind(this.kind)
   }
 
   private setLevel(level: number): void {
+    this.speculation.discard()
     this.level = level
     this.inForce.cluster = rulesAt(level)
   }

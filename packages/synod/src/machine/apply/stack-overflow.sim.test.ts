@@ -71,8 +71,10 @@ class Member {
     }
 
     const runs: RunOperation[] = []
-    const parts = { time: 10 * sequence, rules: usualCommandRules, nextStamp: () => 2 ** 52 + sequence }
-    this.machine.speculate(parts, (speculation) => runs.push(speculation.runCall(command)))
+    const maker = { inFlight: [], time: 10 * sequence, rules: usualCommandRules, nextStamp: () => 2 ** 52 + sequence }
+    this.machine.speculate(maker, (speculation) => runs.push(speculation.runCall(command)))
+    // Like a follower, this machine then replays the run.
+    this.machine.endSpeculation()
 
     const run = present(runs[0], 'the command has run')
     this.writes = run.writes

@@ -10,11 +10,12 @@ import { checkSynchronous } from '../values/state-checks.ts'
 import { checkValue } from '../values/values.ts'
 import { ChangedRows } from './changed-rows.ts'
 import type { TableKey } from './keys.ts'
+import { TableDraft } from './table-draft.ts'
 import { headerOf, TablesSource, type Trees } from './table-snapshot.ts'
 import { TablesSink } from './tables-sink.ts'
 import { TableView, type TableAccess } from './table-view.ts'
 import { parseWrite } from './table-writes.ts'
-import { Tree } from './tree.ts'
+import { Tree, type TreeState } from './tree.ts'
 
 /** The tables by name, as the user's code sees them. */
 type Views = Readonly<Record<string, TableView>>
@@ -38,6 +39,12 @@ interface Contents {
   readonly views: Views
 }
 
+/** The committed state at one moment. `states` has that of each tree, in the order of `contents.trees`. */
+interface Capture {
+  readonly contents: Contents
+  readonly states: readonly TreeState[]
+}
+
 /**
  * One member's storage for a machine of `collections`. It keeps each table in memory as a `Tree` of _rows_, which are
  * entries in text form. The user's code gets a `TableView` of each table, which calls back `tree` and `put`.
@@ -48,12 +55,8 @@ interface Contents {
  * - A command replaces the `current` state of a tree. A rollback returns to its `committed` state.
  * - A migration works on copies of the trees. A rollback returns to the originals, which are in `beforeMigration`.
  *
- * When the leader makes a run, its state must not change before the members have agreed on the run's writes. So
- * `writeRecorder` offers three steps:
- *
- * 1. `speculate` encloses a series of commands, and undoes all of them at its end, even the committed ones.
- * 2. `record` runs one command of that series, and collects its writes.
- * 3. `replay` later repeats the writes from the replicated log, on every member, including the leader.
+ * When the leader makes a run, its state must not change before the members have agreed on the run's writes. So it
+ * records them in a `TableDraft`, and the other members later replay them from the log.
  *
  * A deployment may add or remove a table without a new version, so the state can have tables that this member's code
  * does not declare. An _undeclared_ table has a tree but no view. It is part of digests and snapshots like any other,
@@ -61,7 +64,7 @@ interface Contents {
  */
 export class TableStorage implements Storage<Views, unknown, unknown, unknown>, RecordingStorage, TableAccess {
   readonly writeRecorder: WriteRecorder = {
-    speculate: (work) => this.speculate(work),
+    openDraft: () => new TableDraft({ capture: () => this.capture(), restore: (capture) => this.restore(capture) }),
     record: (command, context, writes) => this.record(command, context, writes),
     replay: (writes) => forEachWrite(writes, (line) => this.replayWrite(line)),
     rowSum: () => this.rowSum(),
@@ -135,20 +138,19 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     return result
   }
 
-  /** Calls `work`, and then undoes all its writes, whether they are committed or still tentative. */
-  private speculate(work: () => void): void {
+  private capture(): Capture {
     const { contents } = this
-    const statesBefore = Array.from(contents.trees.values(), (tree) => ({ tree, state: tree.committed }))
+    return { contents, states: Array.from(contents.trees.values(), (tree) => tree.committed) }
+  }
 
-    try {
-      work()
-    } finally {
-      // This drops the trees that a replay has created for undeclared tables.
-      this.contents = contents
-      for (const { tree, state } of statesBefore) {
-        tree.current = state
-        tree.committed = state
-      }
+  /** This also drops a tentative change, and the trees that a replay has created for undeclared tables since. */
+  private restore({ contents, states }: Capture): void {
+    this.contents = contents
+
+    let at = 0
+    for (const tree of contents.trees.values()) {
+      tree.committed = states[at++] as TreeState
+      tree.current = tree.committed
     }
   }
 

@@ -92,17 +92,19 @@ test('random commands have the same effect on all members', () => {
     const before = contentsOf(leader)
 
     // The leader speculates: it replays the runs in flight, and records one more.
-    recorderIn(leader).speculate(() => {
-      for (const { writes } of inFlight) replay(leader, writes)
+    recorderIn(leader)
+      .openDraft()
+      .enter(() => {
+        for (const { writes } of inFlight) replay(leader, writes)
 
-      // The first command is rejected after it has written.
-      record(leader, work)
-      leader.rollback()
+        // The first command is rejected after it has written.
+        record(leader, work)
+        leader.rollback()
 
-      const writes = record(leader, work)
-      leader.commit()
-      inFlight.push({ writes, seen: contentsOf(leader) })
-    })
+        const writes = record(leader, work)
+        leader.commit()
+        inFlight.push({ writes, seen: contentsOf(leader) })
+      })
     expect(contentsOf(leader)).toEqual(before)
 
     // Some of the runs in flight are committed.
@@ -164,10 +166,12 @@ test('a speculation that ends with an error undoes the command in progress too',
   const before = contentsOf(store)
 
   const speculate = (): void =>
-    recorderIn(store).speculate(() => {
-      record(store, ({ rows }) => rows?.set('a', 1))
-      throw new Error('interrupted')
-    })
+    recorderIn(store)
+      .openDraft()
+      .enter(() => {
+        record(store, ({ rows }) => rows?.set('a', 1))
+        throw new Error('interrupted')
+      })
 
   expect(speculate).toThrow('interrupted')
   expect(contentsOf(store)).toEqual(before)

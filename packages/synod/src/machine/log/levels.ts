@@ -47,6 +47,7 @@ const levels = [
     'checkedRuns', // A run carries its change to the row checksum, with which every member checks its replay.
     'foundings', // A new cluster gets a random lineage, and the IDs of its effects begin at the time.
     'slowCommands', // The leader may ask its followers to wait while it runs a command.
+    'transactions', // Any member may make the run of an interactive transaction, and a write lock orders the members.
   ],
 ] as const
 

@@ -4,30 +4,31 @@
  * @module
  */
 import { present } from '../../core/index.ts'
-import type { CommandHost, CommandRunner } from '../apply/command-runner.ts'
+import type { CommandRunner } from '../apply/command-runner.ts'
 import type { Deduplicator } from '../apply/deduplicator.ts'
 import { usualCommandRules } from '../log/levels.ts'
 import type { CallIdentity, CommandOperation, RunOperation, TimerSubject } from '../log/operations.ts'
 import type { Outcome } from '../values/outcome.ts'
 import type { Entry, StateParts } from '../apply/state-parts.ts'
+import type { Place } from '../contract/guard.ts'
 import { StorageFailure } from '../contract/storage.ts'
 import { parseOutcome } from '../system/outcome-text.ts'
 import { sumOfTimer } from '../system/timer-tables.ts'
 import type { TimerRunner } from '../apply/timer-runner.ts'
 import { randomOf } from '../apply/transaction.ts'
 import { decodeValue } from '../values/values.ts'
-import { rowSumChangeSince, type WriteRecorder } from './write-recorder.ts'
+import type { Speculation, SpeculationHost } from './speculation.ts'
+import { rowSumChangeSince } from './write-recorder.ts'
+
+const nothing = (): void => undefined
 
 const noRecorderMessage =
   "the log has the writes of a command that ran with `execution: 'leader'`, but this machine cannot apply them: pass " +
   'a result of `sqlite` or `collections`'
 
 /** The parts of `MachineState` that a run uses. */
-interface RunHost extends CommandHost {
-  /** The stamp of the current state. Setting `lastRun` changes it. */
-  readonly stamp: number
-  /** Replays writes in the storage. Undefined if the storage cannot do that. */
-  readonly recorder: WriteRecorder | undefined
+interface RunHost extends SpeculationHost {
+  readonly speculation: Speculation
   /** Stores the outcome of each call, so that a retry does not take effect again. */
   readonly deduplicator: Deduplicator
 }
@@ -60,7 +61,7 @@ export class RunApplier {
 
     // A run does not include the command's text. That is needed only to recognize a repeated call, and this one is new.
     const commandText = ''
-    const outcome = this.state.deduplicator.once(entry.index, subject, commandText, () => this.replayRun(entry, run))
+    const outcome = this.state.deduplicator.once(entry.index, subject, commandText, () => this.performRun(entry, run))
     // If the caller waits at this member, this is how it gets the outcome.
     this.parts.observer?.concluded?.(subject, outcome)
   }
@@ -71,19 +72,36 @@ export class RunApplier {
     const timer = this.state.system.timers.pending.get(subject.name)
     if (timer?.time !== subject.time || sumOfTimer(timer) !== subject.sum) return
 
-    const outcome = this.replayRun(entry, run)
+    const outcome = this.performRun(entry, run)
     if (outcome.type === 'thrown') this.timerRunner.fail(timer, run.time, outcome)
   }
 
-  /** Replays a run's writes, and returns the outcome that the command had on the leader. */
-  private replayRun(entry: Entry, run: RunOperation): Outcome {
-    const { recorder } = this.state
+  /** Makes a run's writes, and returns the outcome that its command had. */
+  private performRun(entry: Entry, run: RunOperation): Outcome {
     if (!this.state.isSupported) throw this.parts.code.unsupported(this.state.version)
+
+    const place = { index: entry.index, version: this.state.version }
+    return this.state.speculation.canKeep(run) ? this.keepRun(place, run) : this.replayRun(place, run)
+  }
+
+  /** This member has made the run, and still has its writes. */
+  private keepRun(place: Place, run: RunOperation): Outcome {
+    const { speculation } = this.state
+
+    // The guard may reject the run all the same, if the replay has failed on the other members.
+    const failure = this.runner.attemptChange(place, nothing, () => speculation.discard())
+    if (failure !== undefined) return failure
+
+    const isChanged = speculation.keep()
+    return this.finishRun(run, parseOutcome(run.outcome), isChanged)
+  }
+
+  private replayRun(place: Place, run: RunOperation): Outcome {
+    const { recorder, storage } = this.state
     if (recorder === undefined) throw new StorageFailure(noRecorderMessage, { code: 'incompatible' })
 
     // The replay sees the same time and the same random numbers as the command did on the leader.
     const inputs = { now: run.time, random: randomOf(run.stamp, run.time) }
-    const place = { index: entry.index, version: this.state.version }
     // A run gets the default flags.
     this.state.inForce.command = usualCommandRules
 
@@ -97,13 +115,19 @@ export class RunApplier {
     // another member. The difference is reported before the commit, so that nothing is served from the new state.
     const isChecked = run.rowSumChange !== undefined
     if (isChecked && rowSumChangeSince(rowSumBefore, recorder) !== run.rowSumChange)
-      this.parts.observer?.replayDiffered?.(entry.index)
+      this.parts.observer?.replayDiffered?.(place.index)
 
-    // The replay is accepted. The command itself may still have thrown on the leader, which the run records. If not,
-    // commit the writes, together with the command's effects, and its timers and events (`requested`).
+    // The replay is accepted. The command itself may still have thrown on the leader, which the run records.
     const outcome = parseOutcome(run.outcome)
-    if (outcome.type === 'thrown') this.state.storage.rollback()
-    else this.runner.commit(run.time, run.effects.map(decodeValue), run.requested)
+    if (outcome.type === 'thrown') storage.rollback()
+    const isChanged = outcome.type !== 'thrown' && storage.commit()
+    return this.finishRun(run, outcome, isChanged)
+  }
+
+  /** Adds the command's effects, and its timers and events (`requested`), and gives the state the run's stamp. */
+  private finishRun(run: RunOperation, outcome: Outcome, isChanged: boolean): Outcome {
+    if (outcome.type !== 'thrown')
+      this.runner.complete(isChanged, run.time, run.effects.map(decodeValue), run.requested)
 
     this.state.lastRun = run.stamp
     return outcome

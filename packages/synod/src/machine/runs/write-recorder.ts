@@ -2,12 +2,50 @@ import type { CommandContext } from '../contract/command-context.ts'
 import type { Writes } from './writes.ts'
 
 /**
- * What a storage offers beyond the public `Storage`, so that a command can run on the leader alone. The leader records
- * the command's writes and undoes them. Every member then replays them from the log.
+ * Holds the writes of runs that are not committed yet. Outside `enter`, the storage shows only the applied state. It
+ * may discard the draft for that purpose whenever it is used in any other way. Once the applied state has changed
+ * otherwise than by `keepRun`, the draft may only be discarded.
+ */
+export interface Draft {
+  /** Whether `enter` may be called. If not, the caller discards this draft, and opens another. */
+  readonly canGrow: boolean
+  /** Whether `keepRun` may be called. */
+  readonly canKeepRun: boolean
+  /** Calls `work`. Meanwhile the storage shows the draft, and its changes go there, even if they are committed. */
+  enter(work: () => void): void
+  /** Called inside `enter` after each run, once its change is committed or rolled back. */
+  endRun(): void
+  /** Makes the writes of the oldest run a part of the applied state, as a replay at this time would. */
+  keepRun(time: number): void
+  /** Undoes all writes that were not kept, including a tentative change. It may be called more than once. */
+  discard(): void
+}
+
+/** The time and the randomness of an interactive transaction. */
+export interface ChangeInputs {
+  readonly now: number
+  /** Returns a new, unpredictable text. A step that is repeated gets the same texts again. */
+  seed(): string
+}
+
+/** A tentative change that is made step by step. Each storage adds its own methods for the steps. */
+export interface InteractiveChange {
+  /** Called before the change is committed. Throws if it must be rolled back instead. */
+  finish(): void
+}
+
+/**
+ * What a storage offers beyond the public `Storage`, so that a command can run on one member alone. That member records
+ * the command's writes in a draft. The others then replay them from the log.
  */
 export interface WriteRecorder {
-  /** Calls `work`, and then undoes all its changes, including those that `work` has committed with `Storage.commit`. */
-  speculate(work: () => void): void
+  /** Opens an empty draft. Any earlier one has been discarded. */
+  openDraft(): Draft
+  /**
+   * Begins a tentative change in the draft, whose writes are added to `writes`. It may stay open from one call of
+   * `Draft.enter` to the next. Undefined if the storage has no interactive transactions.
+   */
+  readonly beginChange?: ((inputs: ChangeInputs, writes: Writes) => InteractiveChange) | undefined
   /** Like `Storage.apply`, but also adds the command's writes to `writes`. */
   record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown
   /**

@@ -9,7 +9,7 @@
  *
  * @module
  */
-import { assert, hasGivenUp, isError, Rejected, Unknown, type Caller, type Failure } from '../../core/index.ts'
+import { assert, hasGivenUp, isError, Queue, Rejected, Unknown, type Caller, type Failure } from '../../core/index.ts'
 import { encodeValue, fingerprintOf, isClientCall, isName, rejectionOf } from '../../machine/index.ts'
 import type { ClientCall, CommandRules, MachineState, Outcome, Thrown } from '../../machine/index.ts'
 import type { Rejections } from '../agreement/rejections.ts'
@@ -17,7 +17,6 @@ import { abortedBefore, abortedMeanwhile } from '../base/abort.ts'
 import type { Alarm } from '../base/alarm.ts'
 import type { ClusterClock } from '../base/cluster-clock.ts'
 import { asRejected, type LocalMember } from '../base/local-member.ts'
-import { Queue } from '../base/queue.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
 import type { ExecutionChoice } from '../execution/choice.ts'

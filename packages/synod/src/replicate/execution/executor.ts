@@ -2,22 +2,21 @@
  * Runs the commands of jobs on the leader, and proposes their runs.
  *
  * 1. `add` queues a job, and `requestTurn` asks the member for a tick once commands may run.
- * 2. At the end of that tick, `takeTurn` begins a speculation, and `startJobs` starts the waiting jobs in it. One such
- *    speculation is a _turn_.
+ * 2. At the end of that tick, `takeTurn` enters the speculation, and `startJobs` starts the waiting jobs in it. That is
+ *    one _turn_.
  * 3. `RunChain.propose` hands each job's operation to the member, as a `ProposedJob`. The next job does not wait for
  *    it, so each run builds on those in flight.
  * 4. `RunChain.applied` ends the job. If a run is lost, the later ones are void, and their jobs start again.
  *
  * @module
  */
-import { assert, encodeUtf8, Rejected, sha256, Unknown, type Failure } from '../../core/index.ts'
+import { assert, encodeUtf8, Queue, Rejected, sha256, Unknown, type Failure } from '../../core/index.ts'
 import { usualCommandRules } from '../../machine/index.ts'
-import type { MachineContext, ReplicatedMachine, Speculation } from '../../machine/index.ts'
+import type { MachineContext, ReplicatedMachine, RunOperation, Speculation } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
 import type { ClusterClock } from '../base/cluster-clock.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { MemberHost } from '../base/member-host.ts'
-import { Queue } from '../base/queue.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
@@ -27,7 +26,7 @@ import type { SlowCommands } from './slow-commands.ts'
 
 interface ExecutorParts {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'alarm' | 'enter' | 'requestTick' | 'sendAccepted'>
-  readonly machine: Pick<ReplicatedMachine, 'state' | 'canSpeculate' | 'speculate'>
+  readonly machine: Pick<ReplicatedMachine, 'state' | 'canSpeculate' | 'speculate' | 'endSpeculation'>
   readonly host: Pick<MemberHost, 'seed'>
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
   readonly state: ReplicaState
@@ -39,8 +38,8 @@ interface ExecutorParts {
 /** How long commands may run before the member gets to send their writes, and to serve its peers. */
 const timeSliceMs = 10
 /**
- * Each speculation must first replay the runs in flight, which is pure overhead. To limit it, the next speculation
- * waits this many times as long as the last replay took.
+ * After a read or a save has discarded the draft, a turn must first replay the runs in flight, which is pure overhead.
+ * To limit it, the next turn waits this many times as long as the last replay took.
  */
 const replayDelayFactor = 3
 /** How often to check whether a busy storage has become ready. */
@@ -56,7 +55,7 @@ export class Executor {
   private readonly chain: RunChain
   /** The stamp of the newest run. `RunChain` explains stamps. */
   private lastStamp: number
-  /** While runs are in flight, no speculation begins before this time. See `replayDelayFactor`. */
+  /** While runs are in flight, no turn begins before this time. See `replayDelayFactor`. */
   private nextTurnAt = 0
   /** Whether `takeTurn` is to run commands at the end of the member's next tick. */
   private isTurnDue = false
@@ -163,34 +162,40 @@ export class Executor {
   }
 
   private takeTurn(): void {
-    const { machine, clock } = this.parts
     this.isTurnDue = false
-
-    if (this.mayRun && machine.canSpeculate) {
-      const isAmongDialects = hasDialects(this.member.status.membership)
-      const rules = { ...usualCommandRules, isAmongDialects }
-      machine.speculate({ time: clock.reading, rules, nextStamp: this.nextStamp }, (speculation) =>
-        this.startJobs(speculation),
-      )
-    }
+    if (this.mayRun && this.parts.machine.canSpeculate) this.speculate()
     this.checkWaitingSoon()
+  }
+
+  private speculate(): void {
+    const { member, chain } = this
+    const { machine, clock, slowCommands } = this.parts
+    const rules = { ...usualCommandRules, isAmongDialects: hasDialects(member.status.membership) }
+
+    const inFlight = chain.runsInFlight()
+    const maker = { inFlight, time: clock.reading, rules, nextStamp: this.nextStamp }
+    const began = member.now()
+    const hasEntered = machine.speculate(maker, (speculation) => this.startJobs(speculation, inFlight, began))
+    if (!hasEntered) chain.isBroken = true
+
+    // The leader replays a slow run like its followers, because that tells it how long they will be busy.
+    if (chain.isEmpty || slowCommands.hasRunInFlight) machine.endSpeculation()
   }
 
   private readonly nextStamp = (): number => ++this.lastStamp
 
-  /** Starts waiting jobs on top of the runs in flight, until the time slice ends. */
-  private startJobs(speculation: Speculation): void {
+  /**
+   * Starts waiting jobs on top of the runs in flight, until the time slice ends. If the draft had been discarded, those
+   * runs have been replayed since `replayBegan`.
+   */
+  private startJobs(speculation: Speculation, inFlight: readonly RunOperation[], replayBegan: number): void {
     const { member } = this
     const { slowCommands } = this.parts
     assert(member.status.leading, 'only the leader runs jobs')
 
     const uncommitted = new Uncommitted()
+    for (const run of inFlight) uncommitted.add(run)
     const turn = { state: this.parts.machine.state, uncommitted, speculation }
-
-    // The last speculation was rolled back, so this one must first repeat the writes of the runs in flight.
-    const replayBegan = member.now()
-    this.chain.replay(speculation, uncommitted)
-    if (this.chain.isBroken) return
 
     let now = member.now()
     const replayMs = now - replayBegan
@@ -250,7 +255,7 @@ export class Executor {
 
 interface ChainParts {
   readonly member: Pick<LocalMember, 'sendAccepted'>
-  readonly machine: Pick<ReplicatedMachine, 'state'>
+  readonly machine: Pick<ReplicatedMachine, 'state' | 'endSpeculation'>
   /** Called after a break, once nothing is in flight, with the jobs that must start again. */
   readonly restart: (jobs: readonly Job[]) => void
   /** Called whenever an operation has been applied or has failed. */
@@ -292,24 +297,15 @@ class RunChain {
     return this.inFlight.length < inFlightMax && this.bytesInFlight < bytesInFlightMax
   }
 
-  /**
-   * Repeats the writes of the runs in flight in a new speculation, so that further commands see them, and notes their
-   * calls and timers in `uncommitted`. The chain breaks if that shows that the members will not apply one of the runs.
-   */
-  replay(speculation: Speculation, uncommitted: Uncommitted): void {
+  /** Returns the runs on which the next one builds, oldest first. */
+  runsInFlight(): RunOperation[] {
     assert(!this.isBroken, 'no speculation begins on a broken chain')
     assert(this.voided.length === 0, 'the jobs of void runs start again before any later job')
 
-    this.isBroken = !this.replayRuns(speculation, uncommitted)
-  }
-
-  private replayRuns(speculation: Speculation, uncommitted: Uncommitted): boolean {
-    for (const { operation, hasLanded } of this.inFlight) {
-      if (hasLanded || operation.type !== 'run') continue
-      if (!speculation.follow(operation)) return false
-      uncommitted.add(operation)
-    }
-    return true
+    const runs: RunOperation[] = []
+    for (const { operation, hasLanded } of this.inFlight)
+      if (!hasLanded && operation.type === 'run') runs.push(operation)
+    return runs
   }
 
   propose(job: Job, operation: JobOperation): void {
@@ -345,7 +341,8 @@ class RunChain {
     this.bytesInFlight -= proposed.bytes
     while (this.inFlight.first?.hasLanded === true) this.inFlight.shift()
 
-    if (this.inFlight.length === 0 && this.isBroken) this.startNewChain()
+    if (this.isEmpty) this.parts.machine.endSpeculation()
+    if (this.isEmpty && this.isBroken) this.startNewChain()
     this.parts.landed()
   }
 

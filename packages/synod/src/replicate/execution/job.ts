@@ -15,7 +15,6 @@ export interface Turn {
    */
   readonly state: MachineState
   readonly uncommitted: Uncommitted
-  /** The transaction in which the job runs its command. It is rolled back afterwards. */
   readonly speculation: Speculation
 }
 

@@ -1,9 +1,10 @@
-import { isInstance } from '../../core/index.ts'
+import { isInstance, overlay } from '../../core/index.ts'
 import type { SnapshotSink, SnapshotSource } from '../../core/index.ts'
 import { decodeValue, encodeValue, recorderOf, StorageFailure } from '../../machine/index.ts'
 import type {
   CommandContext,
   DigestSource,
+  Draft,
   Storage,
   StorageMachine,
   StorageOptions,
@@ -66,6 +67,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
    */
   private nextVersion: number
   private committedCommands = 0
+  private drafts = 0
   /** Whether the storage is running commands whose writes will be undone. */
   private isSpeculating = false
   /** Describes the change in progress for an error message, as in "at the command …". */
@@ -97,34 +99,44 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     this.beginChange(`at the command ${encodeValue(command, 'command')}`)
   }
 
-  // Checks for a machine with `execution: 'leader'`. The leader calls `record` inside `speculate`, and every member
-  // later calls `replay`.
+  // Checks for a machine with `execution: 'leader'`. The leader calls `record` inside a draft, and the other members
+  // later call `replay`.
 
   get writeRecorder(): WriteRecorder | undefined {
     const recorder = recorderOf(this.storage)
     if (recorder === undefined) return undefined
 
     return {
-      speculate: (work) => this.speculate(recorder, work),
+      openDraft: () => this.openDraft(recorder),
+      beginChange: recorder.beginChange,
       record: (command, context, writes) => this.record(recorder, command, context, writes),
       replay: (writes, inputs) => this.replay(recorder, writes, inputs),
       rowSum: () => recorder.rowSum(),
     }
   }
 
-  /** Runs `work`, whose writes the recorder undoes afterward. Checks that the state is then as it was before. */
-  private speculate(recorder: WriteRecorder, work: () => void): void {
-    const before = checksumOf(this.storage.digest())
+  /**
+   * Every other draft is checked after its first use: the state must be as it was before. That check may discard the
+   * draft, so the rest are left alone, and their runs can be kept.
+   */
+  private openDraft(recorder: WriteRecorder): Draft {
+    this.drafts++
+    let sumBefore = this.drafts % 2 === 1 ? checksumOf(this.storage.digest()) : undefined
+    const draft = recorder.openDraft()
 
-    this.isSpeculating = true
-    try {
-      recorder.speculate(work)
-    } finally {
-      this.isSpeculating = false
+    const enter = (work: () => void): void => {
+      this.isSpeculating = true
+      try {
+        draft.enter(work)
+      } finally {
+        this.isSpeculating = false
+      }
+
+      const hasLeaked = sumBefore !== undefined && checksumOf(this.storage.digest()) !== sumBefore
+      if (hasLeaked) this.reportBug('writes that are not committed have stayed in the state')
+      sumBefore = undefined
     }
-
-    if (checksumOf(this.storage.digest()) !== before)
-      this.reportBug('writes that are not committed have stayed in the state')
+    return overlay(draft, { enter })
   }
 
   /** Runs a command on the leader, and collects its writes in `writes`. */

@@ -36,9 +36,12 @@ test.each(['leader', 'all'] as const)(
 
     if (execution === 'leader') {
       let run: Operation | undefined
-      machine.speculate({ time: 1, rules: usualCommandRules, nextStamp: () => 2 ** 52 }, (speculation) => {
-        run = speculation.runCall(command)
-      })
+      machine.speculate(
+        { inFlight: [], time: 1, rules: usualCommandRules, nextStamp: () => 2 ** 52 },
+        (speculation) => {
+          run = speculation.runCall(command)
+        },
+      )
       apply(present(run, 'the command has run'))
     }
     // After a run, this is a retry, which gets the stored outcome.

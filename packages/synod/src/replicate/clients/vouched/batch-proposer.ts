@@ -1,7 +1,6 @@
-import { isError, type Failure } from '../../../core/index.ts'
+import { Queue, isError, type Failure } from '../../../core/index.ts'
 import { batchesPerEntryMax } from '../../byzantine/filter.ts'
 import { retryMs, type Alarm } from '../../base/alarm.ts'
-import { Queue } from '../../base/queue.ts'
 import type { Replica } from '../../replica.ts'
 
 /** A batch that a client has asked this member to propose. */

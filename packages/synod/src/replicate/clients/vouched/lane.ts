@@ -1,6 +1,5 @@
-import { assert, Rejected, Unknown, type Failure } from '../../../core/index.ts'
+import { assert, Queue, Rejected, Unknown, type Failure } from '../../../core/index.ts'
 import { batchCallsMax, batchWindow } from '../../../machine/signed/batch.ts'
-import { Queue } from '../../base/queue.ts'
 import type { Link } from '../calling/link.ts'
 import { BatchSpacing } from './batch-spacing.ts'
 import type { Panel } from './panel.ts'
