@@ -1,0 +1,106 @@
+import type { SqlSource } from '../source.ts'
+import type {
+  Client,
+  InArgs,
+  InStatement,
+  IntMode,
+  ResultSet,
+  Transaction,
+  TransactionMode,
+} from './client-interface.ts'
+import { Connection } from './connection.ts'
+import { clientClosedError, clientErrorOf, LibsqlError, withClientErrors } from './errors.ts'
+import { resultOf } from './outcomes.ts'
+import { splitScript } from './script.ts'
+import { type GivenStatement, statementOf, statementsOf } from './statement.ts'
+
+export interface LibsqlClientOptions {
+  /** The default is `number`. */
+  readonly intMode?: IntMode | undefined
+  /** Releases the database. It is called at most once. */
+  readonly close: () => Promise<void>
+}
+
+/**
+ * The interface of `@libsql/client` on a replicated database. This class checks and copies the arguments, and converts
+ * results and errors. No method awaits anything before it calls the connection, because that would reorder the calls.
+ */
+export class LibsqlClient implements Client {
+  readonly protocol: string = 'file'
+
+  readonly #connection: Connection
+  readonly #intMode: IntMode
+  readonly #close: () => Promise<void>
+  #closing: Promise<void> | undefined
+
+  constructor(source: SqlSource, { intMode = 'number', close }: LibsqlClientOptions) {
+    this.#connection = new Connection(source, intMode)
+    this.#intMode = intMode
+    this.#close = close
+  }
+
+  get closed(): boolean {
+    return this.#closing !== undefined
+  }
+
+  async execute(given: InStatement, args?: InArgs): Promise<ResultSet> {
+    this.#checkOpen()
+    const statement = statementOf(given, args, this.#intMode)
+
+    try {
+      return resultOf(await this.#connection.execute(statement), this.#intMode)
+    } catch (error) {
+      throw clientErrorOf(error)
+    }
+  }
+
+  async batch(given: GivenStatement[], mode: TransactionMode = 'deferred'): Promise<ResultSet[]> {
+    this.#checkOpen()
+    checkMode(mode)
+    return await withClientErrors(this.#connection.batch(statementsOf(given, this.#intMode)))
+  }
+
+  async migrate(given: InStatement[]): Promise<ResultSet[]> {
+    this.#checkOpen()
+    return await withClientErrors(this.#connection.migrate(statementsOf(given, this.#intMode)))
+  }
+
+  async transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
+    this.#checkOpen()
+    checkMode(mode)
+    return await withClientErrors(this.#connection.begin(new Error('the transaction began here')))
+  }
+
+  async executeMultiple(sql: string): Promise<void> {
+    this.#checkOpen()
+    return await withClientErrors(this.#connection.runScript(splitScript(sql)))
+  }
+
+  async sync(): Promise<never> {
+    this.#checkOpen()
+    throw new LibsqlError('members replicate by themselves, so remove the call of sync()', 'SYNC_NOT_SUPPORTED')
+  }
+
+  async reconnect(): Promise<void> {
+    if (this.closed) throw new LibsqlError('a closed client cannot reconnect: create a new client', 'CLIENT_CLOSED')
+    this.#connection.reset()
+  }
+
+  close(): Promise<void> {
+    if (this.#closing === undefined) {
+      this.#connection.close()
+      this.#closing = this.#close()
+    }
+    return this.#closing
+  }
+
+  #checkOpen(): void {
+    if (this.closed) throw clientClosedError()
+  }
+}
+
+/** The mode has no other effect. A local file allows writes in the mode `read` too. */
+function checkMode(mode: unknown): void {
+  if (mode !== 'write' && mode !== 'read' && mode !== 'deferred')
+    throw new RangeError('Unknown transaction mode, supported values are "write", "read" and "deferred"')
+}

@@ -1,0 +1,327 @@
+import { present } from '../../core/assert.ts'
+import { Rejected } from '../../core/errors.ts'
+import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
+import {
+  type SqlChange,
+  SqlError,
+  type SqlFailure,
+  type SqlOutcome,
+  type SqlState,
+} from '../../sqlite/interactive/contract.ts'
+import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
+import type { SqlSource } from '../source.ts'
+import { CallOrder } from './call-order.ts'
+import type { IntMode, ResultSet } from './client-interface.ts'
+import { beginsTransaction, type Control, TransactionExtent } from './control.ts'
+import { clientClosedError, interruptedScriptError, statementErrorOf } from './errors.ts'
+import {
+  batchResultOf,
+  emptyResult,
+  failureOf,
+  firstFailureOf,
+  foreignKeysResult,
+  nestedBegin,
+  outcomeOf,
+  throwFailure,
+  unlessFatal,
+} from './outcomes.ts'
+import { partAt, type ScriptPart } from './script.ts'
+import type { Statement } from './statement.ts'
+import { LibsqlTransaction } from './transaction.ts'
+
+/** A transaction that a `BEGIN` or `SAVEPOINT` has begun. All of the client's statements belong to it until it ends. */
+interface SqlTransaction {
+  readonly transaction: LibsqlTransaction
+  readonly extent: TransactionExtent
+}
+
+/** Thrown to undo a transaction that a script rolls back. */
+const scriptRollback = new Error('the script has rolled back its transaction')
+
+/**
+ * Turns a client's calls into reads, writes and transactions of the database, in their order. It has the state that
+ * SQLite keeps for each connection. Its errors are those of the layers below.
+ */
+export class Connection {
+  readonly #source: SqlSource
+  readonly #intMode: IntMode
+  readonly #order = new CallOrder()
+
+  /** The value of `PRAGMA foreign_keys`. */
+  #hasForeignKeys = true
+  #sqlTransaction: SqlTransaction | undefined
+  /** Whether a COMMIT has just failed. Programs then roll back, and a second error would hide the first. */
+  #mayRollBack = false
+
+  /** The number of calls of `begin` that wait for the write lock. */
+  #waitingTransactions = 0
+  /** The last result of `begin`. Because of the write lock, no earlier one can be open. */
+  #latestTransaction: LibsqlTransaction | undefined
+  #isClosed = false
+
+  constructor(source: SqlSource, intMode: IntMode) {
+    this.#source = source
+    this.#intMode = intMode
+  }
+
+  execute(statement: Statement): Promise<SqlOutcome> {
+    if (!this.#order.isHeld) return this.#run(statement)
+    if (this.#mayPass([statement])) return this.#read(statement)
+    return this.#order.enter(() => this.#run(statement))
+  }
+
+  batch(statements: readonly Statement[]): Promise<ResultSet[]> {
+    if (this.#mayPass(statements)) return this.#readBatch(statements)
+
+    return this.#order.enter(async () => {
+      this.#refuseNesting()
+      return statements.every(isRead) ? this.#readBatch(statements) : this.#writeBatch(statements, this.#hasForeignKeys)
+    })
+  }
+
+  migrate(statements: readonly Statement[]): Promise<ResultSet[]> {
+    return this.#order.enter(async () => {
+      this.#refuseNesting()
+
+      // As on a local file, a migration leaves foreign keys on, whatever they were before.
+      this.#hasForeignKeys = true
+      return this.#writeBatch(statements, false)
+    })
+  }
+
+  /** If the transaction reaches its time limit, the log shows the stack of `origin`. */
+  begin(origin: Error): Promise<LibsqlTransaction> {
+    return this.#order.enter(async () => {
+      this.#refuseNesting()
+
+      this.#waitingTransactions++
+      try {
+        this.#latestTransaction = await this.#openTransaction(origin)
+        return this.#latestTransaction
+      } finally {
+        this.#waitingTransactions--
+      }
+    })
+  }
+
+  runScript(script: readonly Statement[]): Promise<void> {
+    return this.#order.enter(() => this.#runScript(script))
+  }
+
+  /** Rolls back what is open, and forgets the settings. */
+  reset(): void {
+    this.#latestTransaction?.close()
+    this.#sqlTransaction?.transaction.close()
+    this.#sqlTransaction = undefined
+    this.#hasForeignKeys = true
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.reset()
+  }
+
+  /**
+   * Whether these statements may pass the calls that wait. Those may wait for one of this client's transactions, whose
+   * code may in turn wait for a read outside it.
+   */
+  #mayPass(statements: readonly Statement[]): boolean {
+    if (!this.#order.isHeld) return false
+
+    const hasTransaction = this.#waitingTransactions > 0 || this.#latestTransaction?.closed === false
+    return hasTransaction && statements.every(isRead)
+  }
+
+  #refuseNesting(): void {
+    if (this.#sqlTransaction !== undefined) throw statementErrorOf(nestedBegin)
+  }
+
+  /** Submits one statement at once. */
+  #run(statement: Statement): Promise<SqlOutcome> {
+    // The statement may have waited behind a BEGIN, and must not outlive that transaction.
+    if (this.#isClosed) return Promise.reject(clientClosedError())
+
+    if (this.#sqlTransaction !== undefined) return this.#runInTransaction(statement, this.#sqlTransaction)
+    return this.#runAlone(statement)
+  }
+
+  /** Submits one statement outside any transaction. */
+  #runAlone(statement: Statement): Promise<SqlOutcome> {
+    const { control } = statement
+    if (isRead(statement)) return this.#read(statement)
+
+    // Outside a transaction, RELEASE and ROLLBACK TO are mistakes that SQLite reports.
+    if (control !== undefined && control.type !== 'release' && control.type !== 'rollback-to')
+      return this.#runControl(statement, control)
+
+    // A failure is returned, so that the write commits what SQLite keeps of the statement, as with OR FAIL.
+    return this.#write(this.#hasForeignKeys, (change) => unlessFatal(change.execute(statement.sql, statement.values)))
+  }
+
+  #read({ sql, values }: Statement): Promise<SqlOutcome> {
+    return this.#source.read((state) => state.query(sql, values))
+  }
+
+  #write<Result>(hasForeignKeys: boolean, work: (change: SqlChange) => Result): Promise<Result> {
+    if (hasForeignKeys) return this.#source.write(work)
+
+    return this.#source.write((change) => {
+      change.suspendForeignKeys()
+      return work(change)
+    })
+  }
+
+  #readBatch(statements: readonly Statement[]): Promise<ResultSet[]> {
+    const select = (state: SqlState): ResultSet[] =>
+      statements.map(({ sql, values }, index) => batchResultOf(state.query(sql, values), index, this.#intMode))
+    return this.#source.read(select)
+  }
+
+  /** The results are converted inside the write, because an integer that is out of range must undo the batch too. */
+  #writeBatch(statements: readonly Statement[], hasForeignKeys: boolean): Promise<ResultSet[]> {
+    const work = (change: SqlChange): ResultSet[] =>
+      statements.map((statement, index) => {
+        const outcome = outcomeOf(change, statement, hasForeignKeys)
+        return batchResultOf(outcome, index, this.#intMode)
+      })
+    return this.#write(hasForeignKeys, work)
+  }
+
+  async #openTransaction(origin: Error): Promise<LibsqlTransaction> {
+    const hasForeignKeys = this.#hasForeignKeys
+    const open = await this.#source.begin(origin)
+    if (!hasForeignKeys) await open.perform((change) => change.suspendForeignKeys())
+
+    if (this.#isClosed) {
+      open.abandon()
+      throw clientClosedError()
+    }
+    return new LibsqlTransaction(open, this.#intMode, hasForeignKeys)
+  }
+
+  /** Runs a control statement while no transaction is open. */
+  async #runControl(statement: Statement, control: Control): Promise<SqlOutcome> {
+    const mayRollBack = this.#mayRollBack
+    this.#mayRollBack = false
+
+    if (beginsTransaction(control)) return this.#beginSqlTransaction(statement, control)
+
+    if (control.type === 'get-foreign-keys') return foreignKeysResult(this.#hasForeignKeys)
+    if (control.type === 'set-foreign-keys') {
+      this.#hasForeignKeys = control.isOn
+      return emptyResult
+    }
+
+    if (control.type === 'rollback' && mayRollBack) return emptyResult
+    return failureOf(`cannot ${control.type} - no transaction is active`)
+  }
+
+  async #beginSqlTransaction(statement: Statement, control: Control): Promise<SqlOutcome> {
+    const extent = new TransactionExtent(control)
+    const release = this.#order.hold()
+
+    try {
+      const transaction = await this.#openTransaction(new Error('the transaction began here'))
+      this.#sqlTransaction = { transaction, extent }
+
+      const outcome = control.type === 'savepoint' ? transaction.run(statement) : emptyResult
+      release()
+      return outcome
+    } catch (error) {
+      // The statements that wait behind the BEGIN were meant for its transaction, so they must fail with it.
+      const failed = { transaction: new LibsqlTransaction(abortedTransaction(error), this.#intMode, true), extent }
+      this.#sqlTransaction = failed
+      release()
+      if (this.#sqlTransaction === failed) this.#sqlTransaction = undefined
+      throw error
+    }
+  }
+
+  async #runInTransaction(statement: Statement, { transaction, extent }: SqlTransaction): Promise<SqlOutcome> {
+    const ending = extent.follow(statement.control)
+    if (ending === undefined) return transaction.run(statement)
+
+    this.#sqlTransaction = undefined
+    if (ending === 'rollback' && transaction.closed) return emptyResult
+
+    try {
+      return await transaction.end(ending)
+    } catch (error) {
+      this.#mayRollBack = ending === 'commit'
+      throw error
+    }
+  }
+
+  /** Each part runs only if the one before it has succeeded, so later calls wait until the last part is submitted. */
+  async #runScript(script: readonly Statement[]): Promise<void> {
+    const release = this.#order.hold()
+    let completed = 0
+    let hasCommitted = false
+
+    try {
+      // Inside a transaction that an earlier call has begun, the statements are like calls of `execute`.
+      const current = this.#sqlTransaction
+      for (const statement of script) {
+        if (current === undefined || current.extent.ending !== undefined) break
+        throwFailure(await this.#runInTransaction(statement, current))
+        completed++
+      }
+      hasCommitted = current?.extent.ending === 'commit'
+
+      let maxAutocommits = Infinity
+      while (completed < script.length) {
+        const part = partAt(script, completed, maxAutocommits)
+        const running = this.#runPart(part)
+        if (part.end === script.length) release()
+
+        if ((await running) === 'split') {
+          maxAutocommits = 1
+          continue
+        }
+        hasCommitted ||= part.type === 'autocommit' || part.type === 'commit'
+        completed = part.end
+      }
+    } catch (error) {
+      throw hasCommitted && error instanceof Rejected ? interruptedScriptError(error, completed) : error
+    } finally {
+      release()
+    }
+  }
+
+  /** Submits a part at once. Returns `split` if it had no effect, and its statements must be run one by one. */
+  async #runPart({ type, statements }: ScriptPart): Promise<'done' | 'split'> {
+    if (type === 'control') {
+      throwFailure(await this.#runAlone(present(statements[0], 'a part has a statement')))
+      return 'done'
+    }
+
+    const hasForeignKeys = this.#hasForeignKeys
+    const work = (change: SqlChange): SqlFailure | undefined => {
+      const failure = firstFailureOf(change, statements, hasForeignKeys)
+      if (type === 'autocommit') return unlessFatal(failure)
+
+      if (failure !== undefined) throw new SqlError(failure)
+      if (type === 'rollback') throw scriptRollback
+      return undefined
+    }
+
+    try {
+      throwFailure(await this.#write(hasForeignKeys, work))
+    } catch (error) {
+      // OR ROLLBACK or a deferred constraint has undone the whole write, but should undo only one statement.
+      if (error instanceof SqlError && type === 'autocommit' && statements.length > 1) return 'split'
+      if (error !== scriptRollback) throw error
+    }
+    return 'done'
+  }
+}
+
+function isRead(statement: Statement): boolean {
+  return statement.control === undefined && isReadOnly(statement.sql)
+}
+
+/** Stands for a transaction that could not begin. */
+function abortedTransaction(reason: unknown): OpenTransaction<SqlChange> {
+  const fail = (): Promise<never> => Promise.reject(reason)
+  return { isOpen: false, perform: fail, commit: fail, rollback: fail, abandon: () => undefined }
+}

@@ -1,0 +1,116 @@
+import { recognizeInAllCopies } from '../../core/copies.ts'
+import { Rejected, Unknown } from '../../core/errors.ts'
+import { isError } from '../../core/realms.ts'
+import { SqlError, type SqlFailure } from '../../sqlite/interactive/contract.ts'
+import { extendedNameOf, primaryNameOf, resultCodes } from './result-codes.ts'
+
+/** The error of a client's call. It has the same fields as the class of this name in `@libsql/client`. */
+export class LibsqlError extends Error {
+  static {
+    recognizeInAllCopies(this, 'LibsqlError')
+  }
+
+  /**
+   * The name of SQLite's primary result code, such as `SQLITE_CONSTRAINT`, or one of the client's own codes.
+   * `SQLITE_BUSY` means that nothing was applied, and `SYNOD_OUTCOME_UNKNOWN` that the call may have been applied.
+   */
+  code: string
+  /** The name of SQLite's extended result code, such as `SQLITE_CONSTRAINT_UNIQUE`. */
+  extendedCode?: string
+  /** The number of SQLite's extended result code. */
+  rawCode?: number
+
+  constructor(message: string, code: string, extendedCode?: string, rawCode?: number, cause?: Error) {
+    super(`${code}: ${message}`, { cause })
+    this.code = code
+    if (extendedCode !== undefined) this.extendedCode = extendedCode
+    if (rawCode !== undefined) this.rawCode = rawCode
+    this.name = 'LibsqlError'
+  }
+}
+
+/** The error of one statement in a batch. */
+export class LibsqlBatchError extends LibsqlError {
+  static {
+    recognizeInAllCopies(this, 'LibsqlBatchError')
+  }
+
+  /** The position of the statement in the batch, from 0. */
+  statementIndex: number
+
+  constructor(
+    message: string,
+    statementIndex: number,
+    code: string,
+    extendedCode?: string,
+    rawCode?: number,
+    cause?: Error,
+  ) {
+    super(message, code, extendedCode, rawCode, cause)
+    this.statementIndex = statementIndex
+    this.name = 'LibsqlBatchError'
+  }
+}
+
+/** Returns the error that the program gets for an error of the layers below. */
+export function clientErrorOf(error: unknown): unknown {
+  if (error instanceof SqlError) return statementErrorOf(error.failure)
+  if (error instanceof Rejected) return rejectionErrorOf(error)
+
+  // Without `rawCode`, no driver can mistake this for an error after which it may retry.
+  if (error instanceof Unknown)
+    return new LibsqlError(error.message, 'SYNOD_OUTCOME_UNKNOWN', undefined, undefined, error)
+
+  return error
+}
+
+/** Waits for a call, and converts its error with `clientErrorOf`. */
+export async function withClientErrors<Result>(call: Promise<Result>): Promise<Result> {
+  try {
+    return await call
+  } catch (error) {
+    throw clientErrorOf(error)
+  }
+}
+
+export function statementErrorOf({ message, code }: SqlFailure): LibsqlError {
+  // On a local file, the cause is the error of the native driver. Programs read its fields.
+  const cause = Object.assign(new Error(message), { code: extendedNameOf(code), rawCode: code })
+  Object.defineProperty(cause, 'name', { value: 'SqliteError', writable: true, configurable: true })
+
+  return sqliteErrorOf(message, code, cause)
+}
+
+function rejectionErrorOf(rejection: Rejected): LibsqlError {
+  const { message, detail } = rejection
+
+  // Programs retry after SQLITE_BUSY, which would never help in these two cases.
+  if (detail.code === 'stopping') return new LibsqlError(message, 'CLIENT_CLOSED', undefined, undefined, rejection)
+  if (detail.code === 'too-large') return sqliteErrorOf(message, resultCodes.tooBig, rejection)
+
+  return sqliteErrorOf(message, resultCodes.busy, rejection)
+}
+
+/** The error of a script that was rejected after a part of it was committed, so that SQLITE_BUSY would be wrong. */
+export function interruptedScriptError(rejection: Rejected, completed: number): LibsqlError {
+  const message = `the script was interrupted after statement ${completed}, and its commits remain: ${rejection.message}`
+  return sqliteErrorOf(message, resultCodes.interrupt, rejection)
+}
+
+function sqliteErrorOf(message: string, code: number, cause: Error): LibsqlError {
+  return new LibsqlError(message, primaryNameOf(code), extendedNameOf(code), code, cause)
+}
+
+/** The message then names the code twice, as it does on a local file. */
+export function batchErrorOf(error: LibsqlError, index: number): LibsqlBatchError {
+  const cause = isError(error.cause) ? error.cause : undefined
+  return new LibsqlBatchError(error.message, index, error.code, error.extendedCode, error.rawCode, cause)
+}
+
+export function clientClosedError(): LibsqlError {
+  return new LibsqlError('The client is closed', 'CLIENT_CLOSED')
+}
+
+export function transactionClosedError(): LibsqlError {
+  return new LibsqlError('The transaction is closed', 'TRANSACTION_CLOSED')
+}

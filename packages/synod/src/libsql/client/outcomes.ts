@@ -1,0 +1,98 @@
+/**
+ * Runs statements inside a transaction of the storage. These functions may be repeated, and have no other effects.
+ *
+ * @module
+ */
+import {
+  type SqlChange,
+  SqlError,
+  type SqlFailure,
+  type SqlOutcome,
+  type SqlResult,
+} from '../../sqlite/interactive/contract.ts'
+import type { IntMode, ResultSet } from './client-interface.ts'
+import { batchErrorOf, statementErrorOf } from './errors.ts'
+import { resultCodes } from './result-codes.ts'
+import { LibsqlResultSet } from './result-set.ts'
+import type { Statement } from './statement.ts'
+
+export const emptyResult: SqlResult = {
+  type: 'result',
+  columns: [],
+  columnTypes: [],
+  rows: [],
+  changes: 0,
+  lastInsertRowid: 0n,
+}
+
+export function failureOf(message: string): SqlFailure {
+  return { type: 'failure', message, code: resultCodes.error, endsTransaction: false }
+}
+
+export const nestedBegin: SqlFailure = failureOf('cannot start a transaction within a transaction')
+
+const endInBatch = failureOf(
+  'a batch is one transaction, so it cannot contain COMMIT or ROLLBACK: remove that statement',
+)
+
+/** The result of `PRAGMA foreign_keys`. */
+export function foreignKeysResult(isOn: boolean): SqlResult {
+  const rows = [[isOn ? 1n : 0n]]
+  return { ...emptyResult, columns: ['foreign_keys'], columnTypes: [''], rows, lastInsertRowid: undefined }
+}
+
+/** Runs one statement. `hasForeignKeys` says whether they were on when the transaction began. */
+export function outcomeOf(change: SqlChange, statement: Statement, hasForeignKeys: boolean): SqlOutcome {
+  switch (statement.control?.type) {
+    case 'begin':
+      return nestedBegin
+    case 'commit':
+    case 'rollback':
+      return endInBatch
+    case 'get-foreign-keys':
+      return foreignKeysResult(hasForeignKeys)
+    case 'set-foreign-keys':
+      // SQLite ignores this pragma inside a transaction.
+      return emptyResult
+    case 'savepoint':
+    case 'release':
+    case 'rollback-to':
+    case undefined:
+      return change.execute(statement.sql, statement.values)
+  }
+}
+
+/** Runs statements until one fails, and returns that failure. */
+export function firstFailureOf(
+  change: SqlChange,
+  statements: readonly Statement[],
+  hasForeignKeys: boolean,
+): SqlFailure | undefined {
+  for (const statement of statements) {
+    const outcome = outcomeOf(change, statement, hasForeignKeys)
+    if (outcome.type === 'failure') return outcome
+  }
+  return undefined
+}
+
+/** Throws a failure that ends the transaction. An error of a step aborts it, so that no queued statement runs. */
+export function unlessFatal<Outcome extends SqlOutcome | undefined>(outcome: Outcome): Outcome {
+  if (outcome?.type === 'failure' && outcome.endsTransaction) throw new SqlError(outcome)
+  return outcome
+}
+
+export function throwFailure(outcome: SqlOutcome | undefined): void {
+  if (outcome?.type === 'failure') throw statementErrorOf(outcome)
+}
+
+/** Returns the result of the batch's statement at `index`, or throws its error. */
+export function batchResultOf(outcome: SqlOutcome, index: number, intMode: IntMode): ResultSet {
+  if (outcome.type === 'failure') throw batchErrorOf(statementErrorOf(outcome), index)
+  return new LibsqlResultSet(outcome, intMode)
+}
+
+/** Returns the result of a single statement, or throws its error. */
+export function resultOf(outcome: SqlOutcome, intMode: IntMode): ResultSet {
+  if (outcome.type === 'failure') throw statementErrorOf(outcome)
+  return new LibsqlResultSet(outcome, intMode)
+}
