@@ -74,3 +74,47 @@ export function placeholdersOf(sql: string): Placeholders {
   // `SELECT ?, ?1`, so only the greater count is certain.
   return { positional: Math.max(bare.length, numbered.size), names }
 }
+
+/** One token of a statement, with its place in the text. */
+export interface Token {
+  /** The text in upper case. A quoted token keeps its quotes, so it never equals a keyword. */
+  readonly word: string
+  /** The text without its quotes, in its original case. */
+  readonly name: string
+  readonly start: number
+  readonly end: number
+}
+
+/**
+ * Unlike `token`, whose results go into stored fingerprints, this follows SQLite exactly: a doubled quote stays within
+ * its token, a parameter is one token, and a byte-order mark is white space. Group 1 is what SQLite skips.
+ */
+const exactToken = new RegExp(
+  `(${comment.source}|\\uFEFF)|(?:'[^']*')+|(?:"[^"]*")+|(?:\`[^\`]*\`)+|\\[[^\\]]*\\]|\\?\\d*|` +
+    `[:@#$](?:[\\w$\\u0080-\\uffff]|::)+(?:\\([^\\s)]*\\))?|[\\w$\\u0080-\\uffff]+|\\S`,
+  'g',
+)
+
+/** Yields the tokens as SQLite sees them, without comments and without the semicolons before the first statement. */
+export function* scanTokens(sql: string): Generator<Token, undefined> {
+  let hasBegun = false
+  for (const { 0: text, 1: skipped, index: start } of sql.matchAll(exactToken)) {
+    if (skipped !== undefined || (text === ';' && !hasBegun)) continue
+
+    hasBegun = true
+    yield { word: text.toUpperCase(), name: withoutQuotes(text), start, end: start + text.length }
+  }
+}
+
+function withoutQuotes(text: string): string {
+  const quote = text.charAt(0)
+  if (quote === '[') return text.slice(1, -1)
+
+  const isQuoted = quote === "'" || quote === '"' || quote === '`'
+  return isQuoted ? text.slice(1, -1).replaceAll(quote + quote, quote) : text
+}
+
+/** Converts a name to the form in which SQLite compares it. Only ASCII letters have a case there. */
+export function foldCase(name: string): string {
+  return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
+}

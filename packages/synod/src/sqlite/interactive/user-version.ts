@@ -1,0 +1,27 @@
+/**
+ * Stores the value of `PRAGMA user_version`. SQLite keeps it in the file's header, but a member's database has its
+ * checksum in that field. So the value is the only row of one of Synod's tables.
+ *
+ * @module
+ */
+import type { DatabaseSync } from 'node:sqlite'
+
+export const userVersionTable = 'synod_user_version'
+
+/** Returns 0 if the table does not exist yet. */
+export function readUserVersion(db: DatabaseSync): number {
+  const exists = db.prepare('SELECT 1 FROM pragma_table_info(?)').get(userVersionTable) !== undefined
+  if (!exists) return 0
+
+  return Number(db.prepare(`SELECT user_version FROM ${userVersionTable}`).get()?.['user_version'])
+}
+
+/**
+ * The first call creates the table. Every database of a `libsql` machine must have it, so an import calls this even for
+ * the version 0.
+ */
+export function writeUserVersion(db: DatabaseSync, version: number): void {
+  // Without a rowid, the write leaves `last_insert_rowid()` as it is.
+  db.exec(`CREATE TABLE IF NOT EXISTS ${userVersionTable} (id INTEGER PRIMARY KEY, user_version INTEGER) WITHOUT ROWID`)
+  db.prepare(`REPLACE INTO ${userVersionTable} VALUES (0, ?)`).get(version)
+}
