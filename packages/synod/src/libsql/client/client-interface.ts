@@ -85,8 +85,8 @@ export interface Client {
   executeMultiple(sql: string): Promise<void>
   /** Always fails, as on a local file. Members replicate by themselves. */
   sync(): Promise<never>
-  /** Rolls back the open transaction, and turns foreign keys on. It cannot reopen a client that was closed. */
-  reconnect(): Promise<void>
+  /** Rolls back the open transaction, turns foreign keys on, and reopens the client if it was closed. */
+  reconnect(): void
   /** Rolls back the open transaction, and resolves once the member has stopped. */
   close(): Promise<void>
   /** Whether `close` was called. */

@@ -17,8 +17,13 @@ import { type GivenStatement, statementOf, statementsOf } from './statement.ts'
 export interface LibsqlClientOptions {
   /** The default is `number`. */
   readonly intMode?: IntMode | undefined
-  /** Releases the database. It is called at most once. */
+  /** Releases the database. Every call of the client's `close` calls it. */
   readonly close: () => Promise<void>
+  /**
+   * Returns another client that takes the current call, if any. Calls that `setup` makes must go to its own client, or
+   * they could wait behind a `BEGIN` or a script that in turn waits for `setup`.
+   */
+  readonly substitute?: () => LibsqlClient | undefined
 }
 
 /**
@@ -28,74 +33,81 @@ export interface LibsqlClientOptions {
 export class LibsqlClient implements Client {
   readonly protocol: string = 'file'
 
-  readonly #connection: Connection
+  readonly #source: SqlSource
   readonly #intMode: IntMode
   readonly #close: () => Promise<void>
-  #closing: Promise<void> | undefined
+  readonly #substitute: LibsqlClientOptions['substitute']
+  #connection: Connection
+  #isClosed = false
 
-  constructor(source: SqlSource, { intMode = 'number', close }: LibsqlClientOptions) {
-    this.#connection = new Connection(source, intMode)
+  constructor(source: SqlSource, { intMode = 'number', close, substitute }: LibsqlClientOptions) {
+    this.#source = source
     this.#intMode = intMode
     this.#close = close
+    this.#substitute = substitute
+    this.#connection = new Connection(source, intMode)
   }
 
   get closed(): boolean {
-    return this.#closing !== undefined
+    return this.#isClosed
   }
 
   async execute(given: InStatement, args?: InArgs): Promise<ResultSet> {
-    this.#checkOpen()
+    const connection = this.#connect()
     const statement = statementOf(given, args, this.#intMode)
 
     try {
-      return resultOf(await this.#connection.execute(statement), this.#intMode)
+      return resultOf(await connection.execute(statement), this.#intMode)
     } catch (error) {
       throw clientErrorOf(error)
     }
   }
 
   async batch(given: GivenStatement[], mode: TransactionMode = 'deferred'): Promise<ResultSet[]> {
-    this.#checkOpen()
+    const connection = this.#connect()
     checkMode(mode)
-    return await withClientErrors(this.#connection.batch(statementsOf(given, this.#intMode)))
+    return await withClientErrors(connection.batch(statementsOf(given, this.#intMode)))
   }
 
   async migrate(given: InStatement[]): Promise<ResultSet[]> {
-    this.#checkOpen()
-    return await withClientErrors(this.#connection.migrate(statementsOf(given, this.#intMode)))
+    const connection = this.#connect()
+    return await withClientErrors(connection.migrate(statementsOf(given, this.#intMode)))
   }
 
   async transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
-    this.#checkOpen()
+    const connection = this.#connect()
     checkMode(mode)
-    return await withClientErrors(this.#connection.begin(new Error('the transaction began here')))
+    return await withClientErrors(connection.begin(new Error('the transaction began here')))
   }
 
   async executeMultiple(sql: string): Promise<void> {
-    this.#checkOpen()
-    return await withClientErrors(this.#connection.runScript(splitScript(sql)))
+    const connection = this.#connect()
+    return await withClientErrors(connection.runScript(splitScript(sql)))
   }
 
   async sync(): Promise<never> {
-    this.#checkOpen()
+    if (this.#isClosed) throw clientClosedError()
     throw new LibsqlError('members replicate by themselves, so remove the call of sync()', 'SYNC_NOT_SUPPORTED')
   }
 
-  async reconnect(): Promise<void> {
-    if (this.closed) throw new LibsqlError('a closed client cannot reconnect: create a new client', 'CLIENT_CLOSED')
-    this.#connection.reset()
+  reconnect(): void {
+    this.#connection.close()
+    this.#connection = new Connection(this.#source, this.#intMode)
+    this.#isClosed = false
   }
 
   close(): Promise<void> {
-    if (this.#closing === undefined) {
-      this.#connection.close()
-      this.#closing = this.#close()
-    }
-    return this.#closing
+    this.#isClosed = true
+    this.#connection.close()
+    return this.#close()
   }
 
-  #checkOpen(): void {
-    if (this.closed) throw clientClosedError()
+  /** Returns the connection for the current call. */
+  #connect(): Connection {
+    if (this.#isClosed) throw clientClosedError()
+
+    const substitute = this.#substitute?.()
+    return substitute === undefined ? this.#connection : substitute.#connect()
   }
 }
 

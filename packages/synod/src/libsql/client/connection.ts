@@ -67,20 +67,20 @@ export class Connection {
   execute(statement: Statement): Promise<SqlOutcome> {
     if (!this.#order.isHeld) return this.#run(statement)
     if (this.#mayPass([statement])) return this.#read(statement)
-    return this.#order.enter(() => this.#run(statement))
+    return this.#enter(() => this.#run(statement))
   }
 
   batch(statements: readonly Statement[]): Promise<ResultSet[]> {
     if (this.#mayPass(statements)) return this.#readBatch(statements)
 
-    return this.#order.enter(async () => {
+    return this.#enter(async () => {
       this.#refuseNesting()
       return statements.every(isRead) ? this.#readBatch(statements) : this.#writeBatch(statements, this.#hasForeignKeys)
     })
   }
 
   migrate(statements: readonly Statement[]): Promise<ResultSet[]> {
-    return this.#order.enter(async () => {
+    return this.#enter(async () => {
       this.#refuseNesting()
 
       // As on a local file, a migration leaves foreign keys on, whatever they were before.
@@ -91,7 +91,7 @@ export class Connection {
 
   /** If the transaction reaches its time limit, the log shows the stack of `origin`. */
   begin(origin: Error): Promise<LibsqlTransaction> {
-    return this.#order.enter(async () => {
+    return this.#enter(async () => {
       this.#refuseNesting()
 
       this.#waitingTransactions++
@@ -105,20 +105,18 @@ export class Connection {
   }
 
   runScript(script: readonly Statement[]): Promise<void> {
-    return this.#order.enter(() => this.#runScript(script))
+    return this.#enter(() => this.#runScript(script))
   }
 
-  /** Rolls back what is open, and forgets the settings. */
-  reset(): void {
-    this.#latestTransaction?.close()
-    this.#sqlTransaction?.transaction.close()
-    this.#sqlTransaction = undefined
-    this.#hasForeignKeys = true
-  }
-
+  /** Rolls back what is open. The calls that still wait for their turn then fail. */
   close(): void {
     this.#isClosed = true
-    this.reset()
+    this.#latestTransaction?.close()
+    this.#sqlTransaction?.transaction.close()
+  }
+
+  #enter<Result>(call: () => Promise<Result>): Promise<Result> {
+    return this.#order.enter(() => (this.#isClosed ? Promise.reject(clientClosedError()) : call()))
   }
 
   /**
@@ -138,9 +136,6 @@ export class Connection {
 
   /** Submits one statement at once. */
   #run(statement: Statement): Promise<SqlOutcome> {
-    // The statement may have waited behind a BEGIN, and must not outlive that transaction.
-    if (this.#isClosed) return Promise.reject(clientClosedError())
-
     if (this.#sqlTransaction !== undefined) return this.#runInTransaction(statement, this.#sqlTransaction)
     return this.#runAlone(statement)
   }
