@@ -19,11 +19,6 @@ export interface LibsqlClientOptions {
   readonly intMode?: IntMode | undefined
   /** Releases the database. Every call of the client's `close` calls it. */
   readonly close: () => Promise<void>
-  /**
-   * Returns another client that takes the current call, if any. Calls that `setup` makes must go to its own client, or
-   * they could wait behind a `BEGIN` or a script that in turn waits for `setup`.
-   */
-  readonly substitute?: () => LibsqlClient | undefined
 }
 
 /**
@@ -36,15 +31,13 @@ export class LibsqlClient implements Client {
   readonly #source: SqlSource
   readonly #intMode: IntMode
   readonly #close: () => Promise<void>
-  readonly #substitute: LibsqlClientOptions['substitute']
   #connection: Connection
   #isClosed = false
 
-  constructor(source: SqlSource, { intMode = 'number', close, substitute }: LibsqlClientOptions) {
+  constructor(source: SqlSource, { intMode = 'number', close }: LibsqlClientOptions) {
     this.#source = source
     this.#intMode = intMode
     this.#close = close
-    this.#substitute = substitute
     this.#connection = new Connection(source, intMode)
   }
 
@@ -53,40 +46,40 @@ export class LibsqlClient implements Client {
   }
 
   async execute(given: InStatement, args?: InArgs): Promise<ResultSet> {
-    const connection = this.#connect()
+    this.#checkOpen()
     const statement = statementOf(given, args, this.#intMode)
 
     try {
-      return resultOf(await connection.execute(statement), this.#intMode)
+      return resultOf(await this.#connection.execute(statement), this.#intMode)
     } catch (error) {
       throw clientErrorOf(error)
     }
   }
 
   async batch(given: GivenStatement[], mode: TransactionMode = 'deferred'): Promise<ResultSet[]> {
-    const connection = this.#connect()
+    this.#checkOpen()
     checkMode(mode)
-    return await withClientErrors(connection.batch(statementsOf(given, this.#intMode)))
+    return await withClientErrors(this.#connection.batch(statementsOf(given, this.#intMode)))
   }
 
   async migrate(given: InStatement[]): Promise<ResultSet[]> {
-    const connection = this.#connect()
-    return await withClientErrors(connection.migrate(statementsOf(given, this.#intMode)))
+    this.#checkOpen()
+    return await withClientErrors(this.#connection.migrate(statementsOf(given, this.#intMode)))
   }
 
   async transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
-    const connection = this.#connect()
+    this.#checkOpen()
     checkMode(mode)
-    return await withClientErrors(connection.begin(new Error('the transaction began here')))
+    return await withClientErrors(this.#connection.begin(new Error('the transaction began here')))
   }
 
   async executeMultiple(sql: string): Promise<void> {
-    const connection = this.#connect()
-    return await withClientErrors(connection.runScript(splitScript(sql)))
+    this.#checkOpen()
+    return await withClientErrors(this.#connection.runScript(splitScript(sql)))
   }
 
   async sync(): Promise<never> {
-    if (this.#isClosed) throw clientClosedError()
+    this.#checkOpen()
     throw new LibsqlError('members replicate by themselves, so remove the call of sync()', 'SYNC_NOT_SUPPORTED')
   }
 
@@ -102,12 +95,8 @@ export class LibsqlClient implements Client {
     return this.#close()
   }
 
-  /** Returns the connection for the current call. */
-  #connect(): Connection {
+  #checkOpen(): void {
     if (this.#isClosed) throw clientClosedError()
-
-    const substitute = this.#substitute?.()
-    return substitute === undefined ? this.#connection : substitute.#connect()
   }
 }
 

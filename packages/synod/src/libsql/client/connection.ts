@@ -226,8 +226,10 @@ export class Connection {
       // The statements that wait behind the BEGIN were meant for its transaction, so they must fail with it.
       const failed = { transaction: new LibsqlTransaction(abortedTransaction(error), this.#intMode, true), extent }
       this.#sqlTransaction = failed
+      void this.#order.enter(async () => {
+        if (this.#sqlTransaction === failed) this.#sqlTransaction = undefined
+      })
       release()
-      if (this.#sqlTransaction === failed) this.#sqlTransaction = undefined
       throw error
     }
   }
