@@ -120,6 +120,14 @@ const plainOperations = valuesOf<PlainOperation>({
     { version: 2, time: 1_893_456_000_000, kind: 'sqlite' },
     { version: 2, time: 1_893_456_000_000, kind: 'sqlite', execution: 'leader' },
   ],
+  lock: [
+    { member: 'a', id: 2 ** 52 + 1, limit: 0, mayBlock: false },
+    { member: 'b', id: 2 ** 52 + 2, limit: 600_000, mayBlock: true },
+  ],
+  unlock: [
+    { member: 'a', id: 2 ** 52 + 1, stamp: undefined },
+    { member: 'b', id: 2 ** 52 + 2, stamp: 2 ** 52 + 9 },
+  ],
   setExecution: [
     { execution: 'leader', version: 2 },
     { execution: 'all', version: 2 },

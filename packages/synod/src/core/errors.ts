@@ -35,6 +35,8 @@ export type RejectedDetail =
   | { readonly code: 'too-large' }
   /** The command took longer than `commandTimeLimit`, and its writes were discarded. */
   | { readonly code: 'too-slow' }
+  /** Another member has changed what a transaction of `synod/libsql` had read. */
+  | { readonly code: 'conflict' }
   | { readonly code: 'no-space' }
   /** The member has lost data, and its peers have not repaired it yet. */
   | { readonly code: 'repairing' }

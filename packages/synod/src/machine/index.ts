@@ -75,6 +75,7 @@ export { attemptsOfOthers, commandNameIn, errorOfFailed, isAttemptedBy } from '.
 
 // Commands that run on the leader alone
 export type { OpenChange, RunMaker, Speculation } from './runs/speculation.ts'
+export type { LockTicket } from './runs/write-lock.ts'
 export type { ChangeInputs, Draft, InteractiveChange } from './runs/write-recorder.ts'
 export { isRecordingStorage, recorderOf, type RecordingStorage, type WriteRecorder } from './runs/write-recorder.ts'
 export { forEachWrite, type Writes } from './runs/writes.ts'

@@ -399,6 +399,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       ...(this.state.version > 0 && { clock: 0 }),
       // The new cluster has a log of its own, in which it records where its commands run.
       onLeaderAfter: undefined,
+      lockQueue: undefined,
     }
     return this.backups.add(this.openSnapshot(overrides, scratch))
   }

@@ -26,6 +26,7 @@ import { ReplicaState } from './base/states.ts'
 import { Changes } from './streams/changes.ts'
 import { Events } from './streams/events.ts'
 import { Subscriptions } from './streams/subscriptions.ts'
+import { LockWatch } from './transactions/lock-watch.ts'
 import { Transitions } from './transitions.ts'
 import { Advertisement } from './upgrade/advertisement.ts'
 import { LevelRaiser } from './upgrade/level-raiser.ts'
@@ -140,6 +141,7 @@ export class Replica {
     // parts run on signals alone, so nothing needs to refer to them.
     const { perform, concurrentEffects = 16, effectTimeout = defaultEffectTimeoutMs } = parts
     const leading = { ...serving, events: this.events }
+    new LockWatch(shared).start()
     new Timers({ ...leading, execution, code, clock }).start()
     if (perform === undefined) warnOfUnperformedEffects(leading)
     else new Effects({ ...leading, perform, concurrency: concurrentEffects, timeout: effectTimeout }).start()

@@ -63,6 +63,11 @@ interface ReplicatedParts {
   readonly withKey?: ((name: string, url: string, publicKey: string | undefined) => JoiningMember) | undefined
 }
 
+/** Gives the other parts of Synod the replica behind a user's handle. */
+export function replicaOf(handle: Replicated<unknown, never, unknown>): Replica {
+  return handle['replica']
+}
+
 /** This process's handle to a replicated state machine. `replicate` returns it. */
 export class Replicated<State, Command, Result, Api extends MachineApi = MachineApi> implements AsyncDisposable {
   /**

@@ -24,6 +24,7 @@ import type { MachineCode } from './machine-code.ts'
 import type { Outcome, Thrown } from '../values/outcome.ts'
 import { RunApplier } from '../runs/run-applier.ts'
 import { Speculation } from '../runs/speculation.ts'
+import { WriteLock } from '../runs/write-lock.ts'
 import { recorderOf, type WriteRecorder } from '../runs/write-recorder.ts'
 import { Sessions } from './sessions.ts'
 import { SignedBatches } from '../signed/signed-batches.ts'
@@ -74,6 +75,7 @@ export class MachineState {
   onLeaderAfter: Index | undefined
   /** The timers, idempotency keys, events and clients. */
   system: SystemState
+  readonly writeLock: WriteLock = new WriteLock()
   readonly deduplicator: Deduplicator
   readonly signedBatches: SignedBatches
   /** Makes this member's runs. It is not replicated. */
@@ -226,6 +228,14 @@ export class MachineState {
       case 'repeat':
         this.runApplier.repeatOutcome(entry, operation.command)
         return undefined
+      case 'lock': {
+        const { member, id, limit, mayBlock } = operation
+        this.writeLock.request({ member, id, limit, mayBlock })
+        return undefined
+      }
+      case 'unlock':
+        if ((operation.stamp ?? this.stamp) === this.stamp) this.writeLock.release(operation.member, operation.id)
+        return undefined
       case 'signedCommands':
         this.commandRunner.applySignedBatch(entry, operation.text, operation.time)
         return undefined
@@ -370,6 +380,7 @@ export class MachineState {
       ...(keyRetention !== undefined && { keyRetention }),
       ...(lastRun !== undefined && { lastRun }),
       ...(onLeaderAfter !== undefined && { onLeaderAfter }),
+      ...(this.writeLock.holder !== undefined && { lockQueue: this.writeLock.queue }),
       level,
     }
   }
@@ -388,6 +399,7 @@ export class MachineState {
     this.lineage = head.lineage
     this.lastRun = head.lastRun
     this.onLeaderAfter = head.onLeaderAfter
+    this.writeLock.queue = head.lockQueue ?? []
     this.effects = new Map(head.effects)
     this.schedule = { ...head.digests }
   }

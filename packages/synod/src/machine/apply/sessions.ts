@@ -113,6 +113,11 @@ export class Sessions {
     return outcome
   }
 
+  /** Returns the stored outcome of a command, or undefined if there is none. */
+  outcomeOf({ session, sequence }: { readonly session: number; readonly sequence: number }): Outcome | undefined {
+    return this.sessions.get(session)?.outcomes.get(sequence)
+  }
+
   /** For each session number, the member that opened the session, and at which of its starts. */
   get owners(): ReadonlyMap<number, Pick<Session, 'member' | 'opening'>> {
     return this.sessions

@@ -14,7 +14,7 @@
  * | 1 | Level 0, without a version of the machine | |
  * | 2 | Level 0, with a version | `version`, `clock`, `kind` |
  * | 3 | Level 1 | `"finalized":true` |
- * | 4 | Level 2 and above | `level`, and possibly `founding`, `lineage`, `keyRetention`, `lastRun` and `onLeaderAfter` |
+ * | 4 | Level 2 and above | `level`, and possibly `founding`, `lineage`, `keyRetention`, `lastRun`, `onLeaderAfter` and `lockQueue` |
  *
  * @module
  */
@@ -23,6 +23,7 @@ import type { DigestSchedule } from '../digests/digest-schedule.ts'
 import type { Founding } from '../apply/founding.ts'
 import type { WrittenSessions } from '../apply/sessions.ts'
 import { StorageFailure } from '../contract/storage.ts'
+import type { LockTicket } from '../runs/write-lock.ts'
 import { hasFields, isNumber } from '../values/stored-json.ts'
 import type { KeyRetention } from '../system/keys.ts'
 import { decodeValue, encodeValue, isEncodable } from '../values/values.ts'
@@ -61,6 +62,8 @@ export interface Head {
   readonly lastRun?: number
   /** See `MachineState.onLeaderAfter`. Absent while commands run on every member. */
   readonly onLeaderAfter?: Index | undefined
+  /** The queue for the write lock. Absent while it is empty. */
+  readonly lockQueue?: readonly LockTicket[] | undefined
   /** Present if the head is followed by Synod's stored timers, idempotency keys, events or clients. */
   readonly hasPages?: true
 }
@@ -137,7 +140,8 @@ function isHead(head: unknown): head is Head {
   if (lineage !== undefined && typeof lineage !== 'string') return false
   if (keyRetention !== undefined && !hasFields(keyRetention, { duration: 'number', since: 'number' })) return false
 
-  const { founding } = head
+  const { founding, lockQueue } = head
+  if (lockQueue !== undefined && !isList(lockQueue, isTicket)) return false
   if (founding !== undefined && !hasFields(founding, { lineage: 'string', time: 'number', level: 'number' }))
     return false
 
@@ -150,6 +154,12 @@ function isSession(session: unknown): boolean {
   return (
     hasFields(session, { number: 'number', member: 'string', opening: 'number', lowest: 'number' }) &&
     isNumbered(session['outcomes'], (outcome) => hasFields(outcome, { type: 'string' }))
+  )
+}
+
+function isTicket(ticket: unknown): boolean {
+  return (
+    hasFields(ticket, { member: 'string', id: 'number', limit: 'number' }) && typeof ticket['mayBlock'] === 'boolean'
   )
 }
 

@@ -221,6 +221,39 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'setExecution', execution: readExecution(input), version: input.u53() }),
   },
+  lock: {
+    kind: 28,
+    needs: 'transactions',
+    write: (out, { member, id, limit, mayBlock }) => {
+      out.text(member)
+      out.u53(id)
+      out.u53(limit)
+      out.flag(mayBlock)
+    },
+    read: (input) => ({
+      type: 'lock',
+      member: input.text(),
+      id: input.u53(),
+      limit: input.u53(),
+      mayBlock: input.flag(),
+    }),
+  },
+  unlock: {
+    kind: 29,
+    needs: 'transactions',
+    write: (out, { member, id, stamp }) => {
+      out.text(member)
+      out.u53(id)
+      out.flag(stamp !== undefined)
+      if (stamp !== undefined) out.u53(stamp)
+    },
+    read: (input) => ({
+      type: 'unlock',
+      member: input.text(),
+      id: input.u53(),
+      stamp: input.flag() ? input.u53() : undefined,
+    }),
+  },
 }
 
 const encodingsByKind = new Map<number, Encoding<Operation>>(

@@ -5,6 +5,7 @@
  */
 import { present } from '../../core/index.ts'
 import type { CommandRunner } from '../apply/command-runner.ts'
+import type { Sessions } from '../apply/sessions.ts'
 import type { Deduplicator } from '../apply/deduplicator.ts'
 import { usualCommandRules } from '../log/levels.ts'
 import type { CallIdentity, CommandOperation, RunOperation, TimerSubject } from '../log/operations.ts'
@@ -18,6 +19,7 @@ import type { TimerRunner } from '../apply/timer-runner.ts'
 import { randomOf } from '../apply/transaction.ts'
 import { decodeValue } from '../values/values.ts'
 import type { Speculation, SpeculationHost } from './speculation.ts'
+import type { WriteLock } from './write-lock.ts'
 import { rowSumChangeSince } from './write-recorder.ts'
 
 const nothing = (): void => undefined
@@ -29,6 +31,8 @@ const noRecorderMessage =
 /** The parts of `MachineState` that a run uses. */
 interface RunHost extends SpeculationHost {
   readonly speculation: Speculation
+  readonly writeLock: WriteLock
+  readonly sessions: Sessions
   /** Stores the outcome of each call, so that a retry does not take effect again. */
   readonly deduplicator: Deduplicator
 }
@@ -57,13 +61,20 @@ export class RunApplier {
 
   /** Applies the run of a caller's command, unless an earlier attempt has given that call an outcome. */
   private applyCallRun(entry: Entry, run: RunOperation, subject: CallIdentity): void {
-    if (!this.state.deduplicator.isNew(subject)) return
+    if (!this.state.deduplicator.isNew(subject) || this.isLockedOut(subject)) return
 
     // A run does not include the command's text. That is needed only to recognize a repeated call, and this one is new.
     const commandText = ''
     const outcome = this.state.deduplicator.once(entry.index, subject, commandText, () => this.performRun(entry, run))
     // If the caller waits at this member, this is how it gets the outcome.
     this.parts.observer?.concluded?.(subject, outcome)
+  }
+
+  /** Whether a member other than the call's own holds the write lock. */
+  private isLockedOut({ session }: CallIdentity): boolean {
+    const { writeLock, sessions } = this.state
+    const { holder } = writeLock
+    return holder !== undefined && holder.member !== sessions.owners.get(session)?.member
   }
 
   /** Applies the run of a timer's command, unless the timer has been cancelled or replaced since the leader ran it. */

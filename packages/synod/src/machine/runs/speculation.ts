@@ -63,6 +63,8 @@ export interface OpenChange {
   /** The storage's object through which the change is made. */
   readonly change: InteractiveChange
   readonly writes: Writes
+  /** The stamp of the state on which it began. */
+  readonly basis: number
   readonly time: number
   readonly rowSumBefore: number
 }
@@ -294,7 +296,7 @@ export class Speculation {
     const rowSumBefore = recorder.rowSum()
     const change = present(recorder.beginChange?.(inputs, writes), 'the storage has interactive transactions')
 
-    this.unfinished = { change, writes, time: inputs.now, rowSumBefore }
+    this.unfinished = { change, writes, basis: this.stamp, time: inputs.now, rowSumBefore }
     return this.unfinished
   }
 

@@ -15,6 +15,11 @@ export class Writes {
   /** The length of all lines, including any that were refused. */
   private length = 0
 
+  /** Grows with each write. */
+  get size(): number {
+    return this.length
+  }
+
   /** The line must not contain a line break. Throws a `RangeError` once the writes cannot fit into a log entry. */
   add(line: string): void {
     this.checkSpaceFor(line.length + 1)

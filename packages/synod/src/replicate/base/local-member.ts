@@ -115,6 +115,12 @@ export class LocalMember {
     return this.member.health.view().members.some(({ id, condition }) => id === peer && condition === 'unreachable')
   }
 
+  /** Whether the peer is connected, and has responded within the last few election timeouts. */
+  linkTo(peer: NodeId): 'working' | 'silent' | 'closed' {
+    if (this.member.core.links.releaseOf(peer) === undefined) return 'closed'
+    return this.member.health.peers.isSilent(peer) ? 'silent' : 'working'
+  }
+
   /** The members that are down or unhealthy. */
   unhealthy(): NodeId[] {
     return this.member.health.view().members.flatMap(({ id, condition }) => (isHealthy(condition) ? [] : id))
@@ -188,6 +194,11 @@ export class LocalMember {
   /** Like `sendToPeer`, to all other members. */
   sendToPeers(bytes: Uint8Array): void {
     for (const id of membersOf(this.status.membership)) if (id !== this.self) this.sendToPeer(id, bytes)
+  }
+
+  /** On the leader: tells the peer of the latest commits, if that was put off. Call it inside `enter`. */
+  sendNewsNow(peer: NodeId): void {
+    this.member.core.deferredMessages.sendNow(peer)
   }
 
   /** Keeps the member from taking silence for a failure, for this long from now. See `ExpectedSilence`. */

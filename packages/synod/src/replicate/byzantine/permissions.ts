@@ -64,7 +64,9 @@ export function mayPropose(
     case 'run':
     case 'repeat':
     case 'setExecution':
-      // These belong to `execution: 'leader'`. Under PBFT, the state changes only by commands that all members run.
+    case 'lock':
+    case 'unlock':
+      // These belong to runs. Under PBFT, the state changes only by commands that all members run.
       return false
     case 'retainKeys':
       // This sets how long idempotency keys are kept. Forbidding it would not help, because a faulty member can also

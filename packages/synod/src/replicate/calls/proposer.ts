@@ -57,6 +57,8 @@ export interface ProposalOptions {
   readonly remote?: Caller | undefined
   /** Whether that client has sent the command before, and got no outcome. */
   readonly isRetry?: boolean | undefined
+  /** Gets the call into the log in place of the usual `Execution`. A transaction makes its own run. */
+  readonly via?: Pick<Execution, 'send'> | undefined
 }
 
 /** The replicated state remembers the outcomes of a session's commands, and so recognizes one that is sent again. */
@@ -154,6 +156,7 @@ export class Proposer {
       pending.client = client
       pending.remote = remote
       pending.isRetry = options.isRetry === true
+      pending.via = options.via
       if (signal !== undefined) pending.rejectOnAbort(signal)
 
       this.unsent.push(pending)
@@ -279,11 +282,22 @@ export class Proposer {
     const time = machine.version === unversioned ? undefined : clock.reading
     const key = pending.key && { ...pending.key, time: clock.reading, retention: keyRetention }
 
+    const command = {
+      type: 'command',
+      session,
+      sequence,
+      lowest,
+      text,
+      time,
+      key,
+      client,
+      isStrict,
+      isAmongDialects,
+    } as const
+    if (pending.via !== undefined) return pending.via.send(command, numbered)
+
     numbered.execution = execution.current
-    return numbered.execution.send(
-      { type: 'command', session, sequence, lowest, text, time, key, client, isStrict, isAmongDialects },
-      numbered,
-    )
+    return numbered.execution.send(command, numbered)
   }
 
   // 3. Reporting the outcome
@@ -417,7 +431,7 @@ export class Proposer {
 }
 
 /** Whether the same operation may succeed at the next attempt. */
-function isRetryable({ detail }: Failure): boolean {
+export function isRetryable({ detail }: Failure): boolean {
   // The limit `queue` says only that the operation has waited for as long as the member allows. Its caller may have
   // time left.
   if (detail.code === 'overloaded') return detail.limit === 'queue'
@@ -437,11 +451,12 @@ class PendingCommand implements Caller {
   readonly until: number
   /** The idempotency key (`name`), and a hash of the command, which reveals a reuse of the key for another command. */
   key: { readonly name: string; readonly fingerprint: number } | undefined
-  // These four are the `ProposalOptions` of the same names.
+  // These five are the `ProposalOptions` of the same names.
   unvalidated: string | undefined
   client: ClientCall | undefined
   remote: Caller | undefined
   isRetry = false
+  via: ProposalOptions['via']
   /** Undefined while the command waits in the proposer's queue. */
   numbered: NumberedCommand | undefined
   /** Whether the caller's promise has been resolved or rejected. */

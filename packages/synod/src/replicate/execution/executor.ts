@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { assert, encodeUtf8, Queue, Rejected, sha256, Unknown, type Failure } from '../../core/index.ts'
+import { assert, Queue, Rejected, Unknown, type Failure } from '../../core/index.ts'
 import { usualCommandRules } from '../../machine/index.ts'
 import type { MachineContext, ReplicatedMachine, RunOperation, Speculation } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
@@ -18,6 +18,7 @@ import type { ClusterClock } from '../base/cluster-clock.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { MemberHost } from '../base/member-host.ts'
 import type { Signals } from '../base/signals.ts'
+import { firstStampFrom } from '../base/stamps.ts'
 import type { ReplicaState } from '../base/states.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
 import { Uncommitted, type Job, type JobOperation } from './job.ts'
@@ -393,18 +394,6 @@ function isVoidAfterApplying(operation: JobOperation, state: ReplicatedMachine['
 
   // A run leaves its stamp on the state, unless it has found the wrong stamp there or its writes have failed.
   return state.stamp !== operation.stamp
-}
-
-/**
- * Returns a random number between 2⁵² and 2⁵² + 2⁵¹, from which the stamps of one executor count up.
- *
- * A state that no run has stamped uses its count of commands as its stamp, and these numbers are larger than any such
- * count. They also leave 2⁵¹ safe integers above them, which would take it centuries to use up.
- */
-function firstStampFrom(seed: string): number {
-  // 13 hexadecimal digits are 52 bits.
-  const random52Bits = Number.parseInt(sha256(encodeUtf8(seed)).slice(0, 13), 16)
-  return 2 ** 52 + Math.floor(random52Bits / 2)
 }
 
 // Errors

@@ -1,0 +1,98 @@
+import { Unknown, type Failure } from '../../core/index.ts'
+import type { MachineState, RunOperation } from '../../machine/index.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import { isRetryable } from '../calls/proposer.ts'
+import type { TransactionJob } from './job.ts'
+
+interface ChainParts {
+  readonly member: Pick<LocalMember, 'sendAccepted'>
+  readonly machine: Pick<MachineState, 'stamp' | 'sessions'>
+  /** Called inside the member whenever a run was applied or void, or has failed. */
+  readonly landed: () => void
+}
+
+/** This is below the member's own limit, which leaves room for all other operations. */
+const bytesInFlightMax = 32 * 2 ** 20
+
+/**
+ * Proposes the runs of this member's transactions, and follows them until they _land_. Each builds on those before it.
+ * So if one is not applied, the chain is broken, and no job may work until the rest have landed too.
+ */
+export class AttemptChain {
+  isBroken = false
+  /** The runs in flight, oldest first. While the chain is broken, it also has some that have landed. */
+  readonly runs: RunOperation[] = []
+  private readonly parts: ChainParts
+  /** The job of each of those runs. */
+  private readonly jobs: TransactionJob[] = []
+  private inFlight = 0
+  private bytesInFlight = 0
+
+  constructor(parts: ChainParts) {
+    this.parts = parts
+  }
+
+  get isEmpty(): boolean {
+    return this.inFlight === 0
+  }
+
+  get hasCapacity(): boolean {
+    return this.bytesInFlight < bytesInFlightMax
+  }
+
+  /** The newest job that is in flight. */
+  get newest(): TransactionJob | undefined {
+    return this.jobs.findLast(({ phase }) => phase === 'inFlight')
+  }
+
+  propose(job: TransactionJob, run: RunOperation): void {
+    const bytes = run.writes.length
+    job.phase = 'inFlight'
+    this.runs.push(run)
+    this.jobs.push(job)
+    this.inFlight++
+    this.bytesInFlight += bytes
+
+    this.parts.member.sendAccepted(run, {
+      applied: () => this.land(job, bytes, this.applied(job, run)),
+      readable: () => undefined,
+      failed: (failure) => this.land(job, bytes, this.failed(job, failure)),
+    })
+  }
+
+  /** Called directly after the run's place in the log, so the state has its stamp unless it was void. */
+  private applied(job: TransactionJob, run: RunOperation): boolean {
+    const { stamp, sessions } = this.parts.machine
+    if (stamp !== run.stamp) return false
+
+    job.report(sessions.outcomeOf(job.call))
+    return true
+  }
+
+  private failed(job: TransactionJob, failure: Failure): false {
+    job.isInDoubt ||= failure instanceof Unknown
+    if (!isRetryable(failure)) job.fail(failure)
+    return false
+  }
+
+  private land(job: TransactionJob, bytes: number, isApplied: boolean): void {
+    this.inFlight--
+    this.bytesInFlight -= bytes
+    if (job.phase === 'inFlight') job.phase = 'waiting'
+
+    // A run is applied only after all before it, but the member may have lost track of those.
+    this.isBroken ||= !isApplied || this.jobs[0] !== job
+    if (!this.isBroken) {
+      this.runs.shift()
+      this.jobs.shift()
+    }
+    this.parts.landed()
+  }
+
+  /** Mends a broken chain that is empty. Returns the jobs that must make another attempt, in their order. */
+  restart(): TransactionJob[] {
+    this.isBroken = false
+    this.runs.length = 0
+    return this.jobs.splice(0).filter(({ phase }) => phase === 'waiting')
+  }
+}

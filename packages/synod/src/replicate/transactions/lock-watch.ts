@@ -1,0 +1,133 @@
+import { membersOf, type Logger, type Term } from '../../core/index.ts'
+import type { LockTicket, MachineState } from '../../machine/index.ts'
+import { retryMs, type Alarm } from '../base/alarm.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import { nameIn } from '../base/names.ts'
+import type { Signals } from '../base/signals.ts'
+
+interface LockWatchParts {
+  readonly member: Pick<
+    LocalMember,
+    'self' | 'status' | 'now' | 'electionTimeout' | 'alarm' | 'enter' | 'submit' | 'linkTo' | 'sendNewsNow'
+  >
+  readonly machine: Pick<MachineState, 'writeLock' | 'stamp'>
+  readonly signals: Signals
+  readonly log: Logger
+}
+
+/** What the leader of a term has seen of one holder. */
+interface Holding {
+  readonly ticket: LockTicket
+  readonly term: Term
+  /** The state's stamp, and when it last changed. */
+  stamp: number
+  progressAt: number
+  /** When the holder last seemed to be alive. */
+  aliveAt: number
+  /** Whether it had stopped responding while it was still connected. */
+  wasSilent: boolean
+}
+
+/** The time that a holder gets beyond its limit, to commit its run, in election timeouts. */
+const commitAllowance = 3
+/** For this share of an election timeout, a connection may be missing, for example while it is opened again. */
+const absenceAllowance = 0.25
+
+/** On the leader: takes the write lock from a member that is gone, or that commits nothing for too long. */
+export class LockWatch {
+  private readonly parts: LockWatchParts
+  private readonly alarm: Alarm
+  private readonly newsAlarm: Alarm
+  private holding: Holding | undefined
+  private isRemoving = false
+  /** The queue of which its holder was last told. */
+  private toldQueue: readonly LockTicket[] = []
+
+  constructor(parts: LockWatchParts) {
+    this.parts = parts
+    this.alarm = parts.member.alarm(() => this.review())
+    this.newsAlarm = parts.member.alarm(() => parts.member.enter(() => this.tellHolder()))
+  }
+
+  start(): void {
+    const { member, machine, signals } = this.parts
+
+    signals.ticked.on(() => {
+      const { queue } = machine.writeLock
+      if (queue.length === 0 || !member.status.leading) return
+
+      this.alarm.after(retryMs)
+      if (queue !== this.toldQueue) this.newsAlarm.soon()
+    })
+  }
+
+  /** The leader may put off telling a follower of commits. But the holder must know at once that it has the lock, or that others wait. */
+  private tellHolder(): void {
+    const { member, machine } = this.parts
+    const { queue, holder } = machine.writeLock
+
+    this.toldQueue = queue
+    if (holder !== undefined && holder.member !== member.self) member.sendNewsNow(holder.member)
+  }
+
+  private review(): void {
+    const { member, machine } = this.parts
+    const { holder } = machine.writeLock
+    if (holder === undefined || !member.status.leading) return
+
+    const reason = this.reasonToRemove(this.holdingOf(holder))
+    if (reason !== undefined && !this.isRemoving) void this.remove(holder, reason)
+    this.alarm.after(retryMs)
+  }
+
+  /** A new leader begins to count anew, so the time without a leader is not held against the holder. */
+  private holdingOf(ticket: LockTicket): Holding {
+    const { member, machine } = this.parts
+    const { term } = member.status
+    if (this.holding?.ticket === ticket && this.holding.term === term) return this.holding
+
+    const now = member.now()
+    this.holding = { ticket, term, stamp: machine.stamp, progressAt: now, aliveAt: now, wasSilent: false }
+    return this.holding
+  }
+
+  private reasonToRemove(holding: Holding): string | undefined {
+    const { member, machine } = this.parts
+    const { ticket } = holding
+    const now = member.now()
+
+    if (machine.stamp !== holding.stamp) holding.progressAt = now
+    holding.stamp = machine.stamp
+    if (this.seemsAlive(holding)) holding.aliveAt = now
+
+    if (!membersOf(member.status.membership).includes(ticket.member)) return 'it is no longer a member'
+    if (now - holding.aliveAt > absenceAllowance * member.electionTimeout) return 'it does not respond'
+    if (now - holding.progressAt > ticket.limit + commitAllowance * member.electionTimeout)
+      return 'it has committed nothing within its time limit'
+    return undefined
+  }
+
+  /**
+   * A process that has ended closes its connection at once. One that is blocked by a slow statement falls silent first,
+   * and is disconnected only later.
+   */
+  private seemsAlive(holding: Holding): boolean {
+    const { member } = this.parts
+    const { ticket } = holding
+    if (ticket.member === member.self) return true
+
+    const link = member.linkTo(ticket.member)
+    if (link !== 'closed') holding.wasSilent = link === 'silent'
+    return link === 'working' || (ticket.mayBlock && holding.wasSilent)
+  }
+
+  private async remove({ member: holder, id }: LockTicket, reason: string): Promise<void> {
+    const { member, log } = this.parts
+    log.warn(`taking the write lock from a member, because ${reason}`, { member: nameIn(holder) })
+
+    // If this fails, the next review tries again.
+    this.isRemoving = true
+    await member.submit({ type: 'unlock', member: holder, id, stamp: undefined })
+    this.isRemoving = false
+  }
+}

@@ -1,0 +1,118 @@
+import type { Failure } from '../../core/index.ts'
+import type { LockTicket, MachineContext, MachineState, Operation } from '../../machine/index.ts'
+import type { LocalMember } from '../base/local-member.ts'
+
+interface OwnLockParts {
+  readonly member: Pick<LocalMember, 'self' | 'sendAccepted'>
+  readonly machine: Pick<MachineState, 'writeLock'>
+  /** The ID of the first ticket. It differs from those of the member's earlier incarnations. */
+  readonly firstId: number
+  /** Called inside the member when a request or a release was applied, or has failed. */
+  readonly landed: (failure: Failure | undefined) => void
+}
+
+export type LockTerms = Pick<LockTicket, 'limit' | 'mayBlock'>
+
+/**
+ * This member's dealings with the write lock. An operation may be lost, or arrive late, and the leader may remove a
+ * ticket at any time. So the caller keeps saying what it wants, and this class compares that with the queue. Call its
+ * methods inside `member.enter`.
+ */
+export class OwnLock implements MachineContext {
+  private readonly parts: OwnLockParts
+  /** The ID of the ticket that the member has, or will ask for next. */
+  private id: number
+  /** The terms of that ticket, once it has been asked for. */
+  private terms: LockTerms | undefined
+  private operationsInFlight = 0
+
+  constructor(parts: OwnLockParts) {
+    this.parts = parts
+    this.id = parts.firstId
+  }
+
+  get isHeld(): boolean {
+    const { holder } = this.parts.machine.writeLock
+    return holder?.id === this.id && holder.member === this.parts.member.self
+  }
+
+  /** Whether nobody holds the lock, and this member has not asked for it. */
+  get isFree(): boolean {
+    return this.parts.machine.writeLock.holder === undefined && this.operationsInFlight === 0
+  }
+
+  /** Whether anyone waits behind the holder. */
+  get isContended(): boolean {
+    return this.parts.machine.writeLock.queue.length > 1
+  }
+
+  /** Whether another member holds the lock for something that may take a while. */
+  get isHeldForTransaction(): boolean {
+    const { holder } = this.parts.machine.writeLock
+    return holder !== undefined && holder.limit > 0 && holder.member !== this.parts.member.self
+  }
+
+  /** Whether the member is in the queue, or may be about to be. */
+  get isInvolved(): boolean {
+    return this.operationsInFlight > 0 || this.ticket !== undefined
+  }
+
+  private get ticket(): LockTicket | undefined {
+    return this.parts.machine.writeLock.ticketOf(this.parts.member.self)
+  }
+
+  /** Asks for the lock, or for better terms, unless that has been done. */
+  request(wanted: LockTerms): void {
+    const isLost = this.terms !== undefined && this.operationsInFlight === 0 && this.ticket?.id !== this.id
+    if (isLost) this.forgetTicket()
+
+    const { terms } = this
+    const limit = Math.max(wanted.limit, terms?.limit ?? 0)
+    const mayBlock = wanted.mayBlock || terms?.mayBlock === true
+    if (limit === terms?.limit && mayBlock === terms.mayBlock) return
+
+    this.terms = { limit, mayBlock }
+    this.send({ type: 'lock', member: this.parts.member.self, id: this.id, limit, mayBlock })
+  }
+
+  /**
+   * Passes the lock on, directly behind the runs in flight. The last of them has this stamp. If they turn out to be
+   * void, the member keeps the lock, so that it can make them again before anyone else changes what they have read.
+   */
+  passOn(stamp: number | undefined): void {
+    this.send({ type: 'unlock', member: this.parts.member.self, id: this.id, stamp })
+    this.forgetTicket()
+  }
+
+  /** Leaves the queue, even if the ticket is that of an earlier incarnation. */
+  leave(): void {
+    const { ticket } = this
+    if (ticket === undefined || this.operationsInFlight > 0) return
+
+    this.send({ type: 'unlock', member: ticket.member, id: ticket.id, stamp: undefined })
+    this.forgetTicket()
+  }
+
+  private forgetTicket(): void {
+    this.id++
+    this.terms = undefined
+  }
+
+  private send(operation: Operation): void {
+    this.operationsInFlight++
+    this.parts.member.sendAccepted(operation, this)
+  }
+
+  applied(): void {
+    this.operationsInFlight--
+    this.parts.landed(undefined)
+  }
+
+  /** Part of `MachineContext`, but called only for reads. */
+  readable(): void {}
+
+  failed(failure: Failure): void {
+    this.operationsInFlight--
+    this.parts.landed(failure)
+  }
+}

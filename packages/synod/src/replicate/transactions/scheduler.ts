@@ -1,0 +1,391 @@
+/**
+ * Runs this member's transactions one at a time, in the order of their calls. README.md explains the terms.
+ *
+ * Whenever something may have changed, `advance` takes these steps:
+ *
+ * 1. It ends the jobs that cannot go on: those past a time limit, and those whose outcome has turned up.
+ * 2. It lets the open job work, and then the waiting ones, for as long as they are complete at once.
+ * 3. It asks for the write lock, or passes it on.
+ *
+ * @module
+ */
+import { membersOf, Queue, Rejected, type Failure, type Logger } from '../../core/index.ts'
+import { usualCommandRules, type ReplicatedMachine, type Speculation } from '../../machine/index.ts'
+import { retryMs, type Alarm } from '../base/alarm.ts'
+import type { ClusterClock } from '../base/cluster-clock.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import type { MemberHost } from '../base/member-host.ts'
+import type { Signals } from '../base/signals.ts'
+import { firstStampFrom } from '../base/stamps.ts'
+import type { ReplicaState } from '../base/states.ts'
+import { isRetryable } from '../calls/proposer.ts'
+import type { Transitions } from '../transitions.ts'
+import { hasDialects } from '../upgrade/libraries.ts'
+import { AttemptChain } from './attempt-chain.ts'
+import { InteractiveJob } from './interactive-job.ts'
+import type { TransactionJob } from './job.ts'
+import { OwnLock, type LockTerms } from './own-lock.ts'
+import type { ReadOrder } from './read-order.ts'
+
+export interface SchedulerParts {
+  readonly member: LocalMember
+  readonly machine: Pick<ReplicatedMachine, 'state' | 'canSpeculate' | 'speculate' | 'endSpeculation'>
+  readonly host: Pick<MemberHost, 'seed'>
+  readonly clock: Pick<ClusterClock, 'read' | 'reading'>
+  readonly state: ReplicaState
+  readonly signals: Signals
+  readonly transitions: Pick<Transitions, 'obstacle'>
+  readonly readOrder: Pick<ReadOrder, 'holdsBack'>
+  readonly log: Logger
+  /** Whether the member has caught up, and reaches a quorum. */
+  readonly isReady: () => boolean
+  /** How long a transaction may be open, in milliseconds. */
+  readonly timeLimit: number
+  /** How long a job waits for a quorum. */
+  readonly timeout: number
+  /** Called inside the member at the end of each `advance`. */
+  readonly advanced: () => void
+}
+
+/** How long jobs may work before the member gets to send their runs, and to serve its peers. */
+const timeSliceMs = 5
+/** How long an idle member keeps a lock that nobody else wants. A program's next transaction often follows at once. */
+const lingerMs = 5
+/** How often to check whether a busy storage has become ready. */
+const busyMs = 2
+
+export class Scheduler {
+  readonly lock: OwnLock
+  readonly chain: AttemptChain
+  /** While this is set, the member keeps the lock, and this time limit replaces the usual one. */
+  exclusiveLimit: number | undefined
+  /** Once this is set, no transaction stays open, and the lock is released as soon as possible. */
+  isClosing = false
+  private readonly parts: SchedulerParts
+  private readonly member: LocalMember
+  private readonly alarm: Alarm
+  private waiting = new Queue<TransactionJob>()
+  private open: TransactionJob | undefined
+  private openSince = 0
+  private lastStamp: number
+  /** How many more jobs may begin under the current ticket while others wait. Undefined unless the lock is held. */
+  private quota: number | undefined
+  /** When the current time slice began. Undefined if no job has worked since the member's last tick. */
+  private sliceBegan: number | undefined
+  /** The longest that the jobs have blocked the member, if that was long enough to make it look dead. Otherwise 0. */
+  private slowMs = 0
+  /** When the member last had a job, or one of its runs in flight. */
+  private busyAt = -Infinity
+  /** When the cluster was last seen to work, and the stamp at that time. */
+  private contactAt = -Infinity
+  private contactStamp = 0
+  /** After a failure, the lock is left alone until this time. */
+  private lockRetryAt = 0
+
+  constructor(parts: SchedulerParts) {
+    const { member, machine, host, state, signals } = parts
+    this.parts = parts
+    this.member = member
+    this.alarm = member.alarm(() => member.enter(() => this.advance()))
+    this.lastStamp = firstStampFrom(host.seed())
+    this.chain = new AttemptChain({ member, machine: machine.state, landed: this.wake })
+    this.lock = new OwnLock({
+      member,
+      machine: machine.state,
+      firstId: this.lastStamp,
+      landed: (failure) => this.lockLanded(failure),
+    })
+
+    const wakeIfActive = (): void => {
+      if (!this.isIdle || this.exclusiveLimit !== undefined || this.lock.isInvolved) this.wake()
+    }
+    for (const signal of [
+      state.changed,
+      signals.statusChanged,
+      signals.clockChecked,
+      signals.applied,
+      signals.replaced,
+    ])
+      signal.on(wakeIfActive)
+
+    signals.ticked.on(() => {
+      if (this.sliceBegan !== undefined && this.hasWork) this.wake()
+      this.sliceBegan = undefined
+    })
+    wakeIfActive()
+  }
+
+  readonly wake = (): void => this.alarm.soon()
+
+  add(job: TransactionJob): void {
+    job.phase = 'waiting'
+    this.waiting.push(job)
+    this.wake()
+  }
+
+  get isIdle(): boolean {
+    return this.open === undefined && this.waiting.length === 0 && this.chain.isEmpty && !this.chain.isBroken
+  }
+
+  /** Whether the waiting jobs wait for the program of a transaction, here or on another member. */
+  get isObstructed(): boolean {
+    return this.open?.isInteractive === true || this.lock.isHeldForTransaction
+  }
+
+  private get hasWork(): boolean {
+    return this.open === undefined ? this.waiting.length > 0 : this.open.hasWork
+  }
+
+  /** Whether the cluster and this member are able to run transactions. */
+  get canServe(): boolean {
+    const { state, machine } = this.parts
+    return state.allows.calls && machine.state.rules.transactions && machine.state.version > 0
+  }
+
+  private advance(): void {
+    const now = this.member.now()
+    this.isClosing ||= this.parts.state.name === 'closing'
+    if (!this.isIdle) this.busyAt = now
+
+    this.reviewOpen(now)
+    if (this.chain.isBroken && this.chain.isEmpty) this.queueFirst(this.chain.restart())
+    this.reviewWaiting(now)
+
+    this.workIfPossible(now)
+    if (this.open === undefined && this.chain.isEmpty) this.parts.machine.endSpeculation()
+
+    this.reviewLock(now)
+    if (this.waiting.length > 0) this.alarm.at(now + retryMs)
+    this.parts.advanced()
+  }
+
+  // 1. Jobs that cannot go on
+
+  private reviewOpen(now: number): void {
+    const job = this.open
+    if (!(job instanceof InteractiveJob)) return
+
+    const timeLimit = this.exclusiveLimit ?? this.parts.timeLimit
+    const deadline = this.openSince + timeLimit - job.openMs
+    if (job.phase === 'open' && now >= deadline) this.abortOverdue(job, timeLimit)
+    if (job.phase === 'open' && this.isClosing && job.isInteractive) job.abort(closed())
+
+    if (job.phase !== 'open') {
+      this.open = undefined
+    } else if (this.chain.isBroken || !this.mayWrite(job)) {
+      // What the job has seen may be lost. It waits until it can check that, and its time limit waits too.
+      job.openMs += now - this.openSince
+      job.waitingSince = now
+      this.open = undefined
+      this.queueFirst([job])
+    } else {
+      this.alarm.at(deadline)
+    }
+  }
+
+  private abortOverdue(job: InteractiveJob<unknown>, timeLimit: number): void {
+    const problem = `a transaction was rolled back, because it was open for more than ${timeLimit} ms`
+    const advice = 'end it sooner, write through the transaction and not its client, or raise `transactionTimeLimit`'
+    this.parts.log.warn(problem, { began: job.origin.stack })
+    job.abort(new Rejected(`${problem}: ${advice}`, { code: 'too-slow' }, job.origin))
+
+    // The leader sees no progress, and would soon take the lock from the next job.
+    if (this.lock.isHeld && this.exclusiveLimit === undefined) this.passLockOn()
+  }
+
+  /** Puts these jobs ahead of the waiting ones. They have had their turn, and so do not count against the quota. */
+  private queueFirst(jobs: readonly TransactionJob[]): void {
+    const waiting = new Queue<TransactionJob>()
+    for (const job of [...jobs, ...this.waiting]) {
+      if (job.phase === 'open') job.phase = 'waiting'
+      waiting.push(job)
+    }
+
+    this.waiting = waiting
+    if (this.quota !== undefined) this.quota += jobs.length
+  }
+
+  private reviewWaiting(now: number): void {
+    const { machine, isReady, timeout } = this.parts
+    const { stamp } = machine.state
+    if (stamp !== this.contactStamp || (this.canServe && isReady())) this.contactAt = now
+    this.contactStamp = stamp
+
+    // Waiting for others is no failure, however long they take. Only the time without a quorum counts.
+    for (let job = this.next(); job !== undefined; job = this.next()) {
+      if (now - Math.max(job.waitingSince, this.contactAt) < timeout) return
+      job.fail(this.timedOut())
+    }
+  }
+
+  /** Returns the first waiting job, after it has removed those that need no more work. */
+  private next(): TransactionJob | undefined {
+    const { state } = this.parts.machine
+
+    for (let job = this.waiting.first; job !== undefined; job = this.waiting.first) {
+      // An attempt that was given up for lost may have been applied after all, and must not be made again.
+      const isDecided = job.phase === 'waiting' && job.attempts > 0 && !state.isNew(job.call)
+      if (isDecided) job.report(state.sessions.outcomeOf(job.call))
+      if (job.phase === 'waiting' && this.isClosing && job.isInteractive) job.fail(closed())
+
+      if (job.phase === 'waiting') return job
+      this.waiting.shift()
+    }
+    return undefined
+  }
+
+  private timedOut(): Rejected {
+    const why = this.parts.transitions.obstacle ?? 'this member reaches no quorum, or has not caught up'
+    return new Rejected(`timed out: ${why}`, { code: 'no-leader' })
+  }
+
+  // 2. Working
+
+  /** Whether the job's run can be applied, as far as the write lock goes. */
+  private mayWrite(job: TransactionJob): boolean {
+    if (this.lock.isHeld) return true
+    if (!this.lock.isFree || this.exclusiveLimit !== undefined) return false
+
+    // A single write loses only time if its run is void, so its first attempt does without the lock.
+    const isAlone = membersOf(this.member.status.membership).length === 1
+    return isAlone || (!(job instanceof InteractiveJob) && job.attempts === 0)
+  }
+
+  /** Returns the job that may work now. */
+  private runnable(): TransactionJob | undefined {
+    if (this.chain.isBroken || !this.chain.hasCapacity) return undefined
+    if (this.open !== undefined) return this.open.hasWork ? this.open : undefined
+
+    const job = this.next()
+    if (job === undefined || !this.mayWrite(job) || this.mustPassLockOn) return undefined
+    const isHeldBack = !(job instanceof InteractiveJob) && job.attempts === 0 && this.parts.readOrder.holdsBack(job)
+    return isHeldBack ? undefined : job
+  }
+
+  private workIfPossible(now: number): void {
+    const { machine, clock } = this.parts
+    this.quota = this.lock.isHeld ? (this.quota ?? this.waiting.length) : undefined
+    if (this.runnable() === undefined) return
+    if (!this.canServe || !clock.read()) return this.alarm.at(now + retryMs)
+    if (!machine.canSpeculate) return this.alarm.at(now + busyMs)
+
+    // A program that awaits only its statements never returns to the event loop by itself.
+    this.sliceBegan ??= now
+    const sliceEnd = this.sliceBegan + timeSliceMs
+    if (now < sliceEnd) this.speculate(now, sliceEnd)
+    if (this.runnable() !== undefined) this.member.requestTick()
+  }
+
+  private speculate(began: number, sliceEnd: number): void {
+    const { member, machine, clock } = this.parts
+    const rules = hasDialects(member.status.membership) ? rulesAmongDialects : usualCommandRules
+
+    const maker = { inFlight: this.chain.runs, time: clock.reading, rules, nextStamp: this.nextStamp }
+    const hasEntered = machine.speculate(maker, (speculation) => this.work(speculation, sliceEnd))
+    if (!hasEntered) this.chain.isBroken = true
+
+    const tookMs = member.now() - began
+    if (tookMs >= member.electionTimeout / 2) this.slowMs = Math.max(this.slowMs, Math.ceil(tookMs))
+  }
+
+  private readonly nextStamp = (): number => ++this.lastStamp
+
+  private work(speculation: Speculation, sliceEnd: number): void {
+    for (let job = this.runnable(); job !== undefined; job = this.runnable()) {
+      if (job !== this.open) this.begin(job, speculation)
+
+      const run = job.advance(speculation)
+      if (run !== undefined) this.chain.propose(job, run)
+      if (job.phase !== 'open') this.open = undefined
+
+      if (this.member.now() >= sliceEnd) return
+    }
+  }
+
+  private begin(job: TransactionJob, speculation: Speculation): void {
+    // A job that was aborted, or has had to wait, has left its change open.
+    speculation.rollBackChange()
+
+    this.waiting.shift()
+    job.phase = 'open'
+    this.open = job
+    if (this.quota !== undefined) this.quota--
+
+    if (!(job instanceof InteractiveJob)) return
+    this.openSince = this.member.now()
+    this.alarm.at(this.openSince + (this.exclusiveLimit ?? this.parts.timeLimit) - job.openMs)
+  }
+
+  // 3. The write lock
+
+  /** While others wait, a member serves only the jobs that were waiting when it got the lock. */
+  private get mustPassLockOn(): boolean {
+    const isOver = this.quota !== undefined && (this.quota <= 0 || this.waiting.length === 0)
+    const isBetweenJobs = this.open === undefined && !this.chain.isBroken && this.exclusiveLimit === undefined
+    return isOver && isBetweenJobs && this.lock.isContended
+  }
+
+  private reviewLock(now: number): void {
+    const { lock } = this
+    if (!this.canServe) return
+    if (now < this.lockRetryAt) return this.alarm.at(this.lockRetryAt)
+    if (this.mustPassLockOn) this.passLockOn()
+
+    const job = this.open ?? this.next()
+    const needsLock = job !== undefined && (lock.isHeld || !this.mayWrite(job))
+    if (needsLock || this.exclusiveLimit !== undefined) return lock.request(this.termsFor(job))
+    if (!this.isIdle) return
+
+    this.slowMs = 0
+    if (!lock.isInvolved) return
+    const lingerEnd = this.busyAt + lingerMs
+    if (now < lingerEnd && lock.isHeld && !this.isClosing) this.alarm.at(lingerEnd)
+    else lock.leave()
+  }
+
+  private termsFor(job: TransactionJob | undefined): LockTerms {
+    const { exclusiveLimit, slowMs } = this
+    if (exclusiveLimit !== undefined) return { limit: Math.ceil(exclusiveLimit), mayBlock: true }
+
+    // A statement that was slow once may have cost the member its lock, and must not do so again and again.
+    const usualLimit = job instanceof InteractiveJob ? Math.ceil(this.parts.timeLimit) : 0
+    return { limit: Math.max(usualLimit, 3 * slowMs), mayBlock: slowMs > 0 }
+  }
+
+  /** Gives up the current ticket. If jobs are waiting, the member asks for another. */
+  private passLockOn(): void {
+    this.lock.passOn(this.chain.runs.at(-1)?.stamp)
+    this.quota = undefined
+  }
+
+  /** Lets others have the lock again. The ticket is given up, because its terms were meant for that work alone. */
+  endExclusive(): void {
+    const wasExclusive = this.exclusiveLimit !== undefined
+    this.exclusiveLimit = undefined
+
+    if (wasExclusive && this.lock.isHeld) this.member.enter(() => this.passLockOn())
+    this.wake()
+  }
+
+  private lockLanded(failure: Failure | undefined): void {
+    this.wake()
+    if (failure === undefined) return
+
+    this.lockRetryAt = this.member.now() + retryMs
+    if (isRetryable(failure)) return
+
+    // For example, the disk is full. Waiting would not help.
+    const { code } = failure.detail
+    const refusal =
+      failure instanceof Rejected
+        ? failure
+        : new Rejected(failure.message, { code: code === 'stopping' ? code : 'no-leader' })
+    for (const job of this.waiting) if (job.phase === 'waiting') job.fail(refusal)
+  }
+}
+
+const rulesAmongDialects = { ...usualCommandRules, isAmongDialects: true }
+
+export function closed(): Rejected {
+  return new Rejected('this member is closing', { code: 'stopping' })
+}

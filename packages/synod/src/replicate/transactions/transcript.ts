@@ -1,0 +1,81 @@
+import { createHash, type Hash } from 'node:crypto'
+import { isInstance } from '../../core/index.ts'
+import { settle } from './job.ts'
+
+interface Entry<Change> {
+  readonly step: (change: Change) => unknown
+  /** The result that the program has seen, or its hash if `isHashed`. */
+  readonly seen: unknown
+  readonly isHashed: boolean
+  readonly hasWrites: boolean
+}
+
+/** Beyond about this many bytes of results, a transcript keeps only their hashes. */
+const keptBytesMax = 32 * 2 ** 20
+
+/** The steps that an interactive transaction has taken, with the results that its program has seen. */
+export class Transcript<Change> {
+  private readonly entries: Entry<Change>[] = []
+  private keptBytes = 0
+
+  get length(): number {
+    return this.entries.length
+  }
+
+  add(step: (change: Change) => unknown, result: unknown, hasWrites: boolean): void {
+    // Results are rarely compared, so hashing them all would be a waste of time.
+    this.keptBytes += sizeOf(result)
+    const isHashed = this.keptBytes > keptBytesMax
+    this.entries.push({ step, seen: isHashed ? hashOf(result) : result, isHashed, hasWrites })
+  }
+
+  /**
+   * Takes the steps again, and returns whether each has had the same result. On the same state as before, that is
+   * certain, so only the steps that write are needed.
+   */
+  repeat(change: Change, isSameState: boolean, beginStep: (position: number) => void): boolean {
+    for (const [position, { step, seen, isHashed, hasWrites }] of this.entries.entries()) {
+      if (isSameState && !hasWrites) continue
+
+      beginStep(position)
+      const repeated = settle(() => step(change))
+      if ('error' in repeated) return false
+      if (isSameState) continue
+
+      const seenHash = isHashed ? seen : hashOf(seen)
+      if (hashOf(repeated.result) !== seenHash) return false
+    }
+    return true
+  }
+}
+
+/** Estimates the memory of plain data, in bytes. */
+function sizeOf(value: unknown): number {
+  const overhead = 16
+  if (typeof value === 'string' || isInstance(value, Uint8Array)) return overhead + value.length
+  if (typeof value !== 'object' || value === null) return overhead
+
+  let size = overhead
+  for (const item of Array.isArray(value) ? value : Object.values(value)) size += sizeOf(item)
+  return size
+}
+
+function hashOf(value: unknown): string {
+  const hash = createHash('sha256')
+  addTo(hash, value)
+  return hash.digest('base64')
+}
+
+/** Each value begins with its type and its length, so that different data never gives the same bytes. */
+function addTo(hash: Hash, value: unknown): void {
+  if (isInstance(value, Uint8Array)) {
+    hash.update(`bytes ${value.length} `).update(value)
+  } else if (typeof value === 'object' && value !== null) {
+    const items: readonly unknown[] = Array.isArray(value) ? value : Object.entries(value)
+    hash.update(`list ${items.length} `)
+    for (const item of items) addTo(hash, item)
+  } else {
+    const text = Object.is(value, -0) ? '-0' : String(value)
+    hash.update(`${typeof value} ${text.length} ${text}`)
+  }
+}
