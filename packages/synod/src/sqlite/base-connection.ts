@@ -153,6 +153,7 @@ export abstract class BaseConnection implements DraftHost {
   private readonly openSavepoint = (): void => {
     if (!this.db.isTransaction) this.exec('BEGIN')
     this.exec('SAVEPOINT change')
+    this.isChanging = true
     // This write gives `last_insert_rowid()` and `changes()` fixed values. Without it, they would depend on whether the
     // member has just restarted, so a command that reads them could have different results on different members.
     this.exec('REPLACE INTO temp.synod_reset (rowid) VALUES (0)')
@@ -182,7 +183,6 @@ export abstract class BaseConnection implements DraftHost {
     this.redoBefore = this.redo.mark()
     this.redo.add(this.openSavepoint)
     this.sumsBefore = this.checksum.mark()
-    this.isChanging = true
   }
 
   /** Ends the current change, and keeps its effects. */

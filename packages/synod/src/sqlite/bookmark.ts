@@ -111,13 +111,18 @@ function incompatible(problem: string): StorageFailure {
   return new StorageFailure(`the SQLite database ${problem}`, { code: 'incompatible' })
 }
 
-/** The first call also creates Synod's second table, `synod_records`, which records.ts uses. */
-export function writeBookmark(db: DatabaseSync, bookmark: Bookmark): void {
-  const { index, sum, migrations, migrationSum, runningSum, correction } = bookmark
+/** Creates the bookmark's table, and Synod's second table, `synod_records`, which records.ts uses. */
+export function createOwnTables(db: DatabaseSync): void {
   db.exec(
     `CREATE TABLE IF NOT EXISTS synod_state (format INTEGER PRIMARY KEY, applied INTEGER, sum INTEGER, migrations TEXT);
      CREATE TABLE IF NOT EXISTS synod_records (key TEXT PRIMARY KEY, value TEXT)`,
   )
+}
+
+/** The first call creates Synod's tables. */
+export function writeBookmark(db: DatabaseSync, bookmark: Bookmark): void {
+  const { index, sum, migrations, migrationSum, runningSum, correction } = bookmark
+  createOwnTables(db)
 
   const put = db.prepare('REPLACE INTO synod_state VALUES (?, ?, ?, ?)')
   // The trailing space is the mark that `lastWriterOf` looks for.

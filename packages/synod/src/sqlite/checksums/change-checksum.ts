@@ -117,7 +117,7 @@ export class ChangeChecksum {
     for (const { name, type, hasRowid } of tablesOf(this.db)) if (type === 'table') this.watchTable(name, hasRowid)
   }
 
-  private watchTable(table: string, hasRowid: boolean): void {
+  watchTable(table: string, hasRowid: boolean): void {
     const columns = [...(hasRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table)]
 
     // Once a table has the largest possible rowid, SQLite picks further rowids at random, and members would diverge.

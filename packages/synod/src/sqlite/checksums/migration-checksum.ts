@@ -72,6 +72,13 @@ export class MigrationChecksum {
     return this.sum
   }
 
+  /** Reads one ordinary table that has a rowid, and returns its checksum. It needs none of the other calls. */
+  sumOf(table: string): number {
+    this.sum = 0
+    this.scan(table, { withRowid: true, columnCount: Infinity })
+    return this.sum
+  }
+
   /** Adds each row of a table to the sum, as far as its first `columnCount` columns. */
   private scan(table: string, { withRowid, columnCount }: { withRowid: boolean; columnCount: number }): void {
     const columns = [...(withRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table).slice(0, columnCount)]

@@ -2,7 +2,7 @@ import type { DatabaseSync, Session } from 'node:sqlite'
 import { present } from '../../core/index.ts'
 import { changesIn, type RowChange } from '../changeset.ts'
 import { textSummand, treeSummand, type ChangesOf, type Summand } from './shadow-summands.ts'
-import { shadowsAmong, tablesOf } from '../tables.ts'
+import { shadowsAmong, tablesOf, type Table } from '../tables.ts'
 
 /**
  * A running checksum of the virtual tables, which are full-text indexes and R*Trees. Members compare it to detect
@@ -66,9 +66,9 @@ export class VirtualChecksum {
     return this.summands.reduce((sum, summand) => (sum + summand(changesOf)) >>> 0, this.sumAtSessionStart)
   }
 
-  /** Starts recording the tables of the current schema. */
-  watch(): void {
-    const shadows = shadowsAmong(tablesOf(this.db))
+  /** Starts recording the shadow tables among these, which by default are all tables of the current schema. */
+  watch(candidates: readonly Table[] = tablesOf(this.db)): void {
+    const shadows = shadowsAmong(candidates)
     // A shadow table of the kind `node` holds an R*Tree's nodes. All other kinds belong to full-text indexes.
     this.summands = shadows.map((shadow) =>
       shadow.kind === 'node' ? treeSummand(this.db, shadow) : textSummand(shadow),

@@ -34,10 +34,13 @@ export function isReadOnly(sql: string): boolean {
   if (/^\s*(?:insert|update|delete)\b/i.test(sql)) return false
 
   const kind = kindOf(verbOf(scanTokens(sql)))
-  if (kind !== 'pragma') return kind === 'query' || kind === 'explain' || kind === 'none'
+  return changesNothing(kind, kind === 'pragma' ? parsePragma([...scanTokens(sql)]) : undefined)
+}
 
-  const { name, value } = parsePragma([...scanTokens(sql)])
-  return value === undefined || (name !== 'user_version' && name !== 'defer_foreign_keys')
+/** Only two pragmas can have an effect. All others report something, are ignored, or are refused. */
+export function changesNothing(kind: StatementKind, pragma: Pragma | undefined): boolean {
+  if (pragma === undefined) return kind === 'query' || kind === 'explain' || kind === 'none'
+  return pragma.value === undefined || (pragma.name !== 'user_version' && pragma.name !== 'defer_foreign_keys')
 }
 
 /** `verb` is the result of `verbOf`. */

@@ -93,11 +93,7 @@ export class MigrationForeignKeys {
     const mayWriteRows = /^(INSERT|REPLACE|UPDATE|DELETE|WITH)$/.test(firstWordOf(sql) ?? '')
     if (!mayWriteRows) return
 
-    // EXPLAIN lists the statement's bytecode. The opcode `Program` calls either a trigger or a foreign key's action.
-    // Its operand P5 tells them apart: it is 0 only for an action.
-    const steps = this.db.prepare(`EXPLAIN ${sql.slice(leadingTokensOf(sql).start)}`).all()
-    const runsAction = steps.some(({ opcode, p5 }) => opcode === 'Program' && p5 === 0)
-    if (runsAction)
+    if (mayRunAction(this.db, sql.slice(leadingTokensOf(sql).start)))
       throw new Error(
         'ON DELETE and ON UPDATE actions can be switched off only for DROP TABLE: rebuild the table, or move this ' +
           `statement after \`PRAGMA foreign_keys = ON\`: ${sql.trim()}`,
@@ -126,6 +122,14 @@ export class MigrationForeignKeys {
   resume(): void {
     if (this.isSuspended) this.db.exec('PRAGMA defer_foreign_keys = OFF')
   }
+}
+
+/** Whether a statement may run an ON DELETE or ON UPDATE action. No semicolon may precede it. */
+export function mayRunAction(db: DatabaseSync, sql: string): boolean {
+  // EXPLAIN lists the statement's bytecode. The opcode `Program` calls either a trigger or a foreign key's action. Its
+  // operand P5 tells them apart: it is 0 only for an action.
+  const steps = db.prepare(`EXPLAIN ${sql}`).all()
+  return steps.some(({ opcode, p5 }) => opcode === 'Program' && p5 === 0)
 }
 
 /** Throws if a row refers to one that does not exist. */

@@ -83,7 +83,7 @@ export function databaseOn(runner: Runner, replacesEmptyBlobs = (): boolean => t
  * An empty array that every Node.js binds as a blob. Node.js 24.12 passes SQLite the address of an array's memory, and
  * SQLite binds NULL if there is none. This array has an address, because its buffer is not empty.
  */
-const emptyBlob = new Uint8Array(new ArrayBuffer(1), 0, 0)
+export const emptyBlob: Uint8Array = new Uint8Array(new ArrayBuffer(1), 0, 0)
 
 /**
  * Describes a call, and copies its parameters. After some errors, SQLite rolls back the whole transaction, and the

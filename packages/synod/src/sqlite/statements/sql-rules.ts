@@ -69,7 +69,7 @@ export function refusalOfClauses(sql: string): string | undefined {
 }
 
 /** The functions whose results depend on the SQLite build, or on how long the connection has been open. */
-const localFunctions = new Set([
+export const localFunctions: ReadonlySet<string> = new Set([
   'total_changes',
   'sqlite_version',
   'sqlite_source_id',
@@ -148,7 +148,7 @@ export function refusalOfAccess(access: Access, role: Role, tables: SpecialTable
   }
 }
 
-function isReserved(name: string): boolean {
+export function isReserved(name: string): boolean {
   return name.startsWith('synod_')
 }
 

@@ -1,0 +1,412 @@
+import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import { crc32 } from 'node:zlib'
+import { present } from '../../core/index.ts'
+import { addToCache, BaseConnection } from '../base-connection.ts'
+import { createOwnTables } from '../bookmark.ts'
+import { MigrationChecksum } from '../checksums/migration-checksum.ts'
+import { VirtualChecksum } from '../checksums/virtual-checksum.ts'
+import type { SqlValue } from '../database.ts'
+import type { ConnectionMark } from '../draft.ts'
+import type { Disk } from '../error-causes.ts'
+import { nodeSqlite } from '../node-sqlite.ts'
+import { refusalAmongDialects } from '../statements/dialect.ts'
+import { mayRunAction } from '../statements/foreign-keys.ts'
+import type { Inputs } from '../statements/functions.ts'
+import { isReserved, type Access, type Role } from '../statements/sql-rules.ts'
+import { foldCase } from '../statements/sql-tokens.ts'
+import { identifier, tablesOf } from '../tables.ts'
+import type { SqlResult } from './contract.ts'
+import { ActionFilter, ViolationProbe } from './foreign-keys.ts'
+import { LiveSchema } from './live-schema.ts'
+import { bytesOf, nativeArgumentsOf } from './parameters.ts'
+import { parseStatement, type ParsedStatement } from './parsed-statement.ts'
+import { Plan, prepareOne, Usage } from './plan.ts'
+import { isNativePragma } from './pragmas.ts'
+import { refusalOfAccess } from './rules.ts'
+import { createSchemaViews } from './schema-views.ts'
+import { readUserVersion, writeUserVersion } from './user-version.ts'
+
+/** A statement in the connection's cache. */
+export interface Statement extends ParsedStatement {
+  plan?: Plan
+}
+
+/** For work that evaluates none of the user's expressions. */
+const noInputs: Inputs = { now: 0, random: () => 0 }
+
+/**
+ * The connection of a `libsql` machine, on which any change may alter the schema. README.md explains how it keeps the
+ * members' databases equal. Its methods throw for a statement that fails or is refused.
+ */
+export class InteractiveConnection extends BaseConnection {
+  /** How often a failed statement has made SQLite roll back the whole transaction, as with OR ROLLBACK. */
+  lostTransactions = 0
+  /** The value of `PRAGMA defer_foreign_keys`. It is off between changes. */
+  isDeferring = false
+  private readonly schema: LiveSchema
+  private readonly probe: ViolationProbe
+  private readonly tableChecksum: MigrationChecksum
+  private readonly statements = new Map<string, Statement>()
+  /** The statement that SQLite is preparing or running. */
+  private current: Statement | undefined
+  /** Collects what the statement uses, while `makePlan` prepares it. */
+  private usage: Usage | undefined
+  /** Set while a statement is prepared without the actions of foreign keys. */
+  private actionFilter: ActionFilter | undefined
+  /** Whether SQLite's copy of the statistics or of a virtual table's options may differ from the stored ones. */
+  private hasStaleSettings = false
+
+  constructor(db: DatabaseSync, disk: Disk) {
+    super(db, disk)
+    this.schema = new LiveSchema(db, this.checksum)
+    this.probe = new ViolationProbe(db)
+    this.tableChecksum = new MigrationChecksum(db)
+    createSchemaViews(db)
+
+    db.setAuthorizer((action, ...names) => {
+      if (this.role === undefined) return nodeSqlite().constants.SQLITE_OK
+
+      const [first = '', second = '', database = '', inside = ''] = names.map((name) => foldCase(name ?? ''))
+      return this.authorize({ action, first, second, database, inside })
+    })
+  }
+
+  /** Returns the authorizer's verdict. SQLITE_IGNORE skips this part of the statement, or reads its column as NULL. */
+  private authorize(access: Access): number {
+    const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_PRAGMA, SQLITE_ANALYZE } = nodeSqlite().constants
+    const { action, first, second } = access
+    const statement = present(this.current, 'a role is set only for a statement')
+
+    if (action === SQLITE_PRAGMA && statement.pragma !== undefined && !isNativePragma(statement.pragma))
+      return SQLITE_IGNORE
+
+    // Synod's tables are described and analyzed like tables that do not exist.
+    const subject = action === SQLITE_ANALYZE ? first : second
+    if ((action === SQLITE_PRAGMA || action === SQLITE_ANALYZE) && isReserved(subject)) return SQLITE_IGNORE
+
+    if (this.actionFilter?.hides(access) === true) return SQLITE_IGNORE
+
+    if (this.usage !== undefined) this.usage.note(access)
+    else if (statement.plan?.usage.isNestedOptionWrite(access) === true) this.noteSettingsChange()
+
+    const refusal = refusalOfAccess(access, statement)
+    if (refusal === undefined) return SQLITE_OK
+
+    this.refusal ??= refusal
+    return SQLITE_DENY
+  }
+
+  /** Virtual tables count toward the main checksum here. */
+  runningSumPart(): number {
+    this.check()
+    return this.checksum.wholeSum
+  }
+
+  /** Creates Synod's tables in a new database. The first save would do that at another point on each member. */
+  createOwnTables(): void {
+    this.runOwnStep(() => {
+      this.schema.hasUnsavedChanges = true
+      createOwnTables(this.db)
+      writeUserVersion(this.db, 0)
+    })
+  }
+
+  /** Runs Synod's own SQL as a step of the redo log. */
+  private runOwnStep(work: () => void): void {
+    this.orFailStorage(work)
+    this.redo.add(work)
+  }
+
+  // Rollbacks and reloads
+
+  protected readSchema(): void {
+    this.hasStaleSettings = false
+    this.schema.forget()
+  }
+
+  protected afterLostTransaction(): void {
+    this.lostTransactions++
+    // SQLite has switched the pragma off. The redo log switches it on again where it was.
+    this.isDeferring = false
+  }
+
+  protected override rollBack(sql: string): void {
+    super.rollBack(sql)
+
+    if (this.schema.hasUnsavedChanges) this.schema.forget()
+    if (this.hasChangedSettings) this.hasStaleSettings = true
+    if (!this.db.isTransaction) this.schema.hasUnsavedChanges = false
+  }
+
+  override undo(): void {
+    super.undo()
+    this.stopDeferring()
+  }
+
+  override returnTo(mark: ConnectionMark, statements: readonly string[]): void {
+    super.returnTo(mark, statements)
+    this.stopDeferring()
+  }
+
+  override commit(finish: (db: DatabaseSync) => void): void {
+    super.commit(finish)
+    this.schema.hasUnsavedChanges = false
+  }
+
+  private noteSettingsChange(): void {
+    this.hasChangedSettings = true
+    this.hasStaleSettings = true
+  }
+
+  // Preparing statements
+
+  parse(sql: string): Statement {
+    return this.statements.get(sql) ?? addToCache(this.statements, sql, parseStatement(sql))
+  }
+
+  /** Throws SQLite's error for a statement that Synod carries out by itself, if it is malformed. */
+  checkSyntax(statement: Statement): void {
+    // Some pragmas take effect while they are prepared, unless the authorizer stops them.
+    this.runWithoutRedo(() => this.runStatement(statement, noInputs, () => prepareOne(this.db, statement.sql)))
+  }
+
+  /** Throws unless a write can be tried. Up to here, the statement has left nothing behind that a later one sees. */
+  prepareWrite(statement: Statement, hasForeignKeys: boolean): void {
+    this.runWithoutRedo(() => this.planOfWrite(statement, hasForeignKeys))
+  }
+
+  /** Returns why a write must not be tried for the first time. A replay does not ask, because its outcome is settled. */
+  refusalOfNewWrite(statement: Statement, values: readonly SqlValue[], isAmongDialects: boolean): string | undefined {
+    // After the conflict resolution ROLLBACK, only the redo log can bring back the earlier changes.
+    const mayLoseChanges =
+      !this.redo.isComplete &&
+      (/rollback/i.test(statement.sql) || this.orFailStorage(() => this.schema.mentions('ROLLBACK')))
+    if (mayLoseChanges)
+      return 'the transaction is too large for the conflict resolution ROLLBACK: split it into several, or use ABORT'
+
+    if (!isAmongDialects) return undefined
+    const floatColumns = this.orFailStorage(() => this.schema.floatColumns())
+    return refusalAmongDialects(statement.sql, nativeArgumentsOf(statement.slots, values), floatColumns)
+  }
+
+  private planOfWrite(statement: Statement, hasForeignKeys: boolean): Plan {
+    const plan = this.planOf(statement)
+    if (hasForeignKeys || statement.kind === 'schema' || canFilterActions(statement)) return plan
+
+    plan.mayRunAction ??= this.runChore(() => mayRunAction(this.db, statement.nativeSql))
+    if (!plan.mayRunAction) return plan
+
+    throw new Error(
+      'while foreign keys are off, Synod can skip ON DELETE and ON UPDATE actions only for DROP TABLE, and for DELETE ' +
+        'without RETURNING: use those, or run this statement with `PRAGMA foreign_keys = ON`',
+    )
+  }
+
+  /** Returns the statement as it is prepared for the current schema. */
+  private planOf(statement: Statement): Plan {
+    // The settings decide which query plan SQLite chooses. A plain CREATE needs none, so a migration reloads them once.
+    const needsSettings = statement.verb !== 'CREATE' || statement.storesReads
+    if (this.hasStaleSettings && needsSettings) this.reload()
+
+    // With hoisting, SQLite would accept a date function in an index or a generated column, where 'now' corrupts data.
+    this.setDateHoisting(statement.kind !== 'schema')
+
+    if (statement.plan?.epoch !== this.schema.epoch) statement.plan = this.makePlan(statement)
+    return statement.plan
+  }
+
+  private makePlan(statement: Statement): Plan {
+    // The views would change the names and types of some columns, and the text of errors.
+    const original = statement.usesViews ? this.runChore(() => prepareOne(this.db, statement.sql)) : undefined
+
+    const usage = new Usage()
+    let native: StatementSync
+    this.usage = usage
+    try {
+      native = this.runStatement(statement, noInputs, () => prepareOne(this.db, statement.nativeSql))
+    } finally {
+      this.usage = undefined
+    }
+
+    // If this adds triggers, SQLite prepares the statement again before it runs.
+    const shadows = statement.isRead ? [] : this.runChore(() => this.schema.watch(usage.writtenTables))
+    return new Plan(this.schema.epoch, native, (original ?? native).columns(), usage, shadows)
+  }
+
+  /** SQLite must not prepare the result again, so it has to run at once. */
+  private prepareWithoutActions(statement: Statement): StatementSync {
+    this.actionFilter = new ActionFilter((table) => this.schema.isWatched(table))
+    try {
+      return prepareOne(this.db, statement.nativeSql)
+    } finally {
+      this.actionFilter = undefined
+    }
+  }
+
+  // Running statements
+
+  private runStatement<Result>(statement: Statement, inputs: Inputs, work: () => Result): Result {
+    this.current = statement
+    return this.runAs(roleOf(statement), inputs, work)
+  }
+
+  /** Runs Synod's own SQL on behalf of a statement. The authorizer allows it, but an error fails only the statement. */
+  private runChore<Result>(work: () => Result): Result {
+    return this.runAs(undefined, noInputs, work)
+  }
+
+  /** Passes the plan of a statement that changes nothing to `use`. */
+  read<Result>(statement: Statement, inputs: Inputs, use: (plan: Plan) => Result): Result {
+    return this.runWithoutRedo(() => {
+      const plan = this.planOf(statement)
+      return this.runStatement(statement, inputs, () => use(plan))
+    })
+  }
+
+  /** Runs a statement that writes rows or changes the schema. `values` has the value of each slot. */
+  write(statement: Statement, values: readonly SqlValue[], inputs: Inputs, hasForeignKeys: boolean): SqlResult {
+    return this.runWithRedo(inputs, bytesOf(values), (given) => {
+      if (statement.verb === 'ALTER') this.orFailStorage(() => this.schema.unwatchAll())
+      const plan = this.planOfWrite(statement, hasForeignKeys)
+
+      const run = (): SqlResult =>
+        this.runStatement(statement, given, () => {
+          const skipsActions = !hasForeignKeys && canFilterActions(statement)
+          const native = skipsActions ? this.prepareWithoutActions(statement) : plan.native
+          return statement.analyzesAll ? this.analyzeAll() : plan.run(statement, values, native)
+        })
+
+      if (plan.usage.changesSettings) this.noteSettingsChange()
+      if (statement.kind === 'schema') return this.changeSchema(statement, plan, () => this.withVirtualSum(plan, run))
+      return this.withVirtualSum(plan, run)
+    })
+  }
+
+  /** SQLite would visit the tables in the order of a hash table, and so store their statistics in any order. */
+  private analyzeAll(): SqlResult {
+    const tables = tablesOf(this.db).map(({ name }) => name)
+    for (const table of tables.toSorted()) this.db.exec(`ANALYZE main.${identifier(table)}`)
+    return this.emptyResult()
+  }
+
+  /** Calls `run`, and adds its changes to virtual tables to the checksum. Those cannot have triggers. */
+  private withVirtualSum(plan: Plan, run: () => SqlResult): SqlResult {
+    if (plan.shadows.length === 0) return run()
+
+    const virtualChecksum = new VirtualChecksum(this.db)
+    this.orFailStorage(() => virtualChecksum.watch(plan.shadows))
+    try {
+      return run()
+    } finally {
+      this.orFailStorage(() => virtualChecksum.unwatch())
+      if (!this.isTransactionLost) this.checksum.add(virtualChecksum.read() ?? 0)
+    }
+  }
+
+  /** Calls `run`, which changes the schema, and adds the outcome to the checksum. If it fails, nothing of it stays. */
+  private changeSchema(statement: Statement, plan: Plan, run: () => SqlResult): SqlResult {
+    const isAddition = statement.verb === 'CREATE'
+    const lastRowBefore = isAddition ? this.ownValue('SELECT max(rowid) FROM sqlite_master') : 0n
+    const sums = this.checksum.mark()
+
+    this.schema.hasUnsavedChanges = true
+    this.exec('SAVEPOINT definition')
+    try {
+      const result = run()
+      this.addDefinitionsToChecksum(statement, plan, lastRowBefore)
+      return { ...result, changes: 0 }
+    } catch (error) {
+      if (!this.isTransactionLost) this.rollBack('ROLLBACK TO definition')
+      this.checksum.rewind(sums)
+      throw error
+    } finally {
+      if (!this.isTransactionLost) this.endSchemaChange(isAddition)
+    }
+  }
+
+  /** Adds the definitions after a row of `sqlite_master`, and the rows of a table that was created from a query. */
+  private addDefinitionsToChecksum({ storesReads }: Statement, { usage }: Plan, afterRow: SqlValue): void {
+    const query = `SELECT group_concat(sql, ';') FROM sqlite_master WHERE rowid > ? AND tbl_name NOT GLOB 'synod_*'`
+    const definitions = this.ownValue(query, afterRow)
+    this.checksum.add(crc32(String(definitions)))
+
+    const { createdTable } = usage
+    if (storesReads && definitions !== null && createdTable !== undefined)
+      this.checksum.add(this.orFailStorage(() => this.tableChecksum.sumOf(createdTable)))
+  }
+
+  private endSchemaChange(isAddition: boolean): void {
+    this.exec('RELEASE definition')
+
+    if (isAddition) this.schema.noteAddition()
+    else this.schema.forget()
+
+    // Creating, renaming or dropping something also changes which statistics apply.
+    const hasStatistics = this.runInternal('PRAGMA table_info(sqlite_stat1)', (query) => query.all().length > 0)
+    if (hasStatistics) this.noteSettingsChange()
+  }
+
+  /** Called after `write`, even if that has thrown. Once a table has the largest rowid, SQLite picks others at random. */
+  hasReachedLargestRowid({ plan }: Statement): boolean {
+    return plan !== undefined && plan.rowidSearches.some((search) => this.ownValue(search) !== null)
+  }
+
+  /** Runs Synod's own query, and returns its first value, or null if it has no row. */
+  private ownValue(sql: string, ...values: SqlValue[]): SqlValue {
+    return this.runInternal(sql, (query) => {
+      query.setReadBigInts(true)
+      return Object.values(query.get(...values) ?? {})[0] ?? null
+    })
+  }
+
+  /** Returns the result of a statement that has no columns, and has changed no rows. */
+  emptyResult(): SqlResult {
+    const lastInsertRowid = this.ownValue('SELECT last_insert_rowid()') as bigint
+    return { type: 'result', columns: [], columnTypes: [], rows: [], changes: 0, lastInsertRowid }
+  }
+
+  // The pragmas that have an effect
+
+  userVersion(): number {
+    return this.orFailStorage(() => readUserVersion(this.db))
+  }
+
+  setUserVersion(version: number): void {
+    this.runOwnStep(() => writeUserVersion(this.db, version))
+    this.checksum.add(crc32(`user_version ${version}`))
+  }
+
+  /** Sets `PRAGMA defer_foreign_keys`. Switching it off makes SQLite forget the violations that it has counted. */
+  deferForeignKeys(isOn: boolean): void {
+    this.runOwnStep(() => this.setDeferring(isOn))
+  }
+
+  private stopDeferring(): void {
+    if (this.isDeferring) this.orFailStorage(() => this.setDeferring(false))
+  }
+
+  private setDeferring(isOn: boolean): void {
+    this.db.exec(`PRAGMA defer_foreign_keys = ${isOn ? 'ON' : 'OFF'}`)
+    this.isDeferring = isOn
+  }
+
+  /** Whether the schema may have a foreign key that is checked only at the end of a transaction. */
+  mayHaveDeferredKeys(): boolean {
+    return this.orFailStorage(() => this.schema.mentions('DEFERRED'))
+  }
+
+  /** Whether the current change leaves a deferred foreign key violated. */
+  hasViolations(): boolean {
+    return this.orFailStorage(() => this.probe.hasViolations())
+  }
+}
+
+function roleOf({ isRead, kind }: Statement): Role {
+  if (isRead) return 'read'
+  return kind === 'schema' ? 'migration' : 'apply'
+}
+
+/** Whether `ActionFilter` works for this statement. */
+function canFilterActions({ verb, hasReturning }: Statement): boolean {
+  return verb === 'DROP' || (verb === 'DELETE' && !hasReturning)
+}

@@ -1,0 +1,95 @@
+/**
+ * The writes of an interactive transaction, as they go into the log. Each is one line of JSON, and
+ * docs/contribute/formats.md describes them:
+ *
+ *     "foreign-keys-off"
+ *     ["INSERT INTO t VALUES (?, ?)",["a",["i","7"]]]
+ *     [0,["b",null],{"code":2067}]                       The 0 refers to the SQL above. The statement has failed.
+ *     ["UPDATE t SET a = random()",[],{"seed":"…"}]
+ *
+ * @module
+ */
+import { isInstance, present } from '../../core/index.ts'
+import { forEachWrite, type Writes } from '../../machine/index.ts'
+import type { SqlValue } from '../database.ts'
+
+const foreignKeysOff = 'foreign-keys-off'
+
+export interface RecordedStatement {
+  readonly sql: string
+  /** The value of each slot. */
+  readonly values: readonly SqlValue[]
+  /** The seed of its random numbers, if it has drawn any. */
+  readonly seed: string | undefined
+  /** The result code with which it has failed, if it has. A failed statement may keep changes, as with OR FAIL. */
+  readonly code: number | undefined
+}
+
+/** An integer as decimal digits, a blob in base64, or a float that JSON cannot express. */
+type TaggedValue = readonly [tag: 'i' | 'b' | 'f', text: string]
+type EncodedValue = null | number | string | TaggedValue
+type Line = readonly [sql: string | number, values: EncodedValue[], details?: { seed?: string; code?: number }]
+
+/** Records the statements of one transaction. */
+export class StatementRecorder {
+  private readonly writes: Writes
+  /** The index of each distinct SQL text that was recorded so far. */
+  private readonly indexBySql = new Map<string, number>()
+
+  constructor(writes: Writes) {
+    this.writes = writes
+  }
+
+  addForeignKeysOff(): void {
+    this.writes.add(JSON.stringify(foreignKeysOff))
+  }
+
+  add({ sql, values, seed, code }: RecordedStatement): void {
+    const index = this.indexBySql.get(sql)
+    if (index === undefined) this.indexBySql.set(sql, this.indexBySql.size)
+
+    const line: unknown[] = [index ?? sql, values.map(encodedValue)]
+    if (seed !== undefined || code !== undefined) line.push({ seed, code })
+    this.writes.add(JSON.stringify(line))
+  }
+}
+
+/** Passes each of a transaction's recorded writes to one of the two functions. */
+export function readRecorded(
+  writes: string,
+  onStatement: (statement: RecordedStatement) => void,
+  onForeignKeysOff: () => void,
+): void {
+  const texts: string[] = []
+
+  forEachWrite(writes, (text) => {
+    const line = JSON.parse(text) as Line | typeof foreignKeysOff
+    if (line === foreignKeysOff) {
+      onForeignKeysOff()
+      return
+    }
+
+    const [reference, values, details] = line
+    if (typeof reference === 'string') texts.push(reference)
+    const sql = typeof reference === 'string' ? reference : present(texts[reference], 'the SQL was recorded earlier')
+    onStatement({ sql, values: values.map(decodedValue), seed: details?.seed, code: details?.code })
+  })
+}
+
+function encodedValue(value: SqlValue): EncodedValue {
+  if (typeof value === 'string' || value === null) return value
+  if (typeof value === 'bigint') return ['i', String(value)]
+  if (isInstance(value, Uint8Array))
+    return ['b', Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')]
+
+  if (Object.is(value, -0)) return ['f', '-0']
+  return Number.isFinite(value) ? value : ['f', String(value)]
+}
+
+function decodedValue(value: EncodedValue): SqlValue {
+  if (typeof value !== 'object' || value === null) return value
+
+  const [tag, text] = value
+  if (tag === 'i') return BigInt(text)
+  return tag === 'b' ? Buffer.from(text, 'base64') : Number(text)
+}
