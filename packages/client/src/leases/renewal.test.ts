@@ -13,12 +13,13 @@ test('a lease whose response was slow is renewed before it is lost', async () =>
 
   const cluster = new Cluster({ endpoints: [], timeout: 10_000 })
   const clock = new LeaseClock()
-  const ttlSeconds = 10
+  // A lease with a shorter TTL gets its first renewal early in any case.
+  const ttlSeconds = 60
   const grantSentAt = process.hrtime.bigint()
   clock.renewed(grantSentAt, ttlSeconds)
-  // The client relies on nine tenths of the TTL. The response to the grant takes 7 of those 9 seconds, so a renewal
+  // The client relies on nine tenths of the TTL. The response to the grant takes 42 of those 54 seconds, so a renewal
   // after the usual third of the TTL would come too late.
-  vi.advanceTimersByTime(7000)
+  vi.advanceTimersByTime(42_000)
 
   // Every renewal succeeds at once.
   const id = 1n
@@ -27,7 +28,7 @@ test('a lease whose response was slow is renewed before it is lost', async () =>
   renewals.keep(id, { seconds: ttlSeconds, clock, clusterId: 1n, ended: () => undefined })
 
   // The lease has time left at every check during two TTLs.
-  for (let ms = 0; ms < 20_000; ms += 500) {
+  for (let ms = 0; ms < 120_000; ms += 500) {
     await vi.advanceTimersByTimeAsync(500)
     expect(clock.left).toBeGreaterThan(0)
   }
