@@ -1,0 +1,223 @@
+import { describe, expect, test } from 'vitest'
+import {
+  add,
+  begin,
+  count,
+  get,
+  increment,
+  set,
+  withCounter,
+} from '../../../test/fixtures/replicate/counter-transactions.ts'
+import { replicaOf } from '../replicated.ts'
+
+const upTo = (last: number): number[] => Array.from({ length: last }, (_, at) => at + 1)
+const sorted = (numbers: number[]): number[] => numbers.toSorted((left, right) => left - right)
+const rejected = (code: string): object => ({ name: 'Rejected', detail: { code } })
+
+describe.each(['raft', 'multi-paxos'] as const)('on %s', (engine) => {
+  test('transactions and single writes on all members wait for each other, and none fails', async () => {
+    await withCounter({ engine }, async ({ replicas, on, lockQueue }) => {
+      const calls = replicas.members.flatMap((member) =>
+        upTo(8).map((at) => (at % 2 === 0 ? on(member).write(add) : increment(on(member), () => replicas.sleep(3)))),
+      )
+
+      expect(sorted(await Promise.all(calls))).toEqual(upTo(24))
+      await replicas.sleep(500)
+      expect(lockQueue()).toEqual([])
+    })
+  })
+
+  test('no call on the other members fails when the leader crashes', async () => {
+    await withCounter({ engine, seeds: 6 }, async ({ replicas, on }) => {
+      const incrementFiveTimes = async (member: string): Promise<number[]> => {
+        const numbers = []
+        while (numbers.length < 5) numbers.push(await increment(on(member)))
+        return numbers
+      }
+      const callers = ['b', 'c', 'b', 'c', 'b', 'c'].map(incrementFiveTimes)
+
+      await replicas.sleep(20 + replicas.choose(100))
+      replicas.crash('a')
+
+      expect(sorted((await Promise.all(callers)).flat())).toEqual(upTo(30))
+    })
+  })
+})
+
+describe('the write lock', () => {
+  test('is taken from a member that has crashed, long before its time limit', async () => {
+    await withCounter({ timeLimit: 60_000 }, async ({ replicas, on }) => {
+      const abandoned = await begin(on('b'))
+      await abandoned.perform(set(100))
+      replicas.crash('b')
+      const crashedAt = replicas.now
+
+      expect(await increment(on('c'))).toBe(1)
+      expect(replicas.now - crashedAt).toBeLessThan(10_000)
+    })
+  })
+
+  test('is passed on by a member that always has more work', async () => {
+    await withCounter({}, async ({ replicas, on }) => {
+      const traffic = { left: 200 }
+      const keepBusy = async (): Promise<void> => {
+        while (traffic.left-- > 0) await increment(on('b'), () => replicas.sleep(20))
+      }
+      const callers = upTo(8).map(keepBusy)
+      await replicas.sleep(100)
+
+      expect(await increment(on('c'))).toBeLessThan(100)
+      traffic.left = 0
+      await Promise.all(callers)
+    })
+  })
+
+  test('keeps a single write from spoiling an open transaction', async () => {
+    await withCounter({}, async ({ replicas, on }) => {
+      // The write is made before its member has learned of the request for the lock.
+      const transaction = increment(on('a'), () => replicas.sleep(300))
+      await replicas.sleep(1)
+      const write = on('c').write(add)
+
+      expect(sorted(await Promise.all([transaction, write]))).toEqual([1, 2])
+    })
+  })
+
+  test('is held throughout exclusive work, across its transactions', async () => {
+    await withCounter({ timeLimit: 50 }, async ({ replicas, on }) => {
+      const incrementTwice = async (member: string): Promise<number> => {
+        const first = await increment(on(member), () => replicas.sleep(100))
+        await replicas.sleep(100)
+        return (await on(member).write(add)) - first
+      }
+
+      const steps = replicas.members.map((member) => on(member).exclusively(10_000, () => incrementTwice(member)))
+
+      expect(await Promise.all(steps)).toEqual([1, 1, 1])
+    })
+  })
+})
+
+describe('a transaction that has lost the lock', () => {
+  type Cluster = Parameters<Parameters<typeof withCounter>[1]>[0]
+
+  /** Takes the lock from its holder, as a leader would, and lets member c write at that moment. */
+  async function intrude({ replicas, on }: Cluster, work: typeof add): Promise<void> {
+    const { local, machine } = replicaOf(replicas.replica('a'))
+    const { member = '', id = 0 } = machine.state.writeLock.holder ?? {}
+
+    const write = on('c').write(work)
+    while (machine.state.writeLock.queue.length < 2) await replicas.sleep(5)
+    await local.submit({ type: 'unlock', member, id, stamp: undefined })
+    await write
+  }
+
+  test('commits with the same random values if its results still hold', async () => {
+    await withCounter({}, async (cluster) => {
+      const transaction = await begin(cluster.on('b'))
+      const sql = `UPDATE counter SET n = hex(randomblob(8)) || datetime('subsec') RETURNING n`
+      const seen = await transaction.perform((change) => change.execute(sql, []))
+
+      await intrude(cluster, add)
+      await transaction.commit()
+
+      const stored = await cluster.on('a').read((state) => state.query('SELECT n FROM counter', []))
+      expect(stored).toMatchObject({ rows: seen.type === 'result' && seen.rows })
+    })
+  })
+
+  test.each(['commit', 'rollback'] as const)('fails at its %s if what it has read has changed', async (end) => {
+    await withCounter({}, async (cluster) => {
+      const transaction = await begin(cluster.on('b'))
+      await transaction.perform(set((await transaction.perform(get)) + 10))
+
+      await intrude(cluster, add)
+
+      await expect(transaction[end]()).rejects.toMatchObject(rejected('conflict'))
+      expect(await cluster.on('b').read(count)).toBe(1)
+    })
+  })
+})
+
+describe('the time limit', () => {
+  test('ends a forgotten transaction, whose later steps never run', async () => {
+    await withCounter({ timeLimit: 300 }, async ({ on, warnings }) => {
+      const forgotten = await begin(on('b'))
+      await forgotten.perform(set(100))
+
+      expect(await Promise.all([on('b').write(add), increment(on('c'))]).then(sorted)).toEqual([1, 2])
+
+      await expect(forgotten.perform(set(200))).rejects.toMatchObject(rejected('too-slow'))
+      await expect(forgotten.commit()).rejects.toMatchObject(rejected('too-slow'))
+      await forgotten.rollback()
+      expect(warnings).toEqual(['a transaction was rolled back, because it was open for more than 300 ms'])
+    })
+  })
+
+  test('does not count the wait for a turn', async () => {
+    await withCounter({ timeLimit: 300 }, async ({ replicas, on }) => {
+      const calls = ['a', 'b', 'c', 'a', 'b', 'c'].map((member) => increment(on(member), () => replicas.sleep(200)))
+
+      expect(sorted(await Promise.all(calls))).toEqual(upTo(6))
+    })
+  })
+})
+
+describe.each(['linearizable', 'local'] as const)('a %s read', (reads) => {
+  test('keeps its place among writes that are not awaited', async () => {
+    await withCounter({ reads }, async ({ replicas, on }) => {
+      const source = on('b')
+      await source.write(get)
+      const calls = [source.read(count), source.write(add), source.read(count), source.write(add)]
+      await replicas.sleep(2)
+      calls.push(source.read(count), source.write(add), source.read(count))
+
+      expect(await Promise.all(calls)).toEqual([0, 1, 1, 2, 2, 3, 3])
+    })
+  })
+
+  test.each(['b', 'c'])('neither sees nor waits for a transaction on b, behind a write on %s', async (member) => {
+    await withCounter({ reads }, async ({ on }) => {
+      await on(member).write(get)
+      const transaction = await begin(on('b'))
+      await transaction.perform(set(100))
+      const write = on(member).write(add)
+
+      expect(await on(member).read(count)).toBe(0)
+
+      await transaction.commit()
+      expect(await write).toBe(101)
+    })
+  })
+})
+
+describe('without a quorum', () => {
+  test('a write is unknown, and a transaction that could not begin is rejected', async () => {
+    await withCounter({ reads: 'local' }, async ({ replicas, on }) => {
+      replicas.crash('b')
+      replicas.crash('c')
+
+      const calls = [on('a').write(add), begin(on('a')), on('a').read(count)]
+
+      const [write, transaction, read] = await Promise.allSettled(calls)
+      expect(write).toMatchObject({ reason: { name: 'Unknown' } })
+      expect(transaction).toMatchObject({ reason: rejected('no-leader') })
+      expect(read).toMatchObject({ value: 0 })
+    })
+  })
+})
+
+test('draining aborts the open transaction, completes the single writes, and releases the lock', async () => {
+  await withCounter({}, async ({ replicas, on, lockQueue }) => {
+    const transaction = await begin(on('b'))
+    await transaction.perform(set(100))
+    const write = on('b').write(add)
+
+    await on('b').drain()
+
+    expect(await write).toBe(1)
+    await expect(transaction.commit()).rejects.toMatchObject(rejected('stopping'))
+    await replicas.sleep(200)
+    expect(lockQueue()).toEqual([])
+  })
+})
