@@ -66,6 +66,18 @@ test('SQLite returns rows, and reports a violated constraint', async () => {
   })
 })
 
+test('synod/libsql runs a transaction, and reports a violated constraint', async () => {
+  const setup = (client) => client.execute('CREATE TABLE names (name TEXT UNIQUE)')
+  const client = createClient({ data: 'jest-' + format + '-libsql', setup })
+
+  const transaction = await client.transaction()
+  await transaction.execute('INSERT INTO names VALUES (?)', ['x'])
+  await transaction.commit()
+
+  await expect(client.execute("INSERT INTO names VALUES ('x')")).rejects.toMatchObject({ code: 'SQLITE_CONSTRAINT' })
+  await client.close()
+})
+
 test('the client writes, reads and locks', async () => {
   const client = connectToServer('127.0.0.1:' + serverPort)
   await client.put('greeting', format)
@@ -91,6 +103,7 @@ import { randomUUID as newId } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { connect as connectToServer } from '@synod/client'
 import { collections, connect, replicate, table } from 'synod'
+import { createClient } from 'synod/libsql'
 import { simulateReplicas } from 'synod/simulate-replicas'
 import { sqlite } from 'synod/sqlite'
 
@@ -108,6 +121,7 @@ const commonJs = `
 const crypto = require('node:crypto')
 const { connect: connectToServer } = require('@synod/client')
 const { collections, connect, replicate, table } = require('synod')
+const { createClient } = require('synod/libsql')
 const { simulateReplicas } = require('synod/simulate-replicas')
 const { sqlite } = require('synod/sqlite')
 

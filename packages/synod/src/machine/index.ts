@@ -78,7 +78,7 @@ export type { OpenChange, RunMaker, Speculation } from './runs/speculation.ts'
 export type { LockTicket } from './runs/write-lock.ts'
 export type { ChangeInputs, Draft, InteractiveChange } from './runs/write-recorder.ts'
 export { isRecordingStorage, recorderOf, type RecordingStorage, type WriteRecorder } from './runs/write-recorder.ts'
-export { forEachWrite, type Writes } from './runs/writes.ts'
+export { forEachWrite, Writes } from './runs/writes.ts'
 
 // Commands and queries that clients sign, with PBFT
 export { checkSignedCall } from './signed/call-check.ts'

@@ -57,6 +57,8 @@ interface ReplicatedParts {
   readonly stop: (graceMs: number) => Promise<void>
   /** `https` if the members use TLS. */
   readonly scheme: 'http' | 'https'
+  /** Whether the member has no port for peers. */
+  readonly isLone?: boolean
   /** Undefined in a simulation. */
   readonly writeBackup?: WriteBackup
   /** Under PBFT, describes a new member from its public key. Throws a `TypeError` if the key is unusable. */
@@ -232,6 +234,12 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     const { scheme, withKey } = this.parts
     checkName(name)
     if (typeof votes !== 'boolean') throw new TypeError('votes must be true or false')
+
+    if (this.parts.isLone === true)
+      throw new Rejected(
+        'this member was started without `members`, so no peer can reach it: restore a backup into a new cluster',
+        { code: 'fixed-members' },
+      )
 
     const url = `${scheme}://${address}`
     if (addressIn(url) === undefined) throw new Rejected(`${address} is not host:port`, { code: 'malformed' })

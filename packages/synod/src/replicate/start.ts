@@ -18,7 +18,8 @@ import type { Replica } from './replica.ts'
 import type { HostCounters } from './monitoring/replicated-metrics.ts'
 import { Replicated } from './replicated.ts'
 import { joiningMemberWithKey } from './startup/signing.ts'
-import { launchReplica } from './startup/launch-replica.ts'
+import { launchReplica, type LaunchSettings } from './startup/launch-replica.ts'
+import { isLone } from './startup/lone-member.ts'
 import { parseOptions } from './startup/parsed-options.ts'
 import { supervise } from './startup/supervise.ts'
 
@@ -32,6 +33,7 @@ import { supervise } from './startup/supervise.ts'
  */
 export async function startReplicated<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+  settings: LaunchSettings = {},
 ): Promise<Replicated<State, Command, Result>> {
   // If a user's test has installed fake timers that stand still, the member would hang. This throws instead.
   await refuseFrozenTimers()
@@ -40,7 +42,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   if (credentials !== undefined) checkOwnCertificate(credentials, options.node, log)
 
   const halted = withResolvers<Halt>()
-  const running = await launchReplica(options, parsed, halted.resolve).catch(throwWithCode)
+  const running = await launchReplica(options, parsed, settings, halted.resolve).catch(throwWithCode)
   const { assembled: replica, identity } = running
 
   // The listener needs `replicated`, whose `stop` must in turn close the listener. So it is assigned further down, and
@@ -60,6 +62,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   const replicated = new Replicated<State, Command, Result>(replica, {
     writeBackup: queuedBackups(options.data),
     scheme: tls === undefined ? 'http' : 'https',
+    isLone: isLone(options),
     withKey: keys && newMemberDescriber(replica, keys, parsed.urls),
     counters: () => countersOf(running),
     // The further figures for `prometheusMetrics`, which only a real process can measure.
@@ -116,7 +119,7 @@ function newMemberDescriber(replica: Replica, keys: SigningKeys, urls: Addresses
 }
 
 /** Rethrows an error of the startup. Callers look at `error.code`, so an error code that is nested is copied there. */
-function throwWithCode(error: unknown): never {
+export function throwWithCode(error: unknown): never {
   if (error instanceof HaltedAtStart) throw Object.assign(error, { code: error.halt.code })
   if (error instanceof StartFailed) throw Object.assign(error, { code: error.detail.code })
   throw error

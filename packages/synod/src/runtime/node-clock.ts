@@ -17,6 +17,7 @@ export class NodeClock implements Clock {
   private timerFiresAt: Milliseconds = Infinity
   /** The call of `ringIfDue` that is scheduled after the timer has fired. */
   private pendingCheck: NodeJS.Immediate | undefined
+  private keepsProcessAlive = true
 
   constructor(onAlarm: () => void) {
     this.onAlarm = onAlarm
@@ -30,6 +31,15 @@ export class NodeClock implements Clock {
   alarm(at: Milliseconds | undefined): void {
     this.alarmAt = at
     if (at !== undefined && at < this.timerFiresAt) this.startTimer(at)
+  }
+
+  /**
+   * Lets the process exit although an alarm is set. Call it before the first alarm.
+   *
+   * @internal
+   */
+  unref(): void {
+    this.keepsProcessAlive = false
   }
 
   close(): void {
@@ -46,6 +56,7 @@ export class NodeClock implements Clock {
     // Round up, so that the timer does not fire a fraction of a millisecond early and have to be started again.
     const delay = Math.min(longestDelay, Math.max(1, Math.ceil(at - this.now())))
     this.timer = setTimeout(() => this.onTimer(), delay)
+    if (!this.keepsProcessAlive) this.timer.unref()
   }
 
   private onTimer(): void {

@@ -31,6 +31,12 @@ export interface StartMemberOptions {
   readonly directory: string
   /** The address at which the member listens for its peers. Port 0 selects a free port, and `secure` enables TLS. */
   readonly listen: { readonly host: string; readonly port: number; readonly secure?: boolean }
+  /**
+   * If true, the member does not listen for peers, and its timers do not keep the process alive.
+   *
+   * @internal
+   */
+  readonly isLone?: boolean
   /** Further addresses to listen on. They use TLS if `listen` does. */
   readonly alsoListen?: readonly { readonly host: string; readonly port: number }[] | undefined
   /** The peer URLs that the operator has configured. They are tried if the URLs that the cluster has recorded fail. */
@@ -141,6 +147,7 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
 
   const onTimerFired = (): void => guard.alarm()
   const clock = new NodeClock(onTimerFired)
+  if (options.isLone === true) clock.unref()
   const disk = directory.openDisk(enter, options.mayBlock)
   // Sending the queued messages first lets the peers write their logs while this member writes its own.
   const beforeLogWrite = (): void => transport.flush()

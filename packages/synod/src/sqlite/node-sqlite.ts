@@ -77,6 +77,11 @@ export function isCorruption(error: unknown): boolean {
   return isLocalError(error) && damageCodes.has(primaryCodeOf(error))
 }
 
+/** Whether SQLite could not create or write a file that it needs. */
+export function needsWriteAccess(error: unknown): boolean {
+  return [local.readonly, local.cantopen].includes(primaryCodeOf(error))
+}
+
 /** A stack overflow is caused by the depth of the user's code, wherever it is thrown. */
 export function isStackOverflow(error: unknown): boolean {
   if (!isError(error)) return false

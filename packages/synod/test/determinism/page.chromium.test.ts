@@ -15,7 +15,7 @@ import { tracedRuns, type TracedRun } from './runs.ts'
 const seedCount = 2
 
 /** The public modules that need Node.js. */
-const nodeOnlyEntries = new Set(['index', 'runtime', 'grpc', 'sqlite', 'drizzle', 'kysely', 'jest'])
+const nodeOnlyEntries = new Set(['index', 'runtime', 'grpc', 'sqlite', 'libsql', 'drizzle', 'kysely', 'jest'])
 
 const packageFolder = join(import.meta.dirname, '../..')
 const apiFolder = join(packageFolder, 'src/api')

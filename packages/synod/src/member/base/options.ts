@@ -116,6 +116,13 @@ export interface MemberOptions {
    */
   readonly acceptRevertedMajority?: boolean | string
   /**
+   * If set, a member that has never taken part in its cluster halts with this text when a peer has another cluster ID.
+   * Otherwise it waits for that peer to be corrected.
+   *
+   * @internal
+   */
+  readonly clusterMismatchAdvice?: string
+  /**
    * If true, an election does not wait for the election timeout. It starts as soon as the leader's connections close,
    * or as soon as the members of a starting cluster have connected. True in `defaultMemberOptions`.
    */

@@ -94,7 +94,7 @@ export class MembershipManager {
    */
   refused(by: NodeId, { code, message }: Refusal): void {
     const { core } = this
-    const { self } = core.options
+    const { self, clusterMismatchAdvice } = core.options
     if (!this.peerSet.trusts(by)) return
 
     const reporters = this.refusedBy.get(code) ?? new Set()
@@ -112,6 +112,8 @@ export class MembershipManager {
     if (code === 'engine-mismatch' && this.isNew) {
       const advice = "start with an empty directory and the cluster's engine"
       core.halt({ code: 'incompatible', message: `${message}: ${advice}` })
+    } else if (code === 'cluster-mismatch' && this.isNew && clusterMismatchAdvice !== undefined) {
+      core.halt({ code: 'incompatible', message: `member ${by} refuses member ${self}: ${clusterMismatchAdvice}` })
     } else if (code === 'running-elsewhere') {
       const advice = 'stop one of them and delete its copy; to create another member, use `synod member add`'
       core.halt({ code, message: `${message} (reported by member ${by}): ${advice}` })

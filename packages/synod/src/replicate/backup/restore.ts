@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { engines } from '../../assembly/index.ts'
 import { defaultEngine } from '../../assembly/names/index.ts'
-import { encodeUtf8, messageOf, present, readSwitch, sha256, type DiskError, type Halt } from '../../core/index.ts'
+import { encodeUtf8, messageOf, present, readSwitch, sha256 } from '../../core/index.ts'
+import type { Digest, DiskError, Halt } from '../../core/index.ts'
 import { MachineCode, ReplicatedMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../member/index.ts'
 import { snapshotName, SnapshotWriter } from '../../member/index.ts'
@@ -24,21 +25,39 @@ export async function restore<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
   file: string,
 ): Promise<void> {
-  const { urls } = checkOptions(options)
-  const { node, data, engine = defaultEngine } = options
-  checkDataPath(data)
+  checkOptions(options)
+  checkDataPath(options.data)
   if (readSwitch('join', options.join))
     throw new TypeError('join: a joining member gets its data from its peers, not from a backup')
 
   // Read the whole file once without using its chunks. This verifies the file, and computes its digest.
-  const backupDigest = await readBackup(file, () => undefined)
+  const digest = await readBackup(file, () => undefined)
+
+  await inEmptyDirectory(options.data, async () => writeRestoredMember(options, { file, digest, origin: digest }))
+}
+
+/** A backup that `readBackup` has accepted. */
+interface VerifiedBackup {
+  readonly file: string
+  readonly digest: Digest
+  /** A hash that all members of the new cluster must share. */
+  readonly origin: string
+}
+
+/** Writes the files of a member whose state is the backup. The caller has locked the directory, which is empty. */
+export async function writeRestoredMember<State, Command, Result, Piece, Effect>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+  { file, digest: backupDigest, origin }: VerifiedBackup,
+): Promise<void> {
+  const { urls } = checkOptions(options)
+  const { node, data, engine = defaultEngine } = options
 
   // The ID and the membership that a cluster with these options would have if it started empty.
   const freshCluster = initialIdentity({ node, engine, urls, publicKeys: options.signing?.publicKeys })
 
-  // The cluster ID includes the backup's digest. Members of the old cluster, and members that were restored from
+  // The cluster ID includes the backup's origin. Members of the old cluster, and members that were restored from
   // another backup, thus have another ID, and are refused as peers.
-  const cluster = sha256(encodeUtf8(`${freshCluster.cluster} ${backupDigest}`)).slice(0, 16)
+  const cluster = sha256(encodeUtf8(`${freshCluster.cluster} ${origin}`)).slice(0, 16)
 
   // The backup becomes the snapshot at index 1 and term 1, as if the first log entry had produced it. Each consensus
   // engine has its own way to start from there, so `restored` returns the snapshot's final ID and the journal's first
@@ -47,7 +66,7 @@ export async function restore<State, Command, Result, Piece, Effect>(
   const firstSnapshotId = restoredSnapshot(present(freshCluster.membership, 'there are members'))
   const initialLog = restored(firstSnapshotId, () => backupDigest)
 
-  await inEmptyDirectory(data, async (disk) => {
+  await withDisk(data, async (disk) => {
     await checkLoadable(file, new MachineCode(options.machine), join(data, 'trial'), faultModel.isByzantine)
 
     // Each effect (work outside the state that a command requests) has an ID. The old cluster may have used further IDs
@@ -117,7 +136,7 @@ async function checkLoadable(file: string, code: MachineCode, directory: string,
 }
 
 /** Locks the directory, and calls `write` if it is empty. Leaves it empty again if `write` fails. */
-async function inEmptyDirectory(directory: string, write: (disk: NodeDisk) => Promise<void>): Promise<void> {
+async function inEmptyDirectory(directory: string, write: () => Promise<void>): Promise<void> {
   createDirectory(directory)
   const lock = await lockDirectory(directory)
   try {
@@ -127,25 +146,32 @@ async function inEmptyDirectory(directory: string, write: (disk: NodeDisk) => Pr
         `data: ${directory} contains ${firstFile}, but a restore needs an empty directory: move it away`,
       )
 
-    // No member is running here, so the disk's callbacks are called directly. Its syncs run in the background, and not
-    // on the caller's main thread.
-    const enter = (call: () => void): void => call()
-    const mayBlock = (): boolean => false
-    const disk = new NodeDisk(directory, enter, mayBlock)
     try {
-      await write(disk)
+      await write()
     } catch (error) {
-      await disk.close()
       for (const name of await dataFilesIn(directory)) await rm(join(directory, name))
       throw error
     }
-    await disk.close()
   } finally {
     lock.release()
   }
 }
 
+async function withDisk(directory: string, write: (disk: NodeDisk) => Promise<void>): Promise<void> {
+  // No member is running here, so the disk's callbacks are called directly. Its syncs run in the background, and not on
+  // the caller's main thread.
+  const enter = (call: () => void): void => call()
+  const mayBlock = (): boolean => false
+
+  const disk = new NodeDisk(directory, enter, mayBlock)
+  try {
+    await write(disk)
+  } finally {
+    await disk.close()
+  }
+}
+
 /** Lists a directory, without the hidden files and `lost+found` that even an unused volume may have. */
-async function dataFilesIn(directory: string): Promise<string[]> {
+export async function dataFilesIn(directory: string): Promise<string[]> {
   return (await readdir(directory)).filter((name) => name !== 'lost+found' && !name.startsWith('.'))
 }

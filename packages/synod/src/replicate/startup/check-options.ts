@@ -11,6 +11,7 @@ import {
 import { checkAddresses, type Addresses, type AddressOptions } from '../../runtime/member-addresses.ts'
 import { checkName } from '../base/names.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
+import { isLone, loneAddresses } from './lone-member.ts'
 
 /** The part of `ReplicateOptions` that `checkOptions` reads, without the machine's type parameters. */
 type OptionsToCheck = AddressOptions &
@@ -70,7 +71,7 @@ export function checkOptions({ engine = defaultEngine, machine, ...options }: Op
   if (faultModels[engine].isByzantine) checkByzantine(engine, options)
   else if (options.signing !== undefined) throw new TypeError('signing: only the pbft engine uses signing keys')
 
-  return checkAddresses(options)
+  return isLone(options) ? loneAddresses : checkAddresses(options)
 }
 
 /** Checks the types at run time, because JavaScript callers can pass anything. */

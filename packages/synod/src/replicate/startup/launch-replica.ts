@@ -13,6 +13,7 @@ import { wrapPlatform } from '../ambient/platform-wrappers.ts'
 import { batchVerifier } from '../clients/vouched/statements.ts'
 import { identify } from './identity.ts'
 import { checkKind, markKind } from './kind-marker.ts'
+import { isLone } from './lone-member.ts'
 import { restoredMarker } from '../base/lineage.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { processHost } from './process-host.ts'
@@ -24,10 +25,14 @@ import type { ParsedOptions } from './parsed-options.ts'
 // Connects a `Replica` to a real process. `launchMember` opens the directory and the port for any kind of member. This
 // file gives it the callbacks that identify the member and build the replica from the options of `replicate`.
 
+/** What Synod's own callers may set besides the user's options. */
+export type LaunchSettings = Pick<MemberOptions, 'clusterMismatchAdvice'>
+
 /** Opens the data directory and the port for peers, and builds the replica. */
 export async function launchReplica<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
   { urls, listen, clients, log, keys, tls }: ParsedOptions,
+  settings: LaunchSettings,
   onHalt: (reason: Halt) => void,
 ): Promise<LaunchedMember<Replica>> {
   const {
@@ -44,6 +49,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
   return launchMember({
     directory: data,
     listen,
+    isLone: isLone(options),
     // Each peer's configured URL. It is tried if the addresses that the cluster has recorded for that peer fail.
     given: Object.fromEntries(Object.entries(urls).map(([name, url]) => [name, [url]])),
     advertisedUrls: [urls[node] ?? ''],
@@ -85,6 +91,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         timeout,
         settings: {
           ...parts.settings,
+          ...settings,
           leaderPriority: options.leaderPriority ?? 0,
           acceptRevertedMajority: options.acceptRevertedMajority ?? false,
           // For changes of the membership: `patience` is how long one may take, and `learners` is the maximum number of

@@ -27,6 +27,12 @@ export interface TransportOptions {
    */
   readonly host: GuardedHost
   readonly listen: { readonly host: string; readonly port: number; readonly secure?: boolean }
+  /**
+   * If true, the member does not listen for peers, and its timers do not keep the process alive.
+   *
+   * @internal
+   */
+  readonly isLone?: boolean
   /** Further addresses to listen on, with TLS if `listen` has it. */
   readonly alsoListen?: readonly { readonly host: string; readonly port: number }[] | undefined
   /** Needed if this member listens, or reaches a peer, with TLS. */
@@ -130,7 +136,8 @@ export class Transport implements Links {
       process: randomBytes(8).toString('hex'),
     }
 
-    const port = await this.listenOn(this.options.listen, context)
+    const { isLone = false } = this.options
+    const port = isLone ? 0 : await this.listenOn(this.options.listen, context)
     for (const at of this.options.alsoListen ?? []) {
       if (!this.closed) await this.listenOn(at, context)
     }
@@ -141,6 +148,7 @@ export class Transport implements Links {
     // Connect to the peers that `reconfigure` has named before the start.
     this.reconfigure(this.contacts)
     this.ticker = startInterval(() => this.tick(), this.limits.tick)
+    if (isLone) this.ticker.unref()
     return port
   }
 

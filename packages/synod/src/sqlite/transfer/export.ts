@@ -5,6 +5,7 @@ import { messageOf } from '../../core/index.ts'
 import { MachineSink } from '../../machine/index.ts'
 import { readBackup, reportingErrors } from '../../replicate/backup/backup-file.ts'
 import { syncDirectory } from '../../runtime/index.ts'
+import { readUserVersion, userVersionTable } from '../interactive/user-version.ts'
 import { withDatabase } from '../node-sqlite.ts'
 
 /**
@@ -42,7 +43,8 @@ async function extract(backup: string, path: string): Promise<void> {
 
   // `MachineSink` parses the snapshot. It reports the kind of state machine, and asks where that machine's bytes go.
   const parser = new MachineSink(({ kind }) => {
-    if (kind !== 'sqlite') throw new Error('it is not the backup of a sqlite() machine')
+    if (kind !== 'sqlite' && kind !== 'libsql')
+      throw new Error('it is not the backup of a sqlite() machine, nor of synod/libsql')
     return { write: appendToFile, finish() {} }
   }, ignorePage)
   const reportingParser = reportingErrors(parser, (error) => `cannot export ${backup}: ${messageOf(error)}`)
@@ -52,16 +54,18 @@ async function extract(backup: string, path: string): Promise<void> {
 }
 
 /**
- * Copies a database without what Synod has added: its two tables, its checksum in the header fields `application_id`
- * and `user_version`, and its setting of `auto_vacuum`. This modifies `from`, which must be a scratch copy.
+ * Copies a database without what Synod has added: its tables, its checksum in the header fields `application_id` and
+ * `user_version`, and its setting of `auto_vacuum`. This modifies `from`, which must be a scratch copy.
  */
 function writePlain(from: string, to: string): void {
   // Create the file first, so that only its owner can read it. `VACUUM INTO` accepts an existing file if it is empty.
   const file = openSync(to, 'wx', 0o600)
   try {
     withDatabase(from, (db) => {
+      const userVersion = readUserVersion(db)
       db.exec(`PRAGMA synchronous = OFF; DROP TABLE synod_state; DROP TABLE synod_records;
-               PRAGMA application_id = 0; PRAGMA user_version = 0; PRAGMA auto_vacuum = NONE`)
+               DROP TABLE IF EXISTS ${userVersionTable};
+               PRAGMA application_id = 0; PRAGMA user_version = ${userVersion}; PRAGMA auto_vacuum = NONE`)
       db.prepare('VACUUM INTO ?').run(to)
     })
     // With `synchronous = OFF`, SQLite has synced nothing.

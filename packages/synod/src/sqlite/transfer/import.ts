@@ -44,7 +44,7 @@ export async function backupFromDatabase(options: DatabaseBackupOptions, file: s
       // The import adds and drops tables, so it works on a copy.
       withDatabase(database, (db) => db.prepare('VACUUM INTO ?').run(copy), { readOnly: true })
       const appliedCount = withDatabase(copy, (db) => convertCopy(db, options))
-      return new MachineSnapshot(snapshotHead(appliedCount), compactedFile(copy))
+      return new MachineSnapshot(snapshotHead('sqlite', appliedCount), compactedFile(copy))
     } catch (cause) {
       // The errors below only state the problem. This prefix says which file has it.
       throw new Error(`cannot import ${database}: ${messageOf(cause)}`, { cause })
@@ -71,6 +71,7 @@ function convertCopy(db: DatabaseSync, options: DatabaseBackupOptions): number {
   db.exec('PRAGMA synchronous = OFF; DROP TABLE IF EXISTS __drizzle_migrations')
   checkSchema(db, appliedMigrations)
   checkData(db)
+  checkForeignKeys(db)
 
   // The bookmark is the row in which Synod records its progress, including which migrations have run.
   writeBookmark(db, { ...emptyBookmark, migrations: appliedMigrations.map(fingerprintOf) })
@@ -93,7 +94,7 @@ function countAppliedMigrations(db: DatabaseSync, { machine, applied }: Database
   return count
 }
 
-function checkData(db: DatabaseSync): void {
+export function checkData(db: DatabaseSync): void {
   if (firstValueOf(db, 'PRAGMA encoding') !== 'UTF-8')
     throw new Error('its encoding is not UTF-8: convert it with `sqlite3 OLD .dump | sqlite3 NEW`')
 
@@ -101,7 +102,6 @@ function checkData(db: DatabaseSync): void {
   const integrity = firstValueOf(db, 'PRAGMA integrity_check(1)')
   if (integrity !== 'ok') throw new Error(`it fails the integrity check: ${String(integrity)}`)
 
-  checkForeignKeys(db)
   checkRowids(db)
 }
 
@@ -119,7 +119,7 @@ function checkRowids(db: DatabaseSync): void {
 }
 
 /** Returns the head of the backup's snapshot: the bookkeeping that Synod stores in front of the application's data. */
-function snapshotHead(appliedMigrations: number): Head {
+export function snapshotHead(kind: string, appliedMigrations: number): Head {
   return {
     // No client has connected yet, and no command has requested a side effect or read the time.
     lastSession: 0,
@@ -133,17 +133,17 @@ function snapshotHead(appliedMigrations: number): Head {
     digests: { next: 2, reports: [] },
     // A SQLite machine's version is the number of its migrations.
     version: appliedMigrations,
-    kind: 'sqlite',
+    kind,
     // The cluster level selects which of Synod's formats and features are in use. The new cluster can raise it later.
     level: 1,
   }
 }
 
-function hasTable(db: DatabaseSync, name: string): boolean {
+export function hasTable(db: DatabaseSync, name: string): boolean {
   return db.prepare('SELECT 1 FROM sqlite_master WHERE name = ?').get(name) !== undefined
 }
 
 /** Runs a query, and returns the first column of its first row. Returns undefined if there are no rows. */
-function firstValueOf(db: DatabaseSync, sql: string): unknown {
+export function firstValueOf(db: DatabaseSync, sql: string): unknown {
   return Object.values(db.prepare(sql).get() ?? {})[0]
 }

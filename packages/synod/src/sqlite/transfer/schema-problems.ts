@@ -24,7 +24,7 @@ export const selectUserObjects = `
     AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')`
 
 /** A table, an index, a view or a trigger. */
-interface SchemaObject {
+export interface SchemaObject {
   readonly type: string
   readonly name: string
   /** The table or view to which an index or a trigger belongs. For any other object, its own name. */
@@ -32,15 +32,20 @@ interface SchemaObject {
   readonly sql: string
 }
 
-/** Describes each problem with its table, as in `table notes, default of created: …`. */
-export function problemsOf(db: DatabaseSync): string[] {
+/** Lists the user's objects in the order of their creation. */
+export function objectsOf(db: DatabaseSync): SchemaObject[] {
   const rows = db.prepare(`${selectUserObjects} ORDER BY rowid`).all()
-  const objects = rows.map(({ type, name, tbl_name: table, sql }) => ({
+  return rows.map(({ type, name, tbl_name: table, sql }) => ({
     type: String(type),
     name: String(name),
     table: String(table),
     sql: String(sql),
   }))
+}
+
+/** Describes each problem with its table, as in `table notes, default of created: …`. */
+export function problemsOf(db: DatabaseSync): string[] {
+  const objects = objectsOf(db)
 
   const noMigrations = 0
   const connection = previewOf([], noMigrations)
@@ -91,7 +96,11 @@ function tryDefinitions(
  * Returns the definition that must precede an index or a trigger. For a table, it has only the names of the columns, so
  * that the table's own problems do not hide those of the object.
  */
-function standInFor(db: DatabaseSync, object: SchemaObject, objects: readonly SchemaObject[]): { sql: string }[] {
+export function standInFor(
+  db: DatabaseSync,
+  object: SchemaObject,
+  objects: readonly SchemaObject[],
+): { sql: string }[] {
   const owner = objects.find(({ name }) => name.toLowerCase() === object.table.toLowerCase())
   if (owner === undefined || owner === object) return []
   if (owner.type === 'view') return [owner]
@@ -130,11 +139,16 @@ function defaultProblems(db: DatabaseSync, connection: Connection, table: string
   return columnsOf(db, table).flatMap(({ name, declaredDefault }) => {
     if (declaredDefault === undefined) return []
 
-    // The result is not read, because an integer may be too large for a number. The default may end with a comment.
-    const sql = `SELECT typeof(${expressionOf(declaredDefault)}\n)`
+    const sql = defaultQuery(declaredDefault)
     const problem = failureOf(() => connection.query('apply', initialInputs(0), sql, (query) => query.get()))
     return problem === undefined ? [] : [`table ${table}, default of ${name}: ${problem}`]
   })
+}
+
+/** Returns a query that evaluates a column's default. */
+export function defaultQuery(declaredDefault: string): string {
+  // The result is not read, because an integer may be too large for a number. The default may end with a comment.
+  return `SELECT typeof(${expressionOf(declaredDefault)}\n)`
 }
 
 interface Column {
@@ -144,7 +158,7 @@ interface Column {
 }
 
 /** Lists the columns of an ordinary table. A virtual table has no defaults, and its module may be missing. */
-function columnsOf(db: DatabaseSync, table: string): Column[] {
+export function columnsOf(db: DatabaseSync, table: string): Column[] {
   const isVirtual = db.prepare('SELECT 1 FROM sqlite_master WHERE name = ? AND rootpage = 0').get(table) !== undefined
   if (isVirtual) return []
 
@@ -156,7 +170,7 @@ function columnsOf(db: DatabaseSync, table: string): Column[] {
   }))
 }
 
-function placeOf({ type, name, table }: SchemaObject): string {
+export function placeOf({ type, name, table }: SchemaObject): string {
   return type === 'index' || type === 'trigger' ? `table ${table}, ${type} ${name}` : `${type} ${name}`
 }
 

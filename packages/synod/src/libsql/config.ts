@@ -1,0 +1,211 @@
+import { resolve } from 'node:path'
+import { aFunction, anyValue, aPositiveNumber, aString, checkOptions, oneOf, readSwitch } from '../core/index.ts'
+import type { Advice, Rule, Rules } from '../core/index.ts'
+import { checkClients } from '../replicate/clients/options.ts'
+import type { ReplicateOptions } from '../replicate/options.ts'
+import { checkOptions as checkReplicateOptions } from '../replicate/startup/check-options.ts'
+import { checkDataPath } from '../replicate/startup/data-path.ts'
+import { loneMember } from '../replicate/startup/lone-member.ts'
+import type { SqlState } from '../sqlite/interactive/contract.ts'
+import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
+import type { Client as SqlClient, IntMode } from './client/client-interface.ts'
+import { pathInFileUrl } from './file-url.ts'
+import { libsqlMachine } from './machine.ts'
+
+/** The options with which the member is started. */
+export type MemberConfig = ReplicateOptions<SqlState, never, unknown, unknown>
+
+/** The options that mean the same as in `replicate`. */
+type SharedOptions = Pick<
+  ReplicateOptions<unknown, unknown, unknown, unknown>,
+  | 'listen'
+  | 'tls'
+  | 'tlsFiles'
+  | 'insecure'
+  | 'join'
+  | 'clients'
+  | 'log'
+  | 'signal'
+  | 'timeout'
+  | 'electionTimeout'
+  | 'snapshotEntries'
+  | 'leaderPriority'
+  | 'acceptRevertedMajority'
+>
+
+/** Options for `createClient`. Those that are not described here mean the same as in `replicate`. */
+export interface Config extends Undefinable<SharedOptions> {
+  /** This member's data directory. No other client may use it, and it must not be copied to another member. */
+  readonly data: string
+  /** This member's name in `members`. Without both options, the cluster has one member, which opens no port. */
+  readonly node?: string | undefined
+  /** The address of every member by name, as `host:port`. At the first start, all members need the same list. */
+  readonly members?: Readonly<Record<string, string>> | undefined
+  /** The consensus engine. Default: `raft`. It cannot be changed for an existing data directory. */
+  readonly engine?: 'raft' | 'multi-paxos' | undefined
+  /**
+   * An existing SQLite file, such as `file:app.db`, from which a new cluster starts. Every initial member needs a copy.
+   * The file is never modified. It is ignored once `data` belongs to a member, and with `join`.
+   */
+  readonly url?: string | undefined
+  /** The type in which integers are returned. Default: `number`. */
+  readonly intMode?: IntMode | undefined
+  /**
+   * Runs at every start, on one member at a time, while other calls wait. Run your migrator here. If it throws, the
+   * member stops, and every call fails with the code `SYNOD_SETUP_FAILED`.
+   */
+  readonly setup?: ((client: SqlClient) => unknown) | undefined
+  /**
+   * With `local`, a read needs no quorum, and may miss other members' recent writes. It still sees this client's own.
+   * Default: `linearizable`.
+   */
+  readonly reads?: 'linearizable' | 'local' | undefined
+  /** How long a transaction may stay open, in milliseconds. Other writers wait for it. Default: 5,000. */
+  readonly transactionTimeLimit?: number | undefined
+  /** How long `setup` may take, in milliseconds. Default: 600,000. */
+  readonly setupTimeLimit?: number | undefined
+  /** Ignored. It is accepted because `@libsql/client` has it. */
+  readonly concurrency?: number | undefined
+  /** Must be undefined or empty, because there is no remote database. */
+  readonly authToken?: string | undefined
+  /** Must be undefined or empty, because there is no remote database. */
+  readonly syncUrl?: string | undefined
+  /** Must be undefined or empty, because Synod does not encrypt its files. */
+  readonly encryptionKey?: string | undefined
+}
+
+/** Lets a program pass on values that may be undefined, such as environment variables. */
+type Undefinable<Options> = { readonly [Name in keyof Options]: Options[Name] | undefined }
+
+/** The checked options, with their defaults. */
+export interface Settings extends Pick<Config, 'setup' | 'signal'> {
+  readonly member: MemberConfig
+  /** The absolute path of the file in `url`. Undefined if there is none, or if the member joins a cluster. */
+  readonly importedFile: string | undefined
+  readonly intMode: IntMode
+  readonly reads: NonNullable<Config['reads']>
+  readonly transactionTimeLimit: number
+  readonly setupTimeLimit: number
+}
+
+const aTimeLimit: Rule = {
+  expected: 'a finite number greater than 0',
+  accepts: (value) => aPositiveNumber.accepts(value) && Number.isFinite(value),
+}
+
+/** The values of these options are checked by `replicate`'s own rules. */
+const sharedRules: Rules<Omit<SharedOptions, 'signal'> & Pick<Config, 'node' | 'members' | 'engine'>> = {
+  node: anyValue,
+  members: anyValue,
+  engine: oneOf('raft', 'multi-paxos'),
+  listen: anyValue,
+  tls: anyValue,
+  tlsFiles: anyValue,
+  insecure: anyValue,
+  join: anyValue,
+  clients: anyValue,
+  log: anyValue,
+  timeout: anyValue,
+  electionTimeout: anyValue,
+  snapshotEntries: anyValue,
+  leaderPriority: anyValue,
+  acceptRevertedMajority: anyValue,
+}
+
+const rules = {
+  data: aString,
+  url: aString,
+  intMode: oneOf('number', 'bigint', 'string'),
+  setup: aFunction,
+  reads: oneOf('linearizable', 'local'),
+  transactionTimeLimit: aTimeLimit,
+  setupTimeLimit: aTimeLimit,
+  signal: { expected: 'an AbortSignal', accepts: (value: unknown) => 'addEventListener' in Object(value) },
+  ...sharedRules,
+}
+
+/** Options of `@libsql/client` that only tune its connections, or its synchronization with a remote database. */
+const ignoredOptions = new Set(['concurrency', 'fetch', 'readYourWrites', 'syncInterval', 'offline'])
+
+const noRemote = 'the members hold the database themselves, and contact no remote one: remove the option'
+const noEncryption = 'Synod does not encrypt its files: remove the option, and put `data` on an encrypted volume'
+
+/** Options of `@libsql/client` that are often set from an environment variable, which may be empty. */
+const refusedUnlessEmpty: Advice = {
+  authToken: noRemote,
+  syncUrl: noRemote,
+  encryptionKey: noEncryption,
+  remoteEncryptionKey: noEncryption,
+}
+
+const advice: Advice = {
+  ...refusedUnlessEmpty,
+  machine: 'its state is always a SQLite database. To run a machine of your own, use `replicate`',
+  migrations: 'run your migrator in `setup`',
+  holdUpgrade: 'transactions need the newest cluster level, so there is no upgrade to hold: remove the option',
+  commandTimeLimit: 'use `transactionTimeLimit`',
+}
+
+/** Checks the options of `createClient`. Throws a `TypeError` that says what to change. */
+export function readConfig(config: Config): Settings {
+  if (!hasNodeSqlite())
+    throw new Error(`synod/libsql needs Node.js 24.12 or later with node:sqlite, but this is ${process.version}`)
+  if (typeof config !== 'object' || config === null)
+    throw new TypeError("createClient takes an object with its options, such as { data: './data' }")
+
+  const given = Object.fromEntries(Object.entries(config).filter(([name, value]) => hasEffect(name, value)))
+  refuseLookalikes(given)
+  checkOptions('createClient', given, rules, advice)
+
+  const { url, setup, signal, intMode = 'number', reads = 'linearizable' } = config
+  const { transactionTimeLimit = 5000, setupTimeLimit = 600_000 } = config
+  const file = url === undefined ? undefined : pathInFileUrl(url)
+  const member = memberConfigOf(given)
+  const importedFile = readSwitch('join', config.join) ? undefined : file
+
+  return { member, importedFile, setup, signal, intMode, reads, transactionTimeLimit, setupTimeLimit }
+}
+
+function hasEffect(name: string, value: unknown): boolean {
+  if (value === undefined || ignoredOptions.has(name)) return false
+
+  const isEmpty = value === '' || value === null
+  return !(isEmpty && Object.hasOwn(refusedUnlessEmpty, name))
+}
+
+/** Explains the values that `replicate` or `@libsql/client` accept. */
+function refuseLookalikes({ engine, tls, data }: Readonly<Record<string, unknown>>): void {
+  if (engine === 'pbft')
+    throw new TypeError("engine: pbft cannot replicate SQLite, whose files differ between members: use 'raft'")
+  if (typeof tls === 'boolean')
+    throw new TypeError("tls takes this member's certificates as { cert, key, ca }, not a boolean: remove the option")
+  if (typeof data === 'string' && data.startsWith('file:'))
+    throw new TypeError("data is the path of a directory, such as './data': pass a file to import as `url`")
+}
+
+function memberConfigOf(given: Readonly<Record<string, unknown>>): MemberConfig {
+  const { data } = given
+  if (typeof data !== 'string' || data === '') {
+    const forUrl = 'url' in given ? '. The file in `url` is imported into it once, and is not modified' : ''
+    throw new TypeError(
+      `createClient needs \`data\`, the directory in which to keep the database, such as './data'${forUrl}`,
+    )
+  }
+  checkDataPath(data)
+
+  // Without this check, a missing environment variable would give each process a separate database.
+  const clusterOption = ['node', 'listen', 'join'].find((name) => name in given && given[name] !== false)
+  if (!('members' in given) && clusterOption !== undefined)
+    throw new TypeError(`${clusterOption} needs \`members\`: list them, or remove the option to run a single member`)
+
+  if ('members' in given && !('node' in given))
+    throw new TypeError("members needs `node`: set it to this member's name in that list")
+
+  const shared = Object.fromEntries(Object.entries(given).filter(([name]) => Object.hasOwn(sharedRules, name)))
+  // The member may start again after the process has changed its working directory.
+  const member: MemberConfig = { ...loneMember, ...shared, data: resolve(data), machine: libsqlMachine() }
+
+  checkReplicateOptions(member)
+  if (member.clients !== undefined) checkClients(member.clients, member)
+  return member
+}

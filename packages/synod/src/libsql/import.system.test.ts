@@ -1,0 +1,179 @@
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { createClient as createFileClient } from '@libsql/client'
+import { expect, onTestFinished, test } from 'vitest'
+import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
+import { folder } from '../../test/fixtures/sqlite-store.ts'
+import { exportDatabase } from '../sqlite/transfer/export.ts'
+import { restoreFromBackup } from './offline.ts'
+
+// Goal: an existing database moves into a cluster whole and once, and out again. Method: real files and members.
+
+const application = `
+  CREATE TABLE __drizzle_migrations (hash);
+  INSERT INTO __drizzle_migrations VALUES ('first');
+  CREATE TABLE orders (id INTEGER PRIMARY KEY AUTOINCREMENT);
+  INSERT INTO orders VALUES (41);
+  DELETE FROM orders;
+  CREATE TABLE items (parent REFERENCES orders DEFERRABLE INITIALLY DEFERRED, UNIQUE (parent) ON CONFLICT ROLLBACK);
+  INSERT INTO items VALUES (1);
+  CREATE TABLE t (v);
+  INSERT INTO t (rowid, v) VALUES (7, 'tea');
+  CREATE VIRTUAL TABLE search USING fts5 (text);
+  INSERT INTO search VALUES ('green tea');
+  PRAGMA user_version = 12`
+
+/** Creates a SQLite file with this script. The database stays open, so that its WAL is not copied into it. */
+function createFile(sql: string, file = join(folder(), 'app.db')): string {
+  const db = new DatabaseSync(file, { enableForeignKeyConstraints: false })
+  onTestFinished(() => db.close())
+  db.exec(`PRAGMA synchronous = OFF; ${sql}`)
+  return file
+}
+
+test('a file with a WAL is imported whole, is not modified, and can be exported again', async () => {
+  const file = createFile(`PRAGMA journal_mode = WAL; ${application}`)
+  const contents = (): string[] => [file, `${file}-wal`].map((path) => readFileSync(path, 'hex'))
+  const before = contents()
+
+  const client = open({ url: `file:${file}`, data: folder() })
+
+  expect(await column(client, 'SELECT hash FROM __drizzle_migrations')).toEqual(['first'])
+  expect(await column(client, 'SELECT rowid FROM t')).toEqual([7])
+  expect(await column(client, "SELECT text FROM search('green')")).toEqual(['green tea'])
+  expect(await column(client, 'PRAGMA user_version')).toEqual([12])
+  expect(await column(client, 'INSERT INTO orders DEFAULT VALUES RETURNING id')).toEqual([42])
+  expect(contents()).toEqual(before)
+
+  const [backup, plain] = [join(folder(), 'backup'), join(folder(), 'plain.db')]
+  await client.execute('PRAGMA user_version = -13')
+  await (await client.member).backup(backup)
+  await exportDatabase(backup, plain)
+
+  const exported = createFileClient({ url: `file:${plain}` })
+  onTestFinished(() => exported.close())
+  expect(await column(exported, 'PRAGMA user_version')).toEqual([-13])
+  expect(await column(exported, 'SELECT id FROM orders')).toEqual([42])
+  expect(await column(exported, "SELECT text FROM search('green')")).toEqual(['green tea'])
+  expect(await column(exported, "SELECT name FROM sqlite_master WHERE name LIKE '%synod%'")).toEqual([])
+})
+
+test('a file inside the data directory is imported, and later starts ignore it even if it is gone', async () => {
+  const data = folder()
+  const file = createFile(application, join(data, 'app.db'))
+  const client = open({ url: `file:${file}`, data })
+  await client.execute("UPDATE t SET v = 'coffee'")
+
+  await client.close()
+  client.reconnect()
+  expect(await column(client, 'SELECT v FROM t')).toEqual(['coffee'])
+
+  await client.close()
+  rmSync(file)
+  client.reconnect()
+  expect(await column(client, 'SELECT v FROM t')).toEqual(['coffee'])
+})
+
+test('a file whose writer crashed is imported as of its last commit, and is not recovered in place', async () => {
+  // With so small a cache, the open transaction has already changed the file.
+  const written = createFile(`${application}; PRAGMA cache_size = 1; BEGIN; UPDATE t SET v = zeroblob(200000)`)
+  const file = join(folder(), 'crashed.db')
+  for (const suffix of ['', '-journal']) copyFileSync(written + suffix, file + suffix)
+
+  expect(await column(open({ url: `file:${file}`, data: folder() }), 'SELECT v FROM t')).toEqual(['tea'])
+  expect(existsSync(`${file}-journal`)).toBe(true)
+})
+
+test('a missing file is an error, and is imported once it is there', async () => {
+  const file = join(folder(), 'app.db')
+  const client = open({ url: `file:${file}`, data: folder() })
+
+  await expect(client.execute('SELECT 1')).rejects.toThrow('remove `url` to start with an empty database')
+
+  createFile(application, file)
+  client.reconnect()
+  expect(await column(client, 'SELECT v FROM t')).toEqual(['tea'])
+})
+
+test('all problems of a schema are listed, and the directory stays empty', async () => {
+  const data = folder()
+  const file = createFile(`
+    CREATE TABLE synod_notes (v);
+    CREATE TABLE events (at DEFAULT (datetime('now', 'localtime')));
+    CREATE TRIGGER version AFTER INSERT ON events BEGIN SELECT sqlite_version(); END;
+    CREATE TABLE users (id DEFAULT (uuid()));
+    CREATE TRIGGER audit AFTER DELETE ON users BEGIN SELECT notify(); END`)
+
+  const client = open({ url: `file:${file}`, data })
+  const message = await client.execute('SELECT 1').then(String, String)
+
+  expect(message.match(/^- [^:]+/gm)).toEqual([
+    '- table synod_notes',
+    '- table events',
+    '- table events, trigger version',
+    '- table users, default of id',
+    '- table users, a write with its triggers',
+  ])
+  expect(readdirSync(data).filter((name) => !name.startsWith('.lock'))).toEqual([])
+})
+
+/** Returns a directory with all the files of a restored member, except the last one: its identity. */
+async function directoryWithoutIdentity(): Promise<string> {
+  const [data, backup] = [folder(), join(folder(), 'backup')]
+  const client = open({ data: folder() })
+  await client.execute('CREATE TABLE other (v)')
+  await (await client.member).backup(backup)
+
+  await restoreFromBackup({ data }, backup)
+  rmSync(join(data, 'identity'))
+  return data
+}
+
+test('an interrupted import is repeated, but files that no import has written are kept', async () => {
+  const data = await directoryWithoutIdentity()
+  const client = open({ url: `file:${createFile(application)}`, data })
+
+  await expect(client.execute('SELECT 1')).rejects.toThrow('an import needs an empty directory')
+
+  mkdirSync(join(data, '.import'))
+  writeFileSync(join(data, '.import', 'backup'), 'incomplete')
+  client.reconnect()
+  expect(await column(client, 'SELECT v FROM t')).toEqual(['tea'])
+  expect(existsSync(join(data, '.import'))).toBe(false)
+})
+
+test('a member that has lost its identity file is not imported over', async () => {
+  const data = folder()
+  const client = open({ url: `file:${createFile(application)}`, data })
+  await client.execute("UPDATE t SET v = 'coffee'")
+  await client.close()
+  rmSync(join(data, 'identity'))
+  mkdirSync(join(data, '.import'))
+
+  client.reconnect()
+
+  await expect(client.execute('SELECT 1')).rejects.toThrow('no "identity" file')
+})
+
+test('members whose files have equal contents in different layouts form one cluster', async () => {
+  const { a, b } = await clusterOf('a', 'b')
+  const first = open({ ...a, url: `file:${createFile(application)}` })
+  const second = open({ ...b, url: `file:${createFile(`PRAGMA page_size = 512; ${application}`)}` })
+
+  await first.execute("INSERT INTO t VALUES ('coffee')")
+
+  expect(await column(second, 'SELECT v FROM t')).toEqual(['tea', 'coffee'])
+})
+
+test('a member whose file differs is refused with that cause', async () => {
+  const { a, b } = await clusterOf('a', 'b')
+  const first = open({ ...a, timeout: 3000, url: `file:${createFile(application)}` })
+  await first.member
+
+  const second = open({ ...b, timeout: 3000, url: `file:${createFile(`${application}; UPDATE t SET v = 'coffee'`)}` })
+
+  // The member that is refused first stops, so the other one may only see that it has no quorum.
+  const firstOutcome = Promise.race([first, second].map(async (client) => client.execute('SELECT v FROM t')))
+  await expect(firstOutcome).rejects.toThrow('they have imported different data from `url`')
+})

@@ -1,0 +1,169 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { messageOf, Rejected, type Halt, type Logger } from '../core/index.ts'
+import { startInterval, withResolvers } from '../platform/index.ts'
+import { defaultTimeout } from '../replicate/execution/abandonment.ts'
+import type { Replicated } from '../replicate/index.ts'
+import { silent } from '../replicate/options.ts'
+import { throwWithCode } from '../replicate/start.ts'
+import { Transactions } from '../replicate/transactions/transactions.ts'
+import { guardedLogger } from '../runtime/index.ts'
+import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
+import { LibsqlClient } from './client/client.ts'
+import type { Settings } from './config.ts'
+import { claimDirectory, releaseDirectory, type Claimant } from './directory-claims.ts'
+import { Gate } from './gate.ts'
+import { clientMember, type ClientMember } from './member.ts'
+import { PendingCalls } from './pending-calls.ts'
+import { startDatabase } from './start-database.ts'
+
+/** How often the quorum is checked while calls wait for a setup, in milliseconds. */
+const quorumCheckPeriod = 100
+
+interface Running {
+  readonly replicated: Replicated<SqlState, never, unknown>
+  readonly transactions: Transactions<SqlState, SqlChange>
+}
+
+/** One run of a client's member: its start, its setup, and its stop. `reconnect` creates a new one. */
+export class Incarnation implements Claimant {
+  /** Takes calls at any time. Closing it stops the member. */
+  readonly client: LibsqlClient
+  readonly member: Promise<ClientMember>
+  /** Resolves once the member has stopped and released its directory, for whatever reason. It never rejects. */
+  readonly stopped: Promise<void>
+  private readonly settings: Settings
+  private readonly log: Logger
+  private readonly gate = new Gate()
+  /** While `setup` runs, this holds its client for all the code that it calls. */
+  private readonly setupClient = new AsyncLocalStorage<LibsqlClient>()
+  private readonly pendingCalls = new PendingCalls()
+  private readonly stopRequest = withResolvers<void>()
+  /** Like `stopped`, but rejects if the member could not be closed. */
+  private readonly closed: Promise<void>
+
+  constructor(settings: Settings) {
+    this.settings = settings
+    this.log = guardedLogger(settings.member.log ?? silent)
+
+    const source = this.pendingCalls.trackSource(this.gate)
+    this.client = new LibsqlClient(source, { intMode: settings.intMode, close: () => this.close() })
+
+    const starting = this.pendingCalls.track(this.start())
+    this.member = starting.then(({ replicated }) =>
+      clientMember({ replicated, pendingCalls: this.pendingCalls, servesCalls: () => this.gate.isOpen }),
+    )
+    this.closed = this.runUntilStopped(starting)
+
+    // The program need not await `member` or `close`, so their failures are handled here too.
+    this.member.catch((error: unknown) => this.log.error(`cannot start: ${messageOf(error)}`, { error }))
+    this.stopped = this.closed.catch((error: unknown) => this.log.error('cannot close the member', { error }))
+  }
+
+  get isStopping(): boolean {
+    return this.gate.isShut
+  }
+
+  /** The client that serves the calling code. Calls from `setup` must not wait for `setup`. */
+  get callersClient(): LibsqlClient {
+    return this.setupClient.getStore() ?? this.client
+  }
+
+  private close(): Promise<void> {
+    this.stop(new Rejected('the client was closed', { code: 'stopping' }))
+    return this.closed
+  }
+
+  /** Fails the calls that have not reached the member with `error`, and begins to close the member. */
+  private stop(error: unknown): void {
+    this.gate.shut(error)
+    this.stopRequest.resolve()
+  }
+
+  private async start(): Promise<Running> {
+    const { member, transactionTimeLimit: timeLimit, reads } = this.settings
+    await claimDirectory(member.data, this).catch(throwWithCode)
+
+    const replicated = await startDatabase(this.settings, this.log).catch(throwWithCode)
+    return { replicated, transactions: new Transactions<SqlState, SqlChange>(replicated, { timeLimit, reads }) }
+  }
+
+  private async runUntilStopped(starting: Promise<Running>): Promise<void> {
+    try {
+      const running = await starting.catch((error: unknown) => this.stop(error))
+      if (running === undefined) return
+
+      void running.replicated.closed.then((halt) => halt && this.stop(haltError(halt)))
+      void this.pendingCalls.track(this.openGate(running))
+
+      await this.stopRequest.promise
+      await this.pendingCalls.track(closeMember(running))
+    } finally {
+      this.pendingCalls.close()
+      releaseDirectory(this.settings.member.data, this)
+    }
+  }
+
+  /** Runs `setup`, if there is one, and then lets the calls through. It never rejects. */
+  private async openGate(running: Running): Promise<void> {
+    const { setup } = this.settings
+    if (setup === undefined) return this.gate.open(running.transactions)
+
+    const quorumCheck = startInterval(() => this.checkQuorum(running), quorumCheckPeriod)
+    try {
+      // A setup that never ends must not outlast the member.
+      await Promise.race([this.runSetup(running, setup), this.stopRequest.promise])
+      this.gate.open(running.transactions)
+    } catch (cause) {
+      const error = setupError(cause)
+      if (!this.isStopping) this.log.error(error.message, { error: cause })
+      this.stop(error)
+    } finally {
+      clearInterval(quorumCheck)
+      // While it is enabled, the storage slows down every promise in the process.
+      this.setupClient.disable()
+    }
+  }
+
+  private async runSetup({ transactions }: Running, setup: NonNullable<Settings['setup']>): Promise<void> {
+    const { intMode, setupTimeLimit } = this.settings
+    // A migrator may close its client when it is done, which must not stop the member.
+    const client = new LibsqlClient(this.pendingCalls.trackSource(transactions), { intMode, close: async () => {} })
+
+    await transactions.exclusively(setupTimeLimit, async () => {
+      if (!this.isStopping) await this.setupClient.run(client, setup, client)
+    })
+  }
+
+  /** The time is counted in checks, so that a migration that blocks the event loop makes no call time out. */
+  private checkQuorum({ replicated }: Running): void {
+    if (replicated.ready) return this.gate.quorumSeen()
+
+    const { timeout = defaultTimeout() } = this.settings.member
+    this.gate.quorumMissed(quorumCheckPeriod, timeout, noQuorum)
+  }
+}
+
+async function closeMember({ replicated, transactions }: Running): Promise<void> {
+  await transactions.drain()
+  await replicated.close()
+}
+
+function setupError(cause: unknown): Error {
+  const isTooSlow = cause instanceof Rejected && cause.detail.code === 'too-slow'
+  const advice = isTooSlow ? '. Raise `setupTimeLimit`, unless it waits for a call that was made outside `setup`' : ''
+
+  const error = new Error(`setup failed: ${messageOf(cause)}${advice}`, { cause })
+  return Object.assign(error, { code: 'SYNOD_SETUP_FAILED' })
+}
+
+function haltError({ code, message, cause }: Halt): Error {
+  return Object.assign(new Error(`this member has stopped: ${message}`, { cause }), { code })
+}
+
+function noQuorum(): Rejected {
+  return new Rejected(
+    'the call timed out before `setup` had run: this member reaches no quorum (a new cluster needs all its members), ' +
+      'or has not caught up',
+    { code: 'no-leader' },
+  )
+}

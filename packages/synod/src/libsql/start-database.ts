@@ -1,0 +1,42 @@
+import { existsSync } from 'node:fs'
+import type { Logger } from '../core/index.ts'
+import { importOnce } from '../replicate/backup/import-once.ts'
+import type { Replicated } from '../replicate/index.ts'
+import { startReplicated } from '../replicate/start.ts'
+import type { SqlState } from '../sqlite/interactive/contract.ts'
+import { backupFromInteractiveDatabase } from '../sqlite/transfer/import-interactive.ts'
+import type { Settings } from './config.ts'
+
+/** Starts a client's member. If its directory is empty, it first imports the file in `url`. */
+export async function startDatabase(
+  { member, importedFile: file }: Settings,
+  log: Logger,
+): Promise<Replicated<SqlState, never, unknown>> {
+  if (file === undefined) return startReplicated(member)
+
+  const writeBackup = async (backup: string): Promise<string> => {
+    if (!existsSync(file)) throw missingFile(file, member.data)
+
+    log.info('importing the database', { file })
+    return backupFromInteractiveDatabase(file, backup)
+  }
+  const files = ['', '-wal', '-shm', '-journal'].map((suffix) => file + suffix)
+
+  const wasImported = await importOnce(member, { files, writeBackup })
+  if (wasImported) log.info('imported the database: the file is no longer used', { file })
+  else log.info('ignoring `url`, because the data directory already has a database', { file })
+
+  // The cluster's ID is a hash of the members and of the imported data.
+  const clusterMismatchAdvice =
+    'they have imported different data from `url`, or were started with different `members`. If the cluster is new, ' +
+    `stop all members, delete their data directories, and give each a copy of the same ${file}. If it has been ` +
+    `running, delete only ${member.data}, and add this member with \`addMember\` and \`join\``
+  return startReplicated(member, { clusterMismatchAdvice })
+}
+
+function missingFile(file: string, data: string): Error {
+  return new Error(
+    `url: ${file} does not exist, and ${data} has no database yet: correct the path, remove \`url\` to start with an ` +
+      'empty database, or set `join` if this member was added to a running cluster',
+  )
+}

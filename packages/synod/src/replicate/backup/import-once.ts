@@ -1,0 +1,85 @@
+/**
+ * Fills the empty data directory of a new member from a file, before the member's first start.
+ *
+ * The work is done in the subdirectory `.import`, which also marks the import as unfinished. The member's identity is
+ * written last. So a directory that has the mark but no identity holds only the remains of an interrupted import.
+ *
+ * @module
+ */
+import { existsSync } from 'node:fs'
+import { readdir, rm } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { createDirectory, hasMember, lockDirectory, syncDirectory } from '../../runtime/index.ts'
+import type { ReplicateOptions } from '../options.ts'
+import { readBackup } from './backup-file.ts'
+import { dataFilesIn, writeRestoredMember } from './restore.ts'
+
+export interface ImportSource {
+  /** The paths that the import reads. They may be inside the data directory. */
+  readonly files: readonly string[]
+  /** Writes a backup to `file`, and returns a hash of its data. Members form a cluster only if their hashes are equal. */
+  writeBackup(file: string): Promise<string>
+}
+
+/** Matches the names that `writeRestoredMember` creates before the identity. */
+const restoredFile = /^(?:restored|trial|snapshot-\d+-\d+|journal-\d+|peers|.+-aside)$/
+
+/** Returns false, and reads nothing from the source, if the directory already belongs to a member. */
+export async function importOnce<State, Command, Result, Piece, Effect>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+  source: ImportSource,
+): Promise<boolean> {
+  const { data } = options
+  const scratch = join(data, '.import')
+
+  createDirectory(data)
+  const lock = await lockDirectory(data)
+  try {
+    // A member that has run has the file `openings`. If it has lost its identity, its start reports that.
+    if (hasMember(data) || existsSync(join(data, 'openings'))) {
+      await rm(scratch, { recursive: true, force: true })
+      return false
+    }
+
+    if (existsSync(scratch)) await removeRemains(data, scratch)
+    await checkEmpty(data, source)
+
+    createDirectory(scratch)
+    try {
+      const file = join(scratch, 'backup')
+      const origin = await source.writeBackup(file)
+      const digest = await readBackup(file, () => undefined)
+      await writeRestoredMember(options, { file, digest, origin })
+    } catch (error) {
+      if (!hasMember(data)) await removeRemains(data, scratch)
+      throw error
+    }
+
+    await rm(scratch, { recursive: true })
+    return true
+  } finally {
+    lock.release()
+  }
+}
+
+async function removeRemains(data: string, scratch: string): Promise<void> {
+  const remains = (await readdir(data)).filter((name) => restoredFile.test(name))
+  for (const name of remains) await rm(join(data, name), { recursive: true })
+
+  // The mark must outlast the files that it explains.
+  syncDirectory(data)
+  await rm(scratch, { recursive: true })
+}
+
+async function checkEmpty(data: string, { files }: ImportSource): Promise<void> {
+  const sourcePaths = new Set(files.map((file) => resolve(file)))
+  // The member would overwrite a source that has the name of one of its own files.
+  const isOwnName = (name: string): boolean => name.startsWith('state.sqlite') || restoredFile.test(name)
+
+  const names = await dataFilesIn(data)
+  const obstacle = names.find((name) => isOwnName(name) || !sourcePaths.has(resolve(data, name)))
+  if (obstacle !== undefined)
+    throw new TypeError(
+      `data: ${data} contains ${obstacle}, but an import needs an empty directory: choose another one`,
+    )
+}
