@@ -97,6 +97,7 @@ export const platformModules: readonly string[] = [
   'grpc',
   'replicate',
   'sqlite',
+  'libsql',
   'replicate-campaign',
 ]
 

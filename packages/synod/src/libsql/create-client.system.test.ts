@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { clusterOf, column, open, runScript } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { singleMember, start, version1 } from '../../test/fixtures/sqlite/two-versions.ts'
+import { silent } from '../replicate/options.ts'
 import { lockDirectory } from '../runtime/index.ts'
 import { backupFromDirectory, restoreFromBackup } from './offline.ts'
 
@@ -60,7 +61,7 @@ test('a port that is in use is logged and fails the calls, although nobody await
   const { a } = await clusterOf('a')
   const server = createServer().listen(Number(a.members?.['a']?.split(':')[1]), '127.0.0.1')
   onTestFinished(async () => server[Symbol.asyncDispose]())
-  const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() }
+  const log = { ...silent, error: vi.fn<() => void>() }
 
   const client = open({ ...a, log })
 
@@ -83,7 +84,7 @@ test('a second client is refused while the first is open, and waits for one whos
 
 test('closing twice during the start fails the waiting calls, skips `setup`, and frees the directory', async () => {
   const data = folder()
-  const setup = vi.fn()
+  const setup = vi.fn<() => void>()
   const client = open({ data, setup })
   const waiting = client.execute(createTable).catch((error: unknown) => error)
 
@@ -96,7 +97,7 @@ test('closing twice during the start fails the waiting calls, skips `setup`, and
 })
 
 test('`reconnect` starts a closed client again, and leaves the member of an open one running', async () => {
-  const setup = vi.fn()
+  const setup = vi.fn<() => void>()
   const client = open({ data: folder(), setup })
   await client.batch([createTable, 'INSERT INTO t VALUES (1)'])
   const transaction = await client.transaction()

@@ -70,7 +70,9 @@ test('calls time out without a quorum, and succeed once it is there', async () =
   const client = open({ ...a, timeout: 300, setup: migrate })
 
   const outcome = client.execute('SELECT 1').catch((error: unknown) => error)
-  await expect.poll(async () => Promise.race([outcome, 'waiting'])).toMatchObject({ code: 'SQLITE_BUSY' })
+  await expect
+    .poll(async () => Promise.race([outcome, Promise.resolve('waiting')]))
+    .toMatchObject({ code: 'SQLITE_BUSY' })
   expect(await outcome).toMatchObject({ message: expect.stringContaining('no quorum') })
 
   open(b)

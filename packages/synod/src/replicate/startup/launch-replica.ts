@@ -35,13 +35,8 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
   settings: LaunchSettings,
   onHalt: (reason: Halt) => void,
 ): Promise<LaunchedMember<Replica>> {
-  const {
-    node,
-    data,
-    engine = defaultEngine,
-    electionTimeout = 1000,
-    timeout = defaultTimeout(options.commandTimeLimit),
-  } = options
+  const { node, data, engine = defaultEngine } = options
+  const { electionTimeout = 1000, timeout = defaultTimeout(options.commandTimeLimit) } = options
   const machineCode = new MachineCode(options.machine)
   // The callback `assemble` below creates the replica. `onHalt` and `release` may be called before it exists.
   let replica: Replica | undefined

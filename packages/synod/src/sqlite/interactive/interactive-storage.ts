@@ -23,7 +23,7 @@ export class InteractiveStorage
   implements Storage<SqlState, never, never>, DatabaseStorage, RecordingStorage
 {
   readonly state: SqlState
-  readonly writeRecorder: WriteRecorder & { beginChange(inputs: ChangeInputs, writes: Writes): SqlChange } = {
+  readonly writeRecorder: { beginChange(inputs: ChangeInputs, writes: Writes): SqlChange } & WriteRecorder = {
     openDraft: () => this.openDraft(),
     beginChange: (inputs, writes) => this.beginChange(inputs, writes),
     record: () => this.apply(),
