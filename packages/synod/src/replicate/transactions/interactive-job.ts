@@ -1,4 +1,4 @@
-import { Queue, Rejected } from '../../core/index.ts'
+import { present, Queue, Rejected } from '../../core/index.ts'
 import type { OpenChange, RunOperation, Speculation } from '../../machine/index.ts'
 import { withResolvers, type Resolvers } from '../../platform/with-resolvers.ts'
 import { settle, TransactionJob, type JobParts, type Settlement } from './job.ts'
@@ -32,6 +32,8 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   private readonly transcript = new Transcript<Change>()
   /** How the program has asked to end the transaction, and the promise that it has got. */
   private ending: { readonly isCommit: boolean; readonly done: Resolvers<void> } | undefined
+  /** What the first of the pending steps has thrown. The program learns of it once that is confirmed. */
+  private stepFailure: { readonly error: unknown } | undefined
   private aborted: { readonly reason: unknown } | undefined
   /** Whether the program has caused the abort, or has been told of it. */
   private isAbortSeen = false
@@ -52,7 +54,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   // What the program calls
 
   get isOpen(): boolean {
-    return this.ending === undefined && this.aborted === undefined
+    return this.isInteractive && this.aborted === undefined
   }
 
   perform<Result>(step: (change: Change) => Result): Promise<Result> {
@@ -73,7 +75,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
     if (this.isOpen) return this.requestEnd(false)
 
     // A program that has not learned of the abort may be about to act on results that were never confirmed.
-    const isUnconfirmed = this.ending === undefined && !this.isAbortSeen && this.transcript.length > 0
+    const isUnconfirmed = this.isInteractive && !this.isAbortSeen && this.transcript.length > 0
     if (isUnconfirmed) this.checkOpen()
   }
 
@@ -87,6 +89,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
 
   private checkOpen(): void {
     if (this.ending !== undefined) throw new Rejected('the transaction has ended', { code: 'aborted' })
+    if (this.aborted === undefined && this.stepFailure !== undefined) throw this.stepFailure.error
     if (this.aborted === undefined) return
 
     this.isAbortSeen = true
@@ -103,7 +106,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   // What the scheduler calls
 
   get isInteractive(): boolean {
-    return this.ending === undefined
+    return this.ending === undefined && this.stepFailure === undefined
   }
 
   get hasWork(): boolean {
@@ -116,10 +119,11 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
     const open = this.resume(speculation)
     if (open === undefined) return this.conflict(speculation)
 
-    for (let next = this.pending.shift(); next !== undefined; next = this.pending.shift()) this.take(next, open)
-    if (this.ending === undefined || this.aborted !== undefined) return undefined
+    while (this.pending.length > 0 && this.stepFailure === undefined) this.takeNextStep(open)
 
-    // Even a rollback is confirmed, because the program may act on what it has read.
+    // Even an error and a rollback are confirmed, because the program may act on what it has seen.
+    if (this.stepFailure !== undefined) return this.emptyAttempt(speculation, this.stepFailure)
+    if (this.ending === undefined) return undefined
     if (this.ending.isCommit) return this.commitAttempt(speculation, undefined)
     return this.emptyAttempt(speculation, { result: undefined })
   }
@@ -138,19 +142,21 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
     return open
   }
 
-  private take({ step, resolve, reject }: PendingStep<Change>, { change, writes }: OpenChange): void {
+  private takeNextStep({ change, writes }: OpenChange): void {
+    const { step, resolve } = present(this.pending.first, 'a step is pending')
     const sizeBefore = writes.size
     this.beginStep(this.transcript.length)
     const settlement = settle(() => step(change as Change))
 
     if ('error' in settlement) {
-      reject(settlement.error)
-      this.abort(settlement.error)
-      this.isAbortSeen = true
-    } else {
-      this.transcript.add(step, settlement.result, writes.size > sizeBefore)
-      resolve(settlement.result as never)
+      this.stepFailure = settlement
+      this.transcript.add((again) => errorTextOf(settle(() => step(again))), errorTextOf(settlement), false)
+      return
     }
+
+    this.pending.shift()
+    this.transcript.add(step, settlement.result, writes.size > sizeBefore)
+    resolve(settlement.result as never)
   }
 
   private conflict(speculation: Speculation): RunOperation | undefined {
@@ -167,11 +173,9 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   }
 
   /** Ends a transaction that has no attempt in flight. Its waiting and later calls get the reason. */
-  abort(reason: unknown): void {
+  abort(reason: Rejected): void {
     this.rejectCalls(reason)
-    this.fail(
-      reason instanceof Rejected ? reason : new Rejected('the transaction was rolled back', { code: 'aborted' }),
-    )
+    this.fail(reason)
   }
 
   private rejectCalls(reason: unknown): void {
@@ -185,9 +189,15 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   protected conclude(settlement: Settlement): void {
     if (!('error' in settlement)) return this.ending?.done.resolve()
 
-    // Nothing may hide that the outcome is unknown.
-    const reason = this.isInDoubt ? settlement.error : (this.aborted?.reason ?? settlement.error)
-    this.rejectCalls(reason)
-    this.ending?.done.reject(reason)
+    this.rejectCalls(settlement.error)
+
+    // A step's error has done what a rollback behind it asks for.
+    const isRolledBack = settlement === this.stepFailure && this.ending?.isCommit === false
+    if (isRolledBack) this.ending?.done.resolve()
+    else this.ending?.done.reject(settlement.error)
   }
+}
+
+function errorTextOf(settlement: Settlement): string | undefined {
+  return 'error' in settlement ? String(settlement.error) : undefined
 }

@@ -68,6 +68,11 @@ export abstract class TransactionJob {
     this.waitingSince = parts.now()
   }
 
+  /** Whether the job has ever run. */
+  get hasBegun(): boolean {
+    return this.time !== undefined
+  }
+
   /** Whether the job may keep the scheduler waiting for its program. */
   abstract get isInteractive(): boolean
 

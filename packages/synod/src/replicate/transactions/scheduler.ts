@@ -193,7 +193,7 @@ export class Scheduler {
     if (this.lock.isHeld && this.exclusiveLimit === undefined) this.passLockOn()
   }
 
-  /** Puts these jobs ahead of the waiting ones. They have had their turn, and so do not count against the quota. */
+  /** Puts these jobs ahead of the waiting ones. */
   private queueFirst(jobs: readonly TransactionJob[]): void {
     const waiting = new Queue<TransactionJob>()
     for (const job of [...jobs, ...this.waiting]) {
@@ -202,7 +202,6 @@ export class Scheduler {
     }
 
     this.waiting = waiting
-    if (this.quota !== undefined) this.quota += jobs.length
   }
 
   private reviewWaiting(now: number): void {
@@ -320,9 +319,12 @@ export class Scheduler {
 
   /** While others wait, a member serves only the jobs that were waiting when it got the lock. */
   private get mustPassLockOn(): boolean {
-    const isOver = this.quota !== undefined && (this.quota <= 0 || this.waiting.length === 0)
-    const isBetweenJobs = this.open === undefined && !this.chain.isBroken && this.exclusiveLimit === undefined
-    return isOver && isBetweenJobs && this.lock.isContended
+    if (this.quota === undefined || !this.lock.isContended) return false
+    if (this.open !== undefined || this.chain.isBroken || this.exclusiveLimit !== undefined) return false
+
+    // A job that must repeat its work does so first, because the next holder would change what it has read.
+    const job = this.next()
+    return job === undefined || (this.quota <= 0 && !job.hasBegun)
   }
 
   private reviewLock(now: number): void {

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import {
   add,
   begin,
@@ -126,6 +126,26 @@ describe('a transaction that has lost the lock', () => {
     })
   })
 
+  test('does not report the error of a step that would no longer throw it', async () => {
+    await withCounter({}, async (cluster) => {
+      const transaction = await begin(cluster.on('b'))
+      const link = replicaOf(cluster.replicas.replica('b')).local
+      const sendAccepted = link.sendAccepted.bind(link)
+      const delayed = vi.spyOn(link, 'sendAccepted').mockReturnValue(0)
+      const refusal = transaction.perform((change) => {
+        if (get(change) === 0) throw new Error('out of stock')
+      })
+      await cluster.replicas.sleep(1)
+
+      await intrude(cluster, add)
+      const [run] = delayed.mock.calls
+      delayed.mockRestore()
+      link.enter(() => run && sendAccepted(...run))
+
+      await expect(refusal).rejects.toMatchObject(rejected('conflict'))
+    })
+  })
+
   test.each(['commit', 'rollback'] as const)('fails at its %s if what it has read has changed', async (end) => {
     await withCounter({}, async (cluster) => {
       const transaction = await begin(cluster.on('b'))
@@ -136,6 +156,23 @@ describe('a transaction that has lost the lock', () => {
       await expect(transaction[end]()).rejects.toMatchObject(rejected('conflict'))
       expect(await cluster.on('b').read(count)).toBe(1)
     })
+  })
+})
+
+test('a step that throws ends its transaction, and the steps behind it never run', async () => {
+  await withCounter({}, async ({ on }) => {
+    const transaction = await begin(on('b'))
+    const error = new Error('refused')
+    const refuse = (): never => {
+      throw error
+    }
+
+    const calls = [set(1), refuse, set(2)].map((step) => transaction.perform(step))
+    const [, failed, behind, rollback] = await Promise.allSettled([...calls, transaction.rollback()])
+
+    expect([failed, behind]).toMatchObject([{ reason: error }, { reason: error }])
+    expect(rollback?.status).toBe('fulfilled')
+    expect(await on('b').read(count)).toBe(0)
   })
 })
 
