@@ -146,7 +146,8 @@ export default defineConfig({
   plugins: ['typescript', 'unicorn', 'oxc', 'import', 'promise', 'node', 'vitest'],
   categories: { correctness: 'error', suspicious: 'error', perf: 'error' },
   options: { typeAware: true },
-  ignorePatterns: ['**/testdata/**'],
+  // The types that the rules need in these two folders exist only after `npm run libraries`.
+  ignorePatterns: ['**/testdata/**', 'verify/libraries/manual/**', 'verify/libraries/scenarios/**'],
   rules: {
     'typescript/no-floating-promises': 'error',
     'typescript/no-misused-promises': 'error',

@@ -27,6 +27,6 @@ describe('the files of this project', () => {
   })
 })
 
-test('the lockfile names no registry', () => {
-  expect(registryAddresses(readFileSync(join(root, 'package-lock.json'), 'utf8'))).toEqual([])
+test.each(['package-lock.json', 'verify/libraries/package-lock.json'])('%s names no registry', (lockfile) => {
+  expect(registryAddresses(readFileSync(join(root, lockfile), 'utf8'))).toEqual([])
 })
