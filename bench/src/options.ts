@@ -68,3 +68,11 @@ export function positiveInteger(option: string, text: string): number {
     throw new WrongOption(`${option} is ${text}: expected a positive integer`)
   return number
 }
+
+/** Splits a list at its commas. Throws `WrongOption` if it has a name that is not among `known`. */
+export function someOf<Name extends string>(option: string, text: string, known: readonly Name[]): Name[] {
+  const names = text.split(',') as Name[]
+  const unknown = names.find((name) => !known.includes(name))
+  if (unknown !== undefined) throw new WrongOption(`${option} names ${unknown}: expected one of ${known.join(', ')}`)
+  return names
+}

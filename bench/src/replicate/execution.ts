@@ -3,37 +3,43 @@ import { join, resolve } from 'node:path'
 import { freePorts } from '../cluster.ts'
 import { table } from '../engines/tables.ts'
 import { conditions } from '../machine.ts'
-import { median } from '../median.ts'
-import { positive, positiveInteger, readOptions, runProgram, WrongOption } from '../options.ts'
+import { positive, positiveInteger, readOptions, runProgram, someOf, WrongOption } from '../options.ts'
 import { DelayingProxy } from '../regions/proxy.ts'
+import { formatMedian, measureInTurn, ratioWithRange } from '../rounds.ts'
 import { scratchFolder } from '../scratch-folder.ts'
-import type { MemberSettings, Task } from './execution-member.ts'
+import type { Measurement, MemberSettings, Task } from './execution-member.ts'
 import { askInTurn, forkMember, stopMembers } from './forked-members.ts'
 import { services, type Execution, type ServiceName } from './services.ts'
-import type { Timing } from './timed-calls.ts'
 
 const serviceNames = Object.keys(services) as ServiceName[]
+const loopbackRowNames = ['throughput', 'latency'] as const
+
+type LoopbackRowName = (typeof loopbackRowNames)[number]
 
 const usage = `Compares \`execution: 'leader'\` with execution on every member. Two clusters of three processes are loaded in turn.
 
   npm run bench -- execution [options]
 
   --only NAMES     some of ${serviceNames.join(',')} (default: all)
+  --rows NAMES     on loopback: throughput (64 callers, with the leader's CPU time), latency (one caller) (default: both)
   --rounds N       number of rounds for each of the two orders of starting the clusters (default 5)
   --seconds N      duration of each measurement on loopback (default 1)
+  --warm-up N      seconds of unmeasured load on each new cluster (default 6)
+  --profile FOLDER after each row, write a CPU profile of the member that has the callers, under the same load
   --round-trip MS  delay the connections between the members, and measure the latency at fixed rates for 4 s each
   --against FOLDER compare each way of execution with the same one in another clone, in which npm ci has run
 `
 
 const memberProgram = 'execution-member.ts'
 
-/** V8 needs some seconds of load to optimize the code of three members. */
-const warmUp = { callers: 64, seconds: 6 }
-
 interface Options {
   readonly only: readonly ServiceName[]
+  readonly rows: readonly LoopbackRowName[]
   readonly rounds: number
   readonly seconds: number
+  /** In seconds. V8 needs some seconds of load to optimize the code of three members. */
+  readonly warmUp: number
+  readonly profileFolder: string | undefined
   readonly roundTrip: number | undefined
   /** The member's program in the other clone. */
   readonly otherProgram: string | undefined
@@ -54,22 +60,28 @@ interface Pair {
 
 type SideName = 'own' | 'other'
 
+/** One load, from whose measurements the table gets one line for each of `figures`. */
 interface Row {
-  readonly title: string
+  readonly name: string
   readonly task: Task
-  readonly figureOf: (timing: Timing) => number
+  readonly figures: readonly Figure[]
+}
+
+interface Figure {
+  readonly title: string
+  readonly figureOf: (measurement: Measurement) => number
   readonly decimals: number
 }
 
-/** The figures of a row's rounds. */
+/** The measurements of a row's rounds. */
 interface Result {
   readonly row: Row
-  readonly own: number[]
-  readonly other: number[]
+  readonly own: Measurement[]
+  readonly other: Measurement[]
 }
 
 interface Cluster extends AsyncDisposable {
-  measure(task: Task): Promise<Timing>
+  measure(task: Task): Promise<Measurement>
 }
 
 /** Returns the exit code. */
@@ -80,22 +92,23 @@ export async function main(args: string[]): Promise<number> {
 function read(args: string[]): Options {
   const values = readOptions(args, {
     only: { type: 'string', default: serviceNames.join(',') },
+    rows: { type: 'string', default: loopbackRowNames.join(',') },
     rounds: { type: 'string', default: '5' },
     seconds: { type: 'string', default: '1' },
+    'warm-up': { type: 'string', default: '6' },
+    profile: { type: 'string' },
     'round-trip': { type: 'string' },
     against: { type: 'string' },
   })
 
-  const only = values.only.split(',')
-  const unknown = only.find((name) => !Object.hasOwn(services, name))
-  if (unknown !== undefined)
-    throw new WrongOption(`--only names ${unknown}: expected one of ${serviceNames.join(', ')}`)
-
   const roundTrip = values['round-trip']
   return {
-    only: only as ServiceName[],
+    only: someOf('--only', values.only, serviceNames),
+    rows: someOf('--rows', values.rows, loopbackRowNames),
     rounds: positiveInteger('--rounds', values.rounds),
     seconds: positive('--seconds', values.seconds),
+    warmUp: positive('--warm-up', values['warm-up']),
+    profileFolder: values.profile,
     roundTrip: roundTrip === undefined ? undefined : positive('--round-trip', roundTrip),
     otherProgram: values.against === undefined ? undefined : memberProgramIn(values.against),
   }
@@ -110,9 +123,10 @@ function memberProgramIn(clone: string): string {
   throw new WrongOption(`--against: ${missing} is missing: name a clone of 0.2.0 or later, and run npm ci in it`)
 }
 
-async function run({ only, rounds, seconds, roundTrip, otherProgram }: Options): Promise<number> {
+async function run(options: Options): Promise<number> {
+  const { only, roundTrip, otherProgram } = options
   const folder = scratchFolder()
-  const rows = roundTrip === undefined ? loopbackRows(seconds) : distantRows(roundTrip)
+  const rows = roundTrip === undefined ? loopbackRows(options) : distantRows(roundTrip)
   console.log(`${conditions(folder)}\n`)
 
   const lines: string[][] = []
@@ -120,14 +134,14 @@ async function run({ only, rounds, seconds, roundTrip, otherProgram }: Options):
     const results: Result[] = rows.map((row) => ({ row, own: [], other: [] }))
 
     // Even with equal code, the cluster that starts second tends to be faster. So each side starts first once.
-    await measurePair(pair, ['own', 'other'], results, { folder, rounds, roundTrip })
-    await measurePair(pair, ['other', 'own'], results, { folder, rounds, roundTrip })
+    await measurePair(pair, ['own', 'other'], results, folder, options)
+    await measurePair(pair, ['other', 'own'], results, folder, options)
 
-    for (const result of results) lines.push([`${pair.title}: ${result.row.title}`, ...summaryOf(result)])
+    for (const result of results) lines.push(...linesOf(pair, result))
   }
 
   const sides = otherProgram === undefined ? ['on the leader', 'on every member'] : ['this source', 'the other clone']
-  console.log(table(['', ...sides, 'ratio'], lines))
+  console.log(table(['', ...sides, 'ratio (range)'], lines))
   return 0
 }
 
@@ -142,21 +156,31 @@ function pairsOf(service: ServiceName, otherProgram: string | undefined): Pair[]
   })
 }
 
-function loopbackRows(seconds: number): Row[] {
-  return [
-    {
-      title: 'commands per second, 64 callers',
-      task: { role: 'leader', load: { callers: 64, seconds } },
-      figureOf: ({ perSecond }) => perSecond,
-      decimals: 0,
-    },
-    {
-      title: 'median latency of one caller, ms',
-      task: { role: 'leader', load: { callers: 1, seconds } },
-      figureOf: ({ latency }) => latency,
-      decimals: 2,
-    },
-  ]
+function loopbackRows({ rows, seconds, otherProgram }: Options): Row[] {
+  const throughput: Figure = {
+    title: 'commands per second, 64 callers',
+    figureOf: ({ perSecond }) => perSecond,
+    decimals: 0,
+  }
+  const leaderCpu: Figure = {
+    title: "commands per second of the leader's CPU time, 64 callers",
+    figureOf: ({ cpuUs = Number.NaN }) => 1_000_000 / cpuUs,
+    decimals: 0,
+  }
+  const medianLatency: Figure = {
+    title: 'median latency of one caller, ms',
+    figureOf: ({ latency }) => latency,
+    decimals: 2,
+  }
+
+  // The members of an older clone do not report their CPU time.
+  const underLoad = otherProgram === undefined ? [throughput, leaderCpu] : [throughput]
+
+  return rows.map((name) => {
+    const callers = name === 'throughput' ? 64 : 1
+    const figures = name === 'throughput' ? underLoad : [medianLatency]
+    return { name, task: { role: 'leader', load: { callers, seconds } }, figures }
+  })
 }
 
 function distantRows(roundTrip: number): Row[] {
@@ -165,22 +189,24 @@ function distantRows(roundTrip: number): Row[] {
   for (const role of ['leader', 'follower'] as const) {
     // A follower's command must first reach the leader, and its outcome must come back.
     const minimum = role === 'leader' ? roundTrip : 2 * roundTrip
-    const figureOf = ({ latency }: Timing): number => latency / minimum
+    const figureOf = ({ latency }: Measurement): number => latency / minimum
 
     for (const perSecond of [100, 1000]) {
       const title = `median latency at the ${role}, ${perSecond} per second, relative to ${minimum} ms`
-      rows.push({ title, task: { role, load: { perSecond } }, figureOf, decimals: 2 })
+      const figures = [{ title, figureOf, decimals: 2 }]
+      rows.push({ name: `${role}-${perSecond}`, task: { role, load: { perSecond } }, figures })
     }
   }
   return rows
 }
 
-/** Starts a new cluster for each side, in the given order, and adds their figures to `results`. */
+/** Starts a new cluster for each side, in the given order, and adds their measurements to `results`. */
 async function measurePair(
   pair: Pair,
   startOrder: readonly SideName[],
   results: readonly Result[],
-  { folder, rounds, roundTrip }: Pick<Options, 'rounds' | 'roundTrip'> & { readonly folder: string },
+  folder: string,
+  { rounds, warmUp, roundTrip, profileFolder }: Options,
 ): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const clusters: { readonly side: SideName; readonly cluster: Cluster }[] = []
@@ -189,23 +215,41 @@ async function measurePair(
     clusters.push({ side, cluster })
   }
 
-  for (const { cluster } of clusters) await cluster.measure({ role: 'leader', load: warmUp })
+  for (const { cluster } of clusters) await cluster.measure({ role: 'leader', load: { callers: 64, seconds: warmUp } })
 
   for (const result of results) {
-    const { task, figureOf } = result.row
+    const { name, task } = result.row
+    const sides = clusters.map(
+      ({ cluster }) =>
+        async () =>
+          cluster.measure(task),
+    )
 
-    for (let round = 0; round < rounds; round++) {
-      const order = round % 2 === 0 ? clusters : clusters.toReversed()
-      for (const { side, cluster } of order) result[side].push(figureOf(await cluster.measure(task)))
+    // Another number of callers takes other paths through the code, so the first round is not counted.
+    await measureInTurn(sides, 1)
+    const measurements = await measureInTurn(sides, rounds)
+    for (const [index, { side }] of clusters.entries()) result[side].push(...(measurements[index] ?? []))
+
+    if (profileFolder === undefined) continue
+    for (const { side, cluster } of clusters) {
+      // Only this source's members are certain to write profiles.
+      const { program, execution } = pair[side]
+      if (program !== memberProgram) continue
+
+      const profile = resolve(profileFolder, `${pair.service}-on-${execution}-${name}.cpuprofile`)
+      await cluster.measure({ ...task, profile })
     }
   }
 }
 
-/** Returns the median of each side, and the median of the rounds' ratios. */
-function summaryOf({ row, own, other }: Result): string[] {
-  const ratios = own.map((figure, round) => figure / (other[round] ?? NaN))
-  const medians = [own, other].map((figures) => median(figures).toFixed(row.decimals))
-  return [...medians, median(ratios).toFixed(2)]
+/** For each of the row's figures: its title, the median of each side, and the ratio. */
+function linesOf(pair: Pair, { row, own, other }: Result): string[][] {
+  return row.figures.map(({ title, figureOf, decimals }) => {
+    const ownFigures = own.map(figureOf)
+    const otherFigures = other.map(figureOf)
+    const medians = [formatMedian(ownFigures, decimals), formatMedian(otherFigures, decimals)]
+    return [`${pair.title}: ${title}`, ...medians, ratioWithRange(ownFigures, otherFigures)]
+  })
 }
 
 async function startCluster(
@@ -235,7 +279,7 @@ async function startCluster(
   stack.defer(async () => stopMembers(processes))
 
   return {
-    measure: async (task) => askInTurn(processes, task),
+    measure: async (task) => askInTurn<Measurement>(processes, task),
     [Symbol.asyncDispose]: async () => stack.disposeAsync(),
   }
 }

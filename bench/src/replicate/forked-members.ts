@@ -10,11 +10,11 @@ export async function forkMember(file: string, ...args: readonly string[]): Prom
 }
 
 /** Sends the task to one member after another, until one responds with something other than null. */
-export async function askInTurn(members: readonly Subprocess[], task: object): Promise<Timing> {
+export async function askInTurn<Response = Timing>(members: readonly Subprocess[], task: object): Promise<Response> {
   for (;;)
     for (const member of members) {
-      const timing = await member.ask<Timing | null>(task)
-      if (timing !== null) return timing
+      const response = await member.ask<Response | null>(task)
+      if (response !== null) return response
     }
 }
 

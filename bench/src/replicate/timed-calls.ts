@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { median } from '../median.ts'
 import type { LoadRequest } from './load.ts'
 
@@ -7,18 +8,33 @@ export interface Timing {
   readonly latency: number
 }
 
+export interface CountedTiming extends Timing {
+  readonly calls: number
+}
+
+export interface Callers extends LoadRequest {
+  /** How long a caller waits after each call. It does not count as latency. Default: no pause. */
+  readonly pauseMs?: number
+}
+
 /** Each caller makes its next call when the last one has returned. */
-export async function timeCalls({ callers, seconds }: LoadRequest, call: (caller: number) => unknown): Promise<Timing> {
+export async function timeCalls(
+  { callers, seconds, pauseMs = 0 }: Callers,
+  call: (caller: number) => unknown,
+): Promise<CountedTiming> {
   const latencies: number[] = []
   const began = performance.now()
+  const end = began + 1000 * seconds
+
   const loop = async (_: unknown, caller: number): Promise<void> => {
-    for (let now = began; now < began + 1000 * seconds;) {
-      const before = now
+    for (let before = began; before < end; before = performance.now()) {
       await call(caller)
-      now = performance.now()
-      latencies.push(now - before)
+      latencies.push(performance.now() - before)
+      if (pauseMs > 0) await sleep(pauseMs)
     }
   }
   await Promise.all(Array.from({ length: callers }, loop))
-  return { perSecond: (1000 * latencies.length) / (performance.now() - began), latency: median(latencies) }
+
+  const calls = latencies.length
+  return { calls, perSecond: (1000 * calls) / (performance.now() - began), latency: median(latencies) }
 }
