@@ -57,8 +57,16 @@ const benches: Readonly<Record<string, Bench>> = {
     run: async (options) => (await import('./replicate/sqlite.ts')).main(options),
   },
   execution: {
-    about: 'commands that run on the leader against commands that run on every member: throughput and latency',
+    about: 'commands that run on the leader against commands that run on every member: throughput, CPU, latency',
     run: async (options) => (await import('./replicate/execution.ts')).main(options),
+  },
+  libsql: {
+    about: 'transactions and inserts through synod/libsql against declared commands, and the time of a migration',
+    run: async (options) => (await import('./libsql/beside-commands.ts')).main(options),
+  },
+  postgres: {
+    about: 'synod/libsql against PostgreSQL with a synchronous standby: reads, inserts and transactions in Drizzle',
+    run: async (options) => (await import('./libsql/beside-postgres.ts')).main(options),
   },
   connect: {
     about: 'inserts per second and latency of connect(), against callers inside the leader',

@@ -1,0 +1,146 @@
+import { mkdtempSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import type { Subprocess } from '../../../scripts/subprocess.ts'
+import { freePorts } from '../cluster.ts'
+import { median } from '../median.ts'
+import { forkMember, stopMembers } from '../replicate/forked-members.ts'
+import type { Timing } from '../replicate/timed-calls.ts'
+import type { CallerSettings, Methods, Request } from './caller-process.ts'
+import type { WorkloadName } from './workloads.ts'
+
+export interface Load {
+  readonly workload: WorkloadName
+  readonly callers: number
+  /** The members in which the callers run. With `all`, they are divided evenly. */
+  readonly on: 'leader' | 'follower' | 'all'
+  readonly pauseMs?: number
+  /** The number of connections to PostgreSQL. */
+  readonly poolSize?: number
+}
+
+export interface Measurement extends Timing {
+  /** The CPU time of all the application's main threads for each call, in microseconds. */
+  readonly cpuUs: number
+}
+
+/** The application's processes: three Synod members, or one process that calls PostgreSQL. */
+export class Application implements AsyncDisposable {
+  private readonly processes: readonly Subprocess[]
+  /** The writes that callers have seen succeed. */
+  private readonly acknowledged = { events: 0, deposits: 0 }
+
+  static async onSynod(kind: 'client' | 'commands', folder: string): Promise<Application> {
+    const parent = mkdtempSync(join(folder, `${kind}-`))
+    const ports = await freePorts(3)
+    const members = Object.fromEntries(['a', 'b', 'c'].map((node, index) => [node, `127.0.0.1:${ports[index]}`]))
+
+    const placements = Object.entries(members).map(([node, listen]) => {
+      return { node, listen, members, data: join(parent, node) }
+    })
+    return new Application(await Promise.all(placements.map(async (placement) => fork({ kind, placement }))))
+  }
+
+  static async onPostgres(url: string, poolSizes: readonly number[]): Promise<Application> {
+    return new Application([await fork({ kind: 'postgres', url, poolSizes })])
+  }
+
+  private constructor(processes: readonly Subprocess[]) {
+    this.processes = processes
+  }
+
+  async measure({ on, ...load }: Load, seconds: number): Promise<Measurement> {
+    const { leader, followers } = await this.findRoles()
+    const loaded = { leader: [leader], follower: followers.slice(0, 1), all: [leader, ...followers] }[on]
+    const cpuBefore = await this.catchUp()
+
+    const timings = await Promise.all(
+      loaded.map(async (member, index) => {
+        const callers = Math.ceil((load.callers - index) / loaded.length)
+        return call(member, 'load', { ...load, callers, seconds })
+      }),
+    )
+    const cpuAfter = await this.catchUp()
+
+    const calls = total(timings.map((timing) => timing.calls))
+    if (load.workload === 'insert' || load.workload === 'bare-insert') this.acknowledged.events += calls
+    if (load.workload === 'deposit' || load.workload === 'hot-deposit') this.acknowledged.deposits += calls
+
+    // Members finish at different times, so the sum of their rates would be too high.
+    const longestSeconds = Math.max(...timings.map((timing) => timing.calls / timing.perSecond))
+    return {
+      perSecond: calls / longestSeconds,
+      latency: median(timings.map(({ latency }) => latency)),
+      cpuUs: (cpuAfter - cpuBefore) / calls,
+    }
+  }
+
+  /** Returns the milliseconds that the leader's caller waits for a migration that creates this many tables. */
+  async timeMigration(tables: number): Promise<number> {
+    const { leader } = await this.findRoles()
+    const took = await call(leader, 'timeMigration', tables)
+    await this.catchUp()
+    return took
+  }
+
+  /** Throws unless every process sees exactly the acknowledged writes, and no update of a balance was lost. */
+  async checkData(): Promise<void> {
+    const expected = { ...this.acknowledged, balance: this.acknowledged.deposits }
+
+    for (const member of this.processes) {
+      const found = await call(member, 'totals')
+      if (isDeepStrictEqual(found, expected)) continue
+      throw new Error(`the data does not add up: expected ${JSON.stringify(expected)}, found ${JSON.stringify(found)}`)
+    }
+  }
+
+  /** Writes a CPU profile of each process during `work`, to files such as `PREFIX-leader.cpuprofile`. */
+  async profile(prefix: string, work: () => Promise<unknown>): Promise<void> {
+    const { leader, followers } = await this.findRoles()
+    await call(leader, 'startProfile', `${prefix}-leader.cpuprofile`)
+    for (const [index, follower] of followers.entries())
+      await call(follower, 'startProfile', `${prefix}-follower${index + 1}.cpuprofile`)
+
+    await work()
+
+    for (const member of this.processes) await call(member, 'stopProfile')
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await stopMembers(this.processes)
+  }
+
+  /** Waits until every member has applied all writes. Returns the CPU time that their main threads have used. */
+  private async catchUp(): Promise<number> {
+    return total(await Promise.all(this.processes.map(async (member) => call(member, 'catchUp'))))
+  }
+
+  private async findRoles(): Promise<{ leader: Subprocess; followers: Subprocess[] }> {
+    for (;;) {
+      for (const member of this.processes) {
+        const leads = await call(member, 'leads')
+        if (leads) return { leader: member, followers: this.processes.filter((other) => other !== member) }
+      }
+      await sleep(50)
+    }
+  }
+}
+
+async function fork(settings: CallerSettings): Promise<Subprocess> {
+  return forkMember(join(import.meta.dirname, 'caller-process.ts'), JSON.stringify(settings))
+}
+
+type ResultOf<Name extends keyof Methods> = Awaited<ReturnType<Methods[Name]>>
+
+async function call<Name extends keyof Methods>(
+  member: Subprocess,
+  method: Name,
+  ...args: Parameters<Methods[Name]>
+): Promise<ResultOf<Name>> {
+  return member.ask<ResultOf<Name>>({ method, args } satisfies Request)
+}
+
+function total(numbers: readonly number[]): number {
+  return numbers.reduce((sum, number) => sum + number, 0)
+}

@@ -1,0 +1,76 @@
+import { startProfile, threadCpuUs } from '../cpu-profile.ts'
+import type { Placement } from '../replicate/services.ts'
+import { timeCalls, type Callers, type CountedTiming } from '../replicate/timed-calls.ts'
+import type { Database, WorkloadName } from './workloads.ts'
+
+// The application's process: a Synod member with its callers, or the callers of PostgreSQL.
+
+export type CallerSettings =
+  | { readonly kind: 'client' | 'commands'; readonly placement: Placement }
+  | { readonly kind: 'postgres'; readonly url: string; readonly poolSizes: readonly number[] }
+
+/** The parent calls one of `methods`, and gets its result as the next message. */
+export interface Request {
+  readonly method: keyof Methods
+  readonly args: readonly unknown[]
+}
+
+export type Methods = typeof methods
+
+/** Loads only the libraries of the chosen database. */
+async function open(settings: CallerSettings): Promise<Database> {
+  switch (settings.kind) {
+    case 'client':
+      return (await import('./client-database.ts')).openClient(settings.placement)
+    case 'commands':
+      return (await import('./commands-database.ts')).openCommands(settings.placement)
+    case 'postgres':
+      return (await import('./postgres-database.ts')).openPostgres(settings.url, settings.poolSizes)
+  }
+}
+
+const settings = JSON.parse(process.argv[2] ?? '') as CallerSettings
+const database = await open(settings)
+await database.catchUp()
+
+let stopProfile: (() => Promise<void>) | undefined
+
+const methods = {
+  leads: async () => database.leads(),
+  totals: async () => database.totals(),
+
+  /** Returns the CPU time of the main thread, once it has applied every acknowledged write. */
+  async catchUp(): Promise<number> {
+    await database.catchUp()
+    return threadCpuUs()
+  },
+
+  async load(load: Callers & { workload: WorkloadName; poolSize?: number }): Promise<CountedTiming> {
+    const call = database.workloads(load.poolSize)[load.workload]
+    if (call === undefined) throw new Error(`${settings.kind} has no workload ${load.workload}`)
+    return timeCalls(load, call)
+  },
+
+  async timeMigration(tables: number): Promise<number> {
+    if (database.timeMigration === undefined) throw new Error(`${settings.kind} has no migration`)
+    return database.timeMigration(tables)
+  },
+
+  async startProfile(file: string): Promise<void> {
+    stopProfile = await startProfile(file)
+  },
+
+  async stopProfile(): Promise<void> {
+    await stopProfile?.()
+  },
+}
+
+/** A failure is an unhandled rejection, which prints the error and ends this process and the benchmark. */
+async function respond({ method, args }: Request): Promise<void> {
+  const result: unknown = await Reflect.apply(methods[method], undefined, args)
+  process.send?.(result ?? null)
+}
+
+process.on('message', (request: Request) => void respond(request))
+process.on('disconnect', () => process.exit())
+process.send?.('ready')

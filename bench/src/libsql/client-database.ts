@@ -1,0 +1,65 @@
+import { drizzle } from 'drizzle-orm/libsql'
+import { createClient } from 'synod/libsql'
+import type { Placement } from '../replicate/services.ts'
+import { insertSql } from '../replicate/sqlite-table.ts'
+import {
+  drizzleWorkloads,
+  eventBody,
+  readTotals,
+  schemaScript,
+  sqliteTables,
+  type Database,
+  type Orm,
+} from './workloads.ts'
+
+type Client = ReturnType<typeof createClient>
+
+/** Starts a member with `synod/libsql`. */
+export async function openClient(placement: Placement): Promise<Database> {
+  const client = createClient({
+    ...placement,
+    async setup(setupClient) {
+      const isEmpty = (await countTables(setupClient, 'accounts')) === 0
+      if (isEmpty) await setupClient.executeMultiple(schemaScript('INTEGER'))
+    },
+  })
+  const member = await client.member
+
+  // A transaction has the only write lock, so it needs no lock on its rows.
+  const orm: Orm = { db: drizzle({ client }), tables: sqliteTables, forUpdate: (select) => select }
+  const workloads = {
+    ...drizzleWorkloads(orm),
+    'bare-insert': async () => client.execute({ sql: insertSql, args: [eventBody] }),
+  }
+
+  return {
+    leads: () => member.leads,
+    workloads: () => workloads,
+    catchUp: async () => client.execute('SELECT id FROM accounts WHERE id = 1'),
+    totals: async () => readTotals(orm),
+    timeMigration: async (tables) => timeMigration(client, tables),
+  }
+}
+
+async function timeMigration(client: Client, tables: number): Promise<number> {
+  const names = Array.from({ length: tables }, (_, index) => `migrated_${index}`)
+  const columns = 'id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, amount INTEGER, created_at TEXT'
+  const statements = names.map((name) => `CREATE TABLE ${name} (${columns})`)
+
+  // Drizzle's migrator makes this call.
+  const began = performance.now()
+  await client.migrate(statements)
+  const took = performance.now() - began
+
+  const created = await countTables(client, 'migrated_*')
+  if (created !== tables) throw new Error(`a migration of ${tables} tables has created ${created}`)
+
+  await client.migrate(names.map((name) => `DROP TABLE ${name}`))
+  return took
+}
+
+async function countTables(client: Pick<Client, 'execute'>, pattern: string): Promise<number> {
+  const sql = "SELECT name FROM sqlite_master WHERE type = 'table' AND name GLOB ?"
+  const { rows } = await client.execute({ sql, args: [pattern] })
+  return rows.length
+}

@@ -1,0 +1,105 @@
+import { count, eq, sum } from 'drizzle-orm'
+import { integer, sqliteTable, text, type BaseSQLiteDatabase } from 'drizzle-orm/sqlite-core'
+import { rowOf } from '../replicate/sqlite-table.ts'
+
+export const accountCount = 1000
+
+/** The text of each inserted event. */
+export const eventBody = rowOf(256)
+
+export const sqliteTables = {
+  accounts: sqliteTable('accounts', { id: integer().primaryKey(), balance: integer().notNull() }),
+  deposits: sqliteTable('deposits', {
+    id: integer().primaryKey(),
+    account: integer().notNull(),
+    balance: integer().notNull(),
+  }),
+  events: sqliteTable('events', { id: integer().primaryKey(), body: text().notNull() }),
+}
+
+export type Tables = typeof sqliteTables
+
+/** Creates the tables and the empty accounts. `generatedKey` is the dialect's type for a key that counts up. */
+export function schemaScript(generatedKey: string): string {
+  const accounts = Array.from({ length: accountCount }, (_, index) => `(${index + 1}, 0)`)
+  return `
+    CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL);
+    CREATE TABLE deposits (id ${generatedKey} PRIMARY KEY, account INTEGER NOT NULL, balance INTEGER NOT NULL);
+    CREATE TABLE events (id ${generatedKey} PRIMARY KEY, body TEXT NOT NULL);
+    INSERT INTO accounts VALUES ${accounts.join(', ')}`
+}
+
+/**
+ * - `read` selects one of the accounts by its key.
+ * - `insert` adds an event through Drizzle, and `bare-insert` does so with an SQL text.
+ * - `hot-deposit` is a transaction that reads the first account, increments its balance, and inserts a deposit.
+ * - `deposit` does the same with a random account.
+ */
+export type WorkloadName = 'read' | 'insert' | 'bare-insert' | 'hot-deposit' | 'deposit'
+
+export type Workloads = Partial<Record<WorkloadName, () => Promise<unknown>>>
+
+/** What the database contains. Each deposit adds 1 to `balance`, unless an update was lost. */
+export interface Totals {
+  readonly events: number
+  readonly deposits: number
+  readonly balance: number
+}
+
+/** A database as one process sees it. */
+export interface Database {
+  /** Whether this process is the leader. For PostgreSQL, it is true. */
+  leads(): boolean
+  /** `poolSize` matters only for PostgreSQL. */
+  workloads(poolSize: number | undefined): Workloads
+  /** Waits until this member has applied every acknowledged write. */
+  catchUp(): Promise<unknown>
+  totals(): Promise<Totals>
+  /** Returns the milliseconds of a migration that creates this many tables, and drops them again. */
+  timeMigration?(tables: number): Promise<number>
+}
+
+/** A Drizzle database with its tables. */
+export interface Orm {
+  readonly db: BaseSQLiteDatabase<'async', unknown>
+  readonly tables: Tables
+  /** Makes a `SELECT` in a transaction lock its rows, if the database needs that to prevent lost updates. */
+  readonly forUpdate: <Query>(select: Query) => Query
+}
+
+/** The application's code, which is the same for Synod and for PostgreSQL. */
+export function drizzleWorkloads({ db, tables: { accounts, deposits, events }, forUpdate }: Orm): Workloads {
+  async function read(id: number): Promise<void> {
+    const [account] = await db.select().from(accounts).where(eq(accounts.id, id))
+    if (account?.id !== id) throw new Error(`reading account ${id} returned ${JSON.stringify(account)}`)
+  }
+
+  async function deposit(id: number): Promise<unknown> {
+    return db.transaction(async (tx) => {
+      const [account] = await forUpdate(tx.select().from(accounts).where(eq(accounts.id, id)))
+      if (account === undefined) throw new Error(`account ${id} is missing`)
+
+      const balance = account.balance + 1
+      await tx.update(accounts).set({ balance }).where(eq(accounts.id, id))
+      return tx.insert(deposits).values({ account: id, balance }).returning()
+    })
+  }
+
+  return {
+    read: async () => read(randomAccount()),
+    insert: async () => db.insert(events).values({ body: eventBody }),
+    'hot-deposit': async () => deposit(1),
+    deposit: async () => deposit(randomAccount()),
+  }
+}
+
+export async function readTotals({ db, tables: { accounts, deposits, events } }: Orm): Promise<Totals> {
+  const [eventRows] = await db.select({ total: count() }).from(events)
+  const [depositRows] = await db.select({ total: count() }).from(deposits)
+  const [balances] = await db.select({ total: sum(accounts.balance) }).from(accounts)
+  return { events: Number(eventRows?.total), deposits: Number(depositRows?.total), balance: Number(balances?.total) }
+}
+
+function randomAccount(): number {
+  return 1 + Math.floor(Math.random() * accountCount)
+}
