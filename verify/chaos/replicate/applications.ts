@@ -119,8 +119,15 @@ export const applications: Readonly<Record<'list' | 'bank' | 'orders' | 'orders-
   ledger: startLedger,
 }
 
-export type ApplicationName = keyof typeof applications
+/** These applications run transactions instead of adding items, and have their own program, libsql-member.ts. */
+type LibsqlApplicationName = 'transactions' | 'hot-row'
+
+export type ApplicationName = keyof typeof applications | LibsqlApplicationName
+
+export function usesLibsql(name: string): name is LibsqlApplicationName {
+  return name === 'transactions' || name === 'hot-row'
+}
 
 export function isApplicationName(name: string): name is ApplicationName {
-  return Object.hasOwn(applications, name)
+  return Object.hasOwn(applications, name) || usesLibsql(name)
 }

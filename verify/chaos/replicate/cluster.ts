@@ -1,11 +1,12 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ReplicationEngine } from 'synod'
+import type { FinalState } from 'synod/internal/replicate-campaign'
 import { freePorts } from '../../../bench/src/cluster.ts'
 import { Subprocess } from '../../../scripts/subprocess.ts'
 import { Network } from '../proxy.ts'
 import type { ApplicationName } from './applications.ts'
-import type { Order, Report, Setup } from './member.ts'
+import type { Order, Report, Setup } from './parent.ts'
 
 export const names: readonly string[] = ['a', 'b', 'c']
 
@@ -13,11 +14,19 @@ const timeoutMs = 180_000
 
 export interface ClusterOptions {
   readonly folder: string
-  /** The bundle of member.ts. */
+  /** The bundle of member.ts or libsql-member.ts. */
   readonly program: string
   readonly seed: number
   readonly engine: ReplicationEngine
   readonly application: ApplicationName
+}
+
+/** The result of a run. */
+export interface Verdict {
+  /** The number of calls with each outcome, as text. */
+  readonly counts: readonly string[]
+  /** The violations. */
+  readonly found: readonly string[]
 }
 
 interface Running {
@@ -27,7 +36,7 @@ interface Running {
 }
 
 /**
- * The members of a `npm run chaos:replicate` run: three processes of member.ts behind a network that can be cut, and
+ * The members of a `npm run chaos:replicate` run: three processes behind a network that can be cut, and
  * everything that they have reported.
  */
 export class Cluster {
@@ -124,6 +133,18 @@ export class Cluster {
     return this.of('list').map(({ list }) => list)
   }
 
+  /** Like `lists`, for an application on `synod/libsql`. */
+  async states(): Promise<readonly FinalState[]> {
+    await this.order('stop', 'idle')
+    await this.order('list', 'state')
+    return this.of('state').map(({ state }) => state)
+  }
+
+  /** The number of commands or transactions that have succeeded. */
+  get successes(): number {
+    return this.of('acknowledged').length + this.of('call').filter(({ call }) => call.outcome === 'committed').length
+  }
+
   /** Returns all reports of one type, including those of processes that have since been killed. */
   of<Type extends Report['type']>(type: Type): Extract<Report, { type: Type }>[] {
     return this.reports.filter((report): report is Extract<Report, { type: Type }> => report.type === type)
@@ -142,8 +163,8 @@ export class Cluster {
 
   /** Waits until this many more commands are acknowledged. Throws if a process exits, or if it takes too long. */
   async progress(commands: number): Promise<void> {
-    const enough = this.of('acknowledged').length + commands
-    for (const deadline = performance.now() + timeoutMs; this.of('acknowledged').length < enough; await sleep(50)) {
+    const enough = this.successes + commands
+    for (const deadline = performance.now() + timeoutMs; this.successes < enough; await sleep(50)) {
       if (this.exits.length > 0) throw new Error(this.exits.join('; '))
       if (performance.now() > deadline) throw new Error(`fewer than ${commands} commands succeeded in ${timeoutMs} ms`)
     }

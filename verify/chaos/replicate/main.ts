@@ -6,8 +6,9 @@ import { choose, random, seeded } from 'synod/internal/core'
 import { exitOnSignals } from '../../../bench/src/cluster.ts'
 import { positive, readOptions, runProgram, positiveInteger, WrongOption } from '../../../bench/src/options.ts'
 import { currentBuild, programIn } from '../../released/builds.ts'
-import { isApplicationName } from './applications.ts'
-import { Cluster, names, type ClusterOptions } from './cluster.ts'
+import { isApplicationName, usesLibsql } from './applications.ts'
+import { Cluster, names, type ClusterOptions, type Verdict } from './cluster.ts'
+import { checkTransactions, killLeaders } from './transactions.ts'
 
 const usage = `Kills, freezes and partitions three processes that run an application with \`replicate\`, while each of them writes.
 Afterward, every acknowledged command must have been applied exactly once, and no rejected command at all.
@@ -20,6 +21,8 @@ Afterward, every acknowledged command must have been applied exactly once, and n
                     orders-on-all: its first schema, with commands that run on every member
                     jobs: the job queue, with clients, timers and a migration; a killed process's jobs are added again
                     ledger: \`execution: 'leader'\` on SQLite, with random commands and other code on each member
+                    transactions: the workload of \`synod simulate libsql\`, which must be strictly serializable
+                    hot-row: 48 callers increment one row in transactions, leaders are killed, and no call may fail
   --minutes N       how long the faults continue (default 1)
   --seed S          selects the faults and commands (default: the time)
   --engine E        raft (default) or multi-paxos
@@ -40,7 +43,9 @@ function read(args: string[]): Options {
   })
 
   if (!isApplicationName(application))
-    throw new WrongOption(`--application is ${application}: expected list, bank, orders, orders-on-all, jobs or ledger`)
+    throw new WrongOption(
+      `--application is ${application}: expected list, bank, orders, orders-on-all, jobs, ledger, transactions or hot-row`,
+    )
   if (engine !== 'raft' && engine !== 'multi-paxos')
     throw new WrongOption(`--engine is ${engine}: expected raft or multi-paxos`)
   return { application, minutes: positive('--minutes', minutes), seed: positiveInteger('--seed', seed), engine }
@@ -83,12 +88,12 @@ const faults: readonly (readonly [string, Fault])[] = [
   ],
 ]
 
-/** Without a minimum, a run on a busy machine would have few commands to check. */
-const commandsBetweenRounds = 400
-
 /** The kinds of faults take turns, so that even a short run has all of them. Returns a summary. */
 async function injectFaults(cluster: Cluster, { application, minutes, seed }: Options): Promise<string> {
   const rng = seeded(seed)
+  // Without a minimum, a run on a busy machine would have few commands to check. Transactions take longer, because some
+  // keep the others waiting until their time limit.
+  const commandsBetweenRounds = application === 'transactions' ? 100 : 400
   await cluster.progress(commandsBetweenRounds)
 
   const began = performance.now()
@@ -135,9 +140,17 @@ function violations(cluster: Cluster, lists: readonly (readonly string[])[]): st
   return found
 }
 
+async function checkItems(cluster: Cluster): Promise<Verdict> {
+  const found = violations(cluster, await cluster.lists())
+  const counts = (['acknowledged', 'unknown', 'rejected'] as const).map((type) => `${cluster.of(type).length} ${type}`)
+  return { counts, found }
+}
+
 async function run(options: Options): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), 'synod-chaos-'))
-  const program = await programIn(await currentBuild(), join(import.meta.dirname, 'member.ts'), folder)
+  const { application } = options
+  const source = join(import.meta.dirname, usesLibsql(application) ? 'libsql-member.ts' : 'member.ts')
+  const program = await programIn(await currentBuild(), source, folder)
   // The job queue reads its migrations from the folder of its code.
   cpSync(join(import.meta.dirname, '../../../examples/job-queue/drizzle'), join(dirname(program), 'drizzle'), {
     recursive: true,
@@ -148,14 +161,14 @@ async function run(options: Options): Promise<number> {
   process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
 
   try {
-    console.log(`${options.application} on ${options.engine}, seed ${options.seed}`)
+    console.log(`${application} on ${options.engine}, seed ${options.seed}`)
     await cluster.startAll()
-    const summary = await injectFaults(cluster, options)
-    const found = violations(cluster, await cluster.lists())
+    const isHotRow = application === 'hot-row'
+    const summary = isHotRow ? await killLeaders(cluster, options.minutes) : await injectFaults(cluster, options)
+    const { counts, found } = usesLibsql(application)
+      ? await checkTransactions(cluster, { mayFail: !isHotRow })
+      : await checkItems(cluster)
 
-    const counts = (['acknowledged', 'unknown', 'rejected'] as const).map(
-      (type) => `${cluster.of(type).length} ${type}`,
-    )
     console.log(`${counts.join(', ')}; ${summary}`)
     console.log(found.length === 0 ? 'no violation' : found.slice(0, 20).join('\n'))
     return found.length === 0 ? 0 : 1

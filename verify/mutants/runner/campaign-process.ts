@@ -48,6 +48,7 @@ function isWanted({ check, message }: NonNullable<Violation>): boolean {
 async function loadCampaign(): Promise<Play> {
   if (job.campaign === 'server') return loadServer()
   if (job.campaign === 'replicate') return loadReplicate()
+  if (job.campaign === 'libsql') return loadLibsql()
   return loadProtocol()
 }
 
@@ -56,6 +57,15 @@ async function loadReplicate(): Promise<Play> {
 
   return async (seed) => {
     const { failure } = await runPlan(planOf(seed))
+    return failure && { check: failure.check, message: failure.details }
+  }
+}
+
+async function loadLibsql(): Promise<Play> {
+  const { libsqlPlanOf, runLibsqlPlan } = await import('synod/internal/replicate-campaign')
+
+  return async (seed) => {
+    const { failure } = await runLibsqlPlan(libsqlPlanOf(seed))
     return failure && { check: failure.check, message: failure.details }
   }
 }

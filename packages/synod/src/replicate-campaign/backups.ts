@@ -2,7 +2,6 @@ import { crc32, messageOf, present, type Halt } from '../core/index.ts'
 import { MachineCode, ReplicatedMachine } from '../machine/index.ts'
 import type { WriteBackup } from '../replicate/backup/live-backup.ts'
 import { Violation } from './guarantees.ts'
-import type { LedgerMachine } from './ledger-machines.ts'
 
 /** Keeps the members' backups in memory, in place of files. */
 export class Backups {
@@ -23,7 +22,7 @@ export class Backups {
   }
 
   /** Loads a backup as a restore does, and calls `inspect` with its state. Throws a `Violation` if it cannot be loaded. */
-  restore(file: string, code: LedgerMachine, inspect: (state: unknown) => void): void {
+  restore(file: string, code: ConstructorParameters<typeof MachineCode>[0], inspect: (state: unknown) => void): void {
     const chunks = present(this.files.get(file), 'the backup was written')
     const options = { directory: undefined, isByzantine: false, checksum: crc32 }
     const machine = new ReplicatedMachine({ code: new MachineCode(code), options, halt, enter: (call) => call() })

@@ -38,11 +38,11 @@ export const coverageGoals = [
 export type CoverageGoal = (typeof coverageGoals)[number]
 
 /** Ends a run that has broken a guarantee. */
-export class Violation extends Error {
+export class Violation<Name extends string = Guarantee> extends Error {
   override readonly name = 'Violation'
-  readonly guarantee: Guarantee
+  readonly guarantee: Name
 
-  constructor(guarantee: Guarantee, details: string) {
+  constructor(guarantee: Name, details: string) {
     super(details)
     this.guarantee = guarantee
   }

@@ -1,8 +1,19 @@
 /**
- * The campaign of `synod simulate replicate`.
+ * The campaigns of `synod simulate replicate` and `synod simulate libsql`, and the parts of the latter that the chaos
+ * run shares.
  *
  * @module
  */
-export { coverageGoals, guarantees } from './guarantees.ts'
+export { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
+export { Checks } from './checks.ts'
+export { coverageGoals, guarantees, Violation } from './guarantees.ts'
+export type { Caller } from './libsql/caller.ts'
+export { libsqlCoverageGoals, libsqlGuarantees } from './libsql/guarantees.ts'
+export { checkHistory, type Call } from './libsql/history.ts'
+export { createSchema, type FinalState } from './libsql/ledger.ts'
+export { readFinalState } from './libsql/lone-calls.ts'
+export { libsqlPlanOf, libsqlPlanText } from './libsql/plan.ts'
+export { runLibsqlPlan } from './libsql/run.ts'
+export { callOnce, mixes } from './libsql/workload.ts'
 export { planOf, planText } from './plan.ts'
-export { runPlan } from './run.ts'
+export { runPlan, type Run } from './run.ts'

@@ -1,4 +1,4 @@
-import { ignoreFailure, pause, type Trial } from './trial.ts'
+import { ignoreFailure, pause, type AnyReplicas, type Trial } from './trial.ts'
 
 const joiningName = 'new'
 const steadyReads = 8
@@ -84,7 +84,7 @@ function deploy(trial: Trial, member: string, round: number): void {
 }
 
 /** Half the time the leader hands over. Otherwise it crashes or closes, and restarts later. */
-async function changeLeader(trial: Trial): Promise<void> {
+export async function changeLeader(trial: Pick<Trial, 'noteFault'> & { replicas: AnyReplicas }): Promise<void> {
   const { replicas } = trial
   const leader = replicas.members.find((member) => replicas.replica(member).leads)
   if (leader === undefined) return

@@ -19,7 +19,7 @@ export interface Plan {
 }
 
 /** A Byzantine engine cannot run commands on the leader. */
-const engines = engineNames.filter((name) => !faultModels[name].isByzantine)
+export const engines: readonly EngineName[] = engineNames.filter((name) => !faultModels[name].isByzantine)
 
 const changeTexts: Readonly<Record<Plan['change'], string>> = {
   code: 'each deployment brings other code',

@@ -3,19 +3,20 @@ import { SimulatedReplicas } from '../testing/replicas/simulated-replicas.ts'
 import { Backups } from './backups.ts'
 import { Builds, commandTimeLimit } from './builds.ts'
 import { Checks } from './checks.ts'
-import { Violation } from './guarantees.ts'
+import { Violation, type CoverageGoal, type Guarantee } from './guarantees.ts'
 import type { Entry } from './ledger-commands.ts'
 import { LedgerHistory } from './ledger-history.ts'
 import type { Plan } from './plan.ts'
 import { playScenario } from './scenario.ts'
+import { Timeline } from './timeline.ts'
 import type { Replicas } from './trial.ts'
 
 /** The result of one seed. */
-export interface Run {
+export interface Run<Name extends string = Guarantee, Goal extends string = CoverageGoal> {
   /** The simulated time in milliseconds. */
   readonly duration: number
   readonly faults: number
-  readonly checks: Checks
+  readonly checks: Checks<Name, Goal>
   /** The faults, the deployments and the members' warnings, one on each line. */
   readonly timeline: readonly string[]
   /** Undefined if the run has passed. */
@@ -28,7 +29,7 @@ export interface Failure {
   readonly details: string
 }
 
-const memberNames = ['a', 'b', 'c', 'd', 'e']
+export const memberNames: readonly string[] = ['a', 'b', 'c', 'd', 'e']
 
 /** Runs a plan. It never yields to the event loop, so it calls `beat` now and then, to show that it does not hang. */
 export async function runPlan(plan: Plan, beat?: () => void): Promise<Run> {
@@ -36,18 +37,7 @@ export async function runPlan(plan: Plan, beat?: () => void): Promise<Run> {
   const history = new LedgerHistory(checks)
   const builds = new Builds(plan, checks, (milliseconds) => replicas.block(milliseconds))
   const backups = new Backups()
-  const timeline: string[] = []
-  let faults = 0
-
-  const note = (member: string, what: string): void => {
-    const seconds = (replicas.now / 1000).toFixed(3)
-    timeline.push(`${seconds.padStart(8)} s  ${member}  ${what}`)
-    beat?.()
-  }
-  const noteFault = (member: string, what: string): void => {
-    faults++
-    note(member, what)
-  }
+  const timeline = new Timeline(() => replicas.now, beat)
 
   const replicas: Replicas = new SimulatedReplicas(
     {
@@ -58,22 +48,31 @@ export async function runPlan(plan: Plan, beat?: () => void): Promise<Run> {
       keepsLog: plan.keepsLog,
       writeBackup: backups.write,
       perform: (effect: Entry, { id }) => history.performed(id, effect),
-      observer: { disturbed: noteFault, warned: note },
+      observer: { disturbed: timeline.noteFault, warned: timeline.note },
     },
     plan.seed,
   )
-  const trial = { plan, replicas, backups, builds, history, checks, noteFault }
+  const trial = { plan, replicas, backups, builds, history, checks, noteFault: timeline.noteFault }
 
-  let failure: Failure | undefined
-  try {
-    await replicas.play(async () => playScenario(trial))
-  } catch (error) {
-    failure = failureOf(error, replicas)
-  }
-  return { duration: replicas.now, faults, checks, timeline, failure }
+  return { ...(await playToEnd(replicas, timeline, async () => playScenario(trial))), checks }
 }
 
-function failureOf(error: unknown, { fault }: Replicas): Failure {
+/** Plays a scenario until it has passed or failed. */
+export async function playToEnd(
+  replicas: Pick<Replicas, 'now' | 'fault'> & { play(scenario: () => Promise<void>): Promise<void> },
+  timeline: Timeline,
+  scenario: () => Promise<void>,
+): Promise<Omit<Run, 'checks'>> {
+  let failure: Failure | undefined
+  try {
+    await replicas.play(scenario)
+  } catch (error) {
+    failure = failureOf(error, replicas.fault)
+  }
+  return { duration: replicas.now, faults: timeline.faults, timeline: timeline.lines, failure }
+}
+
+function failureOf(error: unknown, fault: string | undefined): Failure {
   // The simulator itself notices a member that stops, and a storage that fails to undo or to repeat a command.
   if (fault !== undefined)
     return failureOfViolation(new Violation('all members keep running, with the same state', fault))
@@ -83,6 +82,6 @@ function failureOf(error: unknown, { fault }: Replicas): Failure {
   return { check: error.message, details: error.stack ?? '' }
 }
 
-function failureOfViolation({ guarantee, message }: Violation): Failure {
+function failureOfViolation({ guarantee, message }: Violation<string>): Failure {
   return { check: guarantee, details: message }
 }

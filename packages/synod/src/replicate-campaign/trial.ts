@@ -9,6 +9,11 @@ import type { Plan } from './plan.ts'
 
 export type Replicas = SimulatedReplicas<unknown, unknown, unknown, unknown, Entry>
 
+/** What an operator can do with a cluster, whatever it replicates. */
+export interface AnyReplicas extends Pick<Replicas, 'members' | 'choose' | 'sleep' | 'crash' | 'start'> {
+  replica(member: string): Pick<ReturnType<Replicas['replica']>, 'leads' | 'transferLeadership' | 'close'>
+}
+
 /** One seed's run. Its operator, callers and observers share this object. */
 export interface Trial {
   readonly plan: Plan
@@ -22,7 +27,7 @@ export interface Trial {
 }
 
 /** Waits for a random time. */
-export async function pause({ replicas }: Trial, millisecondsMax: number): Promise<void> {
+export async function pause({ replicas }: { replicas: AnyReplicas }, millisecondsMax: number): Promise<void> {
   await replicas.sleep(1 + replicas.choose(millisecondsMax))
 }
 

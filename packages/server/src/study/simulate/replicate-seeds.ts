@@ -1,21 +1,57 @@
-import { coverageGoals, guarantees, planOf, planText, runPlan } from 'synod/internal/replicate-campaign'
+import {
+  coverageGoals,
+  guarantees,
+  libsqlCoverageGoals,
+  libsqlGuarantees,
+  libsqlPlanOf,
+  libsqlPlanText,
+  planOf,
+  planText,
+  runLibsqlPlan,
+  runPlan,
+  type Run,
+} from 'synod/internal/replicate-campaign'
 import { invocation } from '../../base/shell.ts'
-import type { SystemRun, SystemTask } from './systems.ts'
+import type { System, SystemRun, SystemTask } from './systems.ts'
+
+/** What a report says besides the result of the run. */
+interface Description {
+  readonly system: System
+  readonly plan: string
+  readonly coverageGoals: readonly string[]
+  readonly guarantees: readonly string[]
+}
 
 /** Runs one seed of `synod simulate replicate`. */
-export async function simulateReplicateSeed({ seed, withTimeline }: SystemTask, beat: () => void): Promise<SystemRun> {
-  const plan = planOf(seed)
-  const { duration, faults, checks, timeline, failure } = await runPlan(plan, beat)
+export async function simulateReplicateSeed(task: SystemTask, beat: () => void): Promise<SystemRun> {
+  const plan = planOf(task.seed)
+  const run = await runPlan(plan, beat)
+  return reportOf(task, run, { system: 'replicate', plan: planText(plan), coverageGoals, guarantees })
+}
 
-  const story = [`Seed ${seed}: ${planText(plan)}`, ...timeline].join('\n')
-  const replay = `Replay it with ${invocation()} simulate replicate --seed ${seed}`
+/** Runs one seed of `synod simulate libsql`. */
+export async function simulateLibsqlSeed(task: SystemTask, beat: () => void): Promise<SystemRun> {
+  const plan = libsqlPlanOf(task.seed)
+  const run = await runLibsqlPlan(plan, beat)
+
+  const lists = { coverageGoals: libsqlCoverageGoals, guarantees: libsqlGuarantees }
+  return reportOf(task, run, { system: 'libsql', plan: libsqlPlanText(plan), ...lists })
+}
+
+function reportOf(
+  { seed, withTimeline }: SystemTask,
+  { duration, faults, checks, timeline, failure }: Run<string, string>,
+  description: Description,
+): SystemRun {
+  const story = [`Seed ${seed}: ${description.plan}`, ...timeline].join('\n')
+  const replay = `Replay it with ${invocation()} simulate ${description.system} --seed ${seed}`
   const report = failure && [story, '', `Seed ${seed} failed: ${failure.check}`, failure.details, '', replay].join('\n')
 
   return {
     duration,
     faults,
-    checks: new Map(coverageGoals.map((goal) => [goal, checks.counts.get(goal) ?? 0])),
-    inForce: new Map(guarantees.map((name) => [name, checks.inForce.has(name)])),
+    checks: new Map(description.coverageGoals.map((goal) => [goal, checks.counts.get(goal) ?? 0])),
+    inForce: new Map(description.guarantees.map((name) => [name, checks.inForce.has(name)])),
     timeline: withTimeline && failure === undefined ? story : undefined,
     violation: report,
   }

@@ -23,6 +23,7 @@ async function load(system: System, beat: () => void): Promise<SimulateSeed> {
     return prepareServerSeeds(beat)
   }
 
-  const { simulateReplicateSeed } = await import('./replicate-seeds.ts')
-  return async (task) => simulateReplicateSeed(task, beat)
+  const { simulateLibsqlSeed, simulateReplicateSeed } = await import('./replicate-seeds.ts')
+  const simulateSeed = system === 'libsql' ? simulateLibsqlSeed : simulateReplicateSeed
+  return async (task) => simulateSeed(task, beat)
 }

@@ -49,8 +49,8 @@ interface ThreadOptions {
 }
 
 /**
- * `synod simulate server` and `replicate`: runs a system's real code in a simulated world, once for each seed in the
- * range. Prints the totals and the first failure, and returns the exit code. Throws `UsageError`.
+ * `synod simulate server`, `replicate` and `libsql`: runs a system's real code in a simulated world, once for each seed
+ * in the range. Prints the totals and the first failure, and returns the exit code. Throws `UsageError`.
  */
 export async function simulateSystem(
   system: System,
@@ -63,6 +63,8 @@ export async function simulateSystem(
     const advice = unsupported === 'artefact' ? '. Replay a run with --seed' : ''
     throw new UsageError(`--${unsupported} cannot be used with ${system}${advice}`)
   }
+
+  if (system === 'libsql') await requireSqlite()
 
   const showsTimeline = seedRange.seeds === 1 && options.json !== true && options.quiet !== true
   const totals = new Totals()
@@ -94,6 +96,12 @@ export async function simulateSystem(
   report(system, options, seedRange, { totals, finding, interrupted: interruption.happened })
   if (finding !== undefined) return exitCodes.failed
   return interruption.happened ? exitCodes.interrupted : exitCodes.ok
+}
+
+async function requireSqlite(): Promise<void> {
+  const { hasNodeSqlite } = await import('synod/internal/replicate-campaign')
+  if (!hasNodeSqlite())
+    throw new UsageError(`libsql needs Node.js 24.12 or later with node:sqlite, but this is Node.js ${process.version}`)
 }
 
 interface SystemResult {

@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest'
+import { testSeed } from '../../../../../scripts/seed.ts'
+import { libsqlGuarantees } from './guarantees.ts'
+import { ampleTimeLimit, libsqlPlanOf, type LibsqlPlan } from './plan.ts'
+import { runLibsqlPlan } from './run.ts'
+
+// Goal: transactions are strictly serializable through faults, and succeed without them.
+// Method: run the campaign of `synod simulate libsql`, from seeds that change with every commit.
+
+/** Returns the first plan with this time limit from the test's seed on, so that the command can repeat it by its seed. */
+function freshPlan(timeLimit: number): LibsqlPlan {
+  for (let seed = testSeed(); ; seed++) {
+    const plan = libsqlPlanOf(seed)
+    if (plan.timeLimit === timeLimit && plan.members === 3 && plan.mix === 'all') return plan
+  }
+}
+
+test('a fresh seed with an ample time limit makes every check, and passes it', async () => {
+  const plan = freshPlan(ampleTimeLimit)
+
+  const { failure, checks } = await runLibsqlPlan(plan)
+
+  expect(failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
+  expect(checks.inForce).toEqual(new Set(libsqlGuarantees))
+})
+
+test('a fresh seed with a short time limit violates no guarantee', async () => {
+  const plan = freshPlan(30)
+
+  const { failure, checks } = await runLibsqlPlan(plan)
+
+  expect(failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
+  expect(checks.counts.get('calls that were committed')).toBeGreaterThan(0)
+})

@@ -1,0 +1,37 @@
+/** The guarantees that `synod simulate libsql` checks. A failed run names one of them. */
+export const libsqlGuarantees = [
+  'a transaction is applied to the state that it saw',
+  'a transaction is applied at most once',
+  'an acknowledged transaction is applied',
+  'a rejected or rolled back transaction leaves no trace',
+  'reads, rollbacks and errors come from a committed state',
+  'calls see everything that was seen before',
+  'a read sees the earlier writes of its client',
+  'a backup restores the state that it was taken from',
+  'all members keep running, with the same state',
+  'without faults, no call fails',
+  'calls on the other members survive a crash',
+  'no reader waits for an open transaction',
+] as const
+
+export type LibsqlGuarantee = (typeof libsqlGuarantees)[number]
+
+/** Situations that some runs should reach. */
+export const libsqlCoverageGoals = [
+  'backups that were restored',
+  'calls that were committed',
+  'calls that were rejected',
+  'calls with an unknown outcome',
+  'calls with an unknown outcome that were applied',
+  'crashes of a leader that no other call noticed',
+  'crashes of a lock holder that no other call noticed',
+  'errors that were confirmed',
+  'reads',
+  'reads that were local',
+  'rollbacks and read-only transactions that were confirmed',
+  'schema changes',
+  'transactions that a conflict aborted',
+  'transactions that reached the time limit',
+] as const
+
+export type LibsqlCoverageGoal = (typeof libsqlCoverageGoals)[number]

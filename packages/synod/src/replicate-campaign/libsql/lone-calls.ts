@@ -1,0 +1,64 @@
+/**
+ * The programs that make one call outside a transaction.
+ *
+ * @module
+ */
+import { present } from '../../core/index.ts'
+import { expectError, recordCall, type Attempt, type Caller } from './caller.ts'
+import type { Call, Outcome } from './history.ts'
+import { append, failWithState, observationInMessage, observationsOf, rebuild, selectState } from './ledger.ts'
+import { selectEntries, type Entry, type FinalState } from './ledger.ts'
+
+const incrementCounter = 'UPDATE counter SET value = value + 1'
+
+/** A read has its own entrance, because its record says which writes it must see. */
+export async function recordRead(caller: Caller, label: Pick<Call, 'id' | 'follows'>): Promise<Call> {
+  return recordCall(caller, { ...label, kind: 'read', isLocal: caller.readsLocally }, async ({ before }) => {
+    before.push(...observationsOf(await caller.client.execute(selectState)))
+    return 'confirmed'
+  })
+}
+
+/** The batch has a write that changes nothing, so that even a client with local reads gets the latest state. */
+export async function readFinalState(client: Caller['client']): Promise<FinalState> {
+  const results = await client.batch([selectEntries, selectState, 'UPDATE counter SET value = value'], 'write')
+
+  const [ledger = [], summary = []] = results.map((result) => observationsOf(result))
+  return { ledger: ledger as Entry[], summary }
+}
+
+export async function write({ caller, id, after }: Attempt): Promise<Outcome> {
+  const result = await caller.client.execute(append, [id, 'append'])
+  after.push(...observationsOf(result))
+  return 'committed'
+}
+
+export async function batch({ caller, id, before, after }: Attempt): Promise<Outcome> {
+  const statements = [selectState, incrementCounter, { sql: append, args: [id, 'increment'] }, selectState]
+  const [first, ...later] = await caller.client.batch(statements, 'write')
+
+  before.push(...observationsOf(present(first, 'each statement has a result')))
+  after.push(...later.flatMap((result) => observationsOf(result)))
+  return 'committed'
+}
+
+export async function migrate({ caller, id, after }: Attempt): Promise<Outcome> {
+  const results = await caller.client.migrate([...rebuild, { sql: append, args: [id, 'rebuild'] }, selectState])
+  after.push(...results.flatMap((result) => observationsOf(result)))
+  return 'committed'
+}
+
+export async function failingWrite({ caller, before }: Attempt): Promise<Outcome> {
+  return confirmError(caller.client.execute(failWithState), before)
+}
+
+/** The error must undo the write that precedes it. */
+export async function failingBatch({ caller, before }: Attempt): Promise<Outcome> {
+  return confirmError(caller.client.batch([incrementCounter, failWithState], 'write'), before)
+}
+
+async function confirmError(call: Promise<unknown>, before: Attempt['before']): Promise<Outcome> {
+  const message = await expectError(call, 'SQLITE_ERROR')
+  before.push(present(observationInMessage(message), `the error "${message}" names a state`))
+  return 'confirmed'
+}

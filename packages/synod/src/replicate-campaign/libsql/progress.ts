@@ -1,0 +1,114 @@
+/**
+ * The checks that calls succeed. They run after the random faults.
+ *
+ * @module
+ */
+import { pause } from '../trial.ts'
+import { chooseFrom, recordCall } from './caller.ts'
+import type { LibsqlGuarantee } from './guarantees.ts'
+import type { Call } from './history.ts'
+import { recordRead } from './lone-calls.ts'
+import { ampleTimeLimit } from './plan.ts'
+import { commit, inTransaction, readAndWrite } from './transactions.ts'
+import type { LibsqlTrial } from './trial.ts'
+import { mixes, overdueKinds } from './workload.ts'
+
+/** Long enough for an election, and for the leader to take the lock from a member that is gone. */
+const outageMs = 2 * ampleTimeLimit
+
+export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<void>): Promise<void> {
+  const { plan, replicas } = trial
+  const guarantee = 'without faults, no call fails'
+
+  // A short time limit aborts transactions, but lone calls do not depend on it.
+  demandSuccess(trial, guarantee, await trial.underLoad(mixes.lone, async () => replicas.sleep(500)))
+  if (plan.timeLimit < ampleTimeLimit) return
+
+  demandSuccess(trial, guarantee, await trial.underLoad(mixes.all, async () => replicas.sleep(1500)))
+  await readBesideTransaction(trial, backUp)
+
+  await surviveCrash(trial, async () => crashLeader(trial))
+  trial.checks.count('crashes of a leader that no other call noticed')
+
+  await surviveCrash(trial, async () => crashHolder(trial))
+  trial.checks.count('crashes of a lock holder that no other call noticed')
+}
+
+function demandSuccess({ checks }: LibsqlTrial, guarantee: LibsqlGuarantee, calls: readonly Call[]): void {
+  const hasFailed = ({ kind, outcome }: Call): boolean =>
+    outcome === 'unknown' || (outcome === 'rejected' && !overdueKinds.includes(kind))
+
+  const failed = calls.find(hasFailed)
+  checks.demand(guarantee, failed === undefined, () => JSON.stringify(failed))
+}
+
+/** A transaction awaits a read on every member. If one of them waits for it in turn, it reaches its time limit. */
+async function readBesideTransaction(trial: LibsqlTrial, backUp: () => Promise<void>): Promise<void> {
+  const { replicas } = trial
+  const callsBefore = trial.calls.length
+
+  const program = inTransaction(async (transaction, attempt) => {
+    await readAndWrite(transaction, attempt, 'increment')
+    const reads = replicas.members.map(async (member) => recordRead(trial.callerOf(member), { id: trial.newId() }))
+    await Promise.all([...reads, backUp()])
+    return commit(transaction, attempt)
+  })
+  const caller = trial.callerOf(chooseFrom(replicas, replicas.members))
+  await recordCall(caller, { id: trial.newId(), kind: 'around all reads' }, program)
+
+  demandSuccess(trial, 'no reader waits for an open transaction', trial.calls.slice(callsBefore))
+}
+
+/** The member that has crashed, and the name of its client at that time. */
+interface Victim {
+  readonly member: string
+  readonly client: string
+}
+
+async function surviveCrash(trial: LibsqlTrial, crashOne: () => Promise<Victim>): Promise<void> {
+  const { replicas } = trial
+  let lostClient: string | undefined
+
+  const calls = await trial.underLoad(mixes.all, async () => {
+    await pause(trial, 500)
+    const { member, client } = await crashOne()
+    lostClient = client
+
+    // A member that is back at once may still have the lock in the name of its previous incarnation.
+    await pause(trial, replicas.choose(2) === 0 ? 50 : outageMs)
+    replicas.start(member)
+    await replicas.sleep(500)
+  })
+
+  const survivors = calls.filter(({ client }) => client !== lostClient)
+  demandSuccess(trial, 'calls on the other members survive a crash', survivors)
+}
+
+async function crashLeader(trial: LibsqlTrial): Promise<Victim> {
+  const { replicas } = trial
+
+  for (; ; await replicas.sleep(20)) {
+    const leader = replicas.members.find((member) => replicas.replica(member).leads)
+    if (leader !== undefined) return crash(trial, leader, 'loses power as the leader')
+  }
+}
+
+async function crashHolder(trial: LibsqlTrial): Promise<Victim> {
+  const member = chooseFrom(trial.replicas, trial.replicas.members)
+  const caller = trial.callerOf(member)
+
+  const program = inTransaction(async (transaction, attempt) => {
+    await readAndWrite(transaction, attempt, 'discard')
+    crash(trial, member, 'loses power in a transaction')
+    return commit(transaction, attempt)
+  })
+  await recordCall(caller, { id: trial.newId(), kind: 'interrupted' }, program)
+  return { member, client: caller.name }
+}
+
+function crash(trial: LibsqlTrial, member: string, what: string): Victim {
+  const client = trial.callerOf(member).name
+  trial.noteFault(member, what)
+  trial.replicas.crash(member)
+  return { member, client }
+}

@@ -1,0 +1,36 @@
+import { libsqlMachine } from '../../libsql/machine.ts'
+import { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
+import { Backups } from '../backups.ts'
+import { Checks } from '../checks.ts'
+import { memberNames, playToEnd, type Run } from '../run.ts'
+import { Timeline } from '../timeline.ts'
+import type { LibsqlCoverageGoal, LibsqlGuarantee } from './guarantees.ts'
+import type { LibsqlChecks } from './history.ts'
+import type { LibsqlPlan } from './plan.ts'
+import { playLibsqlScenario } from './scenario.ts'
+import { LibsqlTrial, type LibsqlReplicas } from './trial.ts'
+
+/** Runs a plan. `beat` is as in `runPlan`. */
+export async function runLibsqlPlan(
+  plan: LibsqlPlan,
+  beat?: () => void,
+): Promise<Run<LibsqlGuarantee, LibsqlCoverageGoal>> {
+  const checks: LibsqlChecks = new Checks()
+  const backups = new Backups()
+  const timeline = new Timeline(() => replicas.now, beat)
+
+  const replicas: LibsqlReplicas = new SimulatedReplicas(
+    {
+      machine: libsqlMachine(),
+      engine: plan.engine,
+      members: memberNames.slice(0, plan.members),
+      keepsLog: plan.keepsLog,
+      writeBackup: backups.write,
+      observer: { disturbed: timeline.noteFault, warned: timeline.note },
+    },
+    plan.seed,
+  )
+  const trial = new LibsqlTrial({ plan, replicas, backups, checks, noteFault: timeline.noteFault })
+
+  return { ...(await playToEnd(replicas, timeline, async () => playLibsqlScenario(trial))), checks }
+}

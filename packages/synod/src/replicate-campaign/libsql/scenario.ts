@@ -1,0 +1,101 @@
+import { libsqlMachine } from '../../libsql/machine.ts'
+import type { SqlState } from '../../sqlite/interactive/contract.ts'
+import { changeLeader } from '../operator.ts'
+import { ignoreFailure, pause } from '../trial.ts'
+import { chooseFrom, recordCall } from './caller.ts'
+import { checkHistory } from './history.ts'
+import { createSchema, readDatabase, type FinalState } from './ledger.ts'
+import { checkProgress } from './progress.ts'
+import type { LibsqlTrial } from './trial.ts'
+import { mixes } from './workload.ts'
+
+const leaderChanges = 4
+
+/**
+ * Callers on all members run transactions, while an operator moves the leader and the simulator adds its own faults. Then
+ * the faults end, and calls must succeed. Everything that anybody has seen is finally compared with the ledger.
+ */
+export async function playLibsqlScenario(trial: LibsqlTrial): Promise<void> {
+  const { plan, replicas, checks, calls } = trial
+  await createTables(trial)
+
+  await trial.underLoad(mixes[plan.mix], async () => {
+    const operation = new AbortController()
+    await Promise.all([operate(trial).then(() => operation.abort()), keepBackingUp(trial, operation.signal)])
+    await replicas.heal()
+  })
+  // A wrong result is a better clue than the failed calls that it may cause later.
+  checkHistory(checks, calls, await finalStates(trial))
+
+  await checkProgress(trial, async () => backUpAndRestore(trial))
+  checkHistory(checks, calls, await finalStates(trial))
+}
+
+async function createTables(trial: LibsqlTrial): Promise<void> {
+  const { replicas } = trial
+
+  // Each member creates them, so that its local reads find them.
+  for (const member of replicas.members) {
+    const unrecorded = (): ReturnType<LibsqlTrial['callerOf']> => ({ ...trial.callerOf(member), record: () => {} })
+    for (let outcome = ''; outcome !== 'committed'; await pause(trial, 100)) {
+      const call = await recordCall(unrecorded(), { id: 'schema', kind: 'schema' }, async ({ caller }) => {
+        await caller.client.batch([...createSchema], 'write')
+        return 'committed'
+      })
+      outcome = call.outcome
+    }
+  }
+}
+
+/** Moves the leader and restarts members, and cuts the power of all of them halfway through. */
+async function operate(trial: LibsqlTrial): Promise<void> {
+  const { replicas } = trial
+
+  for (let round = 1; round <= leaderChanges; round++) {
+    await pause(trial, 2000)
+    await changeLeader(trial)
+    await pause(trial, 1000)
+
+    if (round === leaderChanges / 2) cutAllPower(trial)
+    else if (replicas.choose(3) === 0) await restart(trial, chooseFrom(replicas, replicas.members))
+  }
+}
+
+function cutAllPower({ replicas, noteFault }: LibsqlTrial): void {
+  noteFault('*', 'all members lose power')
+  for (const member of replicas.members) replicas.crash(member)
+  for (const member of replicas.members) replicas.start(member)
+}
+
+async function restart(trial: LibsqlTrial, member: string): Promise<void> {
+  trial.noteFault(member, 'closes its client, and restarts')
+  await trial.callerOf(member).client.close()
+  trial.replicas.start(member)
+}
+
+async function keepBackingUp(trial: LibsqlTrial, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    await pause(trial, 2000)
+    await backUpAndRestore(trial).catch(ignoreFailure)
+  }
+}
+
+/** Records the backup of a random member as a read of the state that it restores. */
+async function backUpAndRestore(trial: LibsqlTrial): Promise<void> {
+  const { replicas, backups, checks } = trial
+  const member = chooseFrom(replicas, replicas.members)
+
+  await recordCall(trial.callerOf(member), { id: trial.newId(), kind: 'backup' }, async ({ before }) => {
+    await replicas.replica(member).backup('latest')
+    backups.restore('latest', libsqlMachine(), (state) => before.push(...readDatabase(state as SqlState).summary))
+    return 'confirmed'
+  })
+  checks.inForce.add('a backup restores the state that it was taken from')
+}
+
+async function finalStates({ replicas }: LibsqlTrial): Promise<FinalState[]> {
+  // A call with an unknown outcome may still be on its way into the log.
+  await replicas.sleep(1000)
+
+  return Promise.all(replicas.members.map(async (member) => replicas.replica(member).read(readDatabase)))
+}

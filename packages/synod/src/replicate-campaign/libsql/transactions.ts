@@ -1,0 +1,164 @@
+/**
+ * The programs that run an interactive transaction.
+ *
+ * @module
+ */
+import { present } from '../../core/index.ts'
+import { chooseFrom, expectError, type Attempt, type Caller, type Program } from './caller.ts'
+import type { Outcome } from './history.ts'
+import { appendAfter, appendBlindly, observationsOf, schemaChanges, selectMatches, selectState } from './ledger.ts'
+import { statementsOf, type Action, type Observation } from './ledger.ts'
+import { recordRead } from './lone-calls.ts'
+
+type Transaction = Awaited<ReturnType<Caller['client']['transaction']>>
+
+/** The statements of a transaction, including the one that ends it. */
+type Body = (transaction: Transaction, attempt: Attempt) => Promise<Outcome>
+
+const duplicateRow = 'INTO counter VALUES (1, 0)'
+
+export function inTransaction(body: Body, mode: 'write' | 'read' | 'deferred' = 'write'): Program {
+  return async (attempt) => {
+    const transaction = await attempt.caller.client.transaction(mode)
+    try {
+      return await body(transaction, attempt)
+    } finally {
+      transaction.close()
+    }
+  }
+}
+
+/** Reads the counter, and writes the next value. This loses an update unless transactions are isolated. */
+export async function increment(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+  await readAndWrite(transaction, attempt, 'increment')
+  return commit(transaction, attempt)
+}
+
+/** Like `increment`, but it first undoes some writes with a savepoint, and continues after a statement that fails. */
+export async function incrementAfterDetours(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+  await transaction.execute('SAVEPOINT detour')
+  await readAndWrite(transaction, { ...attempt, after: [] }, 'discard')
+  await transaction.execute('ROLLBACK TO detour')
+  if (attempt.caller.choose(2) === 0) await transaction.execute('RELEASE detour')
+
+  await expectError(transaction.execute(`INSERT ${duplicateRow}`), 'SQLITE_CONSTRAINT')
+  return increment(transaction, attempt)
+}
+
+/** Like `increment`, but it awaits a read outside the transaction, which must neither wait for it nor see its writes. */
+export async function incrementAroundRead(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+  await readAndWrite(transaction, attempt, 'increment')
+  await recordRead(attempt.caller, { id: `${attempt.id} read` })
+  return commit(transaction, attempt)
+}
+
+/** Like `increment`, but it takes about as long as it may. */
+export async function incrementSlowly(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+  const { caller } = attempt
+  await readAndWrite(transaction, attempt, 'increment')
+  await caller.sleep(caller.timeLimit / 2 + caller.choose(caller.timeLimit))
+  return commit(transaction, attempt)
+}
+
+/** Its only result is the same on every state, so it can be repeated after any conflict. */
+export async function writeBlindly(transaction: Transaction, { caller, id, after }: Attempt): Promise<Outcome> {
+  after.push(...observationsOf(await transaction.execute({ sql: appendBlindly, args: [id, 'append'] })))
+  await pause(caller)
+
+  await transaction.commit()
+  return 'committed'
+}
+
+export async function changeSchema(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+  const change = chooseFrom(attempt.caller, schemaChanges)
+  const state = await readState(transaction, attempt.before)
+
+  for (const statement of statementsOf(change, state)) {
+    await transaction.execute(statement)
+    await pause(attempt.caller)
+  }
+  await appendEntry(transaction, attempt, change, state)
+  return commit(transaction, attempt)
+}
+
+export async function onlyRead(transaction: Transaction, { caller, before }: Attempt): Promise<Outcome> {
+  await readState(transaction, before)
+  await pause(caller)
+  await readState(transaction, before)
+
+  await transaction.commit()
+  return 'confirmed'
+}
+
+export async function rollBack(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+  await readAndWrite(transaction, attempt, 'discard')
+  await transaction.rollback()
+  return 'confirmed'
+}
+
+/** A conflict clause ends the transaction, so its next statement must not run. */
+export async function rollBackOnConflict(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+  const state = await readAndWrite(transaction, attempt, 'discard')
+  await expectError(transaction.execute(`INSERT OR ROLLBACK ${duplicateRow}`), 'SQLITE_CONSTRAINT')
+
+  await expectError(appendEntry(transaction, attempt, 'discard', state), 'TRANSACTION_CLOSED', 'SQLITE_CONSTRAINT')
+  return 'confirmed'
+}
+
+export async function abandon(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+  await readAndWrite(transaction, attempt, 'discard')
+  return 'abandoned'
+}
+
+/** Returns to its transaction only after the time limit, when it must be too late to commit. */
+export async function forget(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+  await readAndWrite(transaction, attempt, 'discard')
+  await attempt.caller.sleep(attempt.caller.timeLimit * 1.5)
+  return commit(transaction, attempt)
+}
+
+/** Increments the counter, and appends an entry. Returns the state that it has read before. */
+export async function readAndWrite(transaction: Transaction, attempt: Attempt, action: Action): Promise<Observation> {
+  const state = await readState(transaction, attempt.before)
+  await pause(attempt.caller)
+
+  const counter = present(state.counter, 'the state has a counter')
+  await transaction.execute({ sql: 'UPDATE counter SET value = ?', args: [BigInt(counter + 1)] })
+  await pause(attempt.caller)
+
+  await appendEntry(transaction, attempt, action, state)
+  await pause(attempt.caller)
+  return state
+}
+
+/** Reads the transaction's own writes, and commits them. */
+export async function commit(transaction: Transaction, { after }: Attempt): Promise<Outcome> {
+  await readState(transaction, after)
+  await transaction.commit()
+  return 'committed'
+}
+
+/** Adds the state to `observations`, and returns it. */
+async function readState(transaction: Transaction, observations: Observation[]): Promise<Observation> {
+  const [row] = observationsOf(await transaction.execute(selectState))
+  const state = present(row, 'the ledger is not empty')
+  observations.push(state)
+
+  if (state.searchTables === 1) observations.push(...observationsOf(await transaction.execute(selectMatches)))
+  return state
+}
+
+async function appendEntry(
+  transaction: Transaction,
+  { id, after }: Attempt,
+  action: Action,
+  { mark }: Observation,
+): Promise<void> {
+  const result = await transaction.execute({ sql: appendAfter, args: [id, action, mark ?? null] })
+  after.push(...observationsOf(result))
+}
+
+/** Sleeps half the time, so that other users of the storage get their turn between two statements. */
+async function pause(caller: Caller): Promise<void> {
+  if (caller.choose(2) === 0) await caller.sleep(caller.choose(caller.pauseMax + 1))
+}

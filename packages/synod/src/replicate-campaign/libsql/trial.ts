@@ -1,0 +1,135 @@
+import { LibsqlClient } from '../../libsql/client/client.ts'
+import { Transactions } from '../../replicate/transactions/transactions.ts'
+import type { SqlChange, SqlState } from '../../sqlite/interactive/contract.ts'
+import type { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
+import type { Backups } from '../backups.ts'
+import { pause } from '../trial.ts'
+import type { Caller } from './caller.ts'
+import type { LibsqlCoverageGoal } from './guarantees.ts'
+import type { Call, LibsqlChecks } from './history.ts'
+import type { LibsqlPlan } from './plan.ts'
+import { callOnce, type Mix } from './workload.ts'
+
+export type LibsqlReplicas = SimulatedReplicas<SqlState, unknown, unknown>
+
+interface TrialParts {
+  readonly plan: LibsqlPlan
+  readonly replicas: LibsqlReplicas
+  readonly backups: Backups
+  readonly checks: LibsqlChecks
+  /** Adds a line to the timeline, and counts it as a fault. */
+  readonly noteFault: (member: string, what: string) => void
+}
+
+/** The caller of one incarnation of a member. */
+interface SimulatedCaller extends Caller {
+  readonly client: LibsqlClient
+}
+
+const callersPerMember = { 3: 3, 5: 2 }
+
+/** One seed's run. It gives each incarnation of a member a client, and collects the calls of all of them. */
+export class LibsqlTrial {
+  readonly plan: LibsqlPlan
+  readonly replicas: LibsqlReplicas
+  readonly backups: Backups
+  readonly checks: LibsqlChecks
+  readonly noteFault: TrialParts['noteFault']
+  /** In the order in which they have ended. */
+  readonly calls: Call[] = []
+  private readonly callers = new Map<object, SimulatedCaller>()
+  /** Counts the IDs and the readings of the clock. Simulated time cannot order what happens within one event. */
+  private ticks = 0
+
+  constructor({ plan, replicas, backups, checks, noteFault }: TrialParts) {
+    this.plan = plan
+    this.replicas = replicas
+    this.backups = backups
+    this.checks = checks
+    this.noteFault = noteFault
+  }
+
+  newId(): string {
+    return `call ${++this.ticks}`
+  }
+
+  /** Returns the caller of the member's latest incarnation. */
+  callerOf(member: string): SimulatedCaller {
+    const handle = this.replicas.replica(member)
+    const caller = this.callers.get(handle) ?? this.newCaller(member)
+    this.callers.set(handle, caller)
+    return caller
+  }
+
+  private newCaller(member: string): SimulatedCaller {
+    const { replicas } = this
+    const { timeLimit } = this.plan
+    const handle = replicas.replica(member)
+    const readsLocally = replicas.choose(4) === 0
+
+    const reads = readsLocally ? 'local' : 'linearizable'
+    const source = new Transactions<SqlState, SqlChange>(handle, { timeLimit, reads })
+    const close = async (): Promise<void> => {
+      await source.drain()
+      await handle.close()
+    }
+
+    return {
+      client: new LibsqlClient(source, { intMode: 'number', close }),
+      name: `${member}${this.callers.size}`,
+      readsLocally,
+      timeLimit,
+      pauseMax: 12,
+      choose: (alternatives) => replicas.choose(alternatives),
+      sleep: async (milliseconds) => replicas.sleep(milliseconds),
+      now: () => ++this.ticks,
+      record: (call) => this.record(call),
+    }
+  }
+
+  private record(call: Call): void {
+    this.calls.push(call)
+    for (const goal of goalsOf(call)) this.checks.count(goal)
+  }
+
+  /** Makes calls on all members for as long as `work` runs. Returns them once all have ended. */
+  async underLoad(mix: Mix, work: () => Promise<void>): Promise<Call[]> {
+    const callsBefore = this.calls.length
+    const load = new AbortController()
+
+    const keepCalling = async (member: string): Promise<void> => {
+      while (!load.signal.aborted) {
+        await callOnce(this.callerOf(member), this.newId(), mix)
+        await pause(this, 200)
+      }
+    }
+    const callers = this.replicas.members.flatMap((member) =>
+      Array.from({ length: callersPerMember[this.plan.members] }, async () => keepCalling(member)),
+    )
+    await Promise.all([work().then(() => load.abort()), ...callers])
+
+    return this.calls.slice(callsBefore)
+  }
+}
+
+function goalsOf({ kind, outcome, reason, isLocal }: Call): LibsqlCoverageGoal[] {
+  switch (outcome) {
+    case 'committed':
+      return kind === 'schema' || kind === 'migrate'
+        ? ['calls that were committed', 'schema changes']
+        : ['calls that were committed']
+    case 'confirmed':
+      if (kind === 'backup') return ['backups that were restored']
+      if (kind === 'read') return isLocal === true ? ['reads', 'reads that were local'] : ['reads']
+      if (kind.startsWith('failing')) return ['errors that were confirmed']
+      return ['rollbacks and read-only transactions that were confirmed']
+    case 'rejected':
+      if (reason === 'too-slow') return ['calls that were rejected', 'transactions that reached the time limit']
+      if (reason === 'conflict') return ['calls that were rejected', 'transactions that a conflict aborted']
+      return ['calls that were rejected']
+    case 'unknown':
+      return ['calls with an unknown outcome']
+    case 'abandoned':
+      return []
+  }
+}
