@@ -157,3 +157,17 @@ test('the directories of `sqlite()` and of `createClient` refuse each other', as
   await client.close()
   await expect(start({ ...options, data })).rejects.toThrow('libsql machine')
 })
+
+test('the directories of a lone member and of a cluster member are told apart, and the former can get a port', async () => {
+  const [{ a }, lone] = [await clusterOf('a'), { data: folder() }]
+  for (const client of [open(a), open(lone)]) {
+    await client.execute(createTable)
+    await client.close()
+  }
+
+  await expect(open({ data: a.data }).member).rejects.toThrow('pass `node` and `members`')
+  await expect(open({ ...a, ...lone }).member).rejects.toThrow('back it up with `backupFromDirectory`')
+
+  const { local } = await clusterOf('local')
+  expect(await column(open({ ...local, ...lone }), 'SELECT count(*) FROM t')).toEqual([0])
+})

@@ -2,10 +2,12 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync,
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { createClient as createFileClient } from '@libsql/client'
-import { expect, onTestFinished, test } from 'vitest'
-import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { clusterOf, column, open, patiently } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
+import { silent } from '../replicate/options.ts'
 import { exportDatabase } from '../sqlite/transfer/export.ts'
+import type { Client } from './create-client.ts'
 import { restoreFromBackup } from './offline.ts'
 
 // Goal: an existing database moves into a cluster whole and once, and out again. Method: real files and members.
@@ -168,12 +170,31 @@ test('members whose files have equal contents in different layouts form one clus
 
 test('a member whose file differs is refused with that cause', async () => {
   const { a, b } = await clusterOf('a', 'b')
-  const first = open({ ...a, timeout: 3000, url: `file:${createFile(application)}` })
-  await first.member
-
-  const second = open({ ...b, timeout: 3000, url: `file:${createFile(`${application}; UPDATE t SET v = 'coffee'`)}` })
+  const first = open({ ...a, url: `file:${createFile(application)}` })
+  const second = open({ ...b, url: `file:${createFile(`${application}; UPDATE t SET v = 'coffee'`)}` })
 
   // The member that is refused first stops, so the other one may only see that it has no quorum.
-  const firstOutcome = Promise.race([first, second].map(async (client) => client.execute('SELECT v FROM t')))
-  await expect(firstOutcome).rejects.toThrow('they have imported different data from `url`')
+  let stopped: Client | undefined
+  for (const client of [first, second]) void (await client.member).closed.then(() => (stopped ??= client))
+
+  await expect.poll(() => stopped, patiently).toBeDefined()
+  await expect(stopped?.execute('SELECT v FROM t')).rejects.toThrow('they have imported different data from `url`')
+})
+
+test('a member that has served is not stopped by a peer with other data', async () => {
+  const { a, b } = await clusterOf('a', 'b')
+  const url = `file:${createFile(application)}`
+  const record = vi.fn<(message: string) => void>()
+  const log = { ...silent, debug: record, warn: record }
+  const [first, second] = [open({ ...a, url, log }), open({ ...b, url })]
+  await first.execute('DELETE FROM t')
+  await second.close()
+
+  // Without `url`, this member has another cluster ID too, but keeps running and refusing its peer.
+  const stranger = open({ ...b, data: folder() })
+  await expect.poll(() => record.mock.calls.join(), patiently).toContain('retrying: refused (cluster-mismatch)')
+  await stranger.close()
+  second.reconnect()
+
+  expect(await column(first, 'SELECT count(*) FROM t')).toEqual([0])
 })

@@ -34,7 +34,7 @@ export class Incarnation implements Claimant {
   private readonly settings: Settings
   private readonly log: Logger
   private readonly gate = new Gate()
-  /** While `setup` runs, this holds its client for all the code that it calls. */
+  /** For all the code that `setup` calls, this holds a client that bypasses the gate, and replaces `client`. */
   private readonly setupClient = new AsyncLocalStorage<LibsqlClient>()
   private readonly pendingCalls = new PendingCalls()
   private readonly stopRequest = withResolvers<void>()
@@ -119,18 +119,22 @@ export class Incarnation implements Claimant {
       this.stop(error)
     } finally {
       clearInterval(quorumCheck)
-      // While it is enabled, the storage slows down every promise in the process.
+      // On some runtimes, a storage slows down every promise in the process until it is disabled.
       this.setupClient.disable()
     }
   }
 
   private async runSetup({ transactions }: Running, setup: NonNullable<Settings['setup']>): Promise<void> {
     const { intMode, setupTimeLimit } = this.settings
-    // A migrator may close its client when it is done, which must not stop the member.
-    const client = new LibsqlClient(this.pendingCalls.trackSource(transactions), { intMode, close: async () => {} })
+    const source = this.pendingCalls.trackSource(transactions)
+
+    // A migrator may close its argument when it is done. That must affect neither the member nor the outer client.
+    const options = { intMode, close: async () => {} }
+    const argument = new LibsqlClient(source, options)
+    const outerSubstitute = new LibsqlClient(source, options)
 
     await transactions.exclusively(setupTimeLimit, async () => {
-      if (!this.isStopping) await this.setupClient.run(client, setup, client)
+      if (!this.isStopping) await this.setupClient.run(outerSubstitute, setup, argument)
     })
   }
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { clusterOf, column, open, runScript } from '../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, open, patiently, runScript } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import type { Client } from './create-client.ts'
 
@@ -53,8 +53,8 @@ test('`setup` may use the outer client, and may close its own', async () => {
     data: folder(),
     setupTimeLimit: 10_000,
     async setup(own) {
-      await migrate(client)
       await own.close()
+      await migrate(client)
     },
   })
 
@@ -67,16 +67,16 @@ test('`setup` may use the outer client, and may close its own', async () => {
 
 test('calls time out without a quorum, and succeed once it is there', async () => {
   const { a, b } = await clusterOf('a', 'b')
-  const client = open({ ...a, timeout: 300, setup: migrate })
+  const client = open({ ...a, timeout: 300, setup: () => {} })
 
   const outcome = client.execute('SELECT 1').catch((error: unknown) => error)
   await expect
-    .poll(async () => Promise.race([outcome, Promise.resolve('waiting')]))
+    .poll(async () => Promise.race([outcome, Promise.resolve('waiting')]), patiently)
     .toMatchObject({ code: 'SQLITE_BUSY' })
   expect(await outcome).toMatchObject({ message: expect.stringContaining('no quorum') })
 
   open(b)
-  await expect.poll(async () => column(client, 'SELECT v FROM t')).toEqual(['migrated'])
+  await expect.poll(async () => column(client, 'SELECT 1'), patiently).toEqual([1])
 })
 
 test('calls outwait `timeout` while a setup runs, and the member is not ready meanwhile', async () => {

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import type { Logger } from '../core/index.ts'
 import { importOnce } from '../replicate/backup/import-once.ts'
 import type { Replicated } from '../replicate/index.ts'
@@ -15,7 +15,7 @@ export async function startDatabase(
   if (file === undefined) return startReplicated(member)
 
   const writeBackup = async (backup: string): Promise<string> => {
-    if (!existsSync(file)) throw missingFile(file, member.data)
+    if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) throw missingFile(file, member.data)
 
     log.info('importing the database', { file })
     return backupFromInteractiveDatabase(file, backup)
@@ -28,15 +28,15 @@ export async function startDatabase(
 
   // The cluster's ID is a hash of the members and of the imported data.
   const clusterMismatchAdvice =
-    'they have imported different data from `url`, or were started with different `members`. If the cluster is new, ' +
-    `stop all members, delete their data directories, and give each a copy of the same ${file}. If it has been ` +
-    `running, delete only ${member.data}, and add this member with \`addMember\` and \`join\``
+    'they have imported different data from `url`, or were started with different `members`. If the cluster has ' +
+    `served before, delete only ${member.data}, and add this member with \`addMember\` and \`join\`. If it never has, ` +
+    'stop all members, delete their data directories, and give each a copy of the same file'
   return startReplicated(member, { clusterMismatchAdvice })
 }
 
 function missingFile(file: string, data: string): Error {
   return new Error(
-    `url: ${file} does not exist, and ${data} has no database yet: correct the path, remove \`url\` to start with an ` +
+    `url: ${file} is missing or is not a file, and ${data} has no database yet: correct the path, remove \`url\` to start with an ` +
       'empty database, or set `join` if this member was added to a running cluster',
   )
 }

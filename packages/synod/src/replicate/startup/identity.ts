@@ -4,6 +4,7 @@ import { encodeUtf8, sha256, simpleMembership, type NodeId, type Ports } from '.
 import { writeContact } from '../../member/index.ts'
 import { resolveIdentity, type JoinFailure, type PeerTls } from '../../runtime/index.ts'
 import { nameIn } from '../base/names.ts'
+import { loneAddresses, loneMember } from './lone-member.ts'
 import { idWithKey } from './signing.ts'
 
 interface IdentityOptions {
@@ -53,10 +54,21 @@ export async function identify(options: IdentityOptions, ports: Ports): Promise<
   })
 
   // `checkJoin` runs only when a member joins. An identity that was read from the directory needs the same checks.
-  if (nameIn(identity.self) !== node)
-    throw new TypeError(`data: ${data} belongs to member ${nameIn(identity.self)}, not to ${node}`)
+  const owner = nameIn(identity.self)
+  if (owner !== node) throw new TypeError(`data: ${data} belongs to member ${owner}${wrongOwnerAdvice(owner, options)}`)
   checkKey(identity.self, options)
   return identity
+}
+
+/** Users do not choose the name of a lone member, so it would not help them by itself. */
+function wrongOwnerAdvice(owner: string, { node, urls }: IdentityOptions): string {
+  if (urls === loneAddresses.urls) return ' of a cluster: pass `node` and `members`'
+  if (owner !== loneMember.node) return `, not to ${node}`
+
+  return (
+    `, not to ${node}. If it was created without \`members\`, back it up with \`backupFromDirectory\`, and give each ` +
+    'member an empty directory and that backup with `restoreFromBackup`'
+  )
 }
 
 /**
