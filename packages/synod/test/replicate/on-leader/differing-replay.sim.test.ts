@@ -23,7 +23,8 @@ interface Simulation {
   fault: string | undefined
 }
 
-function withWrongReplay(machine: SalesMachine, simulation?: Simulation): SalesMachine {
+/** Unless `keepsRuns` is set, the leader replays its own runs too, as it does after its draft was discarded. */
+function withWrongReplay(machine: SalesMachine, simulation?: Simulation, keepsRuns = false): SalesMachine {
   const open: SalesMachine['open'] = (options) => {
     const storage = machine.open(options)
     const recorder = present(recorderOf(storage), 'the storage records writes')
@@ -31,7 +32,8 @@ function withWrongReplay(machine: SalesMachine, simulation?: Simulation): SalesM
       recorder.replay(writes.replace('right', 'wrong'), inputs)
       if (simulation !== undefined) queueMicrotask(() => (simulation.fault = undefined))
     }
-    return Object.assign(storage, { writeRecorder: { ...recorder, replay } })
+    const openDraft = () => (keepsRuns ? recorder.openDraft() : overlay(recorder.openDraft(), { canKeepRun: false }))
+    return Object.assign(storage, { writeRecorder: { ...recorder, replay, openDraft } })
   }
   return overlay(machine, { open })
 }
@@ -76,6 +78,20 @@ test.each([
 
     const stored = await replicas.replica('a').queries.sales()
     expect(stored.toSorted()).toEqual(receipts.map((receipt) => receipt.replace('right', 'wrong')).toSorted())
+  })
+})
+
+test('a leader that has kept other writes than its followers replay stops, and the command stays applied', async () => {
+  await simulateReplicas({ ...withoutFaults, machine: inTables }, async (replicas) => {
+    const keepsRuns = true
+    for (const member of replicas.members) replicas.deploy(member, withWrongReplay(inTables, replicas, keepsRuns))
+    await elect(replicas, 'a')
+
+    await replicas.replica('a').commands.sell({ item: 'tea' })
+
+    expect(await expectedStop(replicas, 'a')).toMatchObject({ code: 'diverged' })
+    expect(await replicas.replica('b').queries.sales()).toEqual([expect.stringMatching(/^wrong/)])
+    replicas.crash('a')
   })
 })
 
