@@ -5,7 +5,7 @@ import type { Disk } from './error-causes.ts'
 import { checkForeignKeys, MigrationForeignKeys } from './statements/foreign-keys.ts'
 import type { Inputs } from './statements/functions.ts'
 import { MigrationChecksum } from './checksums/migration-checksum.ts'
-import { nodeSqlite } from './node-sqlite.ts'
+import { sqliteConstants } from './node-sqlite.ts'
 import { holdsSettings } from './settings.ts'
 import { refusalOfAccess, refusalOfClauses, refusalOfKind } from './statements/sql-rules.ts'
 import { firstWordOf, withoutByteOrderMark } from './statements/sql-tokens.ts'
@@ -70,7 +70,7 @@ export class Connection extends BaseConnection {
 
   /** SQLite calls the authorizer for each part of a statement while it prepares that. */
   private installAuthorizer(): void {
-    const { SQLITE_OK, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = nodeSqlite().constants
+    const { SQLITE_OK, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = sqliteConstants()
     const writes = new Set([SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE])
 
     this.db.setAuthorizer((action, ...names) => {
@@ -89,7 +89,7 @@ export class Connection extends BaseConnection {
 
   /** Returns the authorizer's verdict. SQLITE_IGNORE skips this part of the statement, or reads its column as NULL. */
   private authorize(access: Access, role: Role): number {
-    const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_ANALYZE } = nodeSqlite().constants
+    const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_ANALYZE } = sqliteConstants()
 
     // While a migration drops a table, it must not see the rows that refer to that table.
     if (this.foreignKeys?.hides(access, this.tables.cascading) === true) return SQLITE_IGNORE

@@ -24,6 +24,14 @@ export function nodeSqlite(): typeof NodeSqlite {
   throw new Error(`sqlite() needs Node.js 24.12 or later with node:sqlite, but this is Node.js ${process.version}`)
 }
 
+let constants: typeof NodeSqlite.constants | undefined
+
+/** Returns SQLite's constants. It is quick enough for an authorizer, which runs for every column of a statement. */
+export function sqliteConstants(): typeof NodeSqlite.constants {
+  constants ??= nodeSqlite().constants
+  return constants
+}
+
 export function openDatabase(path: string, options: { readonly readOnly?: boolean } = {}): NodeSqlite.DatabaseSync {
   // A statement waits up to 5 seconds for a lock. `defensive` forbids the SQL that can corrupt a database on purpose.
   const db = new (nodeSqlite().DatabaseSync)(path, { timeout: 5000, defensive: true, ...options })

@@ -1,6 +1,7 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { now, openStorage, Pair, rowsOf, runAll } from '../../../test/fixtures/sqlite/interactive.ts'
 import { standaloneRules } from '../../machine/index.ts'
+import { RedoLog } from '../redo-log.ts'
 import type { SqlArguments } from './contract.ts'
 
 function pairWithTable(): Pair {
@@ -126,11 +127,11 @@ describe('savepoints', () => {
     const pair = pairWithTable()
     const insert = (value: number): string => `INSERT INTO t (a) VALUES (${value})`
 
-    pair.run(
-      ...['SAVEPOINT a', insert(1), 'SAVEPOINT "A"', insert(2), 'SAVEPOINT change', insert(3)],
-      ...['ROLLBACK TO [a]', insert(4), 'ROLLBACK TRANSACTION TO SAVEPOINT a;', insert(5), 'RELEASE a'],
-      ...['SAVEPOINT left_open', insert(6)],
-    )
+    pair.transact((change) => {
+      runAll(change, ['SAVEPOINT a', insert(1), 'SAVEPOINT "A"', insert(2), 'SAVEPOINT change', insert(3)])
+      runAll(change, ['ROLLBACK TO [a]', insert(4), 'ROLLBACK TRANSACTION TO SAVEPOINT a;', insert(5), 'RELEASE a'])
+      runAll(change, ['SAVEPOINT left_open', insert(6)])
+    })
 
     expect(pair.select('SELECT a FROM t').flat()).toEqual(['1', '5', '6'])
     expect(() => pair.run('SAVEPOINT a', 'SAVEPOINT b', 'RELEASE a', 'ROLLBACK TO b')).toThrow('no such savepoint: b')
@@ -142,6 +143,22 @@ describe('savepoints', () => {
 })
 
 describe('the conflict resolution ROLLBACK', () => {
+  test('is refused once the redo log could not bring back the earlier changes', () => {
+    const pair = pairWithTable()
+    pair.run('INSERT INTO t (id) VALUES (1)')
+
+    const outcome = pair.transact((change) => {
+      const isComplete = vi.spyOn(RedoLog.prototype, 'isComplete', 'get').mockReturnValue(false)
+      try {
+        return change.execute('INSERT OR ROLLBACK INTO t (id) VALUES (1)', [])
+      } finally {
+        isComplete.mockRestore()
+      }
+    })
+
+    expect(outcome).toMatchObject({ message: expect.stringContaining('too large for the conflict resolution') })
+  })
+
   test.each([
     ['CREATE TABLE u (a UNIQUE)', 'INSERT OR ROLLBACK INTO u VALUES (1), (1)'],
     ['CREATE TABLE u (a UNIQUE ON CONFLICT ROLLBACK)', 'INSERT INTO u VALUES (1), (1)'],

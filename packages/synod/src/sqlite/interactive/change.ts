@@ -48,7 +48,11 @@ export class Change implements SqlChange {
   private readonly savepoints: string[] = []
   private hasForeignKeys = true
   private hasWritten = false
-  private hasChangedSchema = false
+  /**
+   * Whether SQLite may have counted a violation that neither the current schema nor the current pragma explains. The
+   * transaction may have dropped the table since, or ROLLBACK TO may have brought the count back.
+   */
+  private mayHaveDeferred = false
   /** The failure after which the transaction can only be rolled back. */
   private fatal: SqlFailure | undefined
 
@@ -105,9 +109,8 @@ export class Change implements SqlChange {
     this.releaseFrom(0)
 
     // A violation that stayed counted would make the member's next save fail.
-    const mayBeDeferred = connection.isDeferring || this.hasChangedSchema
     if (!this.hasForeignKeys) connection.deferForeignKeys(false)
-    const needsCheck = this.hasWritten && (mayBeDeferred || connection.mayHaveDeferredKeys())
+    const needsCheck = this.hasWritten && (this.mayHaveDeferred || connection.mayHaveDeferredKeys())
     if (needsCheck && connection.hasViolations()) throw new SqlError(violatedForeignKey)
 
     if (connection.isDeferring) connection.deferForeignKeys(false)
@@ -162,7 +165,7 @@ export class Change implements SqlChange {
     const { connection } = this
     const lostBefore = connection.lostTransactions
     this.hasWritten = true
-    if (statement.kind === 'schema') this.hasChangedSchema = true
+    if (statement.kind === 'schema') this.mayHaveDeferred = true
 
     let outcome: SqlOutcome
     try {
@@ -184,7 +187,10 @@ export class Change implements SqlChange {
     }
 
     // While foreign keys are off, there is nothing to defer.
-    if (this.hasForeignKeys) this.connection.deferForeignKeys(isOn(value))
+    if (!this.hasForeignKeys) return
+
+    this.mayHaveDeferred = true
+    this.connection.deferForeignKeys(isOn(value))
   }
 
   private crossSavepoint(verb: string, name: string): void {

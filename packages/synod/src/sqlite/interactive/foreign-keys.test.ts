@@ -99,6 +99,15 @@ describe('with foreign keys on', () => {
     expect(pair.select('SELECT * FROM child')).toEqual([])
   })
 
+  test('a violation that ROLLBACK TO brings back fails the transaction, although the pragma is off again', () => {
+    const pair = family('')
+    const violate = ['PRAGMA defer_foreign_keys = ON', 'INSERT INTO child VALUES (9)']
+
+    expect(() => pair.run(...violate, 'SAVEPOINT a', 'PRAGMA defer_foreign_keys = OFF', 'ROLLBACK TO a')).toThrow(
+      violation,
+    )
+  })
+
   describe.each([
     ['a deferred key', 'DEFERRABLE INITIALLY DEFERRED', []],
     ['PRAGMA defer_foreign_keys', '', ['PRAGMA defer_foreign_keys = ON']],

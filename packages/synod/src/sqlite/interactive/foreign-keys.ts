@@ -5,7 +5,7 @@
  * @module
  */
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
-import { nodeSqlite } from '../node-sqlite.ts'
+import { sqliteConstants } from '../node-sqlite.ts'
 import type { Access } from '../statements/sql-rules.ts'
 
 /**
@@ -21,7 +21,7 @@ export class ViolationProbe {
   private hasLooked = false
 
   constructor(db: DatabaseSync) {
-    db.function('synod_probe', { deterministic: true }, (_) => {
+    db.function('synod_probe', { deterministic: true, varargs: true }, () => {
       this.hasLooked = true
       return null
     })
@@ -66,7 +66,7 @@ export class ActionFilter {
 
   /** Called for each part of the statement, in order. Returns true if it reads a column that must appear as NULL. */
   hides({ action, first: table, inside }: Access): boolean {
-    const { SQLITE_READ, SQLITE_DELETE, SQLITE_UPDATE } = nodeSqlite().constants
+    const { SQLITE_READ, SQLITE_DELETE, SQLITE_UPDATE } = sqliteConstants()
     if (inside !== '' || table.startsWith('sqlite_')) return false
     if (action === SQLITE_READ) return this.children.has(table)
     if (action !== SQLITE_DELETE && action !== SQLITE_UPDATE) return false

@@ -8,7 +8,7 @@ import { VirtualChecksum } from '../checksums/virtual-checksum.ts'
 import type { SqlValue } from '../database.ts'
 import type { ConnectionMark } from '../draft.ts'
 import type { Disk } from '../error-causes.ts'
-import { nodeSqlite } from '../node-sqlite.ts'
+import { sqliteConstants } from '../node-sqlite.ts'
 import { refusalAmongDialects } from '../statements/dialect.ts'
 import { mayRunAction } from '../statements/foreign-keys.ts'
 import type { Inputs } from '../statements/functions.ts'
@@ -30,6 +30,9 @@ import { readUserVersion, writeUserVersion } from './user-version.ts'
 export interface Statement extends ParsedStatement {
   plan?: Plan
 }
+
+/** A longer statement probably has its values in its text, and would only fill the cache's memory. */
+const cachedLengthMax = 100_000
 
 /** For work that evaluates none of the user's expressions. */
 const noInputs: Inputs = { now: 0, random: () => 0 }
@@ -64,7 +67,7 @@ export class InteractiveConnection extends BaseConnection {
     createSchemaViews(db)
 
     db.setAuthorizer((action, ...names) => {
-      if (this.role === undefined) return nodeSqlite().constants.SQLITE_OK
+      if (this.role === undefined) return sqliteConstants().SQLITE_OK
 
       const [first = '', second = '', database = '', inside = ''] = names.map((name) => foldCase(name ?? ''))
       return this.authorize({ action, first, second, database, inside })
@@ -73,7 +76,7 @@ export class InteractiveConnection extends BaseConnection {
 
   /** Returns the authorizer's verdict. SQLITE_IGNORE skips this part of the statement, or reads its column as NULL. */
   private authorize(access: Access): number {
-    const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_PRAGMA, SQLITE_ANALYZE } = nodeSqlite().constants
+    const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_PRAGMA, SQLITE_ANALYZE } = sqliteConstants()
     const { action, first, second } = access
     const statement = present(this.current, 'a role is set only for a statement')
 
@@ -161,6 +164,7 @@ export class InteractiveConnection extends BaseConnection {
   // Preparing statements
 
   parse(sql: string): Statement {
+    if (sql.length > cachedLengthMax) return parseStatement(sql)
     return this.statements.get(sql) ?? addToCache(this.statements, sql, parseStatement(sql))
   }
 
@@ -208,9 +212,6 @@ export class InteractiveConnection extends BaseConnection {
     const needsSettings = statement.verb !== 'CREATE' || statement.storesReads
     if (this.hasStaleSettings && needsSettings) this.reload()
 
-    // With hoisting, SQLite would accept a date function in an index or a generated column, where 'now' corrupts data.
-    this.setDateHoisting(statement.kind !== 'schema')
-
     if (statement.plan?.epoch !== this.schema.epoch) statement.plan = this.makePlan(statement)
     return statement.plan
   }
@@ -228,8 +229,12 @@ export class InteractiveConnection extends BaseConnection {
       this.usage = undefined
     }
 
-    // If this adds triggers, SQLite prepares the statement again before it runs.
+    const { watchCount } = this.schema
     const shadows = statement.isRead ? [] : this.runChore(() => this.schema.watch(usage.writtenTables))
+
+    // SQLite checks more in a statement that fires triggers. The outcome must be that on a member that had them before.
+    if (this.schema.watchCount > watchCount) return this.makePlan(statement)
+
     return new Plan(this.schema.epoch, native, (original ?? native).columns(), usage, shadows)
   }
 
@@ -299,8 +304,17 @@ export class InteractiveConnection extends BaseConnection {
       return run()
     } finally {
       this.orFailStorage(() => virtualChecksum.unwatch())
-      if (!this.isTransactionLost) this.checksum.add(virtualChecksum.read() ?? 0)
+      if (!this.isTransactionLost) this.endVirtualWrite(virtualChecksum)
     }
+  }
+
+  private endVirtualWrite(virtualChecksum: VirtualChecksum): void {
+    // The sum is unknown only if the statement has changed gigabytes, which it has then done on every member.
+    this.checksum.add(virtualChecksum.read() ?? 0)
+
+    // A full-text table buffers its index until the next savepoint, which members would reach at different points.
+    this.exec('SAVEPOINT flush')
+    this.exec('RELEASE flush')
   }
 
   /** Calls `run`, which changes the schema, and adds the outcome to the checksum. If it fails, nothing of it stays. */
@@ -332,7 +346,7 @@ export class InteractiveConnection extends BaseConnection {
 
     const { createdTable } = usage
     if (storesReads && definitions !== null && createdTable !== undefined)
-      this.checksum.add(this.orFailStorage(() => this.tableChecksum.sumOf(createdTable)))
+      this.checksum.add(this.runChore(() => this.tableChecksum.sumOf(createdTable)))
   }
 
   private endSchemaChange(isAddition: boolean): void {

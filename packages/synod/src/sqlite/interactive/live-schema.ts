@@ -3,8 +3,8 @@ import type { ChangeChecksum } from '../checksums/change-checksum.ts'
 import { foldCase } from '../statements/sql-tokens.ts'
 import { floatColumnsQuery, type Table } from '../tables.ts'
 
-/** The suffixes of the shadow tables that have a virtual table's rows or rowids. */
-const shadowSuffixes = ['content', 'docsize', 'node', 'rowid']
+/** The suffixes of the shadow tables that have a virtual table's rows, rowids or index. Each module has at least one. */
+const shadowSuffixes = ['content', 'docsize', 'node', 'rowid', 'data', 'segdir']
 
 /**
  * What a connection knows about a schema that can change with any statement. It looks each fact up on first use, so
@@ -18,6 +18,8 @@ export class LiveSchema {
   epoch = 0
   /** Whether the open SQLite transaction has changed the schema or the triggers, so that a rollback may undo that. */
   hasUnsavedChanges = false
+  /** How often a table has got its triggers. */
+  watchCount = 0
   private readonly db: DatabaseSync
   private readonly checksum: ChangeChecksum
   /** The names of the watched tables, in lower case. */
@@ -79,6 +81,7 @@ export class LiveSchema {
 
     this.hasUnsavedChanges = true
     this.checksum.watchTable(name, hasRowid)
+    this.watchCount++
   }
 
   /** Drops all triggers of the checksum. ALTER TABLE would parse each of them again, and could not drop a column. */
@@ -90,7 +93,9 @@ export class LiveSchema {
 
   private shadowsOf(virtualTable: string): Table[] {
     const candidates = shadowSuffixes.flatMap((suffix) => this.describe(`${virtualTable}_${suffix}`) ?? [])
-    return candidates.filter(({ type }) => type === 'shadow')
+
+    // SQLite also takes a user's table for a shadow, if it only has such a name.
+    return candidates.filter(({ type, hasRowid }) => type === 'shadow' && hasRowid)
   }
 
   private describe(name: string): Table | undefined {

@@ -5,7 +5,7 @@
  */
 import type { DatabaseSync, StatementColumnMetadata, StatementSync } from 'node:sqlite'
 import type { SqlValue } from '../database.ts'
-import { nodeSqlite } from '../node-sqlite.ts'
+import { sqliteConstants } from '../node-sqlite.ts'
 import type { Access } from '../statements/sql-rules.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
 import { identifier, type Table } from '../tables.ts'
@@ -23,7 +23,7 @@ export class Usage {
   private droppedVirtualTable: string | undefined
 
   note(access: Access): void {
-    const codes = nodeSqlite().constants
+    const codes = sqliteConstants()
     const { action, first: table } = access
 
     if (action === codes.SQLITE_CREATE_TABLE) this.createdTable ??= table
@@ -44,7 +44,7 @@ export class Usage {
 }
 
 function isWrite({ action }: Access): boolean {
-  const { SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = nodeSqlite().constants
+  const { SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = sqliteConstants()
   return action === SQLITE_INSERT || action === SQLITE_UPDATE || action === SQLITE_DELETE
 }
 

@@ -72,7 +72,5 @@ export function failureOf(error: unknown, endsTransaction = false): SqlFailure {
 }
 
 function withAdvice(message: string): string {
-  if (message.endsWith('different time zones')) return message + timeZoneAdvice
-  if (!message.startsWith('non-deterministic functions prohibited')) return message
-  return `${message}. In a replicated database, that includes the date functions: store the date in a column of its own`
+  return message.endsWith('different time zones') ? message + timeZoneAdvice : message
 }

@@ -62,7 +62,22 @@ describe('refusals', () => {
         'EXPLAIN PRAGMA query_only = 1',
       ],
     ],
-    ['includes the date functions', ['CREATE INDEX i ON t (date(a))']],
+    [
+      'date functions are not supported in an index',
+      [
+        'CREATE INDEX i ON t (1 + abs("date"(a)))',
+        'CREATE UNIQUE INDEX i ON t (a) WHERE a < CURRENT_DATE',
+        'ALTER TABLE t ADD c AS (lower(time(a)))',
+      ],
+    ],
+    [
+      "one of SQLite's own tables",
+      [
+        'CREATE TABLE IF NOT EXISTS main.pragma_table_info (a)',
+        'CREATE VIEW pragma_table_xinfo AS SELECT 1',
+        'ALTER TABLE t RENAME TO pragma_table_list',
+      ],
+    ],
     [
       'cannot be set',
       ['PRAGMA writable_schema = ON', 'PRAGMA legacy_alter_table = 1', 'PRAGMA application_id = 7', "PRAGMA key = 'k'"],
@@ -75,6 +90,7 @@ describe('refusals', () => {
         'DROP TABLE synod_user_version',
         'CREATE TABLE synod_mine (a)',
         'ALTER TABLE t RENAME TO synod_mine',
+        'ALTER TABLE t RENAME TO synod',
         'DROP TRIGGER IF EXISTS temp.synod_insert_t',
         'CREATE TABLE u (a REFERENCES synod_state)',
         'CREATE TABLE u (a DEFAULT ("synod_row"(1, 2)))',
@@ -103,6 +119,18 @@ describe('refusals', () => {
     expect(() => pair.run(`INSERT INTO ${table} (rowid) VALUES (${largest})`)).toThrow('largest 64-bit integer')
   })
 
+  test('date functions may be used in defaults and checks, and their names for tables and columns', () => {
+    const pair = new Pair()
+
+    const rows = pair.run(
+      "CREATE TABLE date (day AS (time + 1), time DATETIME(3) DEFAULT (date('now')) CHECK (time = date(time)))",
+      'CREATE INDEX i ON date (time)',
+      'INSERT INTO date DEFAULT VALUES RETURNING time',
+    )
+
+    expect(rows).toEqual([['2030-01-02']])
+  })
+
   test('a column that hides the rowid keeps its table from being written', () => {
     const pair = new Pair()
     pair.run('CREATE TABLE u (_ROWID_)')
@@ -123,6 +151,7 @@ describe('refusals', () => {
 describe("Synod's tables", () => {
   test.each<[string, unknown[]]>([
     ['SELECT count(*) FROM sqlite_master', [1n]],
+    ['SELECT name FROM sqlite_master ORDER BY rowid', ['t']],
     ['SELECT sqlite_schema.name FROM main . "SQLITE_SCHEMA" WHERE rootpage > 0', ['t']],
     ["SELECT main.sqlite_master.name FROM 'sqlite_master'", ['t']],
     ['SELECT c.name FROM [sqlite_master] AS m JOIN pragma_table_info(m.name) AS c', ['a', 'synod_id']],

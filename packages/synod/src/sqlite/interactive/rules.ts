@@ -7,8 +7,8 @@
  *
  * @module
  */
-import { nodeSqlite } from '../node-sqlite.ts'
-import { refusalOfTimeZone } from '../statements/functions.ts'
+import { sqliteConstants } from '../node-sqlite.ts'
+import { isDateFunction, refusalOfTimeZone } from '../statements/functions.ts'
 import { isReserved, localFunctions, type Access } from '../statements/sql-rules.ts'
 import { foldCase, scanTokens, type Token } from '../statements/sql-tokens.ts'
 import { isNativePragma } from './pragmas.ts'
@@ -53,9 +53,15 @@ const replicableModules = /^(fts[345]|fts5vocab|fts4aux|fts3tokenize|rtree(_i32)
 /** The table-valued pragmas whose rows depend only on the definition of one table or index. */
 const replicablePragmas = /^pragma_((table|index)_x?info|index_list|foreign_key_list)$/
 
+/** Whether SQLite provides a table of this name, without its being in the schema. */
+function isBuiltInTable(name: string): boolean {
+  if (!name.startsWith('pragma_')) return name === 'dbstat'
+  return hasStandIn(name) || isNativePragma({ name: name.slice('pragma_'.length), value: undefined })
+}
+
 /** Whether this table describes the member's own file or connection. */
 function isLocalTable(name: string): boolean {
-  return name === 'dbstat' || (name.startsWith('pragma_') && !replicablePragmas.test(name))
+  return isBuiltInTable(name) && !replicablePragmas.test(name)
 }
 
 export const timeZoneAdvice = ": store UTC, and convert it in a query or in the application's code"
@@ -64,24 +70,32 @@ export function refusalOfVerb(verb: string): string | undefined {
   return refusedVerbs.get(verb)
 }
 
-/**
- * Finds the uses of a reserved name that the authorizer would miss: a call of one of Synod's functions, a common table
- * expression that poses as one of its views, and a name that is not looked up while the statement is prepared.
- */
+/** Finds the uses of a reserved name that the authorizer would miss. */
 export function refusalOfNames(tokens: readonly Token[]): string | undefined {
-  for (const [at, { name }] of tokens.entries()) {
-    if (!/^synod_/i.test(name)) continue
+  for (const [at, token] of tokens.entries()) {
+    if (!/^(?:synod|pragma_|dbstat)/i.test(token.name)) continue
 
-    const wordsOf = (from: number, to: number): string =>
-      tokens
-        .slice(Math.max(0, from), to)
-        .map(({ word }) => word)
-        .join(' ')
-    const isCalledOrDefined = /^(\(|AS (\(|NOT|MATERIALIZED))/.test(wordsOf(at + 1, at + 3))
-    const isReferredTo = /(RENAME TO|REFERENCES|TRIGGER( IF EXISTS)?( \S+ \.)?)$/.test(wordsOf(at - 5, at))
-    if (isCalledOrDefined || isReferredTo) return reservedName(name)
+    const name = foldCase(token.name)
+    const before = wordsOf(tokens.slice(Math.max(0, at - 6), at))
+    const after = wordsOf(tokens.slice(at + 1, at + 3))
+
+    // A user's table would take the place of the built-in one, in Synod's own queries too.
+    const isNewName = /(RENAME TO|CREATE( VIRTUAL)? (TABLE|VIEW)|NOT EXISTS)( \S+ \.)?$/.test(before)
+    if (isNewName && isBuiltInTable(name)) return `${name} is one of SQLite's own tables: choose another name`
+
+    // The shadow tables of a virtual table begin with its name and an underscore.
+    if (before.endsWith('RENAME TO') && isReserved(`${name}_`)) return reservedName(name)
+
+    // This is a call of one of Synod's functions, or a common table expression that poses as one of its views.
+    const isCalledOrDefined = /^(\(|AS (\(|NOT|MATERIALIZED))/.test(after)
+    const isNotLookedUp = /(REFERENCES|TRIGGER( IF EXISTS)?( \S+ \.)?)$/.test(before)
+    if (isReserved(name) && (isCalledOrDefined || isNotLookedUp)) return reservedName(name)
   }
   return undefined
+}
+
+function wordsOf(tokens: readonly Token[]): string {
+  return tokens.map(({ word }) => word).join(' ')
 }
 
 /** Checks a CREATE or ALTER statement for the parts that SQLite stores, and evaluates only in later statements. */
@@ -95,18 +109,37 @@ export function refusalOfDefinition(sql: string): string | undefined {
     const isCall = tokens[at + 1]?.word === '('
     if (isCall && (localFunctions.has(name) || name === 'fts3_tokenizer')) return onlyInQuery(`${name}()`)
 
-    if (readsTables && (hasStandIn(name) || name === 'dbstat' || isLocalPragmaTable(name)))
+    if (readsTables && (hasStandIn(name) || isLocalTable(name)))
       return `a view, a trigger or a virtual table cannot read ${name}, which differs between members: query it directly`
   }
+
+  if (!readsTables && storesDateFunction(tokens, type === 'INDEX'))
+    return (
+      "date functions are not supported in an index or a generated column, where the value 'now' would corrupt data: " +
+      'store the date in an ordinary column'
+    )
 
   // A view is evaluated only when it is read, so queries can still use one that depends on the time zone.
   const timeZoneReason = type === 'VIEW' ? undefined : refusalOfTimeZone(sql)
   return timeZoneReason === undefined ? refusalOfNames(tokens) : timeZoneReason + timeZoneAdvice
 }
 
-/** Unlike `isLocalTable`, this leaves alone a column that merely has a name such as `pragma_id`. */
-function isLocalPragmaTable(name: string): boolean {
-  return isLocalTable(name) && isNativePragma({ name: name.slice('pragma_'.length), value: undefined })
+/** Whether an index, or a generated column of a table, calls a date function. Such a column is written `AS (…)`. */
+function storesDateFunction(tokens: readonly Token[], isIndex: boolean): boolean {
+  // For each open parenthesis, whether it is part of such an expression.
+  const enclosing: boolean[] = []
+  let hasSeenColumns = false
+
+  for (const [at, { word, name }] of tokens.entries()) {
+    const isInExpression = enclosing.at(-1) ?? (isIndex && hasSeenColumns)
+    if (word === '(') enclosing.push(isIndex || isInExpression || tokens[at - 1]?.word === 'AS')
+    if (word === ')') enclosing.pop()
+    hasSeenColumns ||= word === '('
+
+    const isCall = tokens[at + 1]?.word === '(' || word.startsWith('CURRENT_')
+    if (isInExpression && isCall && isDateFunction(foldCase(name))) return true
+  }
+  return false
 }
 
 /** What the rules need to know about the statement to which an `Access` belongs. */
@@ -118,7 +151,7 @@ export interface AccessContext {
 }
 
 export function refusalOfAccess(access: Access, context: AccessContext): string | undefined {
-  const codes = nodeSqlite().constants
+  const codes = sqliteConstants()
   const { action, first, second, database, inside } = access
 
   // Synod's own triggers and views may do anything. Its triggers are also dropped together with their table.

@@ -24,9 +24,10 @@ const standIns = new Map([
  */
 export function createSchemaViews(db: DatabaseSync): void {
   db.exec(`
-    CREATE TEMP VIEW synod_view_schema AS
-      SELECT type, name, tbl_name, min(rootpage, 2) AS rootpage, sql FROM main.sqlite_master
+    CREATE TEMP VIEW synod_view_schema_with_rowid AS
+      SELECT type, name, tbl_name, min(rootpage, 2) AS rootpage, sql, rowid FROM main.sqlite_master
       WHERE tbl_name NOT GLOB 'synod_*';
+    CREATE TEMP VIEW synod_view_schema AS SELECT type, name, tbl_name, rootpage, sql FROM synod_view_schema_with_rowid;
     CREATE TEMP VIEW synod_view_temp_schema AS SELECT * FROM synod_view_schema WHERE 0;
     CREATE TEMP VIEW synod_view_table_list AS
       SELECT * FROM pragma_table_list WHERE name NOT GLOB 'synod_*' ORDER BY schema, name LIMIT -1;
@@ -51,10 +52,17 @@ export function withSchemaViews(sql: string, tokens: readonly Token[]): string {
     const replacement = replacementAt(tokens, at)
     if (replacement === undefined) continue
 
-    changed += `${sql.slice(copiedTo, replacement.start)} ${replacement.name} `
+    const suffix = replacement.name === 'synod_view_schema' && needsRowid(tokens) ? '_with_rowid' : ''
+    changed += `${sql.slice(copiedTo, replacement.start)} ${replacement.name}${suffix} `
     copiedTo = replacement.end
   }
   return changed + sql.slice(copiedTo)
+}
+
+/** A view has a rowid only as an ordinary column, which must not show up in the result of `SELECT *`. */
+function needsRowid(tokens: readonly Token[]): boolean {
+  const selectsAll = tokens.some(({ word }, at) => word === '*' && tokens[at - 1]?.word !== '(')
+  return !selectsAll && tokens.some(({ word }) => word === 'ROWID')
 }
 
 /** If this token names a table that has a stand-in, returns the view's name and the part of the text to replace. */

@@ -1,5 +1,5 @@
 import type { DatabaseSync } from 'node:sqlite'
-import { nodeSqlite } from '../node-sqlite.ts'
+import { sqliteConstants } from '../node-sqlite.ts'
 import type { Access } from './sql-rules.ts'
 import { firstWordOf, leadingTokensOf } from './sql-tokens.ts'
 
@@ -72,7 +72,7 @@ export class MigrationForeignKeys {
    * foreign keys even without a pragma.
    */
   hides({ action, first: table }: Access, cascading: ReadonlySet<string>): boolean {
-    const { SQLITE_DROP_TABLE, SQLITE_READ } = nodeSqlite().constants
+    const { SQLITE_DROP_TABLE, SQLITE_READ } = sqliteConstants()
     // The authorizer reports DROP TABLE before the reads that it causes, so this turns hiding on for the statement.
     if (action === SQLITE_DROP_TABLE && (this.isSuspended || cascading.has(table))) {
       this.isDropping = true

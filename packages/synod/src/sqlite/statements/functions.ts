@@ -34,6 +34,12 @@ const timeArguments = {
 }
 /** The keywords that read the clock, and the function that gives the same result. */
 const keywords = { current_date: 'date', current_time: 'time', current_timestamp: 'datetime' }
+
+/** Whether this name, in lower case, is that of a date function. */
+export function isDateFunction(name: string): boolean {
+  return Object.hasOwn(timeArguments, name) || Object.hasOwn(keywords, name)
+}
+
 const randomBytesMax = 2 ** 20
 
 /**

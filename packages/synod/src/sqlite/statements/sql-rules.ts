@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { nodeSqlite } from '../node-sqlite.ts'
+import { sqliteConstants } from '../node-sqlite.ts'
 import { firstWordOf, tokensOf } from './sql-tokens.ts'
 
 /** What a statement is part of: a read, a command (`apply`) or a migration. */
@@ -109,7 +109,7 @@ export interface SpecialTables {
 
 /** Returns the reason why this part of a statement is refused. */
 export function refusalOfAccess(access: Access, role: Role, tables: SpecialTables): string | undefined {
-  const codes = nodeSqlite().constants
+  const codes = sqliteConstants()
   const { action, first, second, database, inside } = access
 
   // Synod's own triggers may do anything.
