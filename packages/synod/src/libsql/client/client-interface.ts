@@ -58,7 +58,10 @@ export interface Transaction {
   executeMultiple(sql: string): Promise<void>
   /** Commits the transaction, and resolves once a quorum has stored it. */
   commit(): Promise<void>
-  /** Undoes the transaction, and confirms that its reads were valid. It has no effect if the transaction has ended. */
+  /**
+   * Undoes the transaction. It fails with `SQLITE_BUSY` if the transaction's reads cannot be confirmed, unless an
+   * earlier call has reported that. It has no effect if the transaction has ended.
+   */
   rollback(): Promise<void>
   /** Undoes the transaction without confirming its reads. It has no effect if the transaction has ended. */
   close(): void

@@ -1,10 +1,12 @@
 import type { Client as LocalClient } from '@libsql/client'
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { RecordingSource } from '../../../test/fixtures/libsql/recording-source.ts'
+import { importSecondCopy } from '../../../test/fixtures/second-copy.ts'
 import { Rejected, type RejectedDetail, Unknown } from '../../core/index.ts'
 import type { Client } from './client-interface.ts'
 import { LibsqlClient } from './client.ts'
-import { LibsqlError } from './errors.ts'
+import type * as Errors from './errors.ts'
+import { LibsqlBatchError, LibsqlError } from './errors.ts'
 
 // Goal: the client keeps the order of calls, and reports the failures that only a cluster has. Method: a source that
 // records the calls, and fails on demand. local-file.system.test.ts covers what a real database returns.
@@ -124,7 +126,6 @@ describe('errors of the cluster', () => {
   test.each([
     [rejected('no-leader'), 'SQLITE_BUSY', 5],
     [rejected('too-slow'), 'SQLITE_BUSY', 5],
-    [rejected('too-large'), 'SQLITE_TOOBIG', 18],
     [rejected('stopping'), 'CLIENT_CLOSED', undefined],
     [new Unknown('the reason', { code: 'timeout' }), 'SYNOD_OUTCOME_UNKNOWN', undefined],
     [new Unknown('the reason', { code: 'stopping' }), 'SYNOD_OUTCOME_UNKNOWN', undefined],
@@ -152,6 +153,16 @@ describe('errors of the cluster', () => {
       expect(reason.cause).toBe(cause)
     }
   })
+
+  test.each([rejected('too-large'), Object.assign(new RangeError('the reason'), { code: 'too-large' })])(
+    'a transaction that is too large fails with SQLITE_TOOBIG: %s',
+    async (cause) => {
+      const { source, client } = setUp()
+      source.errors.set(0, cause)
+
+      await expect(client.execute('INSERT 1')).rejects.toMatchObject({ code: 'SQLITE_TOOBIG', rawCode: 18, cause })
+    },
+  )
 
   test('any other error is passed on', async () => {
     const { source, client } = setUp()
@@ -184,13 +195,13 @@ describe('an aborted transaction', () => {
     expect(await codesOf(...calls)).toEqual(['SQLITE_BUSY', 'SQLITE_BUSY', 'ok'])
   })
 
-  test('rolls back without an error', async () => {
+  test('reports the reason for its rollback, if no earlier call has', async () => {
     const { source, client } = setUp()
     const transaction = await client.transaction()
 
     source.abort(tooSlow)
 
-    await expect(transaction.rollback()).resolves.toBeUndefined()
+    expect(await codesOf(transaction.rollback())).toEqual(['SQLITE_BUSY'])
   })
 
   test('runs none of the statements that were queued behind a fatal failure', async () => {
@@ -259,9 +270,9 @@ describe('transactions that SQL begins', () => {
     await client.execute('BEGIN')
     source.abort(tooSlow)
 
-    const codes = await executeAll(client, 'INSERT 1', 'INSERT 2', 'ROLLBACK', 'INSERT 3')
+    expect(await executeAll(client, 'INSERT 1')).toEqual(['SQLITE_BUSY'])
+    expect(await executeAll(client, 'INSERT 2', 'ROLLBACK', 'INSERT 3')).toEqual(['SQLITE_BUSY', 'ok', 'ok'])
 
-    expect(codes).toEqual(['SQLITE_BUSY', 'SQLITE_BUSY', 'ok', 'ok'])
     expect(source.calls).toEqual(['begin', 'step', 'step', 'write: INSERT 3'])
   })
 
@@ -294,6 +305,20 @@ describe('transactions that SQL begins', () => {
     expect(await codes).toEqual(['CLIENT_CLOSED', 'CLIENT_CLOSED'])
     expect(source.calls).toEqual(['begin', 'abandon'])
   })
+})
+
+test('sync fails, as on a local file', async () => {
+  await expect(setUp().client.sync()).rejects.toMatchObject({ code: 'SYNC_NOT_SUPPORTED' })
+})
+
+test("another copy of Synod recognizes the client's errors", async () => {
+  const copy = await importSecondCopy<typeof Errors>(new URL('errors.ts', import.meta.url))
+
+  const error = new copy.LibsqlBatchError('failed', 0, 'SQLITE_ERROR')
+
+  expect(copy.LibsqlError).not.toBe(LibsqlError)
+  expect(error).toBeInstanceOf(LibsqlError)
+  expect(error).toBeInstanceOf(LibsqlBatchError)
 })
 
 test('a statement or its arguments of the wrong type get a clear error', async () => {

@@ -8,7 +8,7 @@ import type {
   Transaction,
   TransactionMode,
 } from './client-interface.ts'
-import { Connection } from './connection.ts'
+import { Connection, originMessage } from './connection.ts'
 import { clientClosedError, clientErrorOf, LibsqlError, withClientErrors } from './errors.ts'
 import { resultOf } from './outcomes.ts'
 import { splitScript } from './script.ts'
@@ -70,7 +70,7 @@ export class LibsqlClient implements Client {
   async transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
     this.#checkOpen()
     checkMode(mode)
-    return await withClientErrors(this.#connection.begin(new Error('the transaction began here')))
+    return await withClientErrors(this.#connection.begin(new Error(originMessage)))
   }
 
   async executeMultiple(sql: string): Promise<void> {

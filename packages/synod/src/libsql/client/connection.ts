@@ -1,5 +1,4 @@
 import { present } from '../../core/assert.ts'
-import { Rejected } from '../../core/errors.ts'
 import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
 import {
   type SqlChange,
@@ -13,7 +12,7 @@ import type { SqlSource } from '../source.ts'
 import { CallOrder } from './call-order.ts'
 import type { IntMode, ResultSet } from './client-interface.ts'
 import { beginsTransaction, type Control, TransactionExtent } from './control.ts'
-import { clientClosedError, interruptedScriptError, statementErrorOf } from './errors.ts'
+import { clientClosedError, interruptedScriptError, isRejection, statementErrorOf } from './errors.ts'
 import {
   batchResultOf,
   emptyResult,
@@ -34,6 +33,9 @@ interface SqlTransaction {
   readonly transaction: LibsqlTransaction
   readonly extent: TransactionExtent
 }
+
+/** The message of the error whose stack says where a transaction began. */
+export const originMessage = 'the transaction began here'
 
 /** Thrown to undo a transaction that a script rolls back. */
 const scriptRollback = new Error('the script has rolled back its transaction')
@@ -65,6 +67,17 @@ export class Connection {
   }
 
   execute(statement: Statement): Promise<SqlOutcome> {
+    const { control } = statement
+    if (control !== undefined && beginsTransaction(control)) {
+      // This is created early, because a stack has only ten frames, and must reach the program's code.
+      const origin = new Error(originMessage)
+      return this.#enter(() =>
+        this.#sqlTransaction === undefined
+          ? this.#beginSqlTransaction(statement, control, origin)
+          : this.#run(statement),
+      )
+    }
+
     if (!this.#order.isHeld) return this.#run(statement)
     if (this.#mayPass([statement])) return this.#read(statement)
     return this.#enter(() => this.#run(statement))
@@ -147,7 +160,7 @@ export class Connection {
 
     // Outside a transaction, RELEASE and ROLLBACK TO are mistakes that SQLite reports.
     if (control !== undefined && control.type !== 'release' && control.type !== 'rollback-to')
-      return this.#runControl(statement, control)
+      return Promise.resolve(this.#runControl(control))
 
     // A failure is returned, so that the write commits what SQLite keeps of the statement, as with OR FAIL.
     return this.#write(this.#hasForeignKeys, (change) => unlessFatal(change.execute(statement.sql, statement.values)))
@@ -194,12 +207,10 @@ export class Connection {
     return new LibsqlTransaction(open, this.#intMode, hasForeignKeys)
   }
 
-  /** Runs a control statement while no transaction is open. */
-  async #runControl(statement: Statement, control: Control): Promise<SqlOutcome> {
+  /** Runs COMMIT, ROLLBACK or `PRAGMA foreign_keys` while no transaction is open. */
+  #runControl(control: Control): SqlOutcome {
     const mayRollBack = this.#mayRollBack
     this.#mayRollBack = false
-
-    if (beginsTransaction(control)) return this.#beginSqlTransaction(statement, control)
 
     if (control.type === 'get-foreign-keys') return foreignKeysResult(this.#hasForeignKeys)
     if (control.type === 'set-foreign-keys') {
@@ -211,12 +222,14 @@ export class Connection {
     return failureOf(`cannot ${control.type} - no transaction is active`)
   }
 
-  async #beginSqlTransaction(statement: Statement, control: Control): Promise<SqlOutcome> {
+  async #beginSqlTransaction(statement: Statement, control: Control, origin: Error): Promise<SqlOutcome> {
+    this.#mayRollBack = false
+
     const extent = new TransactionExtent(control)
     const release = this.#order.hold()
 
     try {
-      const transaction = await this.#openTransaction(new Error('the transaction began here'))
+      const transaction = await this.#openTransaction(origin)
       this.#sqlTransaction = { transaction, extent }
 
       const outcome = control.type === 'savepoint' ? transaction.run(statement) : emptyResult
@@ -239,8 +252,6 @@ export class Connection {
     if (ending === undefined) return transaction.run(statement)
 
     this.#sqlTransaction = undefined
-    if (ending === 'rollback' && transaction.closed) return emptyResult
-
     try {
       return await transaction.end(ending)
     } catch (error) {
@@ -279,7 +290,7 @@ export class Connection {
         completed = part.end
       }
     } catch (error) {
-      throw hasCommitted && error instanceof Rejected ? interruptedScriptError(error, completed) : error
+      throw hasCommitted && isRejection(error) ? interruptedScriptError(error, completed) : error
     } finally {
       release()
     }
@@ -320,5 +331,5 @@ function isRead(statement: Statement): boolean {
 /** Stands for a transaction that could not begin. */
 function abortedTransaction(reason: unknown): OpenTransaction<SqlChange> {
   const fail = (): Promise<never> => Promise.reject(reason)
-  return { isOpen: false, perform: fail, commit: fail, rollback: fail, abandon: () => undefined }
+  return { isOpen: false, perform: fail, commit: fail, rollback: async () => undefined, abandon: () => undefined }
 }

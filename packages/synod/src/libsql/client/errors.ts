@@ -1,6 +1,6 @@
 import { recognizeInAllCopies } from '../../core/copies.ts'
 import { Rejected, Unknown } from '../../core/errors.ts'
-import { isError } from '../../core/realms.ts'
+import { isError, isInstance } from '../../core/realms.ts'
 import { SqlError, type SqlFailure } from '../../sqlite/interactive/contract.ts'
 import { extendedNameOf, primaryNameOf, resultCodes } from './result-codes.ts'
 
@@ -55,7 +55,7 @@ export class LibsqlBatchError extends LibsqlError {
 /** Returns the error that the program gets for an error of the layers below. */
 export function clientErrorOf(error: unknown): unknown {
   if (error instanceof SqlError) return statementErrorOf(error.failure)
-  if (error instanceof Rejected) return rejectionErrorOf(error)
+  if (isRejection(error)) return rejectionErrorOf(error)
 
   // Without `rawCode`, no driver can mistake this for an error after which it may retry.
   if (error instanceof Unknown)
@@ -81,19 +81,28 @@ export function statementErrorOf({ message, code }: SqlFailure): LibsqlError {
   return sqliteErrorOf(message, code, cause)
 }
 
-function rejectionErrorOf(rejection: Rejected): LibsqlError {
-  const { message, detail } = rejection
+/** Whether the member has refused a write. A transaction that outgrows a log entry throws a `RangeError`. */
+export function isRejection(error: unknown): error is Rejected | RangeError {
+  return error instanceof Rejected || (isInstance(error, RangeError) && Reflect.get(error, 'code') === 'too-large')
+}
+
+const tooLargeMessage = 'the transaction has more than 19 MiB of statements and parameters: split it into several'
+
+function rejectionErrorOf(rejection: Rejected | RangeError): LibsqlError {
+  const { message } = rejection
+  const code = rejection instanceof Rejected ? rejection.detail.code : 'too-large'
 
   // Programs retry after SQLITE_BUSY, which would never help in these two cases.
-  if (detail.code === 'stopping') return new LibsqlError(message, 'CLIENT_CLOSED', undefined, undefined, rejection)
-  if (detail.code === 'too-large') return sqliteErrorOf(message, resultCodes.tooBig, rejection)
+  if (code === 'stopping') return new LibsqlError(message, 'CLIENT_CLOSED', undefined, undefined, rejection)
+  if (code === 'too-large') return sqliteErrorOf(tooLargeMessage, resultCodes.tooBig, rejection)
 
   return sqliteErrorOf(message, resultCodes.busy, rejection)
 }
 
 /** The error of a script that was rejected after a part of it was committed, so that SQLITE_BUSY would be wrong. */
-export function interruptedScriptError(rejection: Rejected, completed: number): LibsqlError {
-  const message = `the script was interrupted after statement ${completed}, and its commits remain: ${rejection.message}`
+export function interruptedScriptError(rejection: Rejected | RangeError, completed: number): LibsqlError {
+  const reason = rejectionErrorOf(rejection).message.replace(/^\w+: /, '')
+  const message = `the script was interrupted after statement ${completed}, and its commits remain: ${reason}`
   return sqliteErrorOf(message, resultCodes.interrupt, rejection)
 }
 

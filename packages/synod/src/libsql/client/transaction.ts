@@ -78,6 +78,7 @@ export class LibsqlTransaction implements Transaction {
   }
 
   async rollback(): Promise<void> {
+    // Drivers roll back after a failed commit too. A second error would then hide the first.
     await withClientErrors(this.#order.enter(async () => (this.#isEnded ? undefined : this.end('rollback'))))
   }
 
@@ -103,10 +104,7 @@ export class LibsqlTransaction implements Transaction {
     if (this.#isEnded) throw transactionClosedError()
     this.#isEnded = true
 
-    // Drivers roll back after every error. If that failed after an abort, its error would hide the first one.
-    if (ending === 'commit') await this.#open.commit()
-    else if (this.#open.isOpen) await this.#open.rollback()
-
+    await (ending === 'commit' ? this.#open.commit() : this.#open.rollback())
     return emptyResult
   }
 
@@ -141,25 +139,28 @@ export class LibsqlTransaction implements Transaction {
 
   /** Runs statements as one step, up to the first one for which the program will get an error. */
   async #performBatch(statements: readonly Statement[]): Promise<SqlOutcome[]> {
-    let latest: SqlOutcome[] = []
+    // The step may be repeated. These are the outcomes of each run that has failed, by its failure.
+    const runs = new Map<SqlOutcome, SqlOutcome[]>()
 
     const step = (change: SqlChange): SqlOutcome[] => {
-      latest = []
+      const outcomes: SqlOutcome[] = []
       for (const statement of statements) {
         const outcome = outcomeOf(change, statement, this.#hasForeignKeys)
-        latest.push(outcome)
+        outcomes.push(outcome)
+        if (outcome.type === 'failure') runs.set(outcome, outcomes)
         unlessFatal(outcome)
         if (outcome.type === 'failure' || !isRepresentable(outcome, this.#intMode)) break
       }
-      return latest
+      return outcomes
     }
 
     try {
       return await this.#open.perform(step)
     } catch (error) {
       // If one of these statements has ended the transaction, the batch's error must say which.
-      if (error instanceof SqlError && error.failure === latest.at(-1)) return latest
-      throw error
+      const outcomes = error instanceof SqlError ? runs.get(error.failure) : undefined
+      if (outcomes === undefined) throw error
+      return outcomes
     }
   }
 }
