@@ -33,11 +33,13 @@ export type Program = (attempt: Attempt) => Promise<Outcome>
 
 const outcomeOfCode: Readonly<Record<string, Outcome>> = {
   SQLITE_BUSY: 'rejected',
+  // The member has stopped, or its client was closed, which also ends the open transactions.
   CLIENT_CLOSED: 'rejected',
+  TRANSACTION_CLOSED: 'rejected',
   SYNOD_OUTCOME_UNKNOWN: 'unknown',
 }
 
-/** Runs a program, and records its call. Throws any error that a fault cannot have caused. */
+/** Runs a program, and records its call. */
 export async function recordCall(
   caller: Caller,
   label: Pick<Call, 'id' | 'kind' | 'isLocal' | 'follows'>,
@@ -53,7 +55,8 @@ export async function recordCall(
   return call
 }
 
-function failureOf(error: unknown): Pick<Call, 'outcome' | 'error' | 'reason'> {
+/** Says what a failed call has told its caller. Throws any error that a fault cannot have caused. */
+export function failureOf(error: unknown): Pick<Call, 'outcome' | 'error' | 'reason'> {
   const outcome = outcomeOfCode[codeOf(error)]
   if (outcome === undefined || !isError(error)) throw error
 

@@ -9,6 +9,7 @@ export const libsqlGuarantees = [
   'a read sees the earlier writes of its client',
   'a backup restores the state that it was taken from',
   'all members keep running, with the same state',
+  'every call ends after the faults',
   'without faults, no call fails',
   'calls on the other members survive a crash',
   'no reader waits for an open transaction',

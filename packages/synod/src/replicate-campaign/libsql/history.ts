@@ -105,7 +105,6 @@ function placeCall(
     checks.demand('a rejected or rolled back transaction leaves no trace', !isApplied, details)
 
   if (isApplied) {
-    if (outcome === 'unknown') checks.count('calls with an unknown outcome that were applied')
     const sawItsPlace = agree(before, states[from]) && agree(after, states[place])
     checks.demand('a transaction is applied to the state that it saw', sawItsPlace, details)
     return { call, from, to: place }

@@ -11,6 +11,8 @@ export interface LibsqlPlan {
   readonly timeLimit: number
   /** The calls during the faults. */
   readonly mix: 'all' | 'lone'
+  /** Whether the simulator adds its own faults. Without them, many more transactions run, and meet `AimedFaults`. */
+  readonly hasRandomFaults: boolean
   /** Whether members keep their log as in production. Otherwise they replace it with snapshots all the time. */
   readonly keepsLog: boolean
 }
@@ -20,13 +22,15 @@ export const ampleTimeLimit = 1000
 
 export function libsqlPlanOf(seed: number): LibsqlPlan {
   const stream = new Draws(seed).for('plan')
+  const mix = chance(stream, 0.15) ? 'lone' : 'all'
 
   return {
     seed,
     engine: pick(stream, engines),
-    members: chance(stream, 0.15) ? 5 : 3,
+    members: chance(stream, 0.1) ? 5 : 3,
     timeLimit: pick(stream, [30, 150, ampleTimeLimit, ampleTimeLimit]),
-    mix: chance(stream, 0.15) ? 'lone' : 'all',
+    mix,
+    hasRandomFaults: chance(stream, 0.5) || mix === 'lone',
     keepsLog: chance(stream, 0.2),
   }
 }
@@ -34,6 +38,7 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
 export function libsqlPlanText(plan: LibsqlPlan): string {
   const parts = [`${plan.members} members of ${plan.engine}`, `a time limit of ${plan.timeLimit} ms`]
   if (plan.mix === 'lone') parts.push('no interactive transactions during the faults')
+  if (plan.hasRandomFaults) parts.push('random faults')
   if (plan.keepsLog) parts.push('a long log')
   return parts.join('; ')
 }

@@ -49,12 +49,14 @@ async function readBesideTransaction(trial: LibsqlTrial, backUp: () => Promise<v
 
   const program = inTransaction(async (transaction, attempt) => {
     await readAndWrite(transaction, attempt, 'increment')
-    const reads = replicas.members.map(async (member) => recordRead(trial.callerOf(member), { id: trial.newId() }))
+    const reads = replicas.members.map(async (member) =>
+      recordRead(trial.callerOf(member), { id: trial.newId(member) }),
+    )
     await Promise.all([...reads, backUp()])
     return commit(transaction, attempt)
   })
-  const caller = trial.callerOf(chooseFrom(replicas, replicas.members))
-  await recordCall(caller, { id: trial.newId(), kind: 'around all reads' }, program)
+  const holder = chooseFrom(replicas, replicas.members)
+  await recordCall(trial.callerOf(holder), { id: trial.newId(holder), kind: 'around all reads' }, program)
 
   demandSuccess(trial, 'no reader waits for an open transaction', trial.calls.slice(callsBefore))
 }
@@ -102,7 +104,7 @@ async function crashHolder(trial: LibsqlTrial): Promise<Victim> {
     crash(trial, member, 'loses power in a transaction')
     return commit(transaction, attempt)
   })
-  await recordCall(caller, { id: trial.newId(), kind: 'interrupted' }, program)
+  await recordCall(caller, { id: trial.newId(member), kind: 'interrupted' }, program)
   return { member, client: caller.name }
 }
 

@@ -24,6 +24,7 @@ export async function runLibsqlPlan(
       machine: libsqlMachine(),
       engine: plan.engine,
       members: memberNames.slice(0, plan.members),
+      disturbances: plan.hasRandomFaults,
       keepsLog: plan.keepsLog,
       writeBackup: backups.write,
       observer: { disturbed: timeline.noteFault, warned: timeline.note },

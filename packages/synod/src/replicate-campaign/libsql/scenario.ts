@@ -2,7 +2,7 @@ import { libsqlMachine } from '../../libsql/machine.ts'
 import type { SqlState } from '../../sqlite/interactive/contract.ts'
 import { changeLeader } from '../operator.ts'
 import { ignoreFailure, pause } from '../trial.ts'
-import { chooseFrom, recordCall } from './caller.ts'
+import { chooseFrom, failureOf, recordCall } from './caller.ts'
 import { checkHistory } from './history.ts'
 import { createSchema, readDatabase, type FinalState } from './ledger.ts'
 import { checkProgress } from './progress.ts'
@@ -21,29 +21,35 @@ export async function playLibsqlScenario(trial: LibsqlTrial): Promise<void> {
 
   await trial.underLoad(mixes[plan.mix], async () => {
     const operation = new AbortController()
+    trial.aimedFaults.begin()
     await Promise.all([operate(trial).then(() => operation.abort()), keepBackingUp(trial, operation.signal)])
+
+    await trial.aimedFaults.end()
     await replicas.heal()
   })
   // A wrong result is a better clue than the failed calls that it may cause later.
   checkHistory(checks, calls, await finalStates(trial))
 
   await checkProgress(trial, async () => backUpAndRestore(trial))
-  checkHistory(checks, calls, await finalStates(trial))
+  const states = await finalStates(trial)
+  checkHistory(checks, calls, states)
+
+  const applied = new Set(states[0]?.ledger.map(({ id }) => id))
+  for (const { id, outcome } of calls) {
+    if (outcome === 'unknown' && applied.has(id)) checks.count('calls with an unknown outcome that were applied')
+  }
 }
 
+/** Each member creates the tables, so that its local reads find them. */
 async function createTables(trial: LibsqlTrial): Promise<void> {
-  const { replicas } = trial
+  const isCreatedOn = async (member: string): Promise<boolean> => {
+    const creation = trial.callerOf(member).client.batch([...createSchema], 'write')
+    const { outcome } = await creation.then(() => ({ outcome: 'committed' }), failureOf)
+    return outcome === 'committed'
+  }
 
-  // Each member creates them, so that its local reads find them.
-  for (const member of replicas.members) {
-    const unrecorded = (): ReturnType<LibsqlTrial['callerOf']> => ({ ...trial.callerOf(member), record: () => {} })
-    for (let outcome = ''; outcome !== 'committed'; await pause(trial, 100)) {
-      const call = await recordCall(unrecorded(), { id: 'schema', kind: 'schema' }, async ({ caller }) => {
-        await caller.client.batch([...createSchema], 'write')
-        return 'committed'
-      })
-      outcome = call.outcome
-    }
+  for (const member of trial.replicas.members) {
+    while (!(await isCreatedOn(member))) await pause(trial, 100)
   }
 }
 
@@ -85,7 +91,7 @@ async function backUpAndRestore(trial: LibsqlTrial): Promise<void> {
   const { replicas, backups, checks } = trial
   const member = chooseFrom(replicas, replicas.members)
 
-  await recordCall(trial.callerOf(member), { id: trial.newId(), kind: 'backup' }, async ({ before }) => {
+  await recordCall(trial.callerOf(member), { id: trial.newId(member), kind: 'backup' }, async ({ before }) => {
     await replicas.replica(member).backup('latest')
     backups.restore('latest', libsqlMachine(), (state) => before.push(...readDatabase(state as SqlState).summary))
     return 'confirmed'

@@ -4,6 +4,7 @@ import type { SqlChange, SqlState } from '../../sqlite/interactive/contract.ts'
 import type { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
 import type { Backups } from '../backups.ts'
 import { pause } from '../trial.ts'
+import { AimedFaults } from './aimed-faults.ts'
 import type { Caller } from './caller.ts'
 import type { LibsqlCoverageGoal } from './guarantees.ts'
 import type { Call, LibsqlChecks } from './history.ts'
@@ -27,6 +28,8 @@ interface SimulatedCaller extends Caller {
 }
 
 const callersPerMember = { 3: 3, 5: 2 }
+/** How long the calls in progress may take once the load has ended. Each of them may keep the lock for a while. */
+const lastCallsMsMax = 20_000
 
 /** One seed's run. It gives each incarnation of a member a client, and collects the calls of all of them. */
 export class LibsqlTrial {
@@ -35,6 +38,7 @@ export class LibsqlTrial {
   readonly backups: Backups
   readonly checks: LibsqlChecks
   readonly noteFault: TrialParts['noteFault']
+  readonly aimedFaults: AimedFaults = new AimedFaults(this)
   /** In the order in which they have ended. */
   readonly calls: Call[] = []
   private readonly callers = new Map<object, SimulatedCaller>()
@@ -49,8 +53,8 @@ export class LibsqlTrial {
     this.noteFault = noteFault
   }
 
-  newId(): string {
-    return `call ${++this.ticks}`
+  newId(member: string): string {
+    return `${member}.${++this.ticks}`
   }
 
   /** Returns the caller of the member's latest incarnation. */
@@ -81,7 +85,10 @@ export class LibsqlTrial {
       timeLimit,
       pauseMax: 12,
       choose: (alternatives) => replicas.choose(alternatives),
-      sleep: async (milliseconds) => replicas.sleep(milliseconds),
+      sleep: async (milliseconds) => {
+        this.aimedFaults.mayStrike(member)
+        await replicas.sleep(milliseconds)
+      },
       now: () => ++this.ticks,
       record: (call) => this.record(call),
     }
@@ -96,19 +103,36 @@ export class LibsqlTrial {
   async underLoad(mix: Mix, work: () => Promise<void>): Promise<Call[]> {
     const callsBefore = this.calls.length
     const load = new AbortController()
+    const pending = new Set<string>()
 
     const keepCalling = async (member: string): Promise<void> => {
       while (!load.signal.aborted) {
-        await callOnce(this.callerOf(member), this.newId(), mix)
+        const id = this.newId(member)
+        pending.add(id)
+        await callOnce(this.callerOf(member), id, mix)
+        pending.delete(id)
+
         await pause(this, 200)
       }
     }
     const callers = this.replicas.members.flatMap((member) =>
       Array.from({ length: callersPerMember[this.plan.members] }, async () => keepCalling(member)),
     )
-    await Promise.all([work().then(() => load.abort()), ...callers])
 
+    const workAndStop = async (): Promise<void> => {
+      await work()
+      load.abort()
+      await this.demandEnd(pending)
+    }
+    await Promise.all([workAndStop(), ...callers])
     return this.calls.slice(callsBefore)
+  }
+
+  private async demandEnd(pending: ReadonlySet<string>): Promise<void> {
+    for (let waited = 0; pending.size > 0 && waited < lastCallsMsMax; waited += 100) await this.replicas.sleep(100)
+
+    const details = (): string => `still in progress: ${[...pending].join(', ')}`
+    this.checks.demand('every call ends after the faults', pending.size === 0, details)
   }
 }
 

@@ -365,6 +365,19 @@ export class SimulatedReplicas<
     replica?.member.replay.stop()
   }
 
+  /** @internal Cuts the links to a member, and unless it `canSend` those from it. Returns a function that restores them. */
+  isolate(member: NodeId, { canSend }: { readonly canSend: boolean }): () => void {
+    this.activity.changed()
+    const others = this.members.filter((other) => other !== member)
+    const names = others.flatMap((other) => [`${other}>${member}`, ...(canSend ? [] : [`${member}>${other}`])])
+
+    const cut = { cut: true }
+    for (const name of names) this.world.link(name).impair(cut)
+    return () => {
+      for (const name of names) this.world.link(name).restore(cut)
+    }
+  }
+
   /** Restarts a member. Does nothing if it is running. */
   start(member: NodeId): void {
     this.checkMember(member)

@@ -1,0 +1,53 @@
+import { pause } from '../trial.ts'
+import { chooseFrom } from './caller.ts'
+import type { LibsqlTrial } from './trial.ts'
+
+/** On average, one sleep in this many is followed by a fault. */
+const sleepsPerFault = 12
+/** Long enough, at times, for the leader to take the lock and for the others to discard the log. */
+const faultMsMax = 1000
+
+/**
+ * Cuts links while a transaction is open. Random faults rarely hit that moment, but only then are commits lost after
+ * later transactions have seen them.
+ */
+export class AimedFaults {
+  private readonly trial: Pick<LibsqlTrial, 'replicas' | 'noteFault'>
+  private isEnabled = false
+  private active: Promise<void> | undefined
+
+  constructor(trial: Pick<LibsqlTrial, 'replicas' | 'noteFault'>) {
+    this.trial = trial
+  }
+
+  begin(): void {
+    this.isEnabled = true
+  }
+
+  /** Resolves when the last fault has ended. */
+  async end(): Promise<void> {
+    this.isEnabled = false
+    await this.active
+  }
+
+  /** Call this when a transaction sleeps on this member. */
+  mayStrike(holder: string): void {
+    const isPossible = this.isEnabled && this.active === undefined
+    if (isPossible && this.trial.replicas.choose(sleepsPerFault) === 0) this.active = this.strike(holder)
+  }
+
+  private async strike(holder: string): Promise<void> {
+    const { replicas, noteFault } = this.trial
+    const leader = replicas.members.find((member) => replicas.replica(member).leads) ?? holder
+    const member = chooseFrom(replicas, [holder, holder, leader])
+    // A member that can still send does not learn whether its commits were applied.
+    const canSend = replicas.choose(2) === 0
+
+    noteFault(member, `${canSend ? 'stops receiving' : 'is cut off'} during a transaction on ${holder}`)
+    const reconnect = replicas.isolate(member, { canSend })
+    await pause(this.trial, faultMsMax)
+
+    reconnect()
+    this.active = undefined
+  }
+}
