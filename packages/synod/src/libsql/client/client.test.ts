@@ -307,6 +307,14 @@ describe('transactions that SQL begins', () => {
   })
 })
 
+test('a transaction that a script leaves open is undone', async () => {
+  const { source, client } = setUp()
+
+  await client.executeMultiple('BEGIN; INSERT 1')
+
+  expect(source.calls).toEqual(['write: INSERT 1: undone'])
+})
+
 test('sync fails, as on a local file', async () => {
   await expect(setUp().client.sync()).rejects.toMatchObject({ code: 'SYNC_NOT_SUPPORTED' })
 })
