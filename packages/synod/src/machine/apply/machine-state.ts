@@ -213,9 +213,7 @@ export class MachineState {
         this.sessions.open(operation.member, operation.opening)
         return undefined
       case 'inputs':
-        // Inputs count only if they come first in the entry.
-        if (entry.done === 0) entry.inputs = operation
-        if (operation.lineage !== undefined) this.enterLineage(operation.lineage, operation.time)
+        this.takeInputs(entry, operation)
         return undefined
       case 'command':
         // A command may be in the log several times. `once` runs it the first time, and later repeats its outcome.
@@ -228,13 +226,9 @@ export class MachineState {
       case 'repeat':
         this.runApplier.repeatOutcome(entry, operation.command)
         return undefined
-      case 'lock': {
-        const { member, id, limit, mayBlock } = operation
-        this.writeLock.request({ member, id, limit, mayBlock })
-        return undefined
-      }
+      case 'lock':
       case 'unlock':
-        if ((operation.stamp ?? this.stamp) === this.stamp) this.writeLock.release(operation.member, operation.id)
+        this.writeLock.perform(operation, this.stamp)
         return undefined
       case 'signedCommands':
         this.commandRunner.applySignedBatch(entry, operation.text, operation.time)
@@ -287,6 +281,12 @@ export class MachineState {
       case 'nothing':
         return undefined
     }
+  }
+
+  private takeInputs(entry: Entry, inputs: InputsOperation): void {
+    // Inputs count only if they come first in the entry.
+    if (entry.done === 0) entry.inputs = inputs
+    if (inputs.lineage !== undefined) this.enterLineage(inputs.lineage, inputs.time)
   }
 
   private raiseLevel({ index, inputs }: Entry, level: number): void {

@@ -5,7 +5,7 @@ import type { CommandKey } from '../system/keys.ts'
 import type { TimedRow } from '../system/row-text.ts'
 import type { CommandRules } from './levels.ts'
 import type { Note } from './notes.ts'
-import type { LockTicket } from '../runs/write-lock.ts'
+import type { LockOperation } from '../runs/write-lock.ts'
 
 /**
  * What members put into the log, however it is encoded. A log entry is a list of operations from one member, which is
@@ -37,10 +37,7 @@ export type Operation =
    * the commands crashes it, the next leader can tell from this record.
    */
   | { readonly type: 'attemptTimers'; readonly executor: number; readonly names: readonly string[] }
-  /** Puts a member into the queue for the write lock, or replaces its ticket there. */
-  | ({ readonly type: 'lock' } & LockTicket)
-  /** Removes a member's ticket with this ID. If `stamp` is given, it does nothing unless the state has that stamp. */
-  | { readonly type: 'unlock'; readonly member: NodeId; readonly id: number; readonly stamp: number | undefined }
+  | LockOperation
   /** Commands that a PBFT client has signed. `text` is the batch as it was signed, and `time` the proposer's clock. */
   | { readonly type: 'signedCommands'; readonly text: string; readonly time: number }
   /** Queries of a PBFT client. They change nothing, but all members run them at this place in the log. */

@@ -14,6 +14,12 @@ export interface LockTicket {
   readonly mayBlock: boolean
 }
 
+export type LockOperation =
+  /** Puts a member into the queue, or replaces its ticket there. */
+  | ({ readonly type: 'lock' } & LockTicket)
+  /** Removes a member's ticket with this ID. If `stamp` is given, it does nothing unless the state has that stamp. */
+  | { readonly type: 'unlock'; readonly member: NodeId; readonly id: number; readonly stamp: number | undefined }
+
 /**
  * The queue of the members that want to make runs. The first one holds the lock, and the runs of all others are void.
  * While the queue is empty, anyone's run may be applied.
@@ -32,14 +38,24 @@ export class WriteLock {
     return this.queue.find((ticket) => ticket.member === member)
   }
 
+  /** `stamp` is that of the current state. */
+  perform(operation: LockOperation, stamp: number): void {
+    if (operation.type === 'lock') {
+      const { member, id, limit, mayBlock } = operation
+      this.request({ member, id, limit, mayBlock })
+    } else if (operation.stamp === undefined || operation.stamp === stamp) {
+      this.release(operation.member, operation.id)
+    }
+  }
+
   /** Adds the ticket at the end. If its member has one already, it takes that one's place. */
-  request(ticket: LockTicket): void {
+  private request(ticket: LockTicket): void {
     const place = this.queue.findIndex(({ member }) => member === ticket.member)
     this.queue = place < 0 ? [...this.queue, ticket] : this.queue.with(place, ticket)
   }
 
   /** Removes the member's ticket, unless another has taken its place. */
-  release(member: NodeId, id: number): void {
+  private release(member: NodeId, id: number): void {
     if (this.ticketOf(member)?.id === id) this.queue = this.queue.filter((ticket) => ticket.member !== member)
   }
 }

@@ -1,4 +1,4 @@
-import { Rejected, Unknown, type Failure } from '../../core/index.ts'
+import { present, Rejected, Unknown, type Failure } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import type { CallIdentity, ChangeInputs, CommandOperation, RunOperation, Speculation } from '../../machine/index.ts'
 import type { Proposer } from '../calls/proposer.ts'
@@ -104,7 +104,7 @@ export abstract class TransactionJob {
   }
 
   get call(): CallIdentity {
-    return (this.numbered as NonNullable<typeof this.numbered>).call
+    return present(this.numbered, 'the job has a number').call
   }
 
   /** Ends the job with the outcome that the session has for it, or has it numbered again if the session has expired. */
@@ -118,6 +118,7 @@ export abstract class TransactionJob {
 
   /** Gives the job up. No attempt may be in flight. */
   fail(reason: Failure): void {
+    if (this.phase === 'ended') return
     const failure = this.isInDoubt && reason instanceof Rejected ? inDoubt(reason) : reason
 
     if (this.phase === 'numbering') this.earlyFailure = failure
@@ -218,7 +219,7 @@ export class SingleWrite<Change> extends TransactionJob {
 }
 
 function inDoubt({ message, detail }: Rejected): Unknown {
-  const code = detail.code === 'stopping' ? 'stopping' : 'forgotten'
+  const code = detail.code === 'stopping' ? 'stopping' : 'timeout'
   return new Unknown(`the transaction may have been committed, or may still be: ${message}`, { code })
 }
 

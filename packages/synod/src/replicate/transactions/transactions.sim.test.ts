@@ -8,11 +8,20 @@ import {
   set,
   withCounter,
 } from '../../../test/fixtures/replicate/counter-transactions.ts'
+import type { CounterCluster } from '../../../test/fixtures/replicate/counter-transactions.ts'
+import { present } from '../../core/index.ts'
 import { replicaOf } from '../replicated.ts'
 
 const upTo = (last: number): number[] => Array.from({ length: last }, (_, at) => at + 1)
 const sorted = (numbers: number[]): number[] => numbers.toSorted((left, right) => left - right)
 const rejected = (code: string): object => ({ name: 'Rejected', detail: { code } })
+
+/** Holds back the next operation of a member, until the returned function is called. */
+function delayNextRun({ replicas }: CounterCluster, member: string): () => void {
+  const { local } = replicaOf(replicas.replica(member))
+  const send = vi.spyOn(local, 'sendAccepted').mockReturnValueOnce(0)
+  return () => local.enter(() => local.sendAccepted(...present(send.mock.calls[0], 'a run was made')))
+}
 
 describe.each(['raft', 'multi-paxos'] as const)('on %s', (engine) => {
   test('transactions and single writes on all members wait for each other, and none fails', async () => {
@@ -59,50 +68,52 @@ describe('the write lock', () => {
 
   test('is passed on by a member that always has more work', async () => {
     await withCounter({}, async ({ replicas, on }) => {
-      const traffic = { left: 200 }
+      const traffic = { left: 100 }
       const keepBusy = async (): Promise<void> => {
-        while (traffic.left-- > 0) await increment(on('b'), () => replicas.sleep(20))
+        while (traffic.left-- > 0) await increment(on('b'), () => replicas.sleep(200))
       }
       const callers = upTo(8).map(keepBusy)
       await replicas.sleep(100)
 
-      expect(await increment(on('c'))).toBeLessThan(100)
+      expect(await increment(on('c'))).toBeLessThan(50)
       traffic.left = 0
       await Promise.all(callers)
     })
   })
 
   test('keeps a single write from spoiling an open transaction', async () => {
-    await withCounter({}, async ({ replicas, on }) => {
-      // The write is made before its member has learned of the request for the lock.
-      const transaction = increment(on('a'), () => replicas.sleep(300))
-      await replicas.sleep(1)
+    await withCounter({}, async (cluster) => {
+      const { replicas, on } = cluster
+      const sendRun = delayNextRun(cluster, 'c')
       const write = on('c').write(add)
+      await replicas.sleep(2000)
 
-      expect(sorted(await Promise.all([transaction, write]))).toEqual([1, 2])
+      const transaction = increment(on('a'), async () => {
+        sendRun()
+        await replicas.sleep(1000)
+      })
+
+      expect(await Promise.all([transaction, write])).toEqual([1, 2])
     })
   })
 
   test('is held throughout exclusive work, across its transactions', async () => {
     await withCounter({ timeLimit: 50 }, async ({ replicas, on }) => {
-      const incrementTwice = async (member: string): Promise<number> => {
-        const first = await increment(on(member), () => replicas.sleep(100))
-        await replicas.sleep(100)
-        return (await on(member).write(add)) - first
-      }
+      const numbers = await on('b').exclusively(10_000, async () => {
+        const other = on('c').write(add)
+        const first = await increment(on('b'), () => replicas.sleep(100))
+        await replicas.sleep(1000)
+        return { first, second: await on('b').write(add), other }
+      })
 
-      const steps = replicas.members.map((member) => on(member).exclusively(10_000, () => incrementTwice(member)))
-
-      expect(await Promise.all(steps)).toEqual([1, 1, 1])
+      expect([numbers.first, numbers.second, await numbers.other]).toEqual([1, 2, 3])
     })
   })
 })
 
 describe('a transaction that has lost the lock', () => {
-  type Cluster = Parameters<Parameters<typeof withCounter>[1]>[0]
-
   /** Takes the lock from its holder, as a leader would, and lets member c write at that moment. */
-  async function intrude({ replicas, on }: Cluster, work: typeof add): Promise<void> {
+  async function intrude({ replicas, on }: CounterCluster, work: typeof add): Promise<void> {
     const { local, machine } = replicaOf(replicas.replica('a'))
     const { member = '', id = 0 } = machine.state.writeLock.holder ?? {}
 
@@ -129,18 +140,14 @@ describe('a transaction that has lost the lock', () => {
   test('does not report the error of a step that would no longer throw it', async () => {
     await withCounter({}, async (cluster) => {
       const transaction = await begin(cluster.on('b'))
-      const link = replicaOf(cluster.replicas.replica('b')).local
-      const sendAccepted = link.sendAccepted.bind(link)
-      const delayed = vi.spyOn(link, 'sendAccepted').mockReturnValue(0)
+      const sendRun = delayNextRun(cluster, 'b')
       const refusal = transaction.perform((change) => {
         if (get(change) === 0) throw new Error('out of stock')
       })
       await cluster.replicas.sleep(1)
 
       await intrude(cluster, add)
-      const [run] = delayed.mock.calls
-      delayed.mockRestore()
-      link.enter(() => run && sendAccepted(...run))
+      sendRun()
 
       await expect(refusal).rejects.toMatchObject(rejected('conflict'))
     })
