@@ -14,7 +14,7 @@ import { resultOf } from './outcomes.ts'
 import { splitScript } from './script.ts'
 import { type GivenStatement, statementOf, statementsOf } from './statement.ts'
 
-export interface LibsqlClientOptions {
+interface LibsqlClientOptions {
   /** The default is `number`. */
   readonly intMode?: IntMode | undefined
   /** Releases the database. Every call of the client's `close` calls it. */
