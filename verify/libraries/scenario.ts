@@ -30,9 +30,6 @@ export async function loadScenario(library: string): Promise<Scenario<unknown>> 
   return scenario
 }
 
-/** What a step throws to roll back its transaction. */
-export const changeOfMind: Error = new Error('the application has changed its mind')
-
 /** Returns the first column of a query's rows. */
 export async function column(client: SqlClient, sql: string): Promise<unknown[]> {
   const { rows } = await client.execute(sql)

@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { eq } from 'drizzle-orm'
 import { drizzle, type LibSQLDatabase } from 'drizzle-orm/libsql'
 import { migrate } from 'drizzle-orm/libsql/migrator'
-import { changeOfMind, column, type Scenario } from '../scenario.ts'
+import { column, type Scenario } from '../scenario.ts'
+import { changeOfMind } from './change-of-mind.ts'
 import * as schema from './drizzle-schema.ts'
 
 const { accounts, payments } = schema

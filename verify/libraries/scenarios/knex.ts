@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import type { Knex } from 'knex'
 import { openKnex } from '../manual/knex.ts'
-import { changeOfMind, type Scenario } from '../scenario.ts'
+import type { Scenario } from '../scenario.ts'
+import { changeOfMind } from './change-of-mind.ts'
 
 const migrations: Readonly<Record<string, Knex.Migration>> = {
   first: {

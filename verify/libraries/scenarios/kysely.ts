@@ -3,7 +3,8 @@ import { LibsqlDialect } from '@libsql/kysely-libsql'
 import { CamelCasePlugin, Kysely, ParseJSONResultsPlugin, type Generated } from 'kysely'
 import { jsonArrayFrom } from 'kysely/helpers/sqlite'
 import { Migrator, type Migration } from 'kysely/migration'
-import { changeOfMind, column, type Scenario } from '../scenario.ts'
+import { column, type Scenario } from '../scenario.ts'
+import { changeOfMind } from './change-of-mind.ts'
 
 interface Tables {
   people: { id: Generated<number>; firstName: string; visits: Generated<number> }

@@ -4,7 +4,8 @@ import { Migration, Migrator } from '@mikro-orm/migrations'
 import { EntitySchema, MikroORM, SqliteDriver } from '@mikro-orm/sql'
 import type { SqlClient } from 'synod/libsql'
 import { DialectWithSavepoints } from '../manual/mikro-orm.ts'
-import { changeOfMind, column, type Release, type Scenario } from '../scenario.ts'
+import { column, type Release, type Scenario } from '../scenario.ts'
+import { changeOfMind } from './change-of-mind.ts'
 
 interface Book {
   id: number

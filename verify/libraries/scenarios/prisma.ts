@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { PrismaClient } from '../.generated/client.ts'
 import { migratePrisma } from '../manual/migrate-prisma.ts'
 import { prismaAdapter } from '../manual/prisma.ts'
-import { changeOfMind, column, type Scenario } from '../scenario.ts'
+import { column, type Scenario } from '../scenario.ts'
+import { changeOfMind } from './change-of-mind.ts'
 
 const migrations = join(import.meta.dirname, '../testdata/prisma')
 const first = '20270101000000_customers'

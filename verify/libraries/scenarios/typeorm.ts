@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { EntitySchema, type DataSource, type EntityManager, type MigrationInterface, type QueryRunner } from 'typeorm'
 import { openTypeOrm } from '../manual/typeorm.ts'
-import { changeOfMind, column, type Release, type Scenario } from '../scenario.ts'
+import { column, type Release, type Scenario } from '../scenario.ts'
+import { changeOfMind } from './change-of-mind.ts'
 
 interface Note {
   id: number
