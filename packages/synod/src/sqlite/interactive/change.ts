@@ -9,6 +9,7 @@ import { slotValuesOf } from './parameters.ts'
 import { integerOf, isOn, settingOf } from './pragmas.ts'
 import { failureOf, refuseCounters, runQuery } from './queries.ts'
 import { readRecorded, type StatementRecorder } from './recorded-statements.ts'
+import { refusalOfVerb } from './rules.ts'
 import { SeededInputs } from './seeded-inputs.ts'
 import type { Pragma } from './statement-kind.ts'
 
@@ -145,7 +146,7 @@ export class Change implements SqlChange {
     }
 
     connection.checkSyntax(statement)
-    if (kind === 'other') throw new Error(`a statement that begins with ${verb} is not supported`)
+    if (kind === 'other') throw new Error(refusalOfVerb(verb))
 
     const needsSavepoint = kind === 'savepoint' && verb !== 'SAVEPOINT'
     if (needsSavepoint && !this.savepoints.includes(foldCase(savepoint)))

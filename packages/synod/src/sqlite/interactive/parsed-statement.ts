@@ -6,7 +6,7 @@
 import { refuse } from '../base-connection.ts'
 import { foldCase, scanTokens, type Token } from '../statements/sql-tokens.ts'
 import { slotsOf, type Slots } from './parameters.ts'
-import { refusalOfDefinition, refusalOfNames, refusalOfVerb, type AccessContext } from './rules.ts'
+import { refusalOfDefinition, refusalOfNames, type AccessContext } from './rules.ts'
 import { withSchemaViews } from './schema-views.ts'
 import { changesNothing, kindOf, parsePragma, verbOf, type Pragma, type StatementKind } from './statement-kind.ts'
 
@@ -43,13 +43,13 @@ export function parseStatement(sql: string): ParsedStatement {
   while (tokens.at(-1)?.word === ';') tokens.pop()
 
   const verb = verbOf(tokens) ?? ''
-  const kind = kindOf(verb === '' ? undefined : verb)
   const has = (keyword: string): boolean => tokens.some(({ word }) => word === keyword)
+  const endsTransaction = verb === 'ROLLBACK' && !has('TO')
+  const kind = endsTransaction ? 'other' : kindOf(tokens.length === 0 ? undefined : verb)
 
   // Only the body of a trigger has semicolons. SQLite finds its end when it prepares the statement.
   if (has(';') && !has('TRIGGER')) throw new Error(severalStatements)
 
-  if (verb !== 'ROLLBACK' || !has('TO')) refuse(refusalOfVerb(verb))
   const isCopy = isTableCopy(tokens)
   const isDefinition = (verb === 'CREATE' && !isCopy) || verb === 'ALTER'
   refuse(isDefinition ? refusalOfDefinition(sql) : refusalOfNames(tokens))

@@ -22,6 +22,7 @@ describe('refusals', () => {
     ],
     ['only one database is replicated', ["ATTACH ':memory:' AS other", 'DETACH other']],
     ['VACUUM is not supported', ['vacuum']],
+    ['syntax error', ['BEGIN CONCURRENT', 'COMMIT x', 'ROLLBACK x', 'SAVEPOINT a b', 'PRAGMA user_version = 1 2']],
     ['inside a batch or a transaction', ['COMMIT', 'END', 'ROLLBACK', '\uFEFFROLLBACK TRANSACTION']],
     [
       'several statements',

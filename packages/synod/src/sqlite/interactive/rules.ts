@@ -66,8 +66,9 @@ function isLocalTable(name: string): boolean {
 
 export const timeZoneAdvice = ": store UTC, and convert it in a query or in the application's code"
 
-export function refusalOfVerb(verb: string): string | undefined {
-  return refusedVerbs.get(verb)
+/** Returns the reason for a well-formed statement of the kind `other`, which is always refused. */
+export function refusalOfVerb(verb: string): string {
+  return refusedVerbs.get(verb) ?? `a statement that begins with ${verb} is not supported`
 }
 
 /** Finds the uses of a reserved name that the authorizer would miss. */
