@@ -81,6 +81,18 @@ describe('with foreign keys off', () => {
     },
   )
 
+  test('a column that refers to a table can be added with a default, and its other checks still run', () => {
+    const pair = family('')
+    const add = (name: string, rest: string): string => `ALTER TABLE child ADD ${name} REFERENCES parent (id) ${rest}`
+
+    pair.runWithoutKeys(add('second', 'NOT NULL DEFAULT 2'))
+
+    expect(pair.select('SELECT * FROM child')).toEqual([[1n, 2n]])
+    expect(() => pair.runWithoutKeys(add('third', 'DEFAULT 2 CHECK (third > 2)'))).toThrow('CHECK constraint failed')
+    expect(() => pair.runWithoutKeys(add('third', 'DEFAULT (abs(2))'))).toThrow('non-constant default')
+    expect(() => pair.run(add('third', 'DEFAULT 2'))).toThrow('Cannot add a REFERENCES column')
+  })
+
   test('a transaction that is given up leaves them on', () => {
     const pair = family('')
 

@@ -1,10 +1,11 @@
 /**
  * SQLite can switch foreign keys off only outside a transaction, and checks deferred ones only at COMMIT. But a member
- * keeps many changes in one SQLite transaction. This file has the two parts that make up for that.
+ * keeps many changes in one SQLite transaction. This file has the parts that make up for that.
  *
  * @module
  */
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import { messageOf } from '../../core/index.ts'
 import { sqliteConstants } from '../node-sqlite.ts'
 import type { Access } from '../statements/sql-rules.ts'
 
@@ -46,6 +47,12 @@ export class ViolationProbe {
   }
 }
 
+/** Leaves parts out of one statement, while SQLite prepares it. */
+export interface AccessFilter {
+  /** Called for each part, in order. Returns true to skip it, or to read its column as NULL. */
+  hides(access: Access): boolean
+}
+
 /**
  * Keeps the ON DELETE and ON UPDATE actions out of one DELETE or DROP TABLE, while SQLite prepares it.
  *
@@ -54,7 +61,7 @@ export class ViolationProbe {
  * comes after the statement's own. By then, SQLite has asked about all columns that the statement itself reads, unless
  * it has a RETURNING clause.
  */
-export class ActionFilter {
+export class ActionFilter implements AccessFilter {
   private readonly isOrdinaryTable: (name: string) => boolean
   private hasSeenOwnWrite = false
   /** The tables that actions write to. */
@@ -64,7 +71,6 @@ export class ActionFilter {
     this.isOrdinaryTable = isOrdinaryTable
   }
 
-  /** Called for each part of the statement, in order. Returns true if it reads a column that must appear as NULL. */
   hides({ action, first: table, inside }: Access): boolean {
     const { SQLITE_READ, SQLITE_DELETE, SQLITE_UPDATE } = sqliteConstants()
     if (inside !== '' || table.startsWith('sqlite_')) return false
@@ -74,5 +80,22 @@ export class ActionFilter {
     if (this.hasSeenOwnWrite && this.isOrdinaryTable(table)) this.children.add(table)
     this.hasSeenOwnWrite = true
     return false
+  }
+}
+
+/** Whether ADD COLUMN has failed only because foreign keys are on. It has then changed nothing. */
+export function isReferringDefaultError(error: unknown): boolean {
+  return messageOf(error) === 'Cannot add a REFERENCES column with non-NULL default value'
+}
+
+/** Skips the check behind that error. SQLite compiles it as the statement's first query, which looks for any row. */
+export class ReferringDefaultFilter implements AccessFilter {
+  private queryCount = 0
+
+  hides({ action }: Access): boolean {
+    if (action !== sqliteConstants().SQLITE_SELECT) return false
+
+    this.queryCount++
+    return this.queryCount === 1
   }
 }

@@ -16,7 +16,8 @@ import { isReserved, type Access, type Role } from '../statements/sql-rules.ts'
 import { foldCase } from '../statements/sql-tokens.ts'
 import { identifier, tablesOf } from '../tables.ts'
 import type { SqlResult } from './contract.ts'
-import { ActionFilter, ViolationProbe } from './foreign-keys.ts'
+import { ActionFilter, isReferringDefaultError, ReferringDefaultFilter, ViolationProbe } from './foreign-keys.ts'
+import type { AccessFilter } from './foreign-keys.ts'
 import { LiveSchema } from './live-schema.ts'
 import { bytesOf, nativeArgumentsOf } from './parameters.ts'
 import { parseStatement, type ParsedStatement } from './parsed-statement.ts'
@@ -54,8 +55,8 @@ export class InteractiveConnection extends BaseConnection {
   private current: Statement | undefined
   /** Collects what the statement uses, while `makePlan` prepares it. */
   private usage: Usage | undefined
-  /** Set while a statement is prepared without the actions of foreign keys. */
-  private actionFilter: ActionFilter | undefined
+  /** Set while `prepareFiltered` runs. */
+  private filter: AccessFilter | undefined
   /** Whether SQLite's copy of the statistics or of a virtual table's options may differ from the stored ones. */
   private hasStaleSettings = false
 
@@ -87,7 +88,7 @@ export class InteractiveConnection extends BaseConnection {
     const subject = action === SQLITE_ANALYZE ? first : second
     if ((action === SQLITE_PRAGMA || action === SQLITE_ANALYZE) && isReserved(subject)) return SQLITE_IGNORE
 
-    if (this.actionFilter?.hides(access) === true) return SQLITE_IGNORE
+    if (this.filter?.hides(access) === true) return SQLITE_IGNORE
 
     if (this.usage !== undefined) this.usage.note(access)
     else if (statement.plan?.usage.isNestedOptionWrite(access) === true) this.noteSettingsChange()
@@ -239,12 +240,12 @@ export class InteractiveConnection extends BaseConnection {
   }
 
   /** SQLite must not prepare the result again, so it has to run at once. */
-  private prepareWithoutActions(statement: Statement): StatementSync {
-    this.actionFilter = new ActionFilter((table) => this.schema.isWatched(table))
+  private prepareFiltered(statement: Statement, filter: AccessFilter): StatementSync {
+    this.filter = filter
     try {
       return prepareOne(this.db, statement.nativeSql)
     } finally {
-      this.actionFilter = undefined
+      this.filter = undefined
     }
   }
 
@@ -276,15 +277,28 @@ export class InteractiveConnection extends BaseConnection {
 
       const run = (): SqlResult =>
         this.runStatement(statement, given, () => {
-          const skipsActions = !hasForeignKeys && canFilterActions(statement)
-          const native = skipsActions ? this.prepareWithoutActions(statement) : plan.native
-          return statement.analyzesAll ? this.analyzeAll() : plan.run(statement, values, native)
+          if (statement.analyzesAll) return this.analyzeAll()
+          return hasForeignKeys ? plan.run(statement, values) : this.runWithoutForeignKeys(statement, plan, values)
         })
 
       if (plan.usage.changesSettings) this.noteSettingsChange()
       if (statement.kind === 'schema') return this.changeSchema(statement, plan, () => this.withVirtualSum(plan, run))
       return this.withVirtualSum(plan, run)
     })
+  }
+
+  private runWithoutForeignKeys(statement: Statement, plan: Plan, values: readonly SqlValue[]): SqlResult {
+    if (canFilterActions(statement)) {
+      const filter = new ActionFilter((table) => this.schema.isWatched(table))
+      return plan.run(statement, values, this.prepareFiltered(statement, filter))
+    }
+
+    try {
+      return plan.run(statement, values)
+    } catch (error) {
+      if (statement.verb !== 'ALTER' || !isReferringDefaultError(error)) throw error
+      return plan.run(statement, values, this.prepareFiltered(statement, new ReferringDefaultFilter()))
+    }
   }
 
   /** SQLite would visit the tables in the order of a hash table, and so store their statistics in any order. */
