@@ -62,6 +62,7 @@ export class Application implements AsyncDisposable {
       }),
     )
     const cpuAfter = await this.catchUp()
+    await warnUnlessLeading(leader, 'a measurement may have had its callers on the wrong member')
 
     const calls = total(timings.map((timing) => timing.calls))
     if (load.workload === 'insert' || load.workload === 'bare-insert') this.acknowledged.events += calls
@@ -105,6 +106,7 @@ export class Application implements AsyncDisposable {
     await work()
 
     for (const member of this.processes) await call(member, 'stopProfile')
+    await warnUnlessLeading(leader, `the profiles ${prefix}-* may be named after the wrong roles`)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -139,6 +141,12 @@ async function call<Name extends keyof Methods>(
   ...args: Parameters<Methods[Name]>
 ): Promise<ResultOf<Name>> {
   return member.ask<ResultOf<Name>>({ method, args } satisfies Request)
+}
+
+/** On a busy machine, a starved leader can lose its place under load. */
+async function warnUnlessLeading(leader: Subprocess, consequence: string): Promise<void> {
+  const stillLeads = await call(leader, 'leads')
+  if (!stillLeads) console.warn(`warning: the leader has changed, so ${consequence}`)
 }
 
 function total(numbers: readonly number[]): number {
