@@ -3,7 +3,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { expect, onTestFinished, test } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { contentsOf, dataOf, inputsOf, now, openStorage, rowsOf } from '../../../test/fixtures/sqlite/interactive.ts'
-import { randomStatement } from '../../../test/fixtures/sqlite/random-statements.ts'
+import { randomTransaction } from '../../../test/fixtures/sqlite/random-statements.ts'
 import { choose, messageOf, present, seeded, type RandomState } from '../../core/index.ts'
 import type { Draft } from '../../machine/index.ts'
 import { Writes } from '../../machine/runs/writes.ts'
@@ -184,9 +184,8 @@ class World {
 
   /** Returns false if a statement has ended the transaction. */
   private runStatements(hasForeignKeys: boolean): boolean {
-    for (let left = choose(this.random, 12); left >= 0; left--) {
+    for (const sql of randomTransaction(this.random)) {
       this.disturb()
-      const sql = randomStatement(this.random)
       const outcome = this.maker.perform((change) => change.execute(sql, []))
 
       const message = outcome.type === 'failure' ? outcome.message : ''
