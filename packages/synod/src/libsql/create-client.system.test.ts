@@ -1,6 +1,7 @@
 import { createServer, Server } from 'node:net'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import type { Client as LocalClient } from '@libsql/client'
+import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { clusterOf, column, open, runScript } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { singleMember, start, version1 } from '../../test/fixtures/sqlite/two-versions.ts'
@@ -21,6 +22,7 @@ test('calls that are made during the start run in their order, and a lone member
   const writes = [createTable, 'INSERT INTO t VALUES (1)', 'UPDATE t SET v = 2'].map((sql) => client.execute(sql))
   const read = column(client, 'SELECT v FROM t')
 
+  expectTypeOf(client).toExtend<LocalClient>()
   await Promise.all(writes)
   expect(await read).toEqual([2])
   await expect(other.execute('SELECT v FROM t')).rejects.toThrow('no such table')

@@ -1,8 +1,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { restoreFromBackup, versioned } from 'synod'
 import { saveBackup } from 'synod/internal/replicate/admin'
+import * as libsql from 'synod/libsql'
 import { Readable } from 'node:stream'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import {
   Cluster,
   failure,
@@ -117,4 +118,20 @@ test('an unknown member cannot be removed, and one without a name cannot be adde
 
   expect(await cluster.run('remove', 'x')).toMatchObject(failure(1, 'member x does not exist'))
   expect(await cluster.run('add', '', 'localhost:1')).toMatchObject(failure(1, 'name'))
+})
+
+test('the commands also work for a client of synod/libsql', async () => {
+  const cluster = await Cluster.withPortsFor(1)
+  const client = libsql.createClient({ data: cluster.path('a'), clients: { listen: cluster.clientAddress('a') } })
+  onTestFinished(async () => client.close())
+  await client.execute('CREATE TABLE t AS SELECT 7 AS v')
+
+  expect((await cluster.run('status')).stdout).toMatch(/^local .* leader +healthy/m)
+  expect(await cluster.run('backup', cluster.path('backup'))).toMatchObject({ code: 0 })
+
+  const config = { data: cluster.path('restored') }
+  await libsql.restoreFromBackup(config, cluster.path('backup'))
+  const restored = libsql.createClient(config)
+  onTestFinished(async () => restored.close())
+  expect((await restored.execute('SELECT v FROM t')).rows).toEqual([{ v: 7 }])
 })
