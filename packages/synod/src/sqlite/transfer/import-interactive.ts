@@ -31,7 +31,7 @@ export async function backupFromInteractiveDatabase(database: string, file: stri
   await writeBackup(file, async (scratch) => {
     const copy = join(scratch, 'copy.sqlite')
     try {
-      withDatabase(readablePathOf(database, scratch), (db) => checkAndCopy(db, copy), readOnly)
+      withDatabase(readablePathOf(database, scratch), (db) => checkAndCopy(db, copy, scratch), readOnly)
       hash = withDatabase(copy, convertCopy)
       return new MachineSnapshot(snapshotHead('libsql', 1), compactedFile(copy))
     } catch (cause) {
@@ -65,11 +65,11 @@ function readablePathOf(database: string, scratch: string): string {
   return recovered
 }
 
-function checkAndCopy(db: DatabaseSync, copy: string): void {
+function checkAndCopy(db: DatabaseSync, copy: string, scratch: string): void {
   if (hasTable(db, 'synod_state')) throw new Error('it belongs to a member: back that up, and use `restoreFromBackup`')
 
   // This comes first, because the copy would stop at the first definition that this SQLite does not support.
-  const problems = interactiveProblemsOf(db)
+  const problems = interactiveProblemsOf(db, scratch)
   if (problems.length > 0) {
     const lines = problems.map((problem) => `- ${problem}`).join('\n')
     throw new Error(`its schema cannot be replicated. Correct these in the file, and start again:\n${lines}`)

@@ -14,9 +14,12 @@ import { columnsOf, defaultQuery, objectsOf, placeOf, standInFor, type SchemaObj
 /** Runs a statement, and returns why it fails, or undefined if it succeeds. */
 type Attempt = (sql: string) => string | undefined
 
-/** Describes each problem with its table, as in `table notes, default of created: …`. */
-export function interactiveProblemsOf(db: DatabaseSync): string[] {
-  const storage = new InteractiveStorage({ directory: undefined, isByzantine: false, checksum: nativeChecksum })
+/**
+ * Describes each problem with its table, as in `table notes, default of created: …`. The empty database is created in
+ * `directory`, because a storage in memory needs a newer Node.js.
+ */
+export function interactiveProblemsOf(db: DatabaseSync, directory: string): string[] {
+  const storage = new InteractiveStorage({ directory, isByzantine: false, checksum: nativeChecksum })
   try {
     const inputs = { now: 0, seed: () => 'trial' }
     const change = storage.writeRecorder.beginChange(inputs, new Writes())
