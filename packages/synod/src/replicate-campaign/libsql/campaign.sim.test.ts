@@ -7,16 +7,16 @@ import { runLibsqlPlan } from './run.ts'
 // Goal: transactions are strictly serializable through faults, and succeed without them.
 // Method: run the campaign of `synod simulate libsql`, from seeds that change with every commit.
 
-/** Returns the first plan with this time limit from the test's seed on, so that the command can repeat it by its seed. */
-function freshPlan(timeLimit: number): LibsqlPlan {
+/** Returns the first plan of this kind from the test's seed on, so that the command can repeat it by its seed. */
+function freshPlan(faults: LibsqlPlan['faults'], timeLimit: number): LibsqlPlan {
   for (let seed = testSeed(); ; seed++) {
     const plan = libsqlPlanOf(seed)
-    if (plan.timeLimit === timeLimit && plan.members === 3 && plan.mix === 'all') return plan
+    if (plan.timeLimit === timeLimit && plan.members === 3 && plan.faults === faults) return plan
   }
 }
 
 test('a fresh seed with an ample time limit makes every check, and passes it', async () => {
-  const plan = freshPlan(ampleTimeLimit)
+  const plan = freshPlan('aimed', ampleTimeLimit)
 
   const { failure, checks } = await runLibsqlPlan(plan)
 
@@ -25,7 +25,7 @@ test('a fresh seed with an ample time limit makes every check, and passes it', a
 })
 
 test('a fresh seed with a short time limit violates no guarantee', async () => {
-  const plan = freshPlan(30)
+  const plan = freshPlan('random', 30)
 
   const { failure, checks } = await runLibsqlPlan(plan)
 

@@ -9,10 +9,15 @@ export interface LibsqlPlan {
   readonly members: 3 | 5
   /** The limit on a transaction, in milliseconds. */
   readonly timeLimit: number
-  /** The calls during the faults. */
-  readonly mix: 'all' | 'lone'
-  /** Whether the simulator adds its own faults. Without them, many more transactions run, and meet `AimedFaults`. */
-  readonly hasRandomFaults: boolean
+  /**
+   * What happens before the checks of progress.
+   *
+   * - `aimed`: an operator's faults, and cut links during transactions.
+   * - `random`: also the simulator's faults. Far fewer transactions run then.
+   * - `lone`: the same, but without interactive transactions.
+   * - `failovers`: nothing. Instead, the leader crashes many times during those checks.
+   */
+  readonly faults: 'aimed' | 'random' | 'lone' | 'failovers'
   /** Whether members keep their log as in production. Otherwise they replace it with snapshots all the time. */
   readonly keepsLog: boolean
 }
@@ -20,25 +25,39 @@ export interface LibsqlPlan {
 /** With a shorter limit than this, a slow message suffices for the leader to take the lock from its holder. */
 export const ampleTimeLimit = 1000
 
+const faultTexts: Readonly<Record<LibsqlPlan['faults'], string>> = {
+  aimed: 'faults during transactions',
+  random: 'random faults',
+  lone: 'random faults without interactive transactions',
+  failovers: 'one failover after another',
+}
+
 export function libsqlPlanOf(seed: number): LibsqlPlan {
   const stream = new Draws(seed).for('plan')
-  const mix = chance(stream, 0.15) ? 'lone' : 'all'
+  const faults = pick(stream, [
+    'aimed',
+    'aimed',
+    'aimed',
+    'random',
+    'random',
+    'lone',
+    'failovers',
+    'failovers',
+  ] as const)
 
   return {
     seed,
     engine: pick(stream, engines),
     members: chance(stream, 0.1) ? 5 : 3,
-    timeLimit: pick(stream, [30, 150, ampleTimeLimit, ampleTimeLimit]),
-    mix,
-    hasRandomFaults: chance(stream, 0.5) || mix === 'lone',
-    keepsLog: chance(stream, 0.2),
+    timeLimit: faults === 'failovers' ? ampleTimeLimit : pick(stream, [30, 150, ampleTimeLimit]),
+    faults,
+    keepsLog: chance(stream, faults === 'failovers' ? 0.5 : 0.2),
   }
 }
 
 export function libsqlPlanText(plan: LibsqlPlan): string {
-  const parts = [`${plan.members} members of ${plan.engine}`, `a time limit of ${plan.timeLimit} ms`]
-  if (plan.mix === 'lone') parts.push('no interactive transactions during the faults')
-  if (plan.hasRandomFaults) parts.push('random faults')
+  const parts = [`${plan.members} members of ${plan.engine}`, faultTexts[plan.faults]]
+  parts.push(`a time limit of ${plan.timeLimit} ms`)
   if (plan.keepsLog) parts.push('a long log')
   return parts.join('; ')
 }

@@ -7,7 +7,7 @@ import { pause } from '../trial.ts'
 import { chooseFrom, recordCall } from './caller.ts'
 import type { LibsqlGuarantee } from './guarantees.ts'
 import type { Call } from './history.ts'
-import { recordRead } from './lone-calls.ts'
+import { recordRead, write } from './lone-calls.ts'
 import { ampleTimeLimit } from './plan.ts'
 import { commit, inTransaction, readAndWrite } from './transactions.ts'
 import type { LibsqlTrial } from './trial.ts'
@@ -15,6 +15,7 @@ import { mixes, overdueKinds } from './workload.ts'
 
 /** Long enough for an election, and for the leader to take the lock from a member that is gone. */
 const outageMs = 2 * ampleTimeLimit
+const manyFailovers = 8
 
 export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<void>): Promise<void> {
   const { plan, replicas } = trial
@@ -24,11 +25,13 @@ export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<vo
   demandSuccess(trial, guarantee, await trial.underLoad(mixes.lone, async () => replicas.sleep(500)))
   if (plan.timeLimit < ampleTimeLimit) return
 
-  demandSuccess(trial, guarantee, await trial.underLoad(mixes.all, async () => replicas.sleep(1500)))
   await readBesideTransaction(trial, backUp)
+  demandSuccess(trial, guarantee, await trial.underLoad(mixes.all, async () => replicas.sleep(1500)))
 
-  await surviveCrash(trial, async () => crashLeader(trial))
-  trial.checks.count('crashes of a leader that no other call noticed')
+  for (let left = plan.faults === 'failovers' ? manyFailovers : 1; left > 0; left--) {
+    await surviveCrash(trial, async () => crashLeader(trial))
+    trial.checks.count('crashes of a leader that no other call noticed')
+  }
 
   await surviveCrash(trial, async () => crashHolder(trial))
   trial.checks.count('crashes of a lock holder that no other call noticed')
@@ -47,16 +50,22 @@ async function readBesideTransaction(trial: LibsqlTrial, backUp: () => Promise<v
   const { replicas } = trial
   const callsBefore = trial.calls.length
 
+  // Each read comes after a write that must wait for the transaction.
+  const writes: Promise<Call>[] = []
+  const readBehindWrite = async (member: string): Promise<Call> => {
+    const caller = trial.callerOf(member)
+    writes.push(recordCall(caller, { id: trial.newId(member), kind: 'write' }, write))
+    return recordRead(caller, { id: trial.newId(member) })
+  }
+
   const program = inTransaction(async (transaction, attempt) => {
     await readAndWrite(transaction, attempt, 'increment')
-    const reads = replicas.members.map(async (member) =>
-      recordRead(trial.callerOf(member), { id: trial.newId(member) }),
-    )
-    await Promise.all([...reads, backUp()])
+    await Promise.all([...replicas.members.map(readBehindWrite), backUp()])
     return commit(transaction, attempt)
   })
   const holder = chooseFrom(replicas, replicas.members)
   await recordCall(trial.callerOf(holder), { id: trial.newId(holder), kind: 'around all reads' }, program)
+  await Promise.all(writes)
 
   demandSuccess(trial, 'no reader waits for an open transaction', trial.calls.slice(callsBefore))
 }
@@ -71,7 +80,7 @@ async function surviveCrash(trial: LibsqlTrial, crashOne: () => Promise<Victim>)
   const { replicas } = trial
   let lostClient: string | undefined
 
-  const calls = await trial.underLoad(mixes.all, async () => {
+  const calls = await trial.underLoad(chooseFrom(replicas, [mixes.all, mixes['hot row']]), async () => {
     await pause(trial, 500)
     const { member, client } = await crashOne()
     lostClient = client

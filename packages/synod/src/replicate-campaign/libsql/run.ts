@@ -24,7 +24,7 @@ export async function runLibsqlPlan(
       machine: libsqlMachine(),
       engine: plan.engine,
       members: memberNames.slice(0, plan.members),
-      disturbances: plan.hasRandomFaults,
+      disturbances: plan.faults === 'random' || plan.faults === 'lone',
       keepsLog: plan.keepsLog,
       writeBackup: backups.write,
       observer: { disturbed: timeline.noteFault, warned: timeline.note },

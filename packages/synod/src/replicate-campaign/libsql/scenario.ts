@@ -16,19 +16,9 @@ const leaderChanges = 4
  * the faults end, and calls must succeed. Everything that anybody has seen is finally compared with the ledger.
  */
 export async function playLibsqlScenario(trial: LibsqlTrial): Promise<void> {
-  const { plan, replicas, checks, calls } = trial
+  const { plan, checks, calls } = trial
   await createTables(trial)
-
-  await trial.underLoad(mixes[plan.mix], async () => {
-    const operation = new AbortController()
-    trial.aimedFaults.begin()
-    await Promise.all([operate(trial).then(() => operation.abort()), keepBackingUp(trial, operation.signal)])
-
-    await trial.aimedFaults.end()
-    await replicas.heal()
-  })
-  // A wrong result is a better clue than the failed calls that it may cause later.
-  checkHistory(checks, calls, await finalStates(trial))
+  if (plan.faults !== 'failovers') await loadWithFaults(trial)
 
   await checkProgress(trial, async () => backUpAndRestore(trial))
   const states = await finalStates(trial)
@@ -51,6 +41,22 @@ async function createTables(trial: LibsqlTrial): Promise<void> {
   for (const member of trial.replicas.members) {
     while (!(await isCreatedOn(member))) await pause(trial, 100)
   }
+}
+
+async function loadWithFaults(trial: LibsqlTrial): Promise<void> {
+  const { plan, replicas, aimedFaults, checks, calls } = trial
+
+  await trial.underLoad(plan.faults === 'lone' ? mixes.lone : mixes.all, async () => {
+    const operation = new AbortController()
+    aimedFaults.begin()
+    await Promise.all([operate(trial).then(() => operation.abort()), keepBackingUp(trial, operation.signal)])
+
+    await aimedFaults.end()
+    await replicas.heal()
+  })
+
+  // A wrong result is a better clue than the failed calls that it may cause later.
+  checkHistory(checks, calls, await finalStates(trial))
 }
 
 /** Moves the leader and restarts members, and cuts the power of all of them halfway through. */

@@ -369,7 +369,9 @@ export class SimulatedReplicas<
   isolate(member: NodeId, { canSend }: { readonly canSend: boolean }): () => void {
     this.activity.changed()
     const others = this.members.filter((other) => other !== member)
-    const names = others.flatMap((other) => [`${other}>${member}`, ...(canSend ? [] : [`${member}>${other}`])])
+    const incoming = others.map((other) => `${other}>${member}`)
+    const outgoing = others.map((other) => `${member}>${other}`)
+    const names = canSend ? incoming : [...incoming, ...outgoing]
 
     const cut = { cut: true }
     for (const name of names) this.world.link(name).impair(cut)
