@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { choose, seeded } from 'synod/internal/core'
 import { callOnce, createSchema, mixes, readFinalState, type Caller } from 'synod/internal/replicate-campaign'
@@ -8,6 +9,8 @@ import { isWorking, listWanted, report, reportStop, setup } from './parent.ts'
 // `synod simulate libsql`, and reports each call to its parent.
 
 const { application, options, prefix, seed } = setup
+const { engine } = options
+assert(engine !== 'pbft', 'transactions do not run on a Byzantine engine')
 
 /** The short time limit of `transactions` lets the leader take the lock from a frozen member, which then continues. */
 const { callers, mix, timeLimit, pauseMax } =
@@ -18,6 +21,7 @@ const readsLocally = options.node === 'c'
 
 const client = createClient({
   ...options,
+  engine,
   reads: readsLocally ? 'local' : 'linearizable',
   transactionTimeLimit: timeLimit,
   setup: async (own) => own.batch([...createSchema], 'write'),

@@ -1,4 +1,4 @@
-import { planOf, runPlan } from 'synod/internal/replicate-campaign'
+import { libsqlPlanOf, planOf, runLibsqlPlan, runPlan } from 'synod/internal/replicate-campaign'
 import { expect, test } from 'vitest'
 import { run } from '../../../test/fixtures/processes.ts'
 
@@ -17,4 +17,14 @@ test('the bundled command repeats the run of a seed in the source', async () => 
   const { stdout } = await run(['simulate', 'replicate', '--seed', String(seed), '--json'])
 
   expect(JSON.parse(stdout)).toMatchObject({ hours: duration / 3_600_000 })
+})
+
+test('synod simulate libsql repeats the run of a seed in the source, and reports what it has covered', async () => {
+  const seed = 1
+  const { duration, checks } = await runLibsqlPlan(libsqlPlanOf(seed))
+
+  const { code, stdout } = await run(['simulate', 'libsql', '--seed', String(seed), '--json'])
+
+  expect(JSON.parse(stdout)).toMatchObject({ hours: duration / 3_600_000, checks: Object.fromEntries(checks.counts) })
+  expect(code).toBe(0)
 })
