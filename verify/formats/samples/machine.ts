@@ -121,8 +121,8 @@ const plainOperations = valuesOf<PlainOperation>({
     { version: 2, time: 1_893_456_000_000, kind: 'sqlite', execution: 'leader' },
   ],
   lock: [
-    { member: 'a', id: 2 ** 52 + 1, limit: 0, mayBlock: false },
-    { member: 'b', id: 2 ** 52 + 2, limit: 600_000, mayBlock: true },
+    { member: 'a', id: 2 ** 52 + 1, limit: 0, silence: 0 },
+    { member: 'b', id: 2 ** 52 + 2, limit: 600_000, silence: 30_000 },
   ],
   unlock: [
     { member: 'a', id: 2 ** 52 + 1, stamp: undefined },

@@ -121,11 +121,11 @@ export class MachineState {
   }
 
   /**
-   * A number that identifies the current state. A run records the stamp of the state on which the leader executed it
+   * A number that identifies the current state. A run records the stamp of the state on which it was made
    * (`basis`), and is applied only if the state still has that stamp.
    *
-   * After a run, the stamp is a new number that the leader has chosen. After any other change, it is the count of
-   * commands. No stamp is used twice: the count only grows, and the leader's numbers are larger than any count.
+   * After a run, the stamp is a new number that its maker has chosen. After any other change, it is the count of
+   * commands. No stamp is used twice: the count only grows, and a maker's numbers are larger than any count.
    */
   get stamp(): number {
     return this.lastRun ?? this.commands

@@ -158,9 +158,7 @@ function isSession(session: unknown): boolean {
 }
 
 function isTicket(ticket: unknown): boolean {
-  return (
-    hasFields(ticket, { member: 'string', id: 'number', limit: 'number' }) && typeof ticket['mayBlock'] === 'boolean'
-  )
+  return hasFields(ticket, { member: 'string', id: 'number', limit: 'number', silence: 'number' })
 }
 
 function isReport(report: unknown): boolean {

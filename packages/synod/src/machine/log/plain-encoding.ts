@@ -224,18 +224,18 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
   lock: {
     kind: 28,
     needs: 'transactions',
-    write: (out, { member, id, limit, mayBlock }) => {
+    write: (out, { member, id, limit, silence }) => {
       out.text(member)
       out.u53(id)
       out.u53(limit)
-      out.flag(mayBlock)
+      out.u53(silence)
     },
     read: (input) => ({
       type: 'lock',
       member: input.text(),
       id: input.u53(),
       limit: input.u53(),
-      mayBlock: input.flag(),
+      silence: input.u53(),
     }),
   },
   unlock: {

@@ -50,7 +50,7 @@ export class RunApplier {
     this.timerRunner = timerRunner
   }
 
-  /** Applies what a command did on the leader. The run is ignored unless the leader ran it on exactly this state. */
+  /** Applies what a command or a transaction did on one member. The run is void unless it was made on this very state. */
   apply(entry: Entry, run: RunOperation): void {
     if (run.basis !== this.state.stamp || run.version !== this.state.version) return
 

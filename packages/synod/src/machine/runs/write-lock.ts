@@ -10,8 +10,8 @@ export interface LockTicket {
    * only single statements and batches, which it commits at once.
    */
   readonly limit: number
-  /** Whether a slow statement may keep the member from responding to its peers for that long. */
-  readonly mayBlock: boolean
+  /** For how many milliseconds a slow statement may keep the member from responding to its peers. Usually 0. */
+  readonly silence: number
 }
 
 export type LockOperation =
@@ -41,8 +41,8 @@ export class WriteLock {
   /** `stamp` is that of the current state. */
   perform(operation: LockOperation, stamp: number): void {
     if (operation.type === 'lock') {
-      const { member, id, limit, mayBlock } = operation
-      this.request({ member, id, limit, mayBlock })
+      const { member, id, limit, silence } = operation
+      this.request({ member, id, limit, silence })
     } else if (operation.stamp === undefined || operation.stamp === stamp) {
       this.release(operation.member, operation.id)
     }

@@ -7,7 +7,7 @@ const runBytesMax = 19 * 2 ** 20
 const textOverhead = 16
 
 /**
- * Collects the writes of one command while the leader runs it. They go into the log, and the members replay them. Each
+ * Collects the writes of one command or transaction while it runs. They go into the log, and the members replay them. Each
  * write is one line, in a format that the storage chooses.
  */
 export class Writes {

@@ -384,7 +384,8 @@ export class Proposer {
       const failure = this.member.explained(reported)
       if (failure instanceof Unknown) numbered.unknown = failure
 
-      if (isRetryable(failure) && now < pending.until && !hasGivenUp(pending)) {
+      // A transaction has done its own retrying.
+      if (pending.via === undefined && isRetryable(failure) && now < pending.until && !hasGivenUp(pending)) {
         this.member.enter(() => this.send(numbered))
         continue
       }

@@ -72,7 +72,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   }
 
   async rollback(): Promise<void> {
-    if (this.isOpen) return this.requestEnd(false)
+    if (this.ending === undefined && this.aborted === undefined) return this.requestEnd(false)
 
     // A program that has not learned of the abort may be about to act on results that were never confirmed.
     const isUnconfirmed = this.isInteractive && !this.isAbortSeen && this.transcript.length > 0
@@ -89,7 +89,6 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
 
   private checkOpen(): void {
     if (this.ending !== undefined) throw new Rejected('the transaction has ended', { code: 'aborted' })
-    if (this.aborted === undefined && this.stepFailure !== undefined) throw this.stepFailure.error
     if (this.aborted === undefined) return
 
     this.isAbortSeen = true
@@ -135,7 +134,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
 
     const open = speculation.beginChange(this.inputsIn(speculation))
     const isSameState = current?.basis === open.basis
-    const isSame = this.transcript.repeat(open.change as Change, isSameState, (position) => this.beginStep(position))
+    const isSame = this.transcript.repeat(open, isSameState, (position) => this.beginStep(position))
     if (!isSame) return undefined
 
     this.current = open
@@ -144,24 +143,23 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
 
   private takeNextStep({ change, writes }: OpenChange): void {
     const { step, resolve } = present(this.pending.first, 'a step is pending')
-    const sizeBefore = writes.size
     this.beginStep(this.transcript.length)
     const settlement = settle(() => step(change as Change))
 
     if ('error' in settlement) {
       this.stepFailure = settlement
-      this.transcript.add((again) => errorTextOf(settle(() => step(again))), errorTextOf(settlement), false)
+      this.transcript.add((again) => errorTextOf(settle(() => step(again))), errorTextOf(settlement), writes.size)
       return
     }
 
     this.pending.shift()
-    this.transcript.add(step, settlement.result, writes.size > sizeBefore)
+    this.transcript.add(step, settlement.result, writes.size)
     resolve(settlement.result as never)
   }
 
   private conflict(speculation: Speculation): RunOperation | undefined {
     const error = new Rejected(
-      'the transaction was rolled back, because this member lost the write lock, and another has changed what it had read',
+      'the transaction was rolled back, because its statements no longer give the same results: this member has probably lost the write lock for a moment',
       { code: 'conflict' },
     )
 

@@ -22,7 +22,7 @@ interface Holding {
   /** The state's stamp, and when it last changed. */
   stamp: number
   progressAt: number
-  /** When the holder last seemed to be alive. */
+  /** When the holder last responded. */
   aliveAt: number
   /** Whether it had stopped responding while it was still connected. */
   wasSilent: boolean
@@ -98,27 +98,27 @@ export class LockWatch {
 
     if (machine.stamp !== holding.stamp) holding.progressAt = now
     holding.stamp = machine.stamp
-    if (this.seemsAlive(holding)) holding.aliveAt = now
+    if (this.isResponding(holding)) holding.aliveAt = now
+
+    // A process that has ended closes its connection at once. One that is blocked by a slow statement falls silent first,
+    // and is disconnected only later.
+    const allowedAbsence = absenceAllowance * member.electionTimeout + (holding.wasSilent ? ticket.silence : 0)
 
     if (!membersOf(member.status.membership).includes(ticket.member)) return 'it is no longer a member'
-    if (now - holding.aliveAt > absenceAllowance * member.electionTimeout) return 'it does not respond'
+    if (now - holding.aliveAt > allowedAbsence) return 'it does not respond'
     if (now - holding.progressAt > ticket.limit + commitAllowance * member.electionTimeout)
       return 'it has committed nothing within its time limit'
     return undefined
   }
 
-  /**
-   * A process that has ended closes its connection at once. One that is blocked by a slow statement falls silent first,
-   * and is disconnected only later.
-   */
-  private seemsAlive(holding: Holding): boolean {
+  private isResponding(holding: Holding): boolean {
     const { member } = this.parts
     const { ticket } = holding
     if (ticket.member === member.self) return true
 
     const link = member.linkTo(ticket.member)
     if (link !== 'closed') holding.wasSilent = link === 'silent'
-    return link === 'working' || (ticket.mayBlock && holding.wasSilent)
+    return link === 'working'
   }
 
   private async remove({ member: holder, id }: LockTicket, reason: string): Promise<void> {

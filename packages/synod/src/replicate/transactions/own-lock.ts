@@ -11,7 +11,7 @@ interface OwnLockParts {
   readonly landed: (failure: Failure | undefined) => void
 }
 
-export type LockTerms = Pick<LockTicket, 'limit' | 'mayBlock'>
+export type LockTerms = Pick<LockTicket, 'limit' | 'silence'>
 
 /**
  * This member's dealings with the write lock. An operation may be lost, or arrive late, and the leader may remove a
@@ -63,16 +63,26 @@ export class OwnLock implements MachineContext {
 
   /** Asks for the lock, or for better terms, unless that has been done. */
   request(wanted: LockTerms): void {
-    const isLost = this.terms !== undefined && this.operationsInFlight === 0 && this.ticket?.id !== this.id
-    if (isLost) this.forgetTicket()
+    // With nothing in flight, the queue shows whether the last request was lost, or the ticket was removed.
+    if (this.terms !== undefined && this.operationsInFlight === 0) {
+      if (this.ticket?.id === this.id) this.terms = this.ticket
+      else this.forgetTicket()
+    }
 
     const { terms } = this
     const limit = Math.max(wanted.limit, terms?.limit ?? 0)
-    const mayBlock = wanted.mayBlock || terms?.mayBlock === true
-    if (limit === terms?.limit && mayBlock === terms.mayBlock) return
+    const silence = Math.max(wanted.silence, terms?.silence ?? 0)
+    if (limit !== terms?.limit || silence !== terms.silence) this.sendTicket({ limit, silence })
+  }
 
-    this.terms = { limit, mayBlock }
-    this.send({ type: 'lock', member: this.parts.member.self, id: this.id, limit, mayBlock })
+  /** Shows the leader that the holder has made progress, although it has nothing to commit. */
+  renew(): void {
+    if (this.isHeld && this.terms !== undefined) this.sendTicket(this.terms)
+  }
+
+  private sendTicket({ limit, silence }: LockTerms): void {
+    this.terms = { limit, silence }
+    this.send({ type: 'lock', member: this.parts.member.self, id: this.id, limit, silence })
   }
 
   /**

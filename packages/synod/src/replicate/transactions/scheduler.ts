@@ -51,6 +51,10 @@ export interface SchedulerParts {
 const timeSliceMs = 5
 /** How long an idle member keeps a lock that nobody else wants. A program's next transaction often follows at once. */
 const lingerMs = 5
+/** After a replay, the time slice lasts this many times as long as that took. Otherwise replays could take all the time. */
+const sliceFactor = 3
+/** How long exclusive work, such as a migration, may keep the member from responding to its peers. */
+const exclusiveSilenceMs = 30_000
 /** How often to check whether a busy storage has become ready. */
 const busyMs = 2
 
@@ -70,8 +74,8 @@ export class Scheduler {
   private lastStamp: number
   /** How many more jobs may begin under the current ticket while others wait. Undefined unless the lock is held. */
   private quota: number | undefined
-  /** When the current time slice began. Undefined if no job has worked since the member's last tick. */
-  private sliceBegan: number | undefined
+  /** When the current time slice ends. Undefined if no job has worked since the member's last tick. */
+  private sliceEnd: number | undefined
   /** The longest that the jobs have blocked the member, if that was long enough to make it look dead. Otherwise 0. */
   private slowMs = 0
   /** When the member last had a job, or one of its runs in flight. */
@@ -109,8 +113,8 @@ export class Scheduler {
       signal.on(wakeIfActive)
 
     signals.ticked.on(() => {
-      if (this.sliceBegan !== undefined && this.hasWork) this.wake()
-      this.sliceBegan = undefined
+      if (this.sliceEnd !== undefined && this.hasWork) this.wake()
+      this.sliceEnd = undefined
     })
     wakeIfActive()
   }
@@ -171,7 +175,9 @@ export class Scheduler {
     if (job.phase === 'open' && this.isClosing && job.isInteractive) job.abort(closed())
 
     if (job.phase !== 'open') {
+      // The job has left no run, so the leader would count its time against the next one.
       this.open = undefined
+      this.lock.renew()
     } else if (this.chain.isBroken || !this.mayWrite(job)) {
       // What the job has seen may be lost. It waits until it can check that, and its time limit waits too.
       job.openMs += now - this.openSince
@@ -185,12 +191,11 @@ export class Scheduler {
 
   private abortOverdue(job: InteractiveJob<unknown>, timeLimit: number): void {
     const problem = `a transaction was rolled back, because it was open for more than ${timeLimit} ms`
-    const advice = 'end it sooner, write through the transaction and not its client, or raise `transactionTimeLimit`'
+    const advice =
+      'its statements fail until you call `rollback` or run ROLLBACK. End it sooner, write through the transaction and ' +
+      'not its client, or raise `transactionTimeLimit`'
     this.parts.log.warn(problem, { began: job.origin.stack })
     job.abort(new Rejected(`${problem}: ${advice}`, { code: 'too-slow' }, job.origin))
-
-    // The leader sees no progress, and would soon take the lock from the next job.
-    if (this.lock.isHeld && this.exclusiveLimit === undefined) this.passLockOn()
   }
 
   /** Puts these jobs ahead of the waiting ones. */
@@ -269,18 +274,17 @@ export class Scheduler {
     if (!machine.canSpeculate) return this.alarm.at(now + busyMs)
 
     // A program that awaits only its statements never returns to the event loop by itself.
-    this.sliceBegan ??= now
-    const sliceEnd = this.sliceBegan + timeSliceMs
-    if (now < sliceEnd) this.speculate(now, sliceEnd)
+    this.sliceEnd ??= now + timeSliceMs
+    if (now < this.sliceEnd) this.speculate(now)
     if (this.runnable() !== undefined) this.member.requestTick()
   }
 
-  private speculate(began: number, sliceEnd: number): void {
+  private speculate(began: number): void {
     const { member, machine, clock } = this.parts
     const rules = hasDialects(member.status.membership) ? rulesAmongDialects : usualCommandRules
 
     const maker = { inFlight: this.chain.runs, time: clock.reading, rules, nextStamp: this.nextStamp }
-    const hasEntered = machine.speculate(maker, (speculation) => this.work(speculation, sliceEnd))
+    const hasEntered = machine.speculate(maker, (speculation) => this.work(speculation, began))
     if (!hasEntered) this.chain.isBroken = true
 
     const tookMs = member.now() - began
@@ -289,16 +293,24 @@ export class Scheduler {
 
   private readonly nextStamp = (): number => ++this.lastStamp
 
-  private work(speculation: Speculation, sliceEnd: number): void {
+  private work(speculation: Speculation, began: number): void {
     for (let job = this.runnable(); job !== undefined; job = this.runnable()) {
       if (job !== this.open) this.begin(job, speculation)
 
+      const mustReplay = job.hasBegun && speculation.openChange === undefined
       const run = job.advance(speculation)
       if (run !== undefined) this.chain.propose(job, run)
       if (job.phase !== 'open') this.open = undefined
 
-      if (this.member.now() >= sliceEnd) return
+      const now = this.member.now()
+      if (mustReplay && job.phase === 'open') this.extendSlice(now, now - began)
+      if (now >= (this.sliceEnd ?? now)) return
     }
+  }
+
+  private extendSlice(now: number, replayMs: number): void {
+    const extension = Math.min(sliceFactor * replayMs, this.member.electionTimeout / 4)
+    this.sliceEnd = Math.max(this.sliceEnd ?? now, now + extension)
   }
 
   private begin(job: TransactionJob, speculation: Speculation): void {
@@ -346,12 +358,14 @@ export class Scheduler {
   }
 
   private termsFor(job: TransactionJob | undefined): LockTerms {
-    const { exclusiveLimit, slowMs } = this
-    if (exclusiveLimit !== undefined) return { limit: Math.ceil(exclusiveLimit), mayBlock: true }
+    const { exclusiveLimit } = this
+    const usualLimit = job instanceof InteractiveJob ? this.parts.timeLimit : 0
+    const usualSilence = exclusiveLimit === undefined ? 0 : exclusiveSilenceMs
 
     // A statement that was slow once may have cost the member its lock, and must not do so again and again.
-    const usualLimit = job instanceof InteractiveJob ? Math.ceil(this.parts.timeLimit) : 0
-    return { limit: Math.max(usualLimit, 3 * slowMs), mayBlock: slowMs > 0 }
+    const slowAllowance = 3 * this.slowMs
+    const limit = Math.ceil(Math.max(exclusiveLimit ?? usualLimit, slowAllowance))
+    return { limit, silence: Math.max(usualSilence, slowAllowance) }
   }
 
   /** Gives up the current ticket. If jobs are waiting, the member asks for another. */
@@ -374,15 +388,10 @@ export class Scheduler {
     if (failure === undefined) return
 
     this.lockRetryAt = this.member.now() + retryMs
-    if (isRetryable(failure)) return
 
     // For example, the disk is full. Waiting would not help.
-    const { code } = failure.detail
-    const refusal =
-      failure instanceof Rejected
-        ? failure
-        : new Rejected(failure.message, { code: code === 'stopping' ? code : 'no-leader' })
-    for (const job of this.waiting) if (job.phase === 'waiting') job.fail(refusal)
+    const isFinal = failure instanceof Rejected && !isRetryable(failure)
+    if (isFinal) for (const job of this.waiting) if (job.phase === 'waiting') job.fail(failure)
   }
 }
 

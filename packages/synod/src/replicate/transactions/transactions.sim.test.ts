@@ -9,7 +9,7 @@ import {
   withCounter,
 } from '../../../test/fixtures/replicate/counter-transactions.ts'
 import type { CounterCluster } from '../../../test/fixtures/replicate/counter-transactions.ts'
-import { present } from '../../core/index.ts'
+import { present, Rejected, Unknown, type Failure } from '../../core/index.ts'
 import { replicaOf } from '../replicated.ts'
 
 const upTo = (last: number): number[] => Array.from({ length: last }, (_, at) => at + 1)
@@ -21,6 +21,24 @@ function delayNextRun({ replicas }: CounterCluster, member: string): () => void 
   const { local } = replicaOf(replicas.replica(member))
   const send = vi.spyOn(local, 'sendAccepted').mockReturnValueOnce(0)
   return () => local.enter(() => local.sendAccepted(...present(send.mock.calls[0], 'a run was made')))
+}
+
+/** Fails a member's operations instead of sending them, whenever `failureOf` returns a failure. */
+function failOperations(
+  { replicas }: CounterCluster,
+  member: string,
+  failureOf: (type: string) => Failure | undefined,
+): void {
+  const { local } = replicaOf(replicas.replica(member))
+  const send = local.sendAccepted.bind(local)
+
+  vi.spyOn(local, 'sendAccepted').mockImplementation((operation, context) => {
+    const failure = failureOf(operation.type)
+    if (failure === undefined) return send(operation, context)
+
+    void replicas.sleep(5).then(() => local.enter(() => context.failed(failure)))
+    return 0
+  })
 }
 
 describe.each(['raft', 'multi-paxos'] as const)('on %s', (engine) => {
@@ -78,6 +96,36 @@ describe('the write lock', () => {
       expect(await increment(on('c'))).toBeLessThan(50)
       traffic.left = 0
       await Promise.all(callers)
+    })
+  })
+
+  test('stays with a member that has abandoned transactions for a long time', async () => {
+    await withCounter({ timeLimit: 1000 }, async ({ replicas, on, warnings }) => {
+      for (let round = 0; round < 8; round++) {
+        const transaction = await begin(on('b'))
+        await replicas.sleep(700)
+        transaction.abandon()
+      }
+
+      expect(warnings).toEqual([])
+    })
+  })
+
+  test('is asked for again if the request for a longer limit is lost', async () => {
+    await withCounter({ timeLimit: 60_000 }, async (cluster) => {
+      const { replicas, on, warnings } = cluster
+      await on('b').write(get)
+      const blocker = await begin(on('c'))
+      const write = on('b').write(add)
+      await replicas.sleep(500)
+      const losses = [new Unknown('timed out', { code: 'timeout' })]
+      failOperations(cluster, 'b', (type) => (type === 'lock' ? losses.pop() : undefined))
+
+      const transaction = increment(on('b'), () => replicas.sleep(5000))
+      await blocker.commit()
+
+      expect(await Promise.all([write, transaction])).toEqual([1, 2])
+      expect([losses, warnings]).toEqual([[], []])
     })
   })
 
@@ -180,6 +228,46 @@ test('a step that throws ends its transaction, and the steps behind it never run
     expect([failed, behind]).toMatchObject([{ reason: error }, { reason: error }])
     expect(rollback?.status).toBe('fulfilled')
     expect(await on('b').read(count)).toBe(0)
+  })
+})
+
+test("the calls behind a step's error wait until that is confirmed", async () => {
+  await withCounter({}, async (cluster) => {
+    const transaction = await begin(cluster.on('b'))
+    const sendRun = delayNextRun(cluster, 'b')
+    const reported = vi.fn<(error: unknown) => void>()
+    const first = transaction.perform(() => JSON.parse('')).catch(reported)
+    await cluster.replicas.sleep(1)
+
+    const second = transaction.perform(get).catch(reported)
+    await cluster.replicas.sleep(100)
+    expect(reported).not.toHaveBeenCalled()
+
+    sendRun()
+    await Promise.all([first, second])
+    expect(reported).toHaveBeenCalledTimes(2)
+  })
+})
+
+test('a transaction is aborted if one of its writes is refused when the draft is made again', async () => {
+  await withCounter({}, async ({ on }) => {
+    const transaction = await begin(on('b'))
+    const storage = { isRefusing: false }
+    await transaction.perform((change) => storage.isRefusing || set(5)(change))
+
+    storage.isRefusing = true
+    await on('b').read(count)
+
+    await expect(transaction.commit()).rejects.toMatchObject(rejected('conflict'))
+  })
+})
+
+test('a write that is in doubt ends as unknown once its next attempt is refused for good', async () => {
+  await withCounter({}, async (cluster) => {
+    const failures = [new Unknown('timed out', { code: 'timeout' }), new Rejected('full', { code: 'no-space' })]
+    failOperations(cluster, 'b', (type) => (type === 'run' ? failures.shift() : undefined))
+
+    await expect(cluster.on('b').write(add)).rejects.toMatchObject({ name: 'Unknown' })
   })
 })
 

@@ -1,5 +1,6 @@
 import { createHash, type Hash } from 'node:crypto'
 import { isInstance } from '../../core/index.ts'
+import type { OpenChange } from '../../machine/index.ts'
 import { settle } from './job.ts'
 
 interface Entry<Change> {
@@ -7,7 +8,8 @@ interface Entry<Change> {
   /** The result that the program has seen, or its hash if `isHashed`. */
   readonly seen: unknown
   readonly isHashed: boolean
-  readonly hasWrites: boolean
+  /** The size of the transaction's writes after the step. */
+  readonly writtenSize: number
 }
 
 /** Beyond about this many bytes of results, a transcript keeps only their hashes. */
@@ -22,24 +24,25 @@ export class Transcript<Change> {
     return this.entries.length
   }
 
-  add(step: (change: Change) => unknown, result: unknown, hasWrites: boolean): void {
+  add(step: (change: Change) => unknown, result: unknown, writtenSize: number): void {
     // Results are rarely compared, so hashing them all would be a waste of time.
     this.keptBytes += sizeOf(result)
     const isHashed = this.keptBytes > keptBytesMax
-    this.entries.push({ step, seen: isHashed ? hashOf(result) : result, isHashed, hasWrites })
+    this.entries.push({ step, seen: isHashed ? hashOf(result) : result, isHashed, writtenSize })
   }
 
   /**
-   * Takes the steps again, and returns whether each has had the same result. On the same state as before, that is
-   * certain, so only the steps that write are needed.
+   * Takes the steps again, and returns whether each has had the same result. On the same state as before, only the
+   * steps that write are needed, and it is enough that they write as much again. They do not if a statement is now
+   * refused, because a member with another SQLite has appeared.
    */
-  repeat(change: Change, isSameState: boolean, beginStep: (position: number) => void): boolean {
-    for (const [position, { step, seen, isHashed, hasWrites }] of this.entries.entries()) {
-      if (isSameState && !hasWrites) continue
+  repeat({ change, writes }: OpenChange, isSameState: boolean, beginStep: (position: number) => void): boolean {
+    for (const [position, { step, seen, isHashed, writtenSize }] of this.entries.entries()) {
+      if (isSameState && writtenSize === writes.size) continue
 
       beginStep(position)
-      const repeated = settle(() => step(change))
-      if ('error' in repeated) return false
+      const repeated = settle(() => step(change as Change))
+      if ('error' in repeated || writes.size !== writtenSize) return false
       if (isSameState) continue
 
       const seenHash = isHashed ? seen : hashOf(seen)
