@@ -10,7 +10,7 @@ import type { Plan } from './plan.ts'
 export type Replicas = SimulatedReplicas<unknown, unknown, unknown, unknown, Entry>
 
 /** What an operator can do with a cluster, whatever it replicates. */
-export interface AnyReplicas extends Pick<Replicas, 'members' | 'choose' | 'sleep' | 'crash' | 'start'> {
+export interface AnyReplicas extends Pick<Replicas, 'members' | 'choose' | 'sleep' | 'crash' | 'start' | 'isolate'> {
   replica(member: string): Pick<ReturnType<Replicas['replica']>, 'leads' | 'transferLeadership' | 'close'>
 }
 

@@ -1,6 +1,9 @@
-import { pause } from '../trial.ts'
+import { pause, type AnyReplicas, type Trial } from '../trial.ts'
 import { chooseFrom } from './caller.ts'
-import type { LibsqlTrial } from './trial.ts'
+
+interface Target extends Pick<Trial, 'noteFault'> {
+  readonly replicas: AnyReplicas
+}
 
 /** On average, one sleep in this many is followed by a fault. */
 const sleepsPerFault = 12
@@ -12,11 +15,11 @@ const faultMsMax = 1000
  * later transactions have seen them.
  */
 export class AimedFaults {
-  private readonly trial: Pick<LibsqlTrial, 'replicas' | 'noteFault'>
+  private readonly trial: Target
   private isEnabled = false
   private active: Promise<void> | undefined
 
-  constructor(trial: Pick<LibsqlTrial, 'replicas' | 'noteFault'>) {
+  constructor(trial: Target) {
     this.trial = trial
   }
 
