@@ -77,6 +77,19 @@ test('a file inside the data directory is imported, and later starts ignore it e
   expect(await column(client, 'SELECT v FROM t')).toEqual(['coffee'])
 })
 
+test('a directory that was started without the file keeps its data, with a warning', async () => {
+  const data = folder()
+  const first = open({ data })
+  await first.execute('CREATE TABLE t AS SELECT 1 AS v')
+  await first.close()
+  const warn = vi.fn<(message: string) => void>()
+
+  const second = open({ url: `file:${createFile(application)}`, data, log: { ...silent, warn } })
+
+  expect(await column(second, 'SELECT v FROM t')).toEqual([1])
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('a database that was not imported'), expect.anything())
+})
+
 test('a file whose writer crashed is imported as of its last commit, and is not recovered in place', async () => {
   // With so small a cache, the open transaction has already changed the file.
   const written = createFile(`${application}; PRAGMA cache_size = 1; BEGIN; UPDATE t SET v = zeroblob(200000)`)

@@ -1,6 +1,8 @@
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Logger } from '../core/index.ts'
 import { importOnce } from '../replicate/backup/import-once.ts'
+import { restoredMarker } from '../replicate/base/lineage.ts'
 import type { Replicated } from '../replicate/index.ts'
 import { startReplicated } from '../replicate/start.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
@@ -24,7 +26,7 @@ export async function startDatabase(
 
   const wasImported = await importOnce(member, { files, writeBackup })
   if (wasImported) log.info('imported the database: the file is no longer used', { file })
-  else log.info('ignoring `url`, because the data directory already has a database', { file })
+  else reportIgnored(file, member.data, log)
 
   // The cluster's ID is a hash of the members and of the imported data.
   const clusterMismatchAdvice =
@@ -32,6 +34,15 @@ export async function startDatabase(
     `served before, delete only ${member.data}, and add this member with \`addMember\` and \`join\`. If it never has, ` +
     'stop all members, delete their data directories, and give each a copy of the same file'
   return startReplicated(member, { clusterMismatchAdvice })
+}
+
+/** The user may expect the file's data in a directory that was first started without `url`. */
+function reportIgnored(file: string, data: string, log: Logger): void {
+  const wasImported = existsSync(join(data, restoredMarker))
+  if (wasImported) return log.info('ignoring `url`, because the data directory already has a database', { file })
+
+  const advice = 'remove the option, or to start from the file, stop all members and move their directories away'
+  log.warn(`ignoring \`url\`, because the data directory has a database that was not imported: ${advice}`, { file })
 }
 
 function missingFile(file: string, data: string): Error {
