@@ -48,7 +48,7 @@ export interface SchedulerParts {
 }
 
 /** How long jobs may work before the member gets to send their runs, and to serve its peers. */
-const timeSliceMs = 5
+const timeSliceMs = 10
 /** How long an idle member keeps a lock that nobody else wants. A program's next transaction often follows at once. */
 const lingerMs = 5
 /** After a replay, the time slice lasts this many times as long as that took. Otherwise replays could take all the time. */
