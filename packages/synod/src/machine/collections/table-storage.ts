@@ -140,7 +140,11 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
 
   private capture(): Capture {
     const { contents } = this
-    return { contents, states: Array.from(contents.trees.values(), (tree) => tree.committed) }
+
+    // This runs for every command, and a loop is several times as fast as `Array.from`.
+    const states: TreeState[] = []
+    for (const tree of contents.trees.values()) states.push(tree.committed)
+    return { contents, states }
   }
 
   /** This also drops a tentative change, and the trees that a replay has created for undeclared tables since. */

@@ -100,7 +100,7 @@ export class Calls {
     //   because a schema may fill in other defaults the second time.
     // - If the command runs on the leader, the leader validates the input with its own schema.
     const needsUnvalidated = options?.key !== undefined || this.execution.isLeaderRequested
-    const proposalOptions = needsUnvalidated ? withUnvalidated(options, name, input) : options
+    const proposalOptions = needsUnvalidated ? this.withUnvalidated(options, name, input) : options
 
     // `prepare` returns a promise only if it must. An `await` in the usual case would let later commands overtake this
     // one.
@@ -110,6 +110,20 @@ export class Calls {
     const admission = admit?.()
     if (admission !== undefined) await admission
     return this.target.propose(command, proposalOptions)
+  }
+
+  /** Adds the command, encoded with its unvalidated input, to the options. Adds nothing if it cannot be encoded. */
+  private withUnvalidated(
+    options: CommandOptions = {},
+    name: string,
+    input: unknown,
+  ): CommandOptions & ProposalOptions {
+    // Without a schema, that is the very text that the proposer makes, and encoding it twice would be a waste.
+    const hasSchema = this.handlers?.commands.get(name)?.schema !== undefined
+    if (!hasSchema) return { ...options, isUnvalidated: true }
+
+    const command = input === undefined ? [name] : [name, input]
+    return isEncodable(command) ? { ...options, unvalidated: encodeValue(command, 'command') } : options
   }
 
   /** Validates the input, and returns the command to propose, once the cluster can run it. Throws `Rejected`. */
@@ -169,10 +183,4 @@ export class Calls {
       { code: 'undeclared' },
     )
   }
-}
-
-/** Adds the command, encoded with its unvalidated input, to the options. Adds nothing if it cannot be encoded. */
-function withUnvalidated(options: CommandOptions = {}, name: string, input: unknown): CommandOptions & ProposalOptions {
-  const command = input === undefined ? [name] : [name, input]
-  return isEncodable(command) ? { ...options, unvalidated: encodeValue(command, 'command') } : options
 }

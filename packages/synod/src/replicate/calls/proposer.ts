@@ -51,6 +51,8 @@ export interface ProposalOptions {
   readonly key?: string | undefined
   /** The encoded command before validation. If it is given, a repeated `key` must match it instead of the command. */
   readonly unvalidated?: string
+  /** Says that the command has passed no schema, and so is its own `unvalidated`. */
+  readonly isUnvalidated?: boolean
   /** The client's ID and its own number for the call, by which a repetition at any member is recognized. */
   readonly client?: ClientCall | undefined
   /** The client in another process that waits for the result. */
@@ -152,7 +154,7 @@ export class Proposer {
       const pending = new PendingCommand(text, began, until, this.member.now, this.stats, resolve, reject)
 
       if (key !== undefined) pending.key = { name: key, fingerprint: fingerprintOf(unvalidated ?? pending.text) }
-      pending.unvalidated = unvalidated
+      pending.unvalidated = options.isUnvalidated === true ? text : unvalidated
       pending.client = client
       pending.remote = remote
       pending.isRetry = options.isRetry === true
