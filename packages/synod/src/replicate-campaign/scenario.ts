@@ -6,7 +6,7 @@ import { backUpAndRestore, checkNotesOf, firstPosition, keepBackingUp } from './
 import { keepCheckingNotes, keepReading, subscribe } from './observers.ts'
 import { operate } from './operator.ts'
 import { checkSlowCommands } from './slow-commands.ts'
-import type { Trial } from './trial.ts'
+import { ignoreFailure, type Trial } from './trial.ts'
 
 const callersPerMember = { 3: 3, 5: 2 }
 /** How long the cluster may take to finish its timers, events and effects once the faults have ended. */
@@ -87,7 +87,8 @@ async function settledLedger(trial: Trial): Promise<readonly Entry[]> {
 }
 
 /** A timer may fail only because three leaders in a row were lost with it. */
-async function retryFailedTimers({ replicas, checks }: Trial): Promise<void> {
+async function retryFailedTimers(trial: Trial): Promise<void> {
+  const { replicas, checks } = trial
   const failed = await replicas.replica().failedTimers()
   if (failed.length === 0) return
 
@@ -95,5 +96,11 @@ async function retryFailedTimers({ replicas, checks }: Trial): Promise<void> {
     const text = JSON.stringify(timer)
     checks.demand('a timer fires if its command was applied', text.includes('leaders were lost'), () => text)
   }
-  await replicas.replica().retryTimers(failed.map(({ name }) => name))
+
+  // Even without faults, two slow messages exceed the simulated members' short patience with an operation.
+  const retried = await replicas
+    .replica()
+    .retryTimers(failed.map(({ name }) => name))
+    .catch(ignoreFailure)
+  if (retried === undefined) await retryFailedTimers(trial)
 }
