@@ -17,7 +17,8 @@ const createTable = 'CREATE TABLE IF NOT EXISTS t (v)'
 test('calls that are made during the start run in their order, and a lone member opens no port', async () => {
   const listen = vi.spyOn(Server.prototype, 'listen')
   onTestFinished(() => listen.mockRestore())
-  const [client, other] = [open({ data: folder() }), open({ data: folder() })]
+  const client = open({ data: folder() })
+  const other = open({ data: folder() })
 
   const writes = [createTable, 'INSERT INTO t VALUES (1)', 'UPDATE t SET v = 2'].map((sql) => client.execute(sql))
   const read = column(client, 'SELECT v FROM t')
@@ -126,7 +127,8 @@ test('aborting the signal closes the client and its member', async () => {
 
 test('a backup of a lone member, taken live or from its directory, can be restored', async () => {
   const source = { data: folder() }
-  const [live, offline] = [join(folder(), 'live'), join(folder(), 'offline')]
+  const live = join(folder(), 'live')
+  const offline = join(folder(), 'offline')
   const client = open(source)
   await client.batch([createTable, 'INSERT INTO t VALUES (1)'])
 
@@ -161,7 +163,8 @@ test('the directories of `sqlite()` and of `createClient` refuse each other', as
 })
 
 test('the directories of a lone member and of a cluster member are told apart, and the former can get a port', async () => {
-  const [{ a }, lone] = [await clusterOf('a'), { data: folder() }]
+  const { a } = await clusterOf('a')
+  const lone = { data: folder() }
   for (const client of [open(a), open(lone)]) {
     await client.execute(createTable)
     await client.close()

@@ -48,7 +48,8 @@ test('a file with a WAL is imported whole, is not modified, and can be exported 
   expect(await column(client, 'INSERT INTO orders DEFAULT VALUES RETURNING id')).toEqual([42])
   expect(contents()).toEqual(before)
 
-  const [backup, plain] = [join(folder(), 'backup'), join(folder(), 'plain.db')]
+  const backup = join(folder(), 'backup')
+  const plain = join(folder(), 'plain.db')
   await client.execute('PRAGMA user_version = -13')
   await (await client.member).backup(backup)
   await exportDatabase(backup, plain)
@@ -135,7 +136,8 @@ test('all problems of a schema are listed, and the directory stays empty', async
 
 /** Returns a directory with all the files of a restored member, except the last one: its identity. */
 async function directoryWithoutIdentity(): Promise<string> {
-  const [data, backup] = [folder(), join(folder(), 'backup')]
+  const data = folder()
+  const backup = join(folder(), 'backup')
   const client = open({ data: folder() })
   await client.execute('CREATE TABLE other (v)')
   await (await client.member).backup(backup)
@@ -199,7 +201,8 @@ test('a member that has served is not stopped by a peer with other data', async 
   const url = `file:${createFile(application)}`
   const record = vi.fn<(message: string) => void>()
   const log = { ...silent, debug: record, warn: record }
-  const [first, second] = [open({ ...a, url, log }), open({ ...b, url })]
+  const first = open({ ...a, url, log })
+  const second = open({ ...b, url })
   await first.execute('DELETE FROM t')
   await second.close()
 

@@ -80,7 +80,8 @@ test('calls time out without a quorum, and succeed once it is there', async () =
 })
 
 test('calls outwait `timeout` while a setup runs, and the member is not ready meanwhile', async () => {
-  const [begun, mayEnd] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const begun = Promise.withResolvers<void>()
+  const mayEnd = Promise.withResolvers<void>()
   const setup = async (): Promise<void> => {
     begun.resolve()
     await mayEnd.promise

@@ -78,7 +78,8 @@ test.each([
   for (const member of ['b', 'a']) apply({ type: 'lock', member, id: 7, limit: 5000, silence: 0 })
   const copy = standaloneMachine(tables)
 
-  const [chunks, sink] = [machine[source](), copy.install()]
+  const chunks = machine[source]()
+  const sink = copy.install()
   for (let chunk = chunks.next(); chunk !== undefined; chunk = chunks.next()) sink.write(chunk)
   sink.finish()
 

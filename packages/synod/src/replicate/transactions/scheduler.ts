@@ -215,7 +215,7 @@ export class Scheduler {
     if (stamp !== this.contactStamp || (this.canServe && isReady())) this.contactAt = now
     this.contactStamp = stamp
 
-    // Waiting for others is no failure, however long they take. Only the time without a quorum counts.
+    // A job may wait for other transactions indefinitely. Only the time without a quorum counts toward its timeout.
     for (let job = this.next(); job !== undefined; job = this.next()) {
       if (now - Math.max(job.waitingSince, this.contactAt) < timeout) return
       job.fail(this.timedOut())

@@ -33,7 +33,8 @@ const changes = [
 ]
 
 test.each(changes)('ROLLBACK TO and a discarded draft undo a schema change exactly: %s', (...statements) => {
-  const [pair, untouched] = [filledPair(), filledPair()]
+  const pair = filledPair()
+  const untouched = filledPair()
   const writes = ['INSERT INTO t VALUES (4, 4)', "UPDATE words SET text = 'four'"]
 
   expect(() => pair.run(...statements, 'nonsense')).toThrow('syntax error')
@@ -109,7 +110,8 @@ test.each([
   ['other rows in a copied table', 'UPDATE t SET b = 5', 'CREATE TABLE copy AS SELECT * FROM t'],
   ['other rows in a full-text table', "UPDATE words SET text = 'other'", 'DELETE FROM words'],
 ])('the checksum shows a statement that ends with %s', (_, divergence, sql) => {
-  const [pair, diverged] = [filledPair(), filledPair()]
+  const pair = filledPair()
+  const diverged = filledPair()
   diverged.run(divergence)
 
   expect(sumChangeBy(diverged, sql)).not.toBe(sumChangeBy(pair, sql))
