@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { standardErrorLogger } from '../replicate/startup/standard-error-logger.ts'
 import { readConfig, type Config } from './config.ts'
 
 const data = 'data'
@@ -60,7 +61,8 @@ test('undefined, empty and harmless options are accepted, and do not reach the m
 
   const { member, importedFile } = readConfig(config)
 
-  expect(Object.keys(member).toSorted()).toEqual(['data', 'machine', 'members', 'node'])
+  expect(Object.keys(member).toSorted()).toEqual(['data', 'log', 'machine', 'members', 'node'])
+  expect(member.log).toBe(standardErrorLogger)
   expect(importedFile).toBeUndefined()
 })
 

@@ -1,11 +1,12 @@
 import { resolve } from 'node:path'
 import { aFunction, anyValue, aPositiveNumber, aString, checkOptions, oneOf, readSwitch } from '../core/index.ts'
-import type { Advice, Rule, Rules } from '../core/index.ts'
+import type { Advice, Logger, Rule, Rules } from '../core/index.ts'
 import { checkClients } from '../replicate/clients/options.ts'
 import type { ReplicateOptions } from '../replicate/options.ts'
 import { checkOptions as checkReplicateOptions } from '../replicate/startup/check-options.ts'
 import { checkDataPath } from '../replicate/startup/data-path.ts'
 import { loneMember } from '../replicate/startup/lone-member.ts'
+import { standardErrorLogger } from '../replicate/startup/standard-error-logger.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
 import type { Client as SqlClient, IntMode } from './client/client-interface.ts'
@@ -24,7 +25,6 @@ type SharedOptions = Pick<
   | 'insecure'
   | 'join'
   | 'clients'
-  | 'log'
   | 'signal'
   | 'timeout'
   | 'electionTimeout'
@@ -48,6 +48,8 @@ export interface Config extends Undefinable<SharedOptions> {
    * The file is never modified. It is ignored once `data` belongs to a member, and with `join`.
    */
   readonly url?: string | undefined
+  /** Receives the log messages. By default, warnings and errors are written to standard error. */
+  readonly log?: Logger | undefined
   /** The type in which integers are returned. Default: `number`. */
   readonly intMode?: IntMode | undefined
   /**
@@ -79,7 +81,7 @@ type Undefinable<Options> = { readonly [Name in keyof Options]: Options[Name] | 
 
 /** The checked options, with their defaults. */
 export interface Settings extends Pick<Config, 'setup' | 'signal'> {
-  readonly member: MemberConfig
+  readonly member: MemberConfig & { readonly log: Logger }
   /** The absolute path of the file in `url`. Undefined if there is none, or if the member joins a cluster. */
   readonly importedFile: string | undefined
   readonly intMode: IntMode
@@ -94,7 +96,7 @@ const aTimeLimit: Rule = {
 }
 
 /** The values of these options are checked by `replicate`'s own rules. */
-const sharedRules: Rules<Omit<SharedOptions, 'signal'> & Pick<Config, 'node' | 'members' | 'engine'>> = {
+const sharedRules: Rules<Omit<SharedOptions, 'signal'> & Pick<Config, 'node' | 'members' | 'engine' | 'log'>> = {
   node: anyValue,
   members: anyValue,
   engine: oneOf('raft', 'multi-paxos'),
@@ -183,7 +185,7 @@ function refuseLookalikes({ engine, tls, data }: Readonly<Record<string, unknown
     throw new TypeError("data is the path of a directory, such as './data': pass a file to import as `url`")
 }
 
-function memberConfigOf(given: Readonly<Record<string, unknown>>): MemberConfig {
+function memberConfigOf(given: Readonly<Record<string, unknown>>): Settings['member'] {
   const { data } = given
   if (typeof data !== 'string' || data === '') {
     const forUrl = 'url' in given ? '. The file in `url` is imported into it once, and is not modified' : ''
@@ -203,7 +205,13 @@ function memberConfigOf(given: Readonly<Record<string, unknown>>): MemberConfig 
 
   const shared = Object.fromEntries(Object.entries(given).filter(([name]) => Object.hasOwn(sharedRules, name)))
   // The member may start again after the process has changed its working directory.
-  const member: MemberConfig = { ...loneMember, ...shared, data: resolve(data), machine: libsqlMachine() }
+  const member: Settings['member'] = {
+    ...loneMember,
+    log: standardErrorLogger,
+    ...shared,
+    data: resolve(data),
+    machine: libsqlMachine(),
+  }
 
   checkReplicateOptions(member)
   if (member.clients !== undefined) checkClients(member.clients, member)

@@ -3,7 +3,6 @@ import { messageOf, Rejected, type Halt, type Logger } from '../core/index.ts'
 import { startInterval, withResolvers } from '../platform/index.ts'
 import { defaultTimeout } from '../replicate/execution/abandonment.ts'
 import type { Replicated } from '../replicate/index.ts'
-import { silent } from '../replicate/options.ts'
 import { throwWithCode } from '../replicate/start.ts'
 import { Transactions } from '../replicate/transactions/transactions.ts'
 import { guardedLogger } from '../runtime/index.ts'
@@ -43,7 +42,7 @@ export class Incarnation implements Claimant {
 
   constructor(settings: Settings) {
     this.settings = settings
-    this.log = guardedLogger(settings.member.log ?? silent)
+    this.log = guardedLogger(settings.member.log)
 
     const source = this.pendingCalls.trackSource(this.gate)
     this.client = new LibsqlClient(source, { intMode: settings.intMode, close: () => this.close() })
