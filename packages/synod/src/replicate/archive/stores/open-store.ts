@@ -1,0 +1,13 @@
+import { FileStore } from './file-store.ts'
+import { parseStoreUrl } from './store-url.ts'
+import { type ArchiveStore, StoreError } from './store.ts'
+
+/**
+ * Opens the store at `url`, without contacting it. Throws a `StoreError` with the code `misconfigured` if the URL is
+ * invalid, or if the store needs a package or an environment variable that is missing.
+ */
+export async function openStore(url: string): Promise<ArchiveStore> {
+  const location = parseStoreUrl(url)
+  if (location.kind === 's3') throw new StoreError('misconfigured', 'S3 is not supported')
+  return new FileStore(location.directory)
+}
