@@ -27,6 +27,11 @@ export class ProgressLine {
     this.text = text
   }
 
+  /** Updates a terminal's line now, instead of at the next interval. */
+  refresh(): void {
+    if (this.isTerminal) this.show()
+  }
+
   /** Prints a text once, on a line of its own. */
   say(text: string): void {
     process.stderr.write(`${this.isTerminal ? clearLine : ''}${text}\n`)

@@ -7,6 +7,7 @@ import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.
 import { parseTime } from '../../config/options.ts'
 import { clientTlsOf, type ClientTlsOptions } from '../../tls/client-tls.ts'
 import { printWarning } from '../../terminal/output.ts'
+import { runLongOperation, type LongOperation } from './long-operation.ts'
 
 export interface AdminOptions extends ClientTlsOptions {
   readonly endpoints: string
@@ -57,6 +58,20 @@ export async function withMembers<Result>(
   } finally {
     for (const member of members) member.close()
   }
+}
+
+/** Like `runLongOperation`, but Ctrl-C also closes the connections, so that the calls in flight fail. */
+export async function runUntilCtrlC<Result>(
+  members: Connections,
+  consequence: string,
+  work: (operation: LongOperation) => Promise<Result>,
+): Promise<Result> {
+  return runLongOperation(consequence, async (operation) => {
+    operation.signal.addEventListener('abort', () => {
+      for (const member of members) member.close()
+    })
+    return work(operation)
+  })
 }
 
 /** Whether the member reported no problem when the connection was opened. */

@@ -5,12 +5,12 @@ import { createPublicKey } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
 import { Unknown } from 'synod/internal/core'
-import { saveBackup, type ClusterStatus } from 'synod/internal/replicate/admin'
+import { saveBackup, type AdminConnection, type ClusterStatus } from 'synod/internal/replicate/admin'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { size } from '../../base/size.ts'
-import { Interruption } from '../../terminal/interruption.ts'
 import { printJson, printLine, reader } from '../../terminal/output.ts'
-import { isReady, withMembers, type AdminOptions, type Connections } from './admin-session.ts'
+import { isReady, runUntilCtrlC, withMembers, type AdminOptions, type Connections } from './admin-session.ts'
+import { counted, type LongOperation } from './long-operation.ts'
 import { statusText } from './status-text.ts'
 
 export interface AddOptions extends AdminOptions {
@@ -64,18 +64,25 @@ export async function backup(file: string, options: AdminOptions): Promise<numbe
   return withMembers(options, async (members) => {
     // Take the backup from the first member. The list begins with those that are ready to serve requests.
     const [source] = members
-    const download = async (signal: AbortSignal): Promise<number> =>
-      saveBackup(file, source.stream('backup') as AsyncIterable<Uint8Array>, signal).catch((cause: unknown) => {
+    const bytes = await runUntilCtrlC(members, 'nothing was saved', async (operation) =>
+      downloadBackup(source, file, operation).catch((cause: unknown) => {
         throw new CommandError(`nothing was saved: ${messageOf(cause)}`, exitCodes.failed, { cause })
-      })
-    const bytes = await runUntilCtrlC(members, 'nothing was saved', download)
+      }),
+    )
 
     printResult(options, { file, bytes, member: source.status.member }, `Backup saved at ${file} (${size(bytes)})`)
     return exitCodes.ok
   })
 }
 
-function printResult({ json }: AdminOptions, asJson: object, asText: string): void {
+/** Saves a backup of the member at `file`, and returns its size. */
+export async function downloadBackup(source: AdminConnection, file: string, operation: LongOperation): Promise<number> {
+  operation.step(`member ${source.status.member} is writing a backup`)
+  const chunks = source.stream('backup') as AsyncIterable<Uint8Array>
+  return saveBackup(file, counted(chunks, 'downloading the backup', operation), operation.signal)
+}
+
+export function printResult({ json }: Pick<AdminOptions, 'json'>, asJson: object, asText: string): void {
   if (json === true) printJson(asJson)
   else printLine(asText)
 }
@@ -120,32 +127,6 @@ function throwMostSerious({ errors }: AggregateError): never {
   const unknown = errors.find((error) => error instanceof Unknown)
   if (unknown === undefined) throw errors[0]
   throw new CommandError(`${unknown.message}\n${unknownOutcomeAdvice}`, exitCodes.unknown)
-}
-
-/**
- * Runs `work`. Ctrl-C aborts its signal and closes the connections, so that `work` fails and can clean up. The user
- * then sees "interrupted:", followed by `consequence`.
- */
-async function runUntilCtrlC<Result>(
-  members: Connections,
-  consequence: string,
-  work: (signal: AbortSignal) => Promise<Result>,
-): Promise<Result> {
-  // Until it is released, an `Interruption` catches Ctrl-C, and reacts by calling the function given to `endBy`.
-  const interruption = new Interruption()
-  const controller = new AbortController()
-  interruption.endBy(() => {
-    controller.abort()
-    for (const member of members) member.close()
-  })
-
-  try {
-    return await work(controller.signal)
-  } catch (error) {
-    throw interruption.happened ? new CommandError(`interrupted: ${consequence}`, exitCodes.interrupted) : error
-  } finally {
-    interruption.release()
-  }
 }
 
 /** Only the public key is sent, even if the file has a private one. */
