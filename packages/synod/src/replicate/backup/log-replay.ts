@@ -1,6 +1,5 @@
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
-import { setImmediate as nextTick } from 'node:timers/promises'
 import { engines, neverStarted } from '../../assembly/index.ts'
 import type { EngineName } from '../../assembly/names/index.ts'
 import { isByzantineEngine, isError, Malformed } from '../../core/index.ts'
@@ -16,6 +15,7 @@ import { batchVerifier } from '../clients/vouched/statements.ts'
 import { loadKeptState } from '../agreement/kept-state.ts'
 import { silent } from '../options.ts'
 import { reportingErrors } from './backup-file.ts'
+import { EntryPlayer } from './entry-player.ts'
 import type { StoppedMember } from './stopped-member.ts'
 
 // The main step of `backupFromDirectory`: rebuilding a stopped member's state from its snapshot and its log.
@@ -33,8 +33,6 @@ export interface DirectoryBackup {
   readonly damage: readonly string[]
 }
 
-/** The replay yields to the event loop after this long. */
-const timeSliceMs = 15
 /**
  * The machine runs its callbacks through `enter`, with which a running member catches their exceptions. No member runs
  * during a recovery, so the callbacks are simply called.
@@ -163,25 +161,16 @@ export class Recovery {
 
   /** Applies the entries after the index `loadedIndex`. The event loop runs between its time slices. */
   private async replay(log: Salvaged, loadedIndex: number): Promise<void> {
-    const { machine } = this
     const entries = entriesOf(log)
     this.announceAsDecided(entries)
 
-    const timeSlices = new TimeSlices()
-    const noWaitingCallers = undefined
+    const player = new EntryPlayer(this.machine, () => {
+      this.haltIfWaitingForVotes()
+      this.throwIfHalted()
+    })
     for (const { index, bytes } of entries.filter((entry) => entry.index > loadedIndex)) {
       this.throwIfHalted()
-      // `applyInSteps` takes the entry's first step, and `proceed` each further one. Both return true if more remain.
-      let isUnfinished = machine.applyInSteps(index, bytes, noWaitingCallers, timeSlices)
-
-      // Pause if the machine has stopped within the entry, or if the entry has used up the time slice.
-      while (isUnfinished || timeSlices.isSliceOver) {
-        this.haltIfWaitingForVotes()
-        this.throwIfHalted()
-        await nextTick()
-        timeSlices.beginSlice()
-        if (isUnfinished) isUnfinished = machine.proceed(timeSlices)
-      }
+      await player.apply(index, bytes)
     }
   }
 
@@ -202,28 +191,6 @@ export class Recovery {
   private haltIfWaitingForVotes(): void {
     if (!this.guard.isWaiting) return
     this.haltReason ??= { code: 'diverged', message: undecidedMessage(this.machine.state.commands + 1) }
-  }
-}
-
-/** Tells the machine when to pause within a long entry, so that the event loop gets to run. */
-class TimeSlices {
-  /** No time slice has begun at first. The replay begins one after each pause. */
-  private endsAt = 0
-
-  get isSliceOver(): boolean {
-    return performance.now() >= this.endsAt
-  }
-
-  beginSlice(): void {
-    this.endsAt = performance.now() + timeSliceMs
-  }
-
-  /**
-   * The machine calls this when it must wait, and calls the returned function to be resumed. The replay retries in
-   * every tick anyway, so that function does nothing.
-   */
-  block(): () => void {
-    return () => undefined
   }
 }
 
