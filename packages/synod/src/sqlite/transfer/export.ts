@@ -1,5 +1,5 @@
-import { closeSync, existsSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { lstatSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdtemp, open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { messageOf } from '../../core/index.ts'
 import { MachineSink } from '../../machine/index.ts'
@@ -13,24 +13,51 @@ import { withDatabase } from '../node-sqlite.ts'
  * loop, so do not call it in a member's process. Throws if `database` exists.
  */
 export async function exportDatabase(backup: string, database: string): Promise<void> {
-  // A leftover WAL or journal beside `database` is refused too, because SQLite would apply it to the new file.
-  const existing = ['', '-wal', '-journal'].map((suffix) => database + suffix).find((path) => existsSync(path))
-  if (existing !== undefined)
-    throw new Error(`cannot export ${backup}: ${existing} exists. Remove it, or choose another path`)
-
-  // The work is done in a temporary directory, so that `database` appears only when it is complete.
-  const scratch = await mkdtemp(`${database}.partial-`)
-  try {
+  await createPlainFile(database, `cannot export ${backup}`, async (scratch) => {
     const copy = join(scratch, 'copy')
-    const plain = join(scratch, 'plain')
     await extract(backup, copy)
-    writePlain(copy, plain)
+    return copy
+  })
+}
+
+/**
+ * Creates `database` as a plain SQLite file. It appears only when it is complete, and never replaces a file.
+ *
+ * @param failure Begins the message if the path cannot be used, as in "cannot export x".
+ * @param writeCopy Writes a member's database somewhere in the temporary directory `scratch`, and returns its path.
+ */
+export async function createPlainFile(
+  database: string,
+  failure: string,
+  writeCopy: (scratch: string) => Promise<string>,
+  signal?: AbortSignal,
+): Promise<void> {
+  checkUnused(database, failure)
+
+  const scratch = await mkdtemp(`${database}.partial-`).catch((cause: NodeJS.ErrnoException) => {
+    const why = cause.code === 'ENOENT' ? `the directory ${dirname(database)} does not exist` : cause.message
+    throw new Error(`${failure}: ${why}`, { cause })
+  })
+  try {
+    const plain = join(scratch, 'plain')
+    await writePlain(await writeCopy(scratch), plain)
+    signal?.throwIfAborted()
+
+    // The work may have taken minutes, in which someone else may have created the file.
+    checkUnused(database, failure)
     renameSync(plain, database)
   } finally {
     await rm(scratch, { recursive: true })
   }
 
   syncDirectory(dirname(database))
+}
+
+/** A leftover WAL or journal beside `database` is refused too, because SQLite would apply it to the new file. */
+function checkUnused(database: string, failure: string): void {
+  const paths = ['', '-wal', '-journal'].map((suffix) => database + suffix)
+  const existing = paths.find((path) => lstatSync(path, { throwIfNoEntry: false }) !== undefined)
+  if (existing !== undefined) throw new Error(`${failure}: ${existing} exists. Remove it, or choose another path`)
 }
 
 /**
@@ -57,9 +84,9 @@ async function extract(backup: string, path: string): Promise<void> {
  * Copies a database without what Synod has added: its tables, its checksum in the header fields `application_id` and
  * `user_version`, and its setting of `auto_vacuum`. This modifies `from`, which must be a scratch copy.
  */
-function writePlain(from: string, to: string): void {
+async function writePlain(from: string, to: string): Promise<void> {
   // Create the file first, so that only its owner can read it. `VACUUM INTO` accepts an existing file if it is empty.
-  const file = openSync(to, 'wx', 0o600)
+  const file = await open(to, 'wx', 0o600)
   try {
     withDatabase(from, (db) => {
       const userVersion = readUserVersion(db)
@@ -69,8 +96,8 @@ function writePlain(from: string, to: string): void {
       db.prepare('VACUUM INTO ?').run(to)
     })
     // With `synchronous = OFF`, SQLite has synced nothing.
-    fsyncSync(file)
+    await file.sync()
   } finally {
-    closeSync(file)
+    await file.close()
   }
 }
