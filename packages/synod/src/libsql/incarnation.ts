@@ -15,8 +15,8 @@ import { clientMember, type ClientMember } from './member.ts'
 import { PendingCalls } from './pending-calls.ts'
 import { startDatabase } from './start-database.ts'
 
-/** How often the quorum is checked while calls wait for a setup, in milliseconds. */
-const quorumCheckPeriod = 100
+/** How often the calls that wait for the start or for a setup are checked for their timeout, in milliseconds. */
+const checkPeriod = 100
 
 interface Running {
   readonly replicated: Replicated<SqlState, never, unknown>
@@ -37,6 +37,8 @@ export class Incarnation implements Claimant {
   private readonly setupClient = new AsyncLocalStorage<LibsqlClient>()
   private readonly pendingCalls = new PendingCalls()
   private readonly stopRequest = withResolvers<void>()
+  /** Ends the waits of a member that has not started yet. */
+  private readonly startCanceler = new AbortController()
   /** Like `stopped`, but rejects if the member could not be closed. */
   private readonly closed: Promise<void>
 
@@ -54,7 +56,7 @@ export class Incarnation implements Claimant {
     this.closed = this.runUntilStopped(starting)
 
     // The program need not await `member` or `close`, so their failures are handled here too.
-    this.member.catch((error: unknown) => this.log.error(`cannot start: ${messageOf(error)}`, { error }))
+    this.member.catch((error: unknown) => this.reportFailedStart(error))
     this.stopped = this.closed.catch((error: unknown) => this.log.error('cannot close the member', { error }))
   }
 
@@ -75,6 +77,7 @@ export class Incarnation implements Claimant {
   /** Fails the calls that have not reached the member with `error`, and begins to close the member. */
   private stop(error: unknown): void {
     this.gate.shut(error)
+    this.startCanceler.abort(error)
     this.stopRequest.resolve()
   }
 
@@ -82,8 +85,31 @@ export class Incarnation implements Claimant {
     const { member, transactionTimeLimit: timeLimit, reads } = this.settings
     await claimDirectory(member.data, this).catch(throwWithCode)
 
-    const replicated = await startDatabase(this.settings, this.log).catch(throwWithCode)
+    const replicated = await this.launch().catch(throwWithCode)
     return { replicated, transactions: new Transactions<SqlState, SqlChange>(replicated, { timeLimit, reads }) }
+  }
+
+  /** Calls time out while the start waits for something, but not while it works, as during an import. */
+  private async launch(): Promise<Running['replicated']> {
+    let waitReason: string | undefined
+    const onWait = (reason: string | undefined): void => {
+      waitReason = reason
+    }
+
+    const check = startInterval(() => {
+      if (waitReason !== undefined) this.countWait(`this member had started: ${waitReason}`)
+    }, checkPeriod)
+
+    try {
+      return await startDatabase(this.settings, this.log, { signal: this.startCanceler.signal, onWait })
+    } finally {
+      clearInterval(check)
+    }
+  }
+
+  private reportFailedStart(error: unknown): void {
+    const wasClosed = error instanceof Rejected && error.detail.code === 'stopping'
+    if (!wasClosed) this.log.error(`cannot start: ${messageOf(error)}`, { error })
   }
 
   private async runUntilStopped(starting: Promise<Running>): Promise<void> {
@@ -107,7 +133,7 @@ export class Incarnation implements Claimant {
     const { setup } = this.settings
     if (setup === undefined) return this.gate.open(running.transactions)
 
-    const quorumCheck = startInterval(() => this.checkQuorum(running), quorumCheckPeriod)
+    const quorumCheck = startInterval(() => this.checkQuorum(running), checkPeriod)
     try {
       // A setup that never ends must not outlast the member.
       await Promise.race([this.runSetup(running, setup), this.stopRequest.promise])
@@ -137,12 +163,19 @@ export class Incarnation implements Claimant {
     })
   }
 
-  /** The time is counted in checks, so that a migration that blocks the event loop makes no call time out. */
   private checkQuorum({ replicated }: Running): void {
     if (replicated.ready) return this.gate.quorumSeen()
 
+    this.countWait(
+      '`setup` had run: this member reaches no quorum (a new cluster needs all its members), or has not caught up',
+    )
+  }
+
+  /** The time is counted in checks, so that a migration that blocks the event loop makes no call time out. */
+  private countWait(awaited: string): void {
     const { timeout = defaultTimeout() } = this.settings.member
-    this.gate.quorumMissed(quorumCheckPeriod, timeout, noQuorum)
+    const createError = (): Rejected => new Rejected(`the call timed out before ${awaited}`, { code: 'no-leader' })
+    this.gate.quorumMissed(checkPeriod, timeout, createError)
   }
 }
 
@@ -161,12 +194,4 @@ function setupError(cause: unknown): Error {
 
 function haltError({ code, message, cause }: Halt): Error {
   return Object.assign(new Error(`this member has stopped: ${message}`, { cause }), { code })
-}
-
-function noQuorum(): Rejected {
-  return new Rejected(
-    'the call timed out before `setup` had run: this member reaches no quorum (a new cluster needs all its members), ' +
-      'or has not caught up',
-    { code: 'no-leader' },
-  )
 }

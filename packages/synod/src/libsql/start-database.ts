@@ -5,6 +5,7 @@ import { importOnce } from '../replicate/backup/import-once.ts'
 import { restoredMarker } from '../replicate/base/lineage.ts'
 import type { Replicated } from '../replicate/index.ts'
 import { startReplicated } from '../replicate/start.ts'
+import { startWaits, type LaunchSettings } from '../replicate/startup/launch-replica.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { backupFromInteractiveDatabase } from '../sqlite/transfer/import-interactive.ts'
 import type { Settings } from './config.ts'
@@ -13,8 +14,9 @@ import type { Settings } from './config.ts'
 export async function startDatabase(
   { member, importedFile: file }: Settings,
   log: Logger,
+  launch: LaunchSettings,
 ): Promise<Replicated<SqlState, never, unknown>> {
-  if (file === undefined) return startReplicated(member)
+  if (file === undefined) return startReplicated(member, launch)
 
   const writeBackup = async (backup: string): Promise<string> => {
     if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) throw missingFile(file, member.data)
@@ -24,7 +26,7 @@ export async function startDatabase(
   }
   const files = ['', '-wal', '-shm', '-journal'].map((suffix) => file + suffix)
 
-  const wasImported = await importOnce(member, { files, writeBackup })
+  const wasImported = await importOnce(member, { files, writeBackup }, startWaits(member, launch))
   if (wasImported) log.info('imported the database: the file is no longer used', { file })
   else reportIgnored(file, member.data, log)
 
@@ -33,7 +35,7 @@ export async function startDatabase(
     'they have imported different data from `url`, or were started with different `members`. If the cluster has ' +
     `served before, delete only ${member.data}, and add this member with \`addMember\` and \`join\`. If it never has, ` +
     'stop all members, delete their data directories, and give each a copy of the same file'
-  return startReplicated(member, { clusterMismatchAdvice })
+  return startReplicated(member, { ...launch, clusterMismatchAdvice })
 }
 
 /** The user may expect the file's data in a directory that was first started without `url`. */

@@ -8,6 +8,9 @@ import type * as Start from './start.ts'
  * `machine`. It resolves once the member has opened its data directory and is listening for its peers. Commands
  * complete only while a quorum of the members is running.
  *
+ * It waits up to 15 seconds for another process to release the directory, and without a limit for its own host name to
+ * resolve. `signal` ends the wait.
+ *
  * Throws a `TypeError` if the options are invalid. An error in the directory or the address has a `code`: `locked` if
  * another process uses the directory, `directory` or `address` if one of them is unusable, or a code of `Halt`, such as
  * `corrupt` or `incompatible`.

@@ -18,7 +18,7 @@ import type { Replica } from './replica.ts'
 import type { HostCounters } from './monitoring/replicated-metrics.ts'
 import { Replicated } from './replicated.ts'
 import { joiningMemberWithKey } from './startup/signing.ts'
-import { launchReplica, type LaunchSettings } from './startup/launch-replica.ts'
+import { launchReplica, startWaits, type LaunchSettings } from './startup/launch-replica.ts'
 import { isLone } from './startup/lone-member.ts'
 import { parseOptions } from './startup/parsed-options.ts'
 import { supervise } from './startup/supervise.ts'
@@ -91,7 +91,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     const service = createService({ cluster, replica, calls: replicated.calls, admin, witness })
     listener = new ClientListener(service, tls, log)
     try {
-      await listener.listen(clients.listen)
+      await listener.listen(clients.listen, startWaits(options, settings))
     } catch (error) {
       await closeAbruptly()
       throwWithCode(error)

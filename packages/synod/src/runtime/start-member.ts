@@ -6,6 +6,7 @@ import { GuardedHost } from './guarded-host.ts'
 import { NodeClock } from './node-clock.ts'
 import { type DiskCounters, MeteredDisk } from './disk/metered-disk.ts'
 import { NodePorts } from './node-ports.ts'
+import type { StartWaits } from './start-waits.ts'
 import type { Identity } from './transport/context.ts'
 import type { TransportLimits } from './transport/limits.ts'
 import type { AddressBook } from './transport/peer.ts'
@@ -50,6 +51,12 @@ export interface StartMemberOptions {
   /** Required if this member listens with TLS, or connects to a peer with TLS. */
   readonly tls?: PeerTls | undefined
   readonly log: Logger
+  /**
+   * Makes the start wait for a directory or an address that is not available yet.
+   *
+   * @internal
+   */
+  readonly waits?: StartWaits | undefined
   /**
    * Creates the member, which then starts to read its data directory. `enter(call)` runs a function on the member's
    * behalf: if that function throws, the member halts, and the process does not crash.
@@ -112,7 +119,7 @@ export class HaltedAtStart extends Error {
  * meanwhile, and `StartFailed` if, for example, the directory or the address is in use.
  */
 export async function startMember(options: StartMemberOptions): Promise<RunningMember> {
-  const directory = await dataDirectories.lock(options.directory, options.log)
+  const directory = await dataDirectories.lock(options.directory, options.log, options.waits)
   try {
     return await startLocked(options, directory)
   } catch (error) {

@@ -10,6 +10,7 @@ import { existsSync } from 'node:fs'
 import { readdir, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { createDirectory, hasMember, lockDirectory, syncDirectory } from '../../runtime/index.ts'
+import type { StartWaits } from '../../runtime/start-waits.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { readBackup } from './backup-file.ts'
 import { dataFilesIn, writeRestoredMember } from './restore.ts'
@@ -28,12 +29,13 @@ const restoredFile = /^(?:restored|trial|snapshot-\d+-\d+|journal-\d+|peers|.+-a
 export async function importOnce<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
   source: ImportSource,
+  waits?: StartWaits,
 ): Promise<boolean> {
   const { data } = options
   const scratch = join(data, '.import')
 
   createDirectory(data)
-  const lock = await lockDirectory(data)
+  const lock = await lockDirectory(data, waits)
   try {
     // A member that has run has the file `openings`. If it has lost its identity, its start reports that.
     if (hasMember(data) || existsSync(join(data, 'openings'))) {

@@ -4,11 +4,12 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import { isError, readSwitch } from '../../core/index.ts'
 import { defaultEngine } from '../../assembly/names/index.ts'
-import type { DiskError, Halt } from '../../core/index.ts'
+import type { DiskError, Halt, Logger } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
 import { defaultMemberOptions, type MemberOptions } from '../../member/index.ts'
-import { dataDirectories, launchMember } from '../../runtime/index.ts'
+import { dataDirectories, guardedLogger, launchMember } from '../../runtime/index.ts'
 import type { LaunchedMember } from '../../runtime/index.ts'
+import type { StartWaits } from '../../runtime/start-waits.ts'
 import { wrapPlatform } from '../ambient/platform-wrappers.ts'
 import { batchVerifier } from '../clients/vouched/statements.ts'
 import { identify } from './identity.ts'
@@ -20,13 +21,24 @@ import { processHost } from './process-host.ts'
 import { defaultTimeout } from '../execution/abandonment.ts'
 import { Replica } from '../replica.ts'
 import { keysOfMember } from './signing.ts'
+import { standardErrorLogger } from './standard-error-logger.ts'
 import type { ParsedOptions } from './parsed-options.ts'
 
 // Connects a `Replica` to a real process. `launchMember` opens the directory and the port for any kind of member. This
 // file gives it the callbacks that identify the member and build the replica from the options of `replicate`.
 
 /** What Synod's own callers may set besides the user's options. */
-export type LaunchSettings = Pick<MemberOptions, 'clusterMismatchAdvice'>
+export interface LaunchSettings
+  extends Pick<MemberOptions, 'clusterMismatchAdvice'>, Pick<StartWaits, 'signal' | 'onWait'> {}
+
+/** Returns how the start waits. Unlike the option `signal`, that of the settings does not close a running member. */
+export function startWaits(
+  options: { readonly log?: Logger | undefined; readonly signal?: AbortSignal | undefined },
+  { signal = options.signal, onWait }: LaunchSettings,
+): StartWaits {
+  // Even without `log`, a start must not hang in silence.
+  return { log: guardedLogger(options.log ?? standardErrorLogger), signal, onWait }
+}
 
 /** Opens the data directory and the port for peers, and builds the replica. */
 export async function launchReplica<State, Command, Result, Piece, Effect>(
@@ -37,6 +49,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
 ): Promise<LaunchedMember<Replica>> {
   const { node, data, engine = defaultEngine } = options
   const { electionTimeout = 1000, timeout = defaultTimeout(options.commandTimeLimit) } = options
+  const { clusterMismatchAdvice } = settings
   const machineCode = new MachineCode(options.machine)
   // The callback `assemble` below creates the replica. `onHalt` and `release` may be called before it exists.
   let replica: Replica | undefined
@@ -50,6 +63,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     advertisedUrls: [urls[node] ?? ''],
     tls,
     log,
+    waits: startWaits(options, settings),
     onHalt: (reason) => {
       replica?.halted(reason)
       onHalt(reason)
@@ -86,7 +100,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         timeout,
         settings: {
           ...parts.settings,
-          ...settings,
+          ...(clusterMismatchAdvice !== undefined && { clusterMismatchAdvice }),
           leaderPriority: options.leaderPriority ?? 0,
           acceptRevertedMajority: options.acceptRevertedMajority ?? false,
           // For changes of the membership: `patience` is how long one may take, and `learners` is the maximum number of

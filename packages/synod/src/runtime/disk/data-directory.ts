@@ -1,5 +1,6 @@
 import type { Disk, Logger } from '../../core/index.ts'
 import { StartFailed } from '../start-failed.ts'
+import type { StartWaits } from '../start-waits.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { findForeignData, strayEntries } from './foreign-data.ts'
 import { createDirectory } from './create-directory.ts'
@@ -18,7 +19,7 @@ export interface DataDirectory {
 
 interface DataDirectories {
   /** Creates the directory if it is missing, and locks it. Throws `StartFailed` if it is in use or cannot be used. */
-  lock(directory: string, log: Logger): Promise<DataDirectory>
+  lock(directory: string, log: Logger, waits?: StartWaits): Promise<DataDirectory>
   /** The path for a storage that opens files itself, as SQLite does. Undefined if the directory is simulated. */
   nativePath(directory: string): string | undefined
 }
@@ -26,11 +27,11 @@ interface DataDirectories {
 /** Members reach the file system only through this object, so that a simulation can replace its methods. */
 export const dataDirectories: DataDirectories = {
   nativePath: (directory) => directory,
-  async lock(directory, log) {
+  async lock(directory, log, waits) {
     refuseForeignData(directory)
     warnOfStrayFiles(directory, log)
     createDirectory(directory)
-    const lock = await lockDirectory(directory)
+    const lock = await lockDirectory(directory, waits)
     return { openDisk: (enter, mayBlock) => new NodeDisk(directory, enter, mayBlock), release: () => lock.release() }
   },
 }

@@ -1,7 +1,9 @@
 import fs from 'node:fs'
 import { join } from 'node:path'
+import { sharedWeakMap } from '../../core/index.ts'
 import { isListedAsLocked, type LockAttempt, lockByOpening, lockWithFlock, lockWithSqlite } from './file-locks.ts'
 import { StartFailed } from '../start-failed.ts'
+import { lockObstacle, retryAtStart, type Obstacle, type StartWaits } from '../start-waits.ts'
 import { systemFailure } from '../system-error.ts'
 
 /** A lock on a directory. The kernel releases it when its process ends for any reason. */
@@ -38,12 +40,32 @@ export interface DirectoryLock {
 const flockNotice = 'This directory is locked with flock on .lock-owner.\n'
 
 /**
- * Makes this process the only one that works in `directory`, or throws `StartFailed`.
+ * Makes this process the only one that works in `directory`, or throws `StartFailed`. With `waits`, it first gives
+ * another process some seconds to release the directory.
  *
  * This process must not open `.lock` in any other way. SQLite locks with fcntl, and closing any descriptor of a file
  * drops all of a process's fcntl locks on that file.
  */
-export async function lockDirectory(directory: string): Promise<DirectoryLock> {
+export function lockDirectory(directory: string, waits?: StartWaits): Promise<DirectoryLock> {
+  // No deployment ends a lock of this process, so that mistake is reported at once.
+  const obstacleIn = ({ detail }: StartFailed): Obstacle | undefined =>
+    detail.code === 'locked' && !ownLocks().has(fs.realpathSync(directory)) ? lockObstacle(directory) : undefined
+
+  return retryAtStart(async () => lockNow(directory), obstacleIn, waits)
+}
+
+/**
+ * The real paths of the directories that this process has locked, with any copy of Synod. The owner's PID would not
+ * tell, because the processes of two containers often have the same one.
+ */
+function ownLocks(): Set<string> {
+  const shared = sharedWeakMap<object, Set<string>>('lockedDirectories')
+  const paths = shared.get(globalThis) ?? new Set<string>()
+  shared.set(globalThis, paths)
+  return paths
+}
+
+function lockNow(directory: string): DirectoryLock {
   const path = join(directory, '.lock')
   const held: DirectoryLock[] = []
   const release = (): void => {
@@ -80,6 +102,10 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
 
     fs.ftruncateSync(ownerDescriptor)
     fs.writeSync(ownerDescriptor, `${process.pid}\n`)
+
+    const realPath = fs.realpathSync(directory)
+    ownLocks().add(realPath)
+    held.push({ release: () => ownLocks().delete(realPath) })
     return { release }
   } catch (error) {
     release()

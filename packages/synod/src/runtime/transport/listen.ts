@@ -20,18 +20,22 @@ export function listen(
 ): Promise<number> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void => {
+      server.off('listening', listening)
+
       const why = adviceFor(role)[error.code ?? ''] ?? systemFailure(error).message
       const message = `cannot listen for ${role}s on ${at.host}:${at.port}: ${why}`
       reject(new StartFailed(message, { code: 'address', ...at }, error))
     }
 
-    server.once('error', failed)
-    server.listen({ host: at.host, port: at.port }, () => {
+    const listening = (): void => {
       server.off('error', failed)
 
       // The port may differ from the requested one: for port 0, the system chooses a free port.
       const address = server.address()
       resolve(typeof address === 'object' && address !== null ? address.port : at.port)
-    })
+    }
+
+    server.once('error', failed)
+    server.listen({ host: at.host, port: at.port }, listening)
   })
 }

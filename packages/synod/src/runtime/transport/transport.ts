@@ -5,6 +5,7 @@ import type { Channel, Links, Logger, NodeId } from '../../core/index.ts'
 import { movedUrlsIn, withMovedUrls } from '../../member/index.ts'
 import { keepAlive, startInterval } from '../../platform/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
+import { addressObstacle, retryAtStart, type StartWaits } from '../start-waits.ts'
 import { systemFailure } from '../system-error.ts'
 import { Authentication } from './authentication.ts'
 import type { PeerTls } from './tls-settings.ts'
@@ -46,6 +47,8 @@ export interface TransportOptions {
    */
   readonly advertisedUrls?: readonly string[] | undefined
   readonly log: Logger
+  /** Makes `start` wait for an address that is not available yet. */
+  readonly waits?: StartWaits | undefined
   readonly random: () => number
   /** Replaces some of the defaults, mostly for tests. */
   readonly limits?: Partial<TransportLimits>
@@ -155,7 +158,8 @@ export class Transport implements Links {
   private async listenOn(at: TransportOptions['listen'], context: TransportContext): Promise<number> {
     const server = this.createPeerServer(context)
     this.servers.push(server)
-    const port = await listen(server, at, 'peer')
+    const attempt = async (): Promise<number> => (this.closed ? at.port : listen(server, at, 'peer'))
+    const port = await retryAtStart(attempt, addressObstacle, this.options.waits)
     // If the transport was closed during the wait, it skipped this server, which was not listening yet.
     if (this.closed) server.close()
     // Accepting can fail, for example with too many open files. That connection is lost, and the peer tries again.

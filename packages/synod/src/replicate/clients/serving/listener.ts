@@ -6,6 +6,7 @@ import { clientAddressOf, setServerCertificates } from '../../../platform/tls.ts
 import { oldGenerationBytes } from '../../../runtime/heap-limit.ts'
 import type { PeerTls } from '../../../runtime/index.ts'
 import { isLoopback } from '../../../runtime/member-addresses.ts'
+import { addressObstacle, retryAtStart, type StartWaits } from '../../../runtime/start-waits.ts'
 import { ConnectionWarnings } from '../../../runtime/transport/connection-warnings.ts'
 import { listen } from '../../../runtime/transport/listen.ts'
 import { Budget } from './budget.ts'
@@ -69,8 +70,8 @@ export class ClientListener {
   }
 
   /** Throws `StartFailed`. */
-  async listen({ host, port }: Address): Promise<void> {
-    await listen(this.server, { host, port }, 'client')
+  async listen({ host, port }: Address, waits?: StartWaits): Promise<void> {
+    await retryAtStart(() => listen(this.server, { host, port }, 'client'), addressObstacle, waits)
     this.server.on('error', (error) => this.log.error('cannot accept a client connection', { error }))
     this.timer = setInterval(() => this.tick(), tickMs)
   }
