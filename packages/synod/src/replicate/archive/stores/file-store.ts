@@ -8,12 +8,12 @@
  * @module
  */
 import { randomUUID } from 'node:crypto'
-import { createReadStream } from 'node:fs'
-import { mkdir, open, readdir, rename, rm, rmdir, stat, unlink } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir, stat, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { isError } from '../../../core/index.ts'
-import { syncDirectoryAsync } from '../../../runtime/index.ts'
+import { syncDirectoryAsync, systemFailure } from '../../../runtime/index.ts'
+import { abortable } from '../../base/abort.ts'
+import { CallQueue } from './call-queue.ts'
 import {
   type ArchiveStore,
   checkKey,
@@ -31,11 +31,18 @@ import {
 const abandonedAfter = 60 * 60 * 1000
 const readChunkBytes = 256 * 1024
 
+/** A large object is synced in steps, so that no single sync keeps the log's uploads waiting for long. */
+const syncEveryBytes = 16 * 1024 * 1024
+
+/** Makes a call to the file system in its turn, and turns its failure into a `StoreError`. */
+type Run = <Result>(call: () => Promise<Result>) => Promise<Result>
+
 export class FileStore implements ArchiveStore {
   readonly url: string
   private readonly root: string
   /** Objects are written here, and then renamed into place. */
   private readonly uploads: string
+  private readonly calls = new CallQueue()
   private hasSeenUploads = false
   private nextSweepAt = 0
 
@@ -47,67 +54,84 @@ export class FileStore implements ArchiveStore {
 
   async put(key: string, body: ObjectBody, { signal }: StoreCallOptions = {}): Promise<void> {
     checkKey(key)
-    const attempt = <Result>(work: Promise<Result>): Promise<Result> => this.explain(`write ${key}`, work)
-    await attempt(this.prepareUploads())
+    const run = this.runner(`write ${key}`, signal)
+    await run(() => this.prepareUploads())
 
-    // Only the file system's calls are wrapped, because an error of `body` is not a failure of the store.
     const temporary = join(this.uploads, randomUUID())
-    const file = await attempt(open(temporary, 'wx'))
-    try {
-      try {
-        for await (const chunk of chunksOf(body)) {
-          signal?.throwIfAborted()
-          await attempt(file.writeFile(chunk))
-        }
-        await attempt(file.sync())
-      } finally {
-        await attempt(file.close())
-      }
 
-      signal?.throwIfAborted()
-      await attempt(this.moveIntoPlace(temporary, key))
+    // It is set inside the call, because an aborted caller no longer gets the call's result.
+    let file: FileHandle | undefined
+    try {
+      const opened = await run(async () => (file = await open(temporary, 'wx')))
+      await writeDurably(opened, body, run)
+      await run(() => opened.close())
+      await run(() => this.moveIntoPlace(temporary, key))
     } catch (error) {
-      await attempt(rm(temporary, { force: true }))
+      await this.cleanUp(async () => {
+        await file?.close()
+        await rm(temporary, { force: true })
+      }, signal)
       throw error
     }
   }
 
   async *get(key: string, { signal }: StoreCallOptions = {}): AsyncIterable<Uint8Array> {
     checkKey(key)
-    signal?.throwIfAborted()
+    const run = this.runner(`read ${key}`, signal)
+    await run(() => this.checkMounted())
 
+    let file: FileHandle | undefined
     try {
-      yield* createReadStream(join(this.root, key), { highWaterMark: readChunkBytes, signal })
-    } catch (error) {
-      signal?.throwIfAborted()
-      if (!hasCode(error, 'ENOENT')) throw this.failure(`read ${key}`, error)
+      const opened = await run(async () => (file = await unlessMissing(open(join(this.root, key)))))
+      if (opened === undefined) throw missingObject(this, key)
 
-      await this.explain(`read ${key}`, this.checkMounted())
-      throw missingObject(this, key)
+      const { size } = await run(() => opened.stat())
+      for (let offset = 0; offset < size;) {
+        const buffer = Buffer.allocUnsafeSlow(Math.min(readChunkBytes, size - offset))
+        const { bytesRead } = await run(() => opened.read(buffer))
+        if (bytesRead === 0) return
+
+        yield buffer.subarray(0, bytesRead)
+        offset += bytesRead
+      }
+    } finally {
+      await this.cleanUp(async () => file?.close(), signal)
     }
   }
 
   async *list(prefix: string, { after = '', signal }: ListOptions = {}): AsyncIterable<StoredObject> {
-    try {
-      await this.checkMounted()
-      for await (const object of this.walk('', prefix, after)) {
-        signal?.throwIfAborted()
-        yield object
-      }
+    const run = this.runner('list the objects', signal)
+    await run(() => this.checkMounted())
+    yield* this.walk('', prefix, after, run)
 
-      // If the volume has disappeared meanwhile, the listing is incomplete.
-      await this.checkMounted()
-    } catch (error) {
-      signal?.throwIfAborted()
-      throw this.failure('list the objects', error)
-    }
+    // If the volume has disappeared meanwhile, the listing is incomplete.
+    await run(() => this.checkMounted())
   }
 
   async delete(key: string, { signal }: StoreCallOptions = {}): Promise<void> {
     checkKey(key)
-    signal?.throwIfAborted()
+    const run = this.runner(`delete ${key}`, signal)
+    await run(() => this.remove(key))
+  }
 
-    await this.explain(`delete ${key}`, this.remove(key))
+  private runner(action: string, signal: AbortSignal | undefined): Run {
+    return async (call) => {
+      try {
+        return await this.calls.run(call, signal)
+      } catch (error) {
+        signal?.throwIfAborted()
+        const message = `cannot ${action} in the archive ${this.url}: ${systemFailure(error).message}`
+        throw new StoreError('unavailable', message, error)
+      }
+    }
+  }
+
+  /**
+   * Releases what a call has left, even if it was aborted, but then does not wait. A failure here must not replace the
+   * call's own outcome. At worst it leaves an unfinished upload, which a later `put` removes.
+   */
+  private async cleanUp(release: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+    await abortable(Promise.allSettled([this.calls.run(release)]), signal)
   }
 
   /** Throws if the directory is missing, or is no longer the one that this store has used. */
@@ -161,7 +185,7 @@ export class FileStore implements ArchiveStore {
     await this.checkMounted()
     await unlessMissing(unlink(join(this.root, key)))
 
-    // A `put` that loses its folder to this fails, like any other `put` that its caller has to repeat.
+    // If another member is about to use an empty folder, its `put` fails, and is repeated like any other.
     for (const folder of this.foldersOf(key).toReversed()) {
       try {
         await unlessMissing(rmdir(folder))
@@ -173,8 +197,9 @@ export class FileStore implements ArchiveStore {
   }
 
   /** Lists the objects under `folder`, which is empty or ends with a slash. */
-  private async *walk(folder: string, prefix: string, after: string): AsyncIterable<StoredObject> {
-    const entries = (await unlessMissing(readdir(join(this.root, folder), { withFileTypes: true }))) ?? []
+  private async *walk(folder: string, prefix: string, after: string, run: Run): AsyncIterable<StoredObject> {
+    const entries = await run(() => unlessMissing(readdir(join(this.root, folder), { withFileTypes: true })))
+    if (entries === undefined) return
 
     // With its slash, a folder sorts where its keys do.
     const paths = entries
@@ -185,9 +210,9 @@ export class FileStore implements ArchiveStore {
       if (path.endsWith('/')) {
         const mayHavePrefix = path.startsWith(prefix) || prefix.startsWith(path)
         const mayBeAfter = path > after || after.startsWith(path)
-        if (mayHavePrefix && mayBeAfter) yield* this.walk(path, prefix, after)
+        if (mayHavePrefix && mayBeAfter) yield* this.walk(path, prefix, after, run)
       } else if (path.startsWith(prefix) && path > after) {
-        const file = await unlessMissing(stat(join(this.root, path)))
+        const file = await run(() => unlessMissing(stat(join(this.root, path))))
         if (file !== undefined) yield { key: path, size: file.size }
       }
     }
@@ -198,23 +223,24 @@ export class FileStore implements ArchiveStore {
     const folder = dirname(key)
     return folder === '.' ? [] : [...this.foldersOf(folder), join(this.root, folder)]
   }
+}
 
-  private async explain<Result>(action: string, work: Promise<Result>): Promise<Result> {
-    try {
-      return await work
-    } catch (error) {
-      throw this.failure(action, error)
-    }
+async function writeDurably(file: FileHandle, body: ObjectBody, run: Run): Promise<void> {
+  let unsynced = 0
+  for await (const chunk of chunksOf(body)) {
+    await run(() => file.writeFile(chunk))
+
+    unsynced += chunk.length
+    if (unsynced < syncEveryBytes) continue
+    await run(() => file.datasync())
+    unsynced = 0
   }
 
-  private failure(action: string, error: unknown): StoreError {
-    const reason = isError(error) ? error.message : String(error)
-    return new StoreError('unavailable', `cannot ${action} in the archive ${this.url}: ${reason}`, error)
-  }
+  await run(() => file.sync())
 }
 
 function hasCode(error: unknown, code: string): boolean {
-  return isError(error) && 'code' in error && error.code === code
+  return systemFailure(error).code === code
 }
 
 /** Returns the result of `work`, or `undefined` if its file does not exist. */

@@ -1,6 +1,7 @@
 import { FileStore } from './file-store.ts'
+import { openS3Store } from './s3/s3-store.ts'
 import { parseStoreUrl } from './store-url.ts'
-import { type ArchiveStore, StoreError } from './store.ts'
+import type { ArchiveStore } from './store.ts'
 
 /**
  * Opens the store at `url`, without contacting it. Throws a `StoreError` with the code `misconfigured` if the URL is
@@ -8,6 +9,6 @@ import { type ArchiveStore, StoreError } from './store.ts'
  */
 export async function openStore(url: string): Promise<ArchiveStore> {
   const location = parseStoreUrl(url)
-  if (location.kind === 's3') throw new StoreError('misconfigured', 'S3 is not supported')
-  return new FileStore(location.directory)
+  if (location.kind === 'file') return new FileStore(location.directory)
+  return openS3Store(location, process.env)
 }
