@@ -1,0 +1,129 @@
+/**
+ * The contents of an archive's objects, inside their envelope. The formats reference lists the fields.
+ *
+ * @module
+ */
+import { Reader, Writer, type Index } from '../../core/index.ts'
+import { readTexts, writeTexts } from '../../machine/index.ts'
+import { DamagedObject, seal, unseal } from './envelope.ts'
+import { linkOf, type Position } from './layout.ts'
+
+/**
+ * The `commands` and the `stamp` of a `MachineState`. A replay that has gone wrong skips all later runs without an
+ * error, so a restore must compare its own state with these.
+ */
+export interface StateCheck {
+  readonly commands: number
+  readonly stamp: number
+}
+
+/** A committed log entry with operations. The engine's own entries are left out, so the indexes have holes. */
+export interface ArchivedEntry {
+  readonly index: Index
+  /** When the entry took effect, in milliseconds since 1970. It never decreases within a segment. */
+  readonly time: number
+  /** The state after the entry. Undefined if the uploader had applied the entry before its last restart. */
+  readonly check: StateCheck | undefined
+  /** What `ReplicatedMachine.apply` takes. */
+  readonly bytes: Uint8Array
+}
+
+export interface Segment {
+  /** The position that the first entry follows. */
+  readonly after: Pick<Position, 'index' | 'link'>
+  readonly entries: readonly ArchivedEntry[]
+}
+
+/** Describes a snapshot. The object's content is what `ReplicatedMachine.install` takes. */
+export interface SnapshotHeader {
+  /** The cluster's ID. */
+  readonly cluster: string
+  /** How the state is stored, such as `sqlite`. */
+  readonly kind: string
+  /** The version of the user's machine. */
+  readonly version: number
+  /** The SQL of the machine's migrations. Empty if it has none. */
+  readonly migrations: readonly string[]
+}
+
+export function encodeSegment(key: string, { after, entries }: Segment): Uint8Array {
+  const header = new Writer()
+  header.u53(after.index)
+  header.text(after.link)
+
+  const content = new Writer()
+  for (const { index, time, check, bytes } of entries) {
+    content.u53(index)
+    content.u53(time)
+    content.flag(check !== undefined)
+    if (check !== undefined) {
+      content.u53(check.commands)
+      content.u53(check.stamp)
+    }
+    content.bytes(bytes)
+  }
+  return seal(key, header.written, content.written)
+}
+
+/** Throws `DamagedObject`. */
+export function decodeSegment(key: string, bytes: Uint8Array): Segment {
+  const object = unseal(key, bytes)
+  const header = new Reader(object.header)
+  const after = { index: header.u53(), link: header.text() }
+
+  const content = new Reader(object.content)
+  const entries: ArchivedEntry[] = []
+  while (content.at < content.end) {
+    const index = content.u53()
+    const time = content.u53()
+    const check = content.flag() ? { commands: content.u53(), stamp: content.u53() } : undefined
+    entries.push({ index, time, check, bytes: content.bytes() })
+  }
+  return { after, entries }
+}
+
+/**
+ * Returns the segment's entries that follow `reached`, which is the position of a snapshot or of the previous segment.
+ * Throws `DamagedObject` if the segment does not continue that history.
+ */
+export function entriesAfter(key: string, segment: Segment, reached: Position): ArchivedEntry[] {
+  const overlap = segment.entries.findLast(({ index }) => index <= reached.index)
+  const link = overlap === undefined ? segment.after.link : linkOf(overlap.bytes)
+  if (segment.after.index > reached.index || link !== reached.link)
+    throw new DamagedObject(key, `does not continue the history at index ${reached.index}`)
+
+  return segment.entries.filter(({ index }) => index > reached.index)
+}
+
+export function encodeSnapshotHeader({ cluster, kind, version, migrations }: SnapshotHeader): Uint8Array {
+  const out = new Writer()
+  out.text(cluster)
+  out.text(kind)
+  out.u53(version)
+  writeTexts(out, migrations)
+  return out.written
+}
+
+export function decodeSnapshotHeader(header: Uint8Array): SnapshotHeader {
+  const input = new Reader(header)
+  return { cluster: input.text(), kind: input.text(), version: input.u53(), migrations: readTexts(input) }
+}
+
+export function encodeLatest(key: string, { index, time, link }: Position): Uint8Array {
+  const header = new Writer()
+  header.u53(index)
+  header.u53(time)
+  header.text(link)
+  return seal(key, header.written)
+}
+
+/** Throws `DamagedObject`. */
+export function decodeLatest(key: string, bytes: Uint8Array): Position {
+  const header = new Reader(unseal(key, bytes).header)
+  return { index: header.u53(), time: header.u53(), link: header.text() }
+}
+
+/** A gap's key says everything, so its envelope is empty. */
+export function encodeGap(key: string): Uint8Array {
+  return seal(key, new Uint8Array())
+}

@@ -1,0 +1,71 @@
+import { archiveVersion, seal, unseal } from '../../../packages/synod/src/replicate/archive/envelope.ts'
+import { keyOf, latestKeyOf, parseKey, type ObjectName } from '../../../packages/synod/src/replicate/archive/layout.ts'
+import {
+  decodeLatest,
+  decodeSegment,
+  decodeSnapshotHeader,
+  encodeGap,
+  encodeLatest,
+  encodeSegment,
+  encodeSnapshotHeader,
+} from '../../../packages/synod/src/replicate/archive/objects.ts'
+import type { Format, Sample } from '../format.ts'
+
+const lineage = '20270101T120000Z-0123456789ab'
+const position = { index: 12, time: 1_798_804_803_000, link: '00112233aabbccdd' }
+
+const names = {
+  snapshot: { type: 'snapshot', ...position },
+  segment: { type: 'segment', ...position, after: 9, needsCode: false },
+  'segment with a migration': { type: 'segment', ...position, after: 9, needsCode: true },
+  gap: { type: 'gap', index: 9, after: 4 },
+} satisfies Record<string, ObjectName>
+
+const keys = Object.entries(names).map(([name, value]): Sample => ({
+  name: `key of a ${name}`,
+  value,
+  encode: () => Buffer.from(keyOf(lineage, value)),
+  decode: (bytes) => parseKey(lineage, Buffer.from(bytes).toString()),
+}))
+
+const segmentKey = keyOf(lineage, names.segment)
+const segment = {
+  after: { index: 9, link: 'ffeeddcc44556677' },
+  entries: [
+    { index: 10, time: 1_798_804_801_000, check: undefined, bytes: Uint8Array.of(1, 2) },
+    { index: 12, time: 1_798_804_802_000, check: { commands: 5, stamp: 2 ** 33 }, bytes: Uint8Array.of(3) },
+  ],
+}
+
+const snapshotKey = keyOf(lineage, names.snapshot)
+const snapshot = {
+  header: { cluster: 'c0ffee', kind: 'sqlite', version: 1, migrations: ['CREATE TABLE t (a)'] },
+  state: Uint8Array.of(4, 5, 6),
+}
+
+const objects: Sample[] = [
+  {
+    name: 'segment',
+    value: segment,
+    encode: () => encodeSegment(segmentKey, segment),
+    decode: (bytes) => decodeSegment(segmentKey, bytes),
+  },
+  {
+    name: 'snapshot',
+    value: snapshot,
+    encode: () => seal(snapshotKey, encodeSnapshotHeader(snapshot.header), snapshot.state),
+    decode: (bytes) => {
+      const { header, content } = unseal(snapshotKey, bytes)
+      return { header: decodeSnapshotHeader(header), state: content }
+    },
+  },
+  {
+    name: 'latest',
+    value: position,
+    encode: () => encodeLatest(latestKeyOf(lineage), position),
+    decode: (bytes) => decodeLatest(latestKeyOf(lineage), bytes),
+  },
+  { name: 'gap', value: names.gap, encode: () => encodeGap(keyOf(lineage, names.gap)) },
+]
+
+export const formats: readonly Format[] = [{ name: 'archive', version: archiveVersion, samples: [...keys, ...objects] }]
