@@ -20,6 +20,7 @@ export type MemberConfig = ReplicateOptions<SqlState, never, unknown, unknown>
 type SharedOptions = Pick<
   ReplicateOptions<unknown, unknown, unknown, unknown>,
   | 'listen'
+  | 'secret'
   | 'tls'
   | 'tlsFiles'
   | 'insecure'
@@ -101,6 +102,7 @@ const sharedRules: Rules<Omit<SharedOptions, 'signal'> & Pick<Config, 'node' | '
   members: anyValue,
   engine: oneOf('raft', 'multi-paxos'),
   listen: anyValue,
+  secret: anyValue,
   tls: anyValue,
   tlsFiles: anyValue,
   insecure: anyValue,
@@ -169,6 +171,8 @@ export function readConfig(config: Config): Settings {
 }
 
 function hasEffect(name: string, value: unknown): boolean {
+  // An undefined secret is kept, so that it is refused. Dropping it would start the member without security.
+  if (name === 'secret') return true
   if (value === undefined || ignoredOptions.has(name)) return false
 
   const isEmpty = value === '' || value === null

@@ -22,6 +22,12 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    * After that the members know each other, and an address may change.
    */
   readonly members: Readonly<Record<string, string>>
+  /**
+   * A random text of at least 32 characters that all members share, such as the output of `openssl rand -hex 32`. It
+   * authenticates and encrypts their connections, instead of `tls`. For a rotation, pass several, as an array or
+   * separated by commas. An undefined or empty value is an error. Not allowed with `pbft`.
+   */
+  readonly secret?: string | readonly string[] | undefined
   /** The state machine. Unless it has `execution: 'leader'`, it must be deterministic, and the same on every member. */
   readonly machine: Machine<State, Command, Result, Piece> | StorageMachine<State, Command, Result, Effect>
   /**

@@ -5,6 +5,7 @@ import { withResolvers } from '../platform/with-resolvers.ts'
 import { HaltedAtStart, StartFailed } from '../runtime/index.ts'
 import type { LaunchedMember, SigningKeys } from '../runtime/index.ts'
 import type { Addresses } from '../runtime/member-addresses.ts'
+import { isSecret } from '../runtime/tls/secrets.ts'
 import { adminHandlers } from './admin/handlers.ts'
 import { queuedBackups } from './backup/queued-backups.ts'
 import { ClientListener } from './clients/serving/listener.ts'
@@ -89,7 +90,9 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     // the client compares those of several members.
     const witness = keys && new Witness(replica, keys)
     const service = createService({ cluster, replica, calls: replicated.calls, admin, witness })
-    listener = new ClientListener(service, tls, log)
+    // The members' secret is accepted too, for administration.
+    const clientTls = isSecret(tls) ? { keys: [...tls.keys, ...clients.keys] } : tls
+    listener = new ClientListener(service, clientTls, log)
     try {
       await listener.listen(clients.listen, startWaits(options, settings))
     } catch (error) {

@@ -28,32 +28,36 @@ export interface Addresses {
   readonly listen: Address
 }
 
+/** Whether the caller's options have a `secret`, could have one, or cannot have one. */
+type SecretUse = 'given' | 'absent' | 'unsupported'
+
 /** Checks and parses the addresses in the options. Throws a `TypeError` that says what to change. */
-export function checkAddresses(options: AddressOptions): Addresses {
+export function checkAddresses(options: AddressOptions, secret: SecretUse = 'unsupported'): Addresses {
   const { node, members } = options
   const insecure = readSwitch('insecure', options.insecure)
-  const tls = certificatesIn(options)
+  const usesTls = certificatesIn(options) !== undefined || secret === 'given'
   if (!Object.hasOwn(members, node))
     throw new TypeError(`node: ${node} is not one of the members (${Object.keys(members).join(', ')})`)
 
-  const scheme = tls === undefined ? 'http' : 'https'
+  const scheme = usesTls ? 'https' : 'http'
   const urls = Object.fromEntries(Object.entries(members).map(([name, address]) => [name, `${scheme}://${address}`]))
   const addresses = Object.entries(urls).map(([name, url]) => addressOf(`members.${name}`, url))
   const hasDuplicate = new Set(Object.values(urls)).size < addresses.length
   if (hasDuplicate) throw new TypeError('members: two members have the same address')
 
   const listen = addressOf('listen', `${scheme}://${options.listen ?? members[node] ?? ''}`)
-  if (tls === undefined && !insecure) requireLoopback([listen, ...addresses])
+  if (!usesTls && !insecure) requireLoopback([listen, ...addresses], secret)
   return { urls, listen }
 }
 
 /** Without TLS, whoever can connect is trusted as a member. By default, that must be a process on this machine. */
-function requireLoopback(addresses: readonly Address[]): void {
+function requireLoopback(addresses: readonly Address[], secret: SecretUse): void {
   const exposed = addresses.find(({ host }) => !isLoopback(host))
   if (exposed === undefined) return
 
+  const secretAdvice = secret === 'absent' ? 'a `secret`, or ' : ''
   throw new TypeError(
-    `${exposed.host}:${exposed.port} is not a loopback address: give the members certificates with \`tls\`, ` +
+    `${exposed.host}:${exposed.port} is not a loopback address: give the members ${secretAdvice}certificates with \`tls\`, ` +
       'or set `insecure: true` in a network that you trust',
   )
 }

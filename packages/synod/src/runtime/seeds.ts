@@ -1,7 +1,7 @@
 import { faultModels, type EngineName } from '../assembly/names/index.ts'
 import { membersOf, type Introduction, type Membership, type NodeId } from '../core/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
-import type { PeerTls } from './transport/tls-settings.ts'
+import type { PeerSecurity } from './transport/tls-settings.ts'
 import { askForIntroduction, saidBy } from './transport/introduction.ts'
 import { defaultLimits } from './transport/limits.ts'
 
@@ -19,7 +19,7 @@ export interface Discovery {
   readonly peerUrl: string
   /** The peer URLs of the members to ask, which are called seeds. */
   readonly seeds: readonly string[]
-  readonly tls: PeerTls | undefined
+  readonly tls: PeerSecurity | undefined
   /** Whether this ID is this process's own. It breaks the tie if a Byzantine member has published the same peer URL. */
   isSelf(id: NodeId): boolean
 }
@@ -136,7 +136,7 @@ export function memberAt(membership: Membership, discovery: Pick<Discovery, 'pee
 }
 
 /** Returns the seed's response, or the reason why there is none. */
-async function ask(url: string, tls: PeerTls | undefined): Promise<Introduction | string> {
+async function ask(url: string, tls: PeerSecurity | undefined): Promise<Introduction | string> {
   const address = addressIn(url)
   if (address === undefined) return `${url} is not an address`
 

@@ -10,7 +10,7 @@ import type { StartWaits } from './start-waits.ts'
 import type { Identity } from './transport/context.ts'
 import type { TransportLimits } from './transport/limits.ts'
 import type { AddressBook } from './transport/peer.ts'
-import type { PeerTls } from './transport/tls-settings.ts'
+import type { PeerSecurity } from './transport/tls-settings.ts'
 import type { PeerTraffic } from './transport/traffic.ts'
 import { Transport } from './transport/transport.ts'
 
@@ -49,7 +49,7 @@ export interface StartMemberOptions {
    */
   readonly advertisedUrls?: readonly string[] | undefined
   /** Required if this member listens with TLS, or connects to a peer with TLS. */
-  readonly tls?: PeerTls | undefined
+  readonly tls?: PeerSecurity | undefined
   readonly log: Logger
   /**
    * Makes the start wait for a directory or an address that is not available yet.

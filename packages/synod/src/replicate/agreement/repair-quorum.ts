@@ -1,8 +1,7 @@
 import { faultModels } from '../../assembly/names/index.ts'
 import { isError, present } from '../../core/index.ts'
 import { addressIn } from '../../member/index.ts'
-import type { peerTls } from '../../runtime/tls/peer-tls.ts'
-import { askForIntroduction } from '../../runtime/index.ts'
+import { askForIntroduction, type PeerSecurity } from '../../runtime/index.ts'
 import type { StoppedMember } from '../backup/stopped-member.ts'
 import { nameIn } from '../base/names.ts'
 
@@ -18,7 +17,7 @@ const responseTimeoutMs = 5000
 export async function checkQuorum(
   { self, cluster, protocol }: StoppedMember,
   urls: Readonly<Record<string, string>>,
-  tls: ReturnType<typeof peerTls> | undefined,
+  tls: PeerSecurity | undefined,
 ): Promise<void> {
   // Ask each other member for its _introduction_: its cluster, its membership, and how much of the log it has decided.
   const others = Object.entries(urls).filter(([name]) => name !== nameIn(self))

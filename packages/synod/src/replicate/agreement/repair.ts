@@ -10,6 +10,7 @@ import { memberIn, type StoppedMember } from '../backup/stopped-member.ts'
 import { checkKind } from '../startup/kind-marker.ts'
 import { nameIn } from '../base/names.ts'
 import { checkOptions } from '../startup/check-options.ts'
+import { peerKeys } from '../startup/member-secret.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
 import { quarantineFiles } from './quarantine.ts'
 import { checkQuorum } from './repair-quorum.ts'
@@ -49,8 +50,8 @@ export async function repair<State, Command, Result, Piece, Effect>(
     // The member does not vote during its repair, so the repair can finish only if the other voters form a quorum.
     // Contact them to make sure of that, before anything is moved.
     const certificates = certificatesIn(options)
-    const tls = certificates && peerTls(new OwnCredentials(certificates, silent), Object.keys(urls))
-    await checkQuorum(member, urls, tls)
+    const certificateTls = certificates && peerTls(new OwnCredentials(certificates, silent), Object.keys(urls))
+    await checkQuorum(member, urls, peerKeys(options) ?? certificateTls)
 
     const asideDirectory = await setAside(data)
     checkNoSavedState(code, member, data, asideDirectory)

@@ -1,8 +1,9 @@
 import { Rejected } from '../../core/index.ts'
 import { silent } from '../../runtime/guarded-logger.ts'
 import type { MemberTls } from '../../runtime/member-tls.ts'
+import { deriveKeys } from '../../runtime/tls/secrets.ts'
 import { closable } from '../streams/closable.ts'
-import { clientCredentials } from './calling/dial.ts'
+import { clientCredentials, type ClientSecurity } from './calling/dial.ts'
 import { Link } from './calling/link.ts'
 import { writeValue, type MemberStatus } from './messages.ts'
 import { stream } from './calling/stream.ts'
@@ -21,6 +22,8 @@ export interface AdminConnection {
 }
 
 interface AdminOptions {
+  /** The members' secrets, in place of `tls`. A clients' secret connects too, but its calls are denied. */
+  readonly secrets?: readonly string[] | undefined
   /** With TLS, only the holder of a member's certificate may administer the cluster. */
   readonly tls?: MemberTls | undefined
   /**
@@ -58,7 +61,7 @@ function openLink(address: string, options: AdminOptions): Promise<Link> {
   return new Promise<Link>((resolve, reject) => {
     const link: Link = new Link({
       address,
-      tls: options.tls && clientCredentials(options.tls, silent).context(),
+      tls: securityOf(options),
       client: 'admin',
       silenceMs: options.timeout ?? 5000,
       welcomed: () => resolve(link),
@@ -69,4 +72,11 @@ function openLink(address: string, options: AdminOptions): Promise<Link> {
       },
     })
   })
+}
+
+function securityOf({ secrets, tls }: AdminOptions): ClientSecurity | undefined {
+  if (secrets === undefined) return tls && clientCredentials(tls, silent).context()
+
+  // A secret does not show whose it is. Trying both roles lets the member say why a clients' secret is not enough.
+  return { keys: [...deriveKeys(secrets, 'member'), ...deriveKeys(secrets, 'client')] }
 }

@@ -1,8 +1,9 @@
-import { anObject, aPositiveNumber, aString, checkOptions } from '../../core/index.ts'
+import { anObject, anyValue, aPositiveNumber, aString, checkOptions } from '../../core/index.ts'
 import type { Logger, Rules } from '../../core/index.ts'
 import type { ClientApi, Declares } from '../../machine/index.ts'
 import { guardedLogger, silent } from '../../runtime/guarded-logger.ts'
 import { certificatesIn, type MemberTls, type TlsFiles } from '../../runtime/member-tls.ts'
+import { deriveKeys, secretsIn } from '../../runtime/tls/secrets.ts'
 import { checkCall, commandRules, queryRules, subscribeRules } from '../calls/call-options.ts'
 import type { Commands, Queries } from '../calls/calls.ts'
 import type { Emitted, SubscribeOptions } from '../streams/subscriptions.ts'
@@ -17,6 +18,11 @@ import { VouchedClient } from './vouched/vouched-client.ts'
 
 /** Options for `connect`. */
 export interface ConnectOptions {
+  /**
+   * The members' `clients.secret`. Required if they have `secret`. Several, as an array or separated by commas, are
+   * tried in order. An undefined or empty value is an error.
+   */
+  readonly secret?: string | readonly string[] | undefined
   /** This client's certificate and private key, and the cluster's CA. Required if the members have `tls`. */
   readonly tls?: MemberTls | undefined
   /** Like `tls`, but with the paths of the files, which are reloaded when they change. */
@@ -57,6 +63,7 @@ export interface MachineClient<Machine extends Declares> extends AsyncDisposable
 }
 
 const connectRules: Rules<ConnectOptions> = {
+  secret: anyValue,
   tls: anObject,
   tlsFiles: anObject,
   log: anObject,
@@ -78,10 +85,10 @@ export function connect<Machine extends Declares>(
 ): MachineClient<Machine> {
   checkArguments(addresses, options)
 
-  // Without TLS, `certificates` and `credentials` are undefined.
+  // Without certificates, `certificates` and `credentials` are undefined.
   const certificates = certificatesIn(options)
   const credentials = certificates && clientCredentials(certificates, guardedLogger(options.log ?? silent))
-  const transport = createTransport(addresses, options, credentials?.context)
+  const transport = createTransport(addresses, options, presharedKeys(options) ?? credentials?.context)
   // Reload the certificate files whenever they change.
   credentials?.watch()
 
@@ -110,6 +117,21 @@ function checkArguments(addresses: readonly string[], options: ConnectOptions): 
     throw new TypeError("connect needs an array of addresses, such as ['localhost:8001']")
   for (const address of addresses) checkAddress('connect', address)
   checkOptions('connect', options, connectRules)
+
+  if (!('secret' in options)) return
+  if ((options.tls ?? options.tlsFiles) !== undefined)
+    throw new TypeError('`secret` replaces certificates: pass either it, or `tls` or `tlsFiles`')
+  if (options.signing !== undefined)
+    throw new TypeError('secret: `signing` is for pbft, whose members have no secret: remove `secret`, and use `tls`')
+}
+
+/** Returns what provides the keys of the client's secret, if it has one. */
+function presharedKeys(options: ConnectOptions): RouterOptions['tls'] {
+  const secrets = secretsIn(options)
+  if (secrets === undefined) return undefined
+
+  const keys = deriveKeys(secrets, 'client')
+  return () => ({ keys })
 }
 
 /**

@@ -12,10 +12,12 @@ import { checkAddresses, type Addresses, type AddressOptions } from '../../runti
 import { checkName } from '../base/names.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
 import { isLone, loneAddresses } from './lone-member.ts'
+import { memberSecretsIn } from './member-secret.ts'
 
 /** The part of `ReplicateOptions` that `checkOptions` reads, without the machine's type parameters. */
 type OptionsToCheck = AddressOptions &
   Pick<ReplicateOptions<unknown, unknown, unknown, unknown, unknown>, 'engine' | 'machine' | 'signing' | 'join'> & {
+    readonly secret?: unknown
     readonly perform?: unknown
     readonly acceptRevertedMajority?: boolean | string
     readonly holdUpgrade?: boolean
@@ -30,6 +32,7 @@ const knownOptions: Rules<ReplicateOptions<unknown, unknown, unknown, unknown, u
   data: anyValue,
   machine: anyValue,
   listen: anyValue,
+  secret: anyValue,
   tls: anyValue,
   tlsFiles: anyValue,
   insecure: anyValue,
@@ -71,7 +74,10 @@ export function checkOptions({ engine = defaultEngine, machine, ...options }: Op
   if (faultModels[engine].isByzantine) checkByzantine(engine, options)
   else if (options.signing !== undefined) throw new TypeError('signing: only the pbft engine uses signing keys')
 
-  return isLone(options) ? loneAddresses : checkAddresses(options)
+  const hasSecret = memberSecretsIn(options) !== undefined
+  if (isLone(options)) return loneAddresses
+  if (faultModels[engine].isByzantine) return checkAddresses(options)
+  return checkAddresses(options, hasSecret ? 'given' : 'absent')
 }
 
 /** Checks the types at run time, because JavaScript callers can pass anything. */
@@ -185,6 +191,10 @@ function checkByzantine(engine: EngineName, options: Omit<OptionsToCheck, 'machi
   const { min, max } = faultModels[engine].initialMembers
   const names = Object.keys(members)
 
+  if ('secret' in options)
+    throw new TypeError(
+      `secret: with ${engine}, a faulty member could use a shared secret to pose as the others: remove the option, and use \`tls\``,
+    )
   if ((options.acceptRevertedMajority ?? false) !== false)
     throw new TypeError(
       `acceptRevertedMajority: ${engine} cannot trust a member’s claim to the best log: remove the option, and restore a backup instead`,

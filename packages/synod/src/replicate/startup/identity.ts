@@ -2,7 +2,7 @@ import type { MemberIdentity } from '../../assembly/index.ts'
 import type { EngineName } from '../../assembly/names/index.ts'
 import { encodeUtf8, sha256, simpleMembership, type NodeId, type Ports } from '../../core/index.ts'
 import { writeContact } from '../../member/index.ts'
-import { resolveIdentity, type JoinFailure, type PeerTls } from '../../runtime/index.ts'
+import { resolveIdentity, type JoinFailure, type PeerSecurity } from '../../runtime/index.ts'
 import { nameIn } from '../base/names.ts'
 import { loneAddresses, loneMember } from './lone-member.ts'
 import { idWithKey } from './signing.ts'
@@ -19,7 +19,7 @@ interface IdentityOptions {
   readonly urls: Readonly<Record<string, string>>
   /** Set if members sign their messages. The keys are part of the cluster's identity. */
   readonly publicKeys: Readonly<Record<string, string>> | undefined
-  readonly tls: PeerTls | undefined
+  readonly tls: PeerSecurity | undefined
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Logger } from '../../core/index.ts'
-import type { PeerTls, SigningKeys } from '../../runtime/index.ts'
+import type { PeerSecurity, SigningKeys } from '../../runtime/index.ts'
 import { guardedLogger } from '../../runtime/guarded-logger.ts'
 import type { Addresses } from '../../runtime/member-addresses.ts'
 import { certificatesIn } from '../../runtime/member-tls.ts'
@@ -8,6 +8,7 @@ import { peerTls } from '../../runtime/tls/peer-tls.ts'
 import { checkClients } from '../clients/options.ts'
 import { checkOptions } from './check-options.ts'
 import { checkDataPath } from './data-path.ts'
+import { peerKeys } from './member-secret.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
 import { readKeys } from './signing.ts'
 
@@ -20,10 +21,10 @@ export interface ParsedOptions extends Addresses {
   readonly log: Logger
   /** The keys with which PBFT members sign and verify their messages. Undefined with any other engine. */
   readonly keys: SigningKeys | undefined
-  /** This member's TLS certificate, private key and CA. Undefined without TLS. */
+  /** This member's TLS certificate, private key and CA. Undefined without certificates. */
   readonly credentials: OwnCredentials | undefined
-  /** The settings for connections to peers, which are derived from `credentials`. */
-  readonly tls: PeerTls | undefined
+  /** The settings for connections to peers, which are derived from `secret` or `credentials`. */
+  readonly tls: PeerSecurity | undefined
 }
 
 /** Validates and parses the options. Throws a `TypeError` that says what to change. */
@@ -43,6 +44,6 @@ export function parseOptions<State, Command, Result, Piece, Effect>(
     log,
     keys: options.signing === undefined ? undefined : readKeys(options.signing, options.node),
     credentials,
-    tls: credentials && peerTls(credentials, Object.keys(options.members)),
+    tls: peerKeys(options) ?? (credentials && peerTls(credentials, Object.keys(options.members))),
   }
 }

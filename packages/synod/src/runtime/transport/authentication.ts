@@ -42,7 +42,7 @@ export interface HostDirectory {
  * Each function named `…Problem` returns the reason to refuse the peer, or undefined to accept it.
  */
 export class Authentication {
-  readonly tls: PeerTls
+  private readonly tls: PeerTls
   private readonly contacts: () => Readonly<Record<NodeId, string>>
   private readonly directory: HostDirectory
 

@@ -2,6 +2,7 @@ import type { Logger, Milliseconds, NodeId } from '../../core/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
 import type { Authentication } from './authentication.ts'
 import type { TransportLimits } from './limits.ts'
+import type { PeerSecurity } from './tls-settings.ts'
 import type { Traffic } from './traffic.ts'
 
 /** The identity that this member sends on every new connection. */
@@ -24,11 +25,13 @@ export interface TransportContext {
   readonly contact: () => string
   /** The member, which receives the frames and decides on handshakes. */
   readonly host: GuardedHost
+  /** The certificates or the secret with which peers are dialed. */
+  readonly tls?: PeerSecurity | undefined
   /** For outgoing connections: authenticates the peers that are dialed with TLS. Undefined without certificates. */
   readonly authentication: Authentication | undefined
   /**
-   * For incoming connections: authenticates the peers that connect. Undefined if this member listens without TLS, and
-   * then every process that can connect is trusted.
+   * For incoming connections: authenticates the peers that connect. Undefined if this member listens without
+   * certificates. Then every process that can connect is trusted, provided that it knows the secret, if there is one.
    */
   readonly incomingAuthentication: Authentication | undefined
   readonly limits: TransportLimits

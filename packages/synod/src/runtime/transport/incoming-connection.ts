@@ -175,7 +175,11 @@ export class IncomingConnection {
     // kept, so that the check for extra bytes below still fails.
     const buffered = Buffer.concat([this.buffered, bytes.subarray(0, handshakeMax + 1)])
     this.buffered = buffered
-    if (buffered[0] === tlsHandshake) throw new Malformed('it uses TLS, but this member listens on http://')
+    if (buffered[0] === tlsHandshake) {
+      // Any response that is not TLS tells the peer what is wrong. A mere close could have many reasons.
+      this.socket.write('This member does not use TLS.\n')
+      throw new Malformed('it uses TLS, but this member listens on http://, without a secret or certificates')
+    }
 
     // Both `isQuestion` and `readGreetingHead` return undefined if they need more bytes.
     const asksForMembership = isQuestion(buffered)

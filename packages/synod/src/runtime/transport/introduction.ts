@@ -6,15 +6,16 @@ import {
   Malformed,
   Reader,
   readMembership,
-  tlsFailure,
   Writer,
   writeMembership,
 } from '../../core/index.ts'
 import type { Address } from '../../member/index.ts'
 import { startTimeout } from '../../platform/index.ts'
-import { dialPeer } from './dial.ts'
+import { shouldOfferNextKey } from '../tls/secret-handshake.ts'
+import { isSecret } from '../tls/secrets.ts'
+import { dialFailure, dialPeer, tlsRequiredProblem } from './dial.ts'
 import { membershipProblem } from './member-certificate.ts'
-import type { PeerTls } from './tls-settings.ts'
+import type { PeerSecurity } from './tls-settings.ts'
 
 /*
  * A process that wants to join a cluster knows only the peer addresses of some members, called seeds. To learn the
@@ -119,14 +120,29 @@ export function saidBy(witnesses: number, answers: readonly Introduction[]): rea
  * Asks the member at this address for the members of its cluster. Rejects with an `Error` whose message says why there
  * was no answer. The timeout applies to each step separately: connecting, the TLS handshake, and the answer.
  */
-export async function askForIntroduction(address: Address, timeoutMs: number, tls?: PeerTls): Promise<Introduction> {
-  const { socket, ready } = dialPeer(address, tls)
+export async function askForIntroduction(
+  address: Address,
+  timeoutMs: number,
+  tls?: PeerSecurity,
+): Promise<Introduction> {
+  return askWithKey(address, timeoutMs, tls, 0)
+}
+
+/** With a list of secrets, this offers the one at `keyIndex`, and then the later ones if the member refuses it. */
+async function askWithKey(
+  address: Address,
+  timeoutMs: number,
+  tls: PeerSecurity | undefined,
+  keyIndex: number,
+): Promise<Introduction> {
+  const { socket, ready } = dialPeer(address, tls, keyIndex)
   const timer = startTimeout(() => socket.destroy(new Error(`no response within ${timeoutMs} ms`)), timeoutMs)
   for (const step of ['connect', 'secureConnect']) socket.once(step, () => timer.refresh())
 
   try {
     await once(socket, ready)
-    const problem = address.secure && tls !== undefined ? membershipProblem(socket, tls) : undefined
+    const hasCertificate = address.secure && tls !== undefined && !isSecret(tls)
+    const problem = hasCertificate ? membershipProblem(socket, tls) : undefined
     if (problem !== undefined) throw new Error(`the process at this address is not a member: ${problem}`)
     socket.write(writeHead(questionMagic, version).control.slice(0, questionLength))
 
@@ -134,6 +150,9 @@ export async function askForIntroduction(address: Address, timeoutMs: number, tl
     let received: Uint8Array = new Uint8Array(0)
     for await (const chunk of socket) {
       received = Buffer.concat([received, chunk as Uint8Array])
+      const tlsProblem = tlsRequiredProblem(received)
+      if (tlsProblem !== undefined) throw new Error(tlsProblem)
+
       const answer = readIntroduction(received)
       if (answer === undefined) continue
 
@@ -142,8 +161,12 @@ export async function askForIntroduction(address: Address, timeoutMs: number, tl
     }
     throw new Error('it closed the connection')
   } catch (error) {
-    // OpenSSL's errors are cryptic. `tlsFailure` explains those that it knows.
-    const tlsProblem = isError(error) ? tlsFailure(error) : undefined
+    if (!isError(error)) throw error
+    if (isSecret(tls) && shouldOfferNextKey(error, tls, keyIndex))
+      return askWithKey(address, timeoutMs, tls, keyIndex + 1)
+
+    // OpenSSL's errors are cryptic. `dialFailure` explains those that it knows.
+    const tlsProblem = dialFailure(error, tls)
     throw tlsProblem === undefined ? error : new Error(tlsProblem, { cause: error })
   } finally {
     clearTimeout(timer)

@@ -1,9 +1,11 @@
 import type { Socket } from 'node:net'
-import { assert, type Channel, formatVersions, Malformed, present, type Refusal, tlsFailure } from '../../core/index.ts'
+import { assert, type Channel, formatVersions, Malformed, present, type Refusal } from '../../core/index.ts'
 import { startTimeout } from '../../platform/index.ts'
 import { systemFailure } from '../system-error.ts'
+import { shouldOfferNextKey } from '../tls/secret-handshake.ts'
+import { isSecret } from '../tls/secrets.ts'
 import { BatchWriter } from './batch-writer.ts'
-import { dialPeer, dialProblem } from './dial.ts'
+import { dialFailure, dialPeer, dialProblem, tlsRequiredProblem } from './dial.ts'
 import { ConnectionFailures, type WarningPolicy } from './connection-failures.ts'
 import { FrameBatch } from './frame-batch.ts'
 import { frameHead, frameMax } from './frames.ts'
@@ -165,21 +167,21 @@ export class OutgoingConnection {
     this.dial()
   }
 
-  /** Begins an attempt to connect. */
-  dial(): void {
+  /** Begins an attempt to connect. With a list of secrets, `keyIndex` is the one to offer. */
+  dial(keyIndex = 0): void {
     if (this.state === 'closed') return
     this.isBackingOff = false
 
     const { connectTimeout, handshakeTimeout } = this.context.limits
-    const { authentication } = this.context
-    const problem = dialProblem(this.address, authentication?.tls)
+    const { tls } = this.context
+    const problem = dialProblem(this.address, tls)
     if (problem !== undefined) {
       this.reconnect(problem, /* warn */ 'at once')
       return
     }
 
     this.state = 'connecting'
-    const { socket, ready } = dialPeer(this.address, authentication?.tls)
+    const { socket, ready } = dialPeer(this.address, tls, keyIndex)
     this.socket = socket
     this.writer = new BatchWriter()
     this.setStepTimeout(connectTimeout, `no connection within ${connectTimeout} ms`)
@@ -188,7 +190,7 @@ export class OutgoingConnection {
     socket.on('connect', () => {
       if (this.socket === socket) this.setStepTimeout(handshakeTimeout, `no handshake within ${handshakeTimeout} ms`)
     })
-    // `ready` is 'connect' without TLS, and 'secureConnect' with it.
+    // `ready` is 'secureConnect' only with certificates.
     socket.on(ready, () => {
       if (this.socket === socket) this.sendGreeting(socket, ready === 'secureConnect')
     })
@@ -196,11 +198,23 @@ export class OutgoingConnection {
       if (this.socket === socket) this.receive(bytes)
     })
     socket.on('error', (error) => {
-      if (this.socket === socket) this.reconnect(tlsFailure(error) ?? systemFailure(error).message)
+      if (this.socket === socket) this.onSocketError(error, keyIndex)
     })
     socket.on('close', () => {
       if (this.socket === socket) this.reconnect(this.reasonForClose)
     })
+  }
+
+  private onSocketError(error: Error, keyIndex: number): void {
+    const { tls } = this.context
+    // During a rotation, the peer may know only a later secret of the list. That does not count as a failure.
+    if (isSecret(tls) && shouldOfferNextKey(error, tls, keyIndex)) {
+      this.socket?.destroy()
+      this.dial(keyIndex + 1)
+      return
+    }
+
+    this.reconnect(dialFailure(error, tls) ?? systemFailure(error).message)
   }
 
   /** Checks the peer's certificate, if there is one, and starts the handshake. */
@@ -233,7 +247,7 @@ export class OutgoingConnection {
    * before the other side checks its certificate, so a rejected certificate shows only as a close during the greeting.
    */
   private get reasonForClose(): string {
-    const mayBeCertificate = this.address.secure && this.state === 'greeting'
+    const mayBeCertificate = this.address.secure && !isSecret(this.context.tls) && this.state === 'greeting'
     const hint = mayBeCertificate ? '; see its log, it may have rejected the certificate' : ''
     return `the peer closed the connection${hint}`
   }
@@ -259,6 +273,12 @@ export class OutgoingConnection {
 
   /** Returns the bytes that must be kept until more arrive. */
   private readHandshakeResponse(bytes: Uint8Array): Uint8Array {
+    const tlsProblem = tlsRequiredProblem(bytes)
+    if (tlsProblem !== undefined) {
+      this.reconnect(tlsProblem, 'at once')
+      return new Uint8Array(0)
+    }
+
     const read = readAnswer(bytes)
     if (read === undefined) {
       if (bytes.length > handshakeMax) throw new Malformed(`no complete handshake response in ${bytes.length} bytes`)

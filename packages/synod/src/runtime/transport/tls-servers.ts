@@ -1,7 +1,10 @@
 import type { Server, Socket } from 'node:net'
-import { createServer, type TLSSocket } from 'node:tls'
+import { createServer, type TlsOptions, type TLSSocket } from 'node:tls'
 import { handshakeFailure } from '../../core/index.ts'
 import { clientAddressOf, keepAlive, longestDelay, setServerCertificates } from '../../platform/index.ts'
+import { createSecretServer, isPlaintext } from '../tls/secret-handshake.ts'
+import type { PresharedKeys } from '../tls/secrets.ts'
+import { tlsRequiredAlert } from './dial.ts'
 import { membershipProblem } from './member-certificate.ts'
 import type { PeerTls } from './tls-settings.ts'
 import type { ConnectionWarnings } from './connection-warnings.ts'
@@ -9,7 +12,8 @@ import type { TransportLimits } from './limits.ts'
 
 /**
  * Creates the servers on which a transport listens with TLS, and looks after their connections until the TLS handshake
- * is over. Only a connection whose certificate could be a member's is passed on to the transport.
+ * is over. A connection is passed on to the transport only if it has used the secret, or if its certificate could be a
+ * member's.
  */
 export class TlsServers {
   private readonly limits: TransportLimits
@@ -27,13 +31,11 @@ export class TlsServers {
   /** Returns a server that is not listening yet. The caller must close it. */
   create(tls: PeerTls, onConnection: (socket: Socket) => void): Server {
     const server = createServer({
-      noDelay: true,
-      ...keepAlive,
+      ...this.serverOptions,
       ...tls.options(),
       requestCert: true,
       // With `trustsAnybody`, connections are only encrypted, and no certificate is verified.
       rejectUnauthorized: tls.trustsAnybody !== true,
-      handshakeTimeout: Math.min(this.limits.handshakeTimeout, longestDelay),
     })
 
     // The certificates are set again after each renewal. They are also set once now, although `createServer` has them
@@ -54,6 +56,26 @@ export class TlsServers {
       else this.refuseHandshake(new Error(problem), socket)
     })
     return server
+  }
+
+  /** Like `create`, for a member that has a secret instead of certificates. */
+  createWithSecret(secret: PresharedKeys, onConnection: (socket: Socket) => void): Server {
+    const server = createSecretServer(secret, this.serverOptions, {
+      accepted: (socket) => {
+        this.handshakes.delete(socketKey(socket))
+        onConnection(socket)
+      },
+      refused: (socket, reason, error) => {
+        // Some versions of OpenSSL send no alert to a peer without TLS, which would then not learn the reason.
+        if (error !== undefined && isPlaintext(error)) this.handshakes.get(socketKey(socket))?.write(tlsRequiredAlert)
+        this.refuse(socket, reason)
+      },
+    })
+    return server.on('connection', (socket: Socket) => this.trackHandshake(socket))
+  }
+
+  private get serverOptions(): TlsOptions {
+    return { noDelay: true, ...keepAlive, handshakeTimeout: Math.min(this.limits.handshakeTimeout, longestDelay) }
   }
 
   /** Stops following renewals of the certificates, and aborts the handshakes in progress. */
@@ -80,7 +102,10 @@ export class TlsServers {
   }
 
   private refuseHandshake(error: Error, socket: TLSSocket): void {
-    const problem = handshakeFailure(error, socket.authorizationError)
+    this.refuse(socket, handshakeFailure(error, socket.authorizationError))
+  }
+
+  private refuse(socket: TLSSocket, problem: string): void {
     this.warnings.warn(`a connection to the peer address was refused: ${problem}`, {
       from: undefined,
       address: clientAddressOf(socket),

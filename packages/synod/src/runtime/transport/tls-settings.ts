@@ -1,6 +1,10 @@
 import type { X509Certificate } from 'node:crypto'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
 import type { NodeId } from '../../core/index.ts'
+import type { PresharedKeys } from '../tls/secrets.ts'
+
+/** How peers authenticate each other: with certificates, or with the keys of a shared secret. */
+export type PeerSecurity = PeerTls | PresharedKeys
 
 /** The mTLS settings for peers. Both sides of every connection present a certificate issued by the cluster's CA. */
 export interface PeerTls {

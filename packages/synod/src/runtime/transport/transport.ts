@@ -7,8 +7,9 @@ import { keepAlive, startInterval } from '../../platform/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
 import { addressObstacle, retryAtStart, type StartWaits } from '../start-waits.ts'
 import { systemFailure } from '../system-error.ts'
+import { isSecret } from '../tls/secrets.ts'
 import { Authentication } from './authentication.ts'
-import type { PeerTls } from './tls-settings.ts'
+import type { PeerSecurity, PeerTls } from './tls-settings.ts'
 import { ConnectionWarnings } from './connection-warnings.ts'
 import { IncomingConnections } from './incoming-connections.ts'
 import { listen } from './listen.ts'
@@ -37,7 +38,7 @@ export interface TransportOptions {
   /** Further addresses to listen on, with TLS if `listen` has it. */
   readonly alsoListen?: readonly { readonly host: string; readonly port: number }[] | undefined
   /** Needed if this member listens, or reaches a peer, with TLS. */
-  readonly tls?: PeerTls | undefined
+  readonly tls?: PeerSecurity | undefined
   /** Peer URLs that the operator has configured. They are tried in addition to those in the membership. */
   readonly given?: AddressBook
   /**
@@ -98,10 +99,11 @@ export class Transport implements Links {
   private closed = false
 
   constructor(options: TransportOptions) {
+    const { tls } = options
     this.options = {
       ...withSwitches(options, ['forgetsFormerPeers']),
       listen: withSwitches(options.listen, ['secure']),
-      tls: options.tls && withSwitches(options.tls, ['identifiesByHost', 'acceptsOneUsage', 'trustsAnybody']),
+      tls: isSecret(tls) ? tls : tls && withSwitches(tls, ['identifiesByHost', 'acceptsOneUsage', 'trustsAnybody']),
     }
     this.limits = { ...defaultLimits, ...options.limits }
     this.warnings = new ConnectionWarnings(options.log)
@@ -122,7 +124,8 @@ export class Transport implements Links {
     const { limits, traffic } = this
     const { tls, advertisedUrls = [] } = this.options
     const contact = (): string => withMovedUrls(this.contacts[identity.id] ?? '', advertisedUrls)
-    const authentication = tls === undefined ? undefined : this.authenticationOf(identity, tls)
+    // A secret does not tell members apart, so there is nothing to check after its TLS handshake.
+    const authentication = tls === undefined || isSecret(tls) ? undefined : this.authenticationOf(identity, tls)
     // A member may have certificates for dialing its peers, and still listen without TLS.
     const incomingAuthentication = this.options.listen.secure === true ? authentication : undefined
     const context: TransportContext = {
@@ -181,10 +184,11 @@ export class Transport implements Links {
       if (this.closed) socket.destroy()
       else this.incoming.add(socket, context)
     }
+    const { tls } = this.options
+    if (isSecret(tls)) return this.tlsServers.createWithSecret(tls, onConnection)
     if (this.options.listen.secure !== true)
       return createServer({ noDelay: true, ...keepAlive }).on('connection', onConnection)
 
-    const { tls } = this.options
     if (tls === undefined) throw new Error('listening for peers with TLS requires a certificate')
     return this.tlsServers.create(tls, onConnection)
   }

@@ -1,12 +1,23 @@
 import { connect, isIP, type Socket } from 'node:net'
 import type { SecureContext, TLSSocket } from 'node:tls'
-import type { Logger } from '../../../core/index.ts'
+import { tlsFailure, type Logger } from '../../../core/index.ts'
 import { addressIn, type Address } from '../../../member/membership/contact.ts'
 import { lookupName } from '../../../platform/name-lookup.ts'
 import { verifiedCertificate } from '../../../platform/tls.ts'
 import { namesFiles, type MemberTls, type TlsFiles } from '../../../runtime/member-tls.ts'
 import { OwnCredentials } from '../../../runtime/tls/own-credentials.ts'
+import {
+  connectWithKey,
+  isHandshakeRefused,
+  isPlaintext,
+  keyConfirmed,
+  secretFailure,
+} from '../../../runtime/tls/secret-handshake.ts'
+import { isSecret, type PresharedKeys } from '../../../runtime/tls/secrets.ts'
 import { memberNamesIn } from '../../../runtime/transport/certificate-names.ts'
+
+/** What a client authenticates with: its certificates, or the keys of its secret. */
+export type ClientSecurity = SecureContext | PresharedKeys
 
 /** Returns undefined unless the text is `host:port`. */
 export function parseAddress(text: unknown): Address | undefined {
@@ -44,19 +55,32 @@ export function isMember(socket: TLSSocket): boolean {
  * Connects to a member. `connected` is called once the socket is connected, with a `problem` if the other side must not
  * be used.
  *
+ * With a secret, the key at `keyIndex` is offered.
+ *
  * With TLS, the certificate is not matched against the host name, because that host may be a load balancer or a
  * forwarded port. Instead, the cluster's CA must have issued the certificate to some member.
  */
-export function dial(address: string, tls: SecureContext | undefined, connected: (problem?: string) => void): Socket {
+export function dial(
+  address: string,
+  tls: ClientSecurity | undefined,
+  keyIndex: number,
+  connected: (problem?: string) => void,
+): Socket {
   const { host, port } = checkAddress('address', address)
   const target = { host, port, lookup: lookupName }
   if (tls === undefined) return connect({ ...target, noDelay: true }, () => connected())
 
+  // TLS does not allow an IP address as the server name.
+  const tlsTarget = { ...target, servername: isIP(host) === 0 ? host : '' }
+  if (isSecret(tls)) {
+    const socket = connectWithKey(tlsTarget, tls, keyIndex)
+    socket.once(keyConfirmed, () => connected())
+    return socket.setNoDelay(true)
+  }
+
   // `node:tls` is loaded here, so that a client without certificates never pays for it.
   const socket = process.getBuiltinModule('node:tls').connect({
-    ...target,
-    // TLS does not allow an IP address as the server name.
-    servername: isIP(host) === 0 ? host : '',
+    ...tlsTarget,
     secureContext: tls,
     rejectUnauthorized: true,
     // This turns off the check of the host name. `isMember` takes its place.
@@ -66,4 +90,13 @@ export function dial(address: string, tls: SecureContext | undefined, connected:
     connected(isMember(socket) ? undefined : 'its certificate was not issued to a member'),
   )
   return socket.setNoDelay(true)
+}
+
+/** Explains the error of a socket from `dial`. Returns undefined if it has nothing to do with TLS. */
+export function dialFailure(error: Error, tls: ClientSecurity | undefined): string | undefined {
+  if (isSecret(tls)) return secretFailure(error, 'client')
+  if (isPlaintext(error)) return 'it does not use TLS, but this client has the `tls` option'
+
+  const problem = tlsFailure(error)
+  return isHandshakeRefused(error) ? `${problem}; it may require a secret instead of certificates` : problem
 }

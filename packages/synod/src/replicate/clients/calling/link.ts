@@ -1,8 +1,9 @@
 import type { Socket } from 'node:net'
-import type { SecureContext } from 'node:tls'
-import { Malformed, tlsFailure, Unknown, type Failure } from '../../../core/index.ts'
+import { Malformed, Unknown, type Failure } from '../../../core/index.ts'
+import { shouldOfferNextKey } from '../../../runtime/tls/secret-handshake.ts'
+import { isSecret } from '../../../runtime/tls/secrets.ts'
 import { Channel } from '../channel.ts'
-import { dial } from './dial.ts'
+import { dial, dialFailure, type ClientSecurity } from './dial.ts'
 import { readFailure } from '../failures.ts'
 import { protocolVersion, readValue } from '../messages.ts'
 import { readMemberMessage } from '../read-messages.ts'
@@ -35,7 +36,7 @@ export interface LinkEnd {
 
 interface LinkOptions {
   readonly address: string
-  readonly tls: SecureContext | undefined
+  readonly tls: ClientSecurity | undefined
   /** The ID of this client. */
   readonly client: string
   /** How long the member may stay silent, in milliseconds. It is raised for slow links and long election timeouts. */
@@ -63,7 +64,8 @@ const addressAdvice = "check that this is a member's `clients.listen` address"
  */
 export class Link {
   readonly address: string
-  readonly channel: Channel<ClientMessage>
+  /** Like `socket`, it is replaced for each further secret that is offered, but never after the welcome. */
+  channel!: Channel<ClientMessage>
   /** The ID of the member's cluster. Empty until the member has welcomed the client. */
   cluster = ''
   /** What the member has last reported. It is a placeholder until the welcome. */
@@ -77,7 +79,7 @@ export class Link {
   /** Whether the member or the network has ended the connection, rather than this client. */
   isLost = false
   private readonly options: LinkOptions
-  private readonly socket: Socket
+  private socket!: Socket
   private readonly calls = new Map<number, Responses>()
   private readonly timer: NodeJS.Timeout
   private readonly startedAt = performance.now()
@@ -88,12 +90,20 @@ export class Link {
   private readonly silence: SilenceWatch
 
   constructor(options: LinkOptions) {
-    const { address, tls, client } = options
     this.options = options
-    this.address = address
+    this.address = options.address
     this.silence = new SilenceWatch(options.silenceMs)
 
-    this.socket = dial(address, tls, (problem) => {
+    this.connect(0)
+    this.timer = setInterval(() => this.tick(), tickMs)
+  }
+
+  /** Opens the socket and its channel. With a list of secrets, `keyIndex` is the one to offer. */
+  private connect(keyIndex: number): void {
+    const { options } = this
+    const { address, tls, client } = options
+
+    this.socket = dial(address, tls, keyIndex, (problem) => {
       // This runs later, once the connection is established and `channel` exists. `problem` is set if the client does
       // not accept the other side. The member gets the full `silenceMs` again for its welcome.
       this.silence.restart()
@@ -109,13 +119,12 @@ export class Link {
       },
     })
 
-    this.socket.on('error', (error) => this.onSocketError(error))
+    this.socket.on('error', (error) => this.onSocketError(error, keyIndex))
     this.socket.on('end', () => {
       const reason = 'it closed the connection'
       this.closeAsLost(this.isWelcomed ? reason : `${reason}: ${addressAdvice}`)
     })
     this.socket.on('drain', () => options.changed?.(this))
-    this.timer = setInterval(() => this.tick(), tickMs)
   }
 
   private get isWelcomed(): boolean {
@@ -246,17 +255,25 @@ export class Link {
     for (const responses of this.calls.values()) responses.overdue?.()
   }
 
-  private onSocketError(error: NodeJS.ErrnoException): void {
-    const tlsProblem = this.isWelcomed ? undefined : tlsFailure(error)
+  private onSocketError(error: NodeJS.ErrnoException, keyIndex: number): void {
+    if (this.end !== undefined) return
+
+    // During a rotation, the member may know only a later secret of the list.
+    const { tls } = this.options
+    if (!this.isWelcomed && isSecret(tls) && shouldOfferNextKey(error, tls, keyIndex)) {
+      this.socket.destroy()
+      this.silence.restart()
+      return this.connect(keyIndex + 1)
+    }
+
+    const tlsProblem = this.isWelcomed ? undefined : dialFailure(error, tls)
     if (tlsProblem === undefined) {
       // If a host has several addresses and all of them fail, Node.js reports an error with a code but no message.
       return this.closeAsLost(error.message === '' ? String(error.code) : error.message)
     }
 
-    // A failure of TLS during the handshake is permanent, so the link ends as 'denied'. OpenSSL reports one of these
-    // two codes if the member's response is not TLS at all.
-    const isPlaintext = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(tlsProblem)
-    this.close(isPlaintext ? 'it does not use TLS, but this client has the `tls` option' : tlsProblem, 'denied')
+    // A failure of TLS during the handshake is permanent, so the link ends as 'denied'.
+    this.close(tlsProblem, 'denied')
   }
 
   private disconnectedError(reason: string): Unknown {

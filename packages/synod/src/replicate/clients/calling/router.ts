@@ -1,15 +1,14 @@
-import type { SecureContext } from 'node:tls'
 import { Rejected } from '../../../core/index.ts'
 import { isLoopback } from '../../../runtime/member-addresses.ts'
 import { ClusterIdentity } from './cluster-identity.ts'
-import { parseAddress } from './dial.ts'
+import { parseAddress, type ClientSecurity } from './dial.ts'
 import { Link, type LinkEnd } from './link.ts'
 import { Target } from './target.ts'
 
 export interface RouterOptions {
   readonly addresses: readonly string[]
-  /** Returns the certificates for the next connection. */
-  readonly tls: (() => SecureContext) | undefined
+  /** Returns the certificates or the keys for the next connection. */
+  readonly tls: (() => ClientSecurity) | undefined
   /** The ID of this client. */
   readonly client: string
   /** The ID of the cluster that the members must belong to. If it is undefined, the first members to respond decide. */

@@ -213,7 +213,8 @@ export class Connection {
   private reasonNotToBegin({ request: { type }, inputSize }: IncomingCall): Rejected | undefined {
     const { budget, isAdmin } = this.parts
     if (type === 'admin' && !isAdmin) {
-      const message = "administration requires a member's certificate or, without TLS, a connection over loopback"
+      const message =
+        "administration requires the members' secret, a member's certificate or, without TLS, a connection over loopback"
       return new Rejected(message, { code: 'denied' })
     }
     if ((type === 'subscribe' || type === 'admin') && this.calls.streamCount >= streamsMax)

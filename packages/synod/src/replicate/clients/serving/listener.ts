@@ -4,9 +4,11 @@ import { tlsFailure, tlsReason, type Logger } from '../../../core/index.ts'
 import type { Address } from '../../../member/index.ts'
 import { clientAddressOf, setServerCertificates } from '../../../platform/tls.ts'
 import { oldGenerationBytes } from '../../../runtime/heap-limit.ts'
-import type { PeerTls } from '../../../runtime/index.ts'
+import type { PeerSecurity, PeerTls } from '../../../runtime/index.ts'
 import { isLoopback } from '../../../runtime/member-addresses.ts'
 import { addressObstacle, retryAtStart, type StartWaits } from '../../../runtime/start-waits.ts'
+import { createSecretServer } from '../../../runtime/tls/secret-handshake.ts'
+import { isSecret, type PresharedKeys } from '../../../runtime/tls/secrets.ts'
 import { ConnectionWarnings } from '../../../runtime/transport/connection-warnings.ts'
 import { listen } from '../../../runtime/transport/listen.ts'
 import { Budget } from './budget.ts'
@@ -31,6 +33,8 @@ export class ClientListener {
   private readonly server: Server = createServer({ noDelay: true }, (socket) => this.accept(socket))
   /** Listens on no port. `server` accepts all sockets, and hands over those that begin a TLS handshake. */
   private readonly tlsServer: TlsServer | undefined
+  /** What a client lacks if it connects without TLS. */
+  private readonly requiredCredential: string
   private readonly log: Logger
   private readonly warnings: ConnectionWarnings
   private readonly connections = new Set<Connection>()
@@ -45,11 +49,29 @@ export class ClientListener {
   private closing: Promise<void> | undefined
   private ticks = 0
 
-  constructor(service: Service, tls: PeerTls | undefined, log: Logger) {
+  constructor(service: Service, tls: PeerSecurity | undefined, log: Logger) {
     this.service = service
     this.log = log
     this.warnings = new ConnectionWarnings(log, 'client')
-    this.tlsServer = tls && this.createTlsServer(tls)
+    this.tlsServer = isSecret(tls) ? this.createSecretServer(tls) : tls && this.createTlsServer(tls)
+    this.requiredCredential = isSecret(tls) ? 'a secret' : 'a client certificate'
+  }
+
+  private createSecretServer(secret: PresharedKeys): TlsServer {
+    return createSecretServer(
+      secret,
+      {},
+      {
+        accepted: (socket, role) => {
+          socket.on('error', this.logSocketError)
+          this.admit(socket, /* isAdmin */ role === 'member')
+        },
+        refused: (socket, reason) => {
+          this.warn({ remoteAddress: clientAddressOf(socket) }, reason)
+          socket.destroy()
+        },
+      },
+    )
   }
 
   private createTlsServer(tls: PeerTls): TlsServer {
@@ -76,7 +98,7 @@ export class ClientListener {
     this.timer = setInterval(() => this.tick(), tickMs)
   }
 
-  /** Every socket starts here. With TLS it goes on to `authenticate`, and either way to `admit` or `refuse`. */
+  /** Every socket starts here. With TLS it goes through a handshake, and either way to `admit` or `refuse`. */
   private accept(socket: Socket): void {
     const { tlsServer } = this
     socket.on('error', this.logSocketError)
@@ -91,9 +113,9 @@ export class ClientListener {
     // Look at the first byte, so that a client without TLS gets a refusal that it can read.
     socket.once('data', (first: Buffer) => {
       if (first[0] !== tlsHandshakeByte)
-        return this.refuse(socket, 'the member requires TLS and a client certificate', { permanent: true })
+        return this.refuse(socket, `the member requires TLS and ${this.requiredCredential}`, { permanent: true })
 
-      // Put the bytes back, and let the TLS server take over. It calls `authenticate` after the handshake.
+      // Put the bytes back, and let the TLS server take over.
       socket.pause().unshift(first)
       tlsServer.emit('connection', socket)
     })
