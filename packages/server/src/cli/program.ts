@@ -13,7 +13,7 @@ import { printableLines, printError, printLine } from '../terminal/output.ts'
 import { addEtcd, withEtcdCommand } from './start/etcd-program.ts'
 import { applyDefaultDataDir } from '../config/default-data-dir.ts'
 import { CommandError, exitCodes } from '../base/exit.ts'
-import { checkEnvironment, coversEnvironment } from '../config/environment.ts'
+import { checkEnvironment, coversEnvironment, refuseSecretVariables } from '../config/environment.ts'
 import { exitCodeOf, expandBooleanFlags } from '../config/options.ts'
 import { synodCommit, synodVersion } from '../base/version.ts'
 import { addDoctor } from './doctor/program.ts'
@@ -44,6 +44,7 @@ export async function run(processArgv: readonly string[], environment: Environme
   try {
     // Check the SYNOD_* variables against the settings that the commands declare.
     checkEnvironment(environment, program)
+    if (argv[2] === 'start') refuseSecretVariables(environment)
     await program.parseAsync(expandBooleanFlags(argv, program))
     return exitCode
   } catch (error) {

@@ -6,8 +6,14 @@ import { optionsOf, takesValue, variablePrefix, yesOrNo } from './options.ts'
 // Checks the `SYNOD_…` variables before commander, our command-line parser, reads them. Each option names its variable
 // in `option.envVar`.
 
-/** The only variable without a flag. The container image sets it. */
+/** It has no flag. The container image sets it. */
 export const defaultDataDirVariable = 'SYNOD_DEFAULT_DATA_DIR'
+
+/**
+ * The variables in which `synod replicate` looks for a secret, in this order. They have no flags, because other users of
+ * a machine can see a command line.
+ */
+export const secretVariables: readonly string[] = ['SYNOD_SECRET', 'SYNOD_CLIENT_SECRET']
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -35,7 +41,7 @@ export function checkEnvironment(environment: Environment, root: Command): void 
  * start.
  */
 function refuseUnknownVariables(environment: Environment, options: readonly Option[]): void {
-  const known = new Set(options.flatMap(({ envVar }) => envVar ?? [])).add(defaultDataDirVariable)
+  const known = new Set([...options.flatMap(({ envVar }) => envVar ?? []), defaultDataDirVariable, ...secretVariables])
   for (const [name, value = ''] of Object.entries(environment)) {
     if (!name.startsWith(variablePrefix) || known.has(name) || isServiceLink(name, value)) continue
 
@@ -46,6 +52,15 @@ function refuseUnknownVariables(environment: Environment, options: readonly Opti
       suggestion === undefined ? 'see `synod <command> --help` for the known ones' : `did you mean ${suggestion}?`
     throw new UsageError(`the environment variable ${name} is unknown: ${hint}`)
   }
+}
+
+/** The server has no secret. Ignoring one would let the operator believe that its connections are secured. */
+export function refuseSecretVariables(environment: Environment): void {
+  const name = [...secretVariables, 'SYNOD_SECRET_FILE'].find((variable) => environment[variable] !== undefined)
+  if (name !== undefined)
+    throw new UsageError(
+      `${name} is only for \`synod replicate\`, and does not secure a server: unset it, and use certificates`,
+    )
 }
 
 /** Whether a variable with this value may set the option. Throws a `UsageError` for an invalid boolean. */

@@ -1,9 +1,10 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { TestAuthority } from '../../../test/fixtures/certificates.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { Cluster, failure } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
-// `synod replicate` connects to clusters that use TLS or PBFT. `cluster.run` runs the command at member a, and
+// `synod replicate` connects to clusters that use TLS, a secret or PBFT. `cluster.run` runs the command at member a, and
 // `cluster.runAt` at the given members. `cluster.path(name, contents?)` returns the path of a temporary file, and
 // writes any contents to it. `failure(code, text)` matches an exit code and part of an error.
 
@@ -31,7 +32,66 @@ test("with TLS, only a member's certificate is accepted", async () => {
 
   const nonMember = authority.issue({ members: [] })
   const asNonMember = await cluster.run('backup', cluster.path('backup'), caFlag, ...certificateFlags(nonMember))
-  expect(asNonMember).toMatchObject(failure(1, "requires a member's certificate"))
+  expect(asNonMember).toMatchObject(failure(1, "a member's certificate"))
+})
+
+const secret = 'm'.repeat(32)
+const clientSecret = 'c'.repeat(32)
+
+async function clusterWithSecrets(): Promise<Cluster> {
+  const cluster = await Cluster.withPortsFor(1)
+  await cluster.start('a', { secret, clients: { listen: cluster.clientAddress('a'), secret: clientSecret } })
+  return cluster
+}
+
+function setVariable(name: string, value: string): void {
+  vi.stubEnv(name, value)
+  onTestFinished(() => void vi.unstubAllEnvs())
+}
+
+test("with a secret, only the members' secret administers the cluster", async () => {
+  const cluster = await clusterWithSecrets()
+  const backUpWith = async (contents: string): Promise<unknown> =>
+    cluster.run('backup', cluster.path('backup'), '--secret-file', cluster.path('secret', contents))
+
+  expect(await backUpWith(`${secret}\r\n`)).toMatchObject({ code: 0 })
+  expect(await backUpWith(clientSecret)).toMatchObject(failure(1, "administration requires the members' secret"))
+  expect(await backUpWith('x'.repeat(32))).toMatchObject(failure(1, 'it does not accept this secret'))
+  expect(await cluster.run('status')).toMatchObject(failure(1, 'the member requires TLS and a secret'))
+})
+
+test("the environment can hold either secret, and the members' takes precedence", async () => {
+  const cluster = await clusterWithSecrets()
+
+  setVariable('SYNOD_CLIENT_SECRET', clientSecret)
+  expect(await cluster.run('status')).toMatchObject(failure(1, "administration requires the members' secret"))
+
+  setVariable('SYNOD_SECRET', `${'n'.repeat(32)},${secret}`)
+  expect(await cluster.run('status')).toMatchObject({ code: 0, stderr: '' })
+})
+
+test('an empty secret, or one on the command line, is refused and not printed', async () => {
+  const cluster = await Cluster.withPortsFor(1)
+
+  for (const flag of ['--secret', '--secret-file']) {
+    const onCommandLine = await cluster.run('status', `${flag}=${secret}`)
+    expect(onCommandLine.stderr).toContain('--secret-file')
+    expect(onCommandLine.stderr).not.toContain(secret)
+  }
+
+  const withEmptyFile = await cluster.run('status', '--secret-file', cluster.path('secret', '\n'))
+  expect(withEmptyFile).toMatchObject(failure(2, '--secret-file is empty'))
+
+  for (const name of ['SYNOD_SECRET_FILE', 'SYNOD_SECRET']) {
+    setVariable(name, '')
+    expect(await cluster.run('status')).toMatchObject(failure(2, `${name} is empty`))
+  }
+})
+
+test('the server refuses a secret, which would not secure it', async () => {
+  const started = await runCommandInProcess(['start', '--help'], { SYNOD_SECRET: secret })
+
+  expect(started).toMatchObject(failure(2, 'SYNOD_SECRET is only for `synod replicate`'))
 })
 
 test('with PBFT, a request goes to all endpoints', async () => {

@@ -7,9 +7,10 @@ import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.
 import { parseTime } from '../../config/options.ts'
 import { clientTlsOf, type ClientTlsOptions } from '../../tls/client-tls.ts'
 import { printWarning } from '../../terminal/output.ts'
+import { secretsOf, type SecretOptions } from './admin-secrets.ts'
 import { runLongOperation, type LongOperation } from './long-operation.ts'
 
-export interface AdminOptions extends ClientTlsOptions {
+export interface AdminOptions extends ClientTlsOptions, SecretOptions {
   readonly endpoints: string
   readonly dialTimeout: string
   readonly json?: boolean
@@ -17,7 +18,8 @@ export interface AdminOptions extends ClientTlsOptions {
 
 const adviceIfNoneResponds =
   '--endpoints must name the `clients` address of a running member of replicate(). ' +
-  "If it uses TLS, pass a member's ca.crt, peer.crt and peer.key as --cacert, --cert and --key."
+  'If it has a `secret`, pass that in --secret-file or SYNOD_SECRET. ' +
+  "If it has certificates, pass a member's ca.crt, peer.crt and peer.key as --cacert, --cert and --key."
 
 /** The connections to the members that responded: at least one. Members that are ready come first. */
 export type Connections = readonly [AdminConnection, ...AdminConnection[]]
@@ -28,12 +30,15 @@ export async function withMembers<Result>(
   use: (members: Connections) => Promise<Result>,
 ): Promise<Result> {
   const tls = tlsOf(options)
+  const secrets = secretsOf(options, tls !== undefined)
   const timeout = parseTime(options.dialTimeout)
   if (timeout === 0) throw new UsageError('--dial-timeout must be greater than 0')
 
   // Connect to all endpoints at once. It is enough if some of them respond.
   const attempts = await Promise.allSettled(
-    addressesOf(options, tls !== undefined).map(async (address) => connectAdmin(address, { tls, timeout })),
+    addressesOf(options, (secrets ?? tls) !== undefined).map(async (address) =>
+      connectAdmin(address, { secrets, tls, timeout }),
+    ),
   )
   const members = attempts.filter((attempt) => attempt.status === 'fulfilled').map(({ value }) => value)
   const failures = attempts
@@ -89,12 +94,14 @@ function tlsOf(options: AdminOptions): Record<'ca' | 'cert' | 'key', string> | u
   return { ca, cert, key }
 }
 
-/** The endpoints as host:port. Throws for an https URL without certificates, and for an http URL with them. */
+/** The endpoints as host:port. Throws for an https URL without credentials, and for an http URL with them. */
 function addressesOf({ endpoints }: AdminOptions, hasTls: boolean): string[] {
   const defaultScheme = hasTls ? 'https' : 'http'
   return parseAddresses(endpoints, '--endpoints', defaultScheme).map(({ url, secure }) => {
     if (secure !== hasTls) {
-      const mismatch = secure ? 'needs --cacert, --cert and --key' : 'is plaintext, but certificates are given'
+      const mismatch = secure
+        ? 'needs --cacert, --cert and --key, or a secret'
+        : 'is plaintext, but certificates or a secret are given'
       throw new UsageError(`--endpoints: ${url} ${mismatch}`)
     }
     return url.replace(/^https?:\/\//, '')

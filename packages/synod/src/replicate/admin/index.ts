@@ -3,6 +3,7 @@
  *
  * @module
  */
+export { secretsIn } from '../../runtime/tls/secrets.ts'
 export { saveBackup } from '../backup/backup-file.ts'
 export { connectAdmin, type AdminConnection } from '../clients/admin.ts'
 export type { ClusterStatus } from './cluster-status.ts'
