@@ -3,6 +3,7 @@ import { messageOf, Rejected, type Halt, type Logger } from '../core/index.ts'
 import { startInterval, withResolvers } from '../platform/index.ts'
 import { defaultTimeout } from '../replicate/execution/abandonment.ts'
 import type { Replicated } from '../replicate/index.ts'
+import { replicaOf } from '../replicate/replicated.ts'
 import { throwWithCode } from '../replicate/start.ts'
 import { Transactions } from '../replicate/transactions/transactions.ts'
 import { guardedLogger } from '../runtime/index.ts'
@@ -166,9 +167,8 @@ export class Incarnation implements Claimant {
   private checkQuorum({ replicated }: Running): void {
     if (replicated.ready) return this.gate.quorumSeen()
 
-    this.countWait(
-      '`setup` had run: this member reaches no quorum (a new cluster needs all its members), or has not caught up',
-    )
+    const { problem = 'it is not ready' } = replicaOf(replicated).events
+    this.countWait(`this member had run \`setup\`: ${problem}`)
   }
 
   /** The time is counted in checks, so that a migration that blocks the event loop makes no call time out. */

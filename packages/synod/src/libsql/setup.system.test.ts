@@ -73,7 +73,7 @@ test('calls time out without a quorum, and succeed once it is there', async () =
   await expect
     .poll(async () => Promise.race([outcome, Promise.resolve('waiting')]), patiently)
     .toMatchObject({ code: 'SQLITE_BUSY' })
-  expect(await outcome).toMatchObject({ message: expect.stringContaining('no quorum') })
+  expect(await outcome).toMatchObject({ message: expect.stringContaining('waits for a quorum') })
 
   open(b)
   await expect.poll(async () => column(client, 'SELECT 1'), patiently).toEqual([1])

@@ -1,10 +1,11 @@
 import type { AssemblyParts } from '../assembly/index.ts'
 import type { EngineName } from '../assembly/names/index.ts'
-import type { Logger } from '../core/index.ts'
+import type { Logger, NodeId } from '../core/index.ts'
 import type { MachineCode, MachineContext, SystemLimits, VerifyBatch } from '../machine/index.ts'
 import type { MemberDescription } from '../member/index.ts'
 import type { Perform } from './leader/effects.ts'
 import type { MemberHost } from './base/member-host.ts'
+import type { PeerConnection } from './base/peer-failures.ts'
 
 /**
  * Everything that a process or a simulation must supply to build a `Replica`. The inherited fields are those that any
@@ -29,6 +30,8 @@ export interface ReplicaParts extends Omit<
   /** The clocks, timers and random numbers. */
   readonly host: MemberHost
   readonly log: Logger
+  /** For the errors of calls. `simulateReplicas` has no connections, and omits it. */
+  readonly connections?: () => ReadonlyMap<NodeId, PeerConnection>
   /**
    * If true, the saved timers and idempotency keys are not loaded at once. The caller loads them by calling
    * `machine.loadMore` until that returns false.

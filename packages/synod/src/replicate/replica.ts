@@ -27,6 +27,7 @@ import { Changes } from './streams/changes.ts'
 import { Events } from './streams/events.ts'
 import { Subscriptions } from './streams/subscriptions.ts'
 import { LockWatch } from './transactions/lock-watch.ts'
+import { PeerFailures } from './base/peer-failures.ts'
 import { Transitions } from './transitions.ts'
 import { Advertisement } from './upgrade/advertisement.ts'
 import { LevelRaiser } from './upgrade/level-raiser.ts'
@@ -118,7 +119,8 @@ export class Replica {
     this.transitions = transitions
 
     // The parts that serve the user, as far as `state` allows: commands, reads and streams.
-    const serving = { ...shared, state, transitions }
+    const peerFailures = new PeerFailures({ ...shared, connections: parts.connections, isByzantine })
+    const serving = { ...shared, state, transitions, peerFailures }
     const handlers = handlersOf(code.machine)
     const onEveryMember = new OnEveryMember({ ...serving, clock })
     const mayRunOnLeader = handlers !== undefined && !isByzantine

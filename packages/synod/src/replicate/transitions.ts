@@ -112,9 +112,6 @@ export class Transitions {
     if (!isClusterForming) return 'no quorum of the members responds, or this member has not caught up'
 
     const initial = member.status.membership.voters.join(', ')
-    return (
-      `a new cluster starts once all of its initial members (${initial}) have connected to each other: start those ` +
-      'that are missing, with the same `members`'
-    )
+    return `a new cluster starts once all of its initial members (${initial}) have connected to each other`
   }
 }

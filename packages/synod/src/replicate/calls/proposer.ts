@@ -22,6 +22,7 @@ import type { ReplicaState } from '../base/states.ts'
 import type { ExecutionChoice } from '../execution/choice.ts'
 import type { Execution, SentCommand } from '../execution/execution.ts'
 import { CallStats } from '../monitoring/call-stats.ts'
+import type { PeerFailures } from '../base/peer-failures.ts'
 import type { Transitions } from '../transitions.ts'
 import { commandRulesFor } from './command-rules.ts'
 import { checkCommandSize } from './command-size.ts'
@@ -36,6 +37,7 @@ interface ProposerParts {
   readonly state: ReplicaState
   readonly signals: Signals
   readonly transitions: Pick<Transitions, 'obstacle'>
+  readonly peerFailures: Pick<PeerFailures, 'explain'>
   readonly rejections: Pick<Rejections, 'isFinal'>
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
   readonly isByzantine: boolean
@@ -186,7 +188,7 @@ export class Proposer {
     if (this.unsent.length === 0) return
 
     // Some commands must keep waiting. Reject those that have timed out, and wake up when the next one does.
-    this.rejectUnsent(this.member.now(), () => this.whyUnsent())
+    this.rejectUnsent(this.member.now(), () => this.parts.peerFailures.explain(this.whyUnsent()))
     this.alarm.at(this.unsent.first?.until ?? Infinity)
   }
 
@@ -394,7 +396,8 @@ export class Proposer {
 
       this.retire(numbered)
       // Whatever became of this attempt, an earlier one may still be applied.
-      pending.reject(numbered.unknown ?? failure)
+      const final = numbered.unknown ?? failure
+      pending.reject(isRetryable(final) ? this.parts.peerFailures.explain(final) : final)
     }
   }
 

@@ -3,6 +3,7 @@ import type { MachineState } from '../../machine/index.ts'
 import { asRejected, type LocalMember, type MachineMember } from '../base/local-member.ts'
 import { CallStats } from '../monitoring/call-stats.ts'
 import type { ReplicaState } from '../base/states.ts'
+import type { PeerFailures } from '../base/peer-failures.ts'
 import type { Transitions } from '../transitions.ts'
 
 interface ReadsParts {
@@ -11,6 +12,7 @@ interface ReadsParts {
   readonly replay: MachineMember['replay']
   readonly state: Pick<ReplicaState, 'allows'>
   readonly transitions: Pick<Transitions, 'obstacle'>
+  readonly peerFailures: Pick<PeerFailures, 'addTo'>
   /** The time limit of a linearizable read, in milliseconds. */
   readonly timeout: number
 }
@@ -90,6 +92,6 @@ export class Reads {
 
   private timedOut(): Rejected {
     const why = this.parts.transitions.obstacle ?? 'this member reaches no quorum, or has not caught up'
-    return new Rejected(`the read timed out: ${why}`, { code: 'no-leader' })
+    return new Rejected(this.parts.peerFailures.addTo(`the read timed out: ${why}`), { code: 'no-leader' })
   }
 }

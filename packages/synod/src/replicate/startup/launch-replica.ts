@@ -49,12 +49,12 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
 ): Promise<LaunchedMember<Replica>> {
   const { node, data, engine = defaultEngine } = options
   const { electionTimeout = 1000, timeout = defaultTimeout(options.commandTimeLimit) } = options
-  const { clusterMismatchAdvice } = settings
   const machineCode = new MachineCode(options.machine)
   // The callback `assemble` below creates the replica. `onHalt` and `release` may be called before it exists.
   let replica: Replica | undefined
+  let launched: LaunchedMember<Replica> | undefined
 
-  return launchMember({
+  launched = await launchMember({
     directory: data,
     listen,
     isLone: isLone(options),
@@ -95,19 +95,11 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         markKind: (kind) => markKind(parts.ports, kind),
         isRestored: fileNames.includes(restoredMarker),
         host: processHost(enter),
+        connections: () => launched?.peers ?? new Map(),
         ...unchangedOptions(options),
         log,
         timeout,
-        settings: {
-          ...parts.settings,
-          ...(clusterMismatchAdvice !== undefined && { clusterMismatchAdvice }),
-          leaderPriority: options.leaderPriority ?? 0,
-          acceptRevertedMajority: options.acceptRevertedMajority ?? false,
-          // For changes of the membership: `patience` is how long one may take, and `learners` is the maximum number of
-          // non-voting members.
-          changes: { patience: timeout, learners: 16 },
-          snapshots: snapshotLimits(options.snapshotEntries ?? defaultMemberOptions.snapshots.entries),
-        },
+        settings: { ...parts.settings, ...memberSettings(options, settings, timeout) },
         description: {
           name: node,
           clientUrls: clients === undefined ? [] : [clients.url],
@@ -120,6 +112,27 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
       return replica
     },
   })
+  return launched
+}
+
+/** The member's settings that follow from the options. */
+function memberSettings(
+  options: Pick<
+    ReplicateOptions<unknown, unknown, unknown, unknown>,
+    'leaderPriority' | 'acceptRevertedMajority' | 'snapshotEntries'
+  >,
+  { clusterMismatchAdvice }: LaunchSettings,
+  timeout: number,
+) {
+  return {
+    ...(clusterMismatchAdvice !== undefined && { clusterMismatchAdvice }),
+    leaderPriority: options.leaderPriority ?? 0,
+    acceptRevertedMajority: options.acceptRevertedMajority ?? false,
+    // For changes of the membership: `patience` is how long one may take, and `learners` is the maximum number of
+    // non-voting members.
+    changes: { patience: timeout, learners: 16 },
+    snapshots: snapshotLimits(options.snapshotEntries ?? defaultMemberOptions.snapshots.entries),
+  }
 }
 
 /** The options that a replica takes as they are. */

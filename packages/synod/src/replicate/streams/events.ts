@@ -6,6 +6,7 @@ import type { LocalMember, MachineMember } from '../base/local-member.ts'
 import { nameIn } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
+import type { PeerFailures } from '../base/peer-failures.ts'
 import type { Transitions } from '../transitions.ts'
 import type { VersionSwitch } from '../upgrade/version-switch.ts'
 import type { ClusterEvent, ReplicatedEvent } from './event-types.ts'
@@ -19,6 +20,7 @@ interface EventsParts {
   readonly watched: Pick<MachineMember, 'status' | 'applied' | 'reads' | 'health'>
   readonly state: ReplicaState
   readonly transitions: Pick<Transitions, 'obstacle'>
+  readonly peerFailures: Pick<PeerFailures, 'addTo'>
   readonly versionSwitch: Pick<VersionSwitch, 'events'>
   readonly signals: Signals
 }
@@ -67,11 +69,13 @@ export class Events {
   /** Why this member is not ready. Undefined if it is. */
   get problem(): string | undefined {
     const { readiness } = this
+    const { peerFailures } = this.parts
     if (this.isStopped) return 'it is stopping'
     if (this.awaitsMigration) return this.parts.transitions.obstacle
-    if (readiness === undefined) return 'it is catching up, or waits for a quorum (in a new cluster, for all members)'
+    if (readiness === undefined)
+      return peerFailures.addTo('it is catching up, or waits for a quorum (in a new cluster, for all members)')
     if (readiness.type === 'ready') return undefined
-    return readiness.type === 'unhealthy' ? readiness.reason : 'it reaches no quorum'
+    return readiness.type === 'unhealthy' ? readiness.reason : peerFailures.addTo('it reaches no quorum')
   }
 
   /** Whether the member has caught up, and cannot become ready before its state is migrated. */

@@ -312,6 +312,7 @@ export class OutgoingConnection {
 
     if (this.channel !== 'urgent') return
     this.traffic.connected = true
+    this.traffic.failure = undefined
     this.context.log.info(`connected to ${this.peer.name}`, this.logFields())
     this.context.host.connected(this.peer.id)
   }
@@ -319,8 +320,12 @@ export class OutgoingConnection {
   /** Only the urgent channel reports a refusal: otherwise the member, and its log, would get it three times. */
   private onRefused(refusal: Refusal): void {
     const isTemporary = refusal.code === 'busy'
-    this.reconnect(`refused (${refusal.code}): ${refusal.message}`, /* warn */ isTemporary ? 'if it lasts' : 'at once')
-    if (this.channel === 'urgent') this.context.host.refused(this.peer.id, refusal)
+    const reason = `refused (${refusal.code}): ${refusal.message}`
+    this.reconnect(reason, /* warn */ isTemporary ? 'if it lasts' : 'at once')
+    if (this.channel !== 'urgent') return
+
+    this.traffic.failure = { reason, refusal }
+    this.context.host.refused(this.peer.id, refusal)
   }
 
   // Watching the peer
@@ -445,7 +450,10 @@ export class OutgoingConnection {
     const { limits, random } = this.context
     const wasOpen = this.state === 'open'
     if (wasOpen) this.traffic.disconnections++
-    if (this.channel === 'urgent') this.traffic.connected = false
+    if (this.channel === 'urgent') {
+      this.traffic.connected = false
+      this.traffic.failure = { reason }
+    }
 
     clearTimeout(this.timer)
     this.state = 'waiting'

@@ -1,4 +1,4 @@
-import { doublingBounds, Histogram, type NodeId } from '../../core/index.ts'
+import { doublingBounds, Histogram, type NodeId, type Refusal } from '../../core/index.ts'
 
 /** The traffic between this member and one peer, as plain numbers. */
 export interface PeerTraffic {
@@ -16,6 +16,12 @@ export interface PeerTraffic {
   readonly shortestRoundTrip?: number | undefined
   /** This member is connected to the peer. */
   readonly connected: boolean
+  /**
+   * Why the last connection to the peer has failed. Undefined while this member is connected.
+   *
+   * @internal
+   */
+  readonly failure?: { readonly reason: string; readonly refusal?: Refusal | undefined } | undefined
 }
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] }
@@ -41,6 +47,7 @@ export class Traffic {
       lastRoundTrip: undefined,
       shortestRoundTrip: undefined,
       connected: false,
+      failure: undefined,
     }
     this.peers.set(peer, counters)
     return counters

@@ -1,0 +1,73 @@
+import { printable, Rejected, Unknown } from '../../core/index.ts'
+import type { Failure, NodeId, Refusal } from '../../core/index.ts'
+import type { LocalMember } from './local-member.ts'
+import { nameIn } from './names.ts'
+
+/** This member's connection to a peer. */
+export interface PeerConnection {
+  /** Why the last connection has failed. Undefined while it is open, and before the first attempt has ended. */
+  readonly failure?: { readonly reason: string; readonly refusal?: Refusal | undefined } | undefined
+}
+
+interface PeerFailuresParts {
+  readonly member: Pick<LocalMember, 'isJoining'>
+  readonly connections: (() => ReadonlyMap<NodeId, PeerConnection>) | undefined
+  readonly isByzantine: boolean
+}
+
+/**
+ * Adds the cause to a message about a missing quorum. To a call, a peer that is down looks the same as one that refuses
+ * this member, but the operator must do something different.
+ */
+export class PeerFailures {
+  private readonly parts: PeerFailuresParts
+
+  constructor(parts: PeerFailuresParts) {
+    this.parts = parts
+  }
+
+  /** Appends why each peer without a connection has none, and what to do if the reasons do not say that. */
+  addTo(message: string): string {
+    const sentences = [message]
+    let hasMetOtherCluster = false
+
+    for (const [peer, { failure }] of this.parts.connections?.() ?? []) {
+      if (failure === undefined) continue
+
+      const { reason, refusal } = failure
+      const name = nameIn(peer)
+      const sentence =
+        refusal === undefined
+          ? `No connection to member ${name}: ${reason}`
+          : `Member ${name} refuses this member: ${refusal.message}`
+      sentences.push(printable(sentence))
+      if (refusal?.code === 'cluster-mismatch') hasMetOtherCluster = true
+    }
+
+    if (hasMetOtherCluster) sentences.push(this.adviceForOtherCluster())
+    return sentences.join('. ')
+  }
+
+  /** Like `addTo`, for a call's failure. The class and the code stay the same. */
+  explain(failure: Failure): Failure {
+    const message = this.addTo(failure.message)
+    if (message === failure.message) return failure
+
+    return failure instanceof Rejected
+      ? new Rejected(message, failure.detail, failure.cause)
+      : new Unknown(message, failure.detail, failure.cause)
+  }
+
+  private adviceForOtherCluster(): string {
+    const { member, isByzantine } = this.parts
+    // This member may have acknowledged commands, so nothing may suggest emptying its directory.
+    if (!member.isJoining)
+      return 'Check the addresses in `members`, and that each member has its own data directory of this cluster'
+
+    const howToJoin = isByzantine ? '`join: true`, after `addMember`' : "`join: 'auto'`"
+    return (
+      'If another cluster already runs there, this member is not one of its members: to add it, start it with an empty ' +
+      `data directory and ${howToJoin}. For a new cluster, all members need the same \`members\` at their first start`
+    )
+  }
+}
