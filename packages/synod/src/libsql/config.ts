@@ -1,10 +1,11 @@
 import { resolve } from 'node:path'
-import { aFunction, anyValue, aPositiveNumber, aString, checkOptions, oneOf, readSwitch } from '../core/index.ts'
+import { aFunction, anyValue, aPositiveNumber, aString, checkOptions, oneOf } from '../core/index.ts'
 import type { Advice, Logger, Rule, Rules } from '../core/index.ts'
 import { checkClients } from '../replicate/clients/options.ts'
 import type { ReplicateOptions } from '../replicate/options.ts'
 import { checkOptions as checkReplicateOptions } from '../replicate/startup/check-options.ts'
 import { checkDataPath } from '../replicate/startup/data-path.ts'
+import { readJoin } from '../replicate/startup/join-option.ts'
 import { loneMember } from '../replicate/startup/lone-member.ts'
 import { standardErrorLogger } from '../replicate/startup/standard-error-logger.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
@@ -24,7 +25,6 @@ type SharedOptions = Pick<
   | 'tls'
   | 'tlsFiles'
   | 'insecure'
-  | 'join'
   | 'clients'
   | 'signal'
   | 'timeout'
@@ -42,11 +42,13 @@ export interface Config extends Undefinable<SharedOptions> {
   readonly node?: string | undefined
   /** The address of every member by name, as `host:port`. At the first start, all members need the same list. */
   readonly members?: Readonly<Record<string, string>> | undefined
+  /** How a member with an empty directory starts, as in `replicate`. Default: `'auto'`, which asks the other members. */
+  readonly join?: boolean | 'auto' | undefined
   /** The consensus engine. Default: `raft`. It cannot be changed for an existing data directory. */
   readonly engine?: 'raft' | 'multi-paxos' | undefined
   /**
    * An existing SQLite file, such as `file:app.db`, from which a new cluster starts. Every initial member needs a copy.
-   * The file is never modified. It is ignored once `data` belongs to a member, and with `join`.
+   * The file is never modified. It is ignored once `data` belongs to a member, and by a member that joins a cluster.
    */
   readonly url?: string | undefined
   /** Receives the log messages. By default, warnings and errors are written to standard error. */
@@ -97,24 +99,25 @@ const aTimeLimit: Rule = {
 }
 
 /** The values of these options are checked by `replicate`'s own rules. */
-const sharedRules: Rules<Omit<SharedOptions, 'signal'> & Pick<Config, 'node' | 'members' | 'engine' | 'log'>> = {
-  node: anyValue,
-  members: anyValue,
-  engine: oneOf('raft', 'multi-paxos'),
-  listen: anyValue,
-  secret: anyValue,
-  tls: anyValue,
-  tlsFiles: anyValue,
-  insecure: anyValue,
-  join: anyValue,
-  clients: anyValue,
-  log: anyValue,
-  timeout: anyValue,
-  electionTimeout: anyValue,
-  snapshotEntries: anyValue,
-  leaderPriority: anyValue,
-  acceptRevertedMajority: anyValue,
-}
+const sharedRules: Rules<Omit<SharedOptions, 'signal'> & Pick<Config, 'node' | 'members' | 'join' | 'engine' | 'log'>> =
+  {
+    node: anyValue,
+    members: anyValue,
+    engine: oneOf('raft', 'multi-paxos'),
+    listen: anyValue,
+    secret: anyValue,
+    tls: anyValue,
+    tlsFiles: anyValue,
+    insecure: anyValue,
+    join: anyValue,
+    clients: anyValue,
+    log: anyValue,
+    timeout: anyValue,
+    electionTimeout: anyValue,
+    snapshotEntries: anyValue,
+    leaderPriority: anyValue,
+    acceptRevertedMajority: anyValue,
+  }
 
 const rules = {
   data: aString,
@@ -165,7 +168,7 @@ export function readConfig(config: Config): Settings {
   const { transactionTimeLimit = 5000, setupTimeLimit = 600_000 } = config
   const file = url === undefined ? undefined : pathInFileUrl(url)
   const member = memberConfigOf(given)
-  const importedFile = readSwitch('join', config.join) ? undefined : file
+  const importedFile = readJoin(config.join) === true ? undefined : file
 
   return { member, importedFile, setup, signal, intMode, reads, transactionTimeLimit, setupTimeLimit }
 }
@@ -211,6 +214,7 @@ function memberConfigOf(given: Readonly<Record<string, unknown>>): Settings['mem
   // The member may start again after the process has changed its working directory.
   const member: Settings['member'] = {
     ...loneMember,
+    join: 'auto',
     log: standardErrorLogger,
     ...shared,
     data: resolve(data),

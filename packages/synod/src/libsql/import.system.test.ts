@@ -199,7 +199,11 @@ test('a member whose file differs is refused with that cause', async () => {
 test('a member that has served is not stopped by a peer with other data', async () => {
   const { a, b } = await clusterOf('a', 'b')
   const url = `file:${createFile(application)}`
-  const record = vi.fn<(message: string) => void>()
+  const { promise: refused, resolve: markRefused } = Promise.withResolvers<void>()
+  // The member hears only of the refusals on the urgent channel.
+  const record = (message: string, fields: { readonly channel?: string } = {}): void => {
+    if (fields.channel === 'urgent' && message.includes('cluster-mismatch')) markRefused()
+  }
   const log = { ...silent, debug: record, warn: record }
   const first = open({ ...a, url, log })
   const second = open({ ...b, url })
@@ -207,8 +211,8 @@ test('a member that has served is not stopped by a peer with other data', async 
   await second.close()
 
   // Without `url`, this member has another cluster ID too, but keeps running and refusing its peer.
-  const stranger = open({ ...b, data: folder() })
-  await expect.poll(() => record.mock.calls.join(), patiently).toContain('retrying: refused (cluster-mismatch)')
+  const stranger = open({ ...b, data: folder(), join: false })
+  await refused
   await stranger.close()
   second.reconnect()
 

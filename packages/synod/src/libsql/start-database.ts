@@ -1,16 +1,17 @@
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Logger } from '../core/index.ts'
+import type { Logger, NodeId } from '../core/index.ts'
 import { importOnce } from '../replicate/backup/import-once.ts'
 import { restoredMarker } from '../replicate/base/lineage.ts'
-import type { Replicated } from '../replicate/index.ts'
+import { nameIn } from '../replicate/base/names.ts'
+import { replicaOf, type Replicated } from '../replicate/replicated.ts'
 import { startReplicated } from '../replicate/start.ts'
 import { startWaits, type LaunchSettings } from '../replicate/startup/launch-replica.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { backupFromInteractiveDatabase } from '../sqlite/transfer/import-interactive.ts'
 import type { Settings } from './config.ts'
 
-/** Starts a client's member. If its directory is empty, it first imports the file in `url`. */
+/** Starts a client's member. If it founds a cluster, it first imports the file in `url`. */
 export async function startDatabase(
   { member, importedFile: file }: Settings,
   log: Logger,
@@ -26,20 +27,28 @@ export async function startDatabase(
   }
   const files = ['', '-wal', '-shm', '-journal'].map((suffix) => file + suffix)
 
-  const wasImported = await importOnce(member, { files, writeBackup }, startWaits(member, launch))
-  if (wasImported) log.info('imported the database: the file is no longer used', { file })
-  else reportIgnored(file, member.data, log)
+  let wasImported = false
+  const beforeFounding = async (): Promise<void> => {
+    wasImported = await importOnce(member, { files, writeBackup }, startWaits(member, launch))
+    if (wasImported) log.info('imported the database: the file is no longer used', { file })
+  }
 
   // The cluster's ID is a hash of the members and of the imported data.
   const clusterMismatchAdvice =
     'they have imported different data from `url`, or were started with different `members`. If the cluster has ' +
-    `served before, delete only ${member.data}, and add this member with \`addMember\` and \`join\`. If it never has, ` +
+    `served before, delete only ${member.data}, and start this member again. If it never has, ` +
     'stop all members, delete their data directories, and give each a copy of the same file'
-  return startReplicated(member, { ...launch, clusterMismatchAdvice })
+
+  const replicated = await startReplicated(member, { ...launch, beforeFounding, clusterMismatchAdvice })
+  if (!wasImported) reportIgnored(file, member.data, replicaOf(replicated).local.self, log)
+  return replicated
 }
 
 /** The user may expect the file's data in a directory that was first started without `url`. */
-function reportIgnored(file: string, data: string, log: Logger): void {
+function reportIgnored(file: string, data: string, self: NodeId, log: Logger): void {
+  const hasJoined = nameIn(self) !== self
+  if (hasJoined) return log.info('ignoring `url`, because this member has its data from its peers', { file })
+
   const wasImported = existsSync(join(data, restoredMarker))
   if (wasImported) return log.info('ignoring `url`, because the data directory already has a database', { file })
 
@@ -49,7 +58,7 @@ function reportIgnored(file: string, data: string, log: Logger): void {
 
 function missingFile(file: string, data: string): Error {
   return new Error(
-    `url: ${file} is missing or is not a file, and ${data} has no database yet: correct the path, remove \`url\` to start with an ` +
-      'empty database, or set `join` if this member was added to a running cluster',
+    `url: ${file} is missing or is not a file, and ${data} has no database yet: correct the path, or remove \`url\` to start with an ` +
+      'empty database. If only one member has the file, start that one without `members` first',
   )
 }

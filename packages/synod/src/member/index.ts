@@ -8,12 +8,17 @@ export { consentIn, mayReplaceContact, signerIn, writeConsent, writeContactWithK
 export {
   addressIn,
   contactLengthMax,
+  diskIn,
+  extensionIn,
   mergeContact,
   movedUrlsIn,
   readContact,
   withMovedUrls,
+  withExtension,
   writeContact,
 } from './membership/contact.ts'
+export { isAddition } from './membership/change-validation.ts'
+export type { ChangeRefusal } from './membership/membership-changes-codec.ts'
 export type { Address, Contact } from './membership/contact.ts'
 export { Directory, DirectoryUnusable } from './disk/directory.ts'
 export type { Identity, Peers } from './disk/directory.ts'

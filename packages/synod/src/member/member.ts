@@ -565,6 +565,15 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     return this.watermarks?.lastSeen(peer)
   }
 
+  /**
+   * The disk with which this member knows each peer.
+   *
+   * @internal
+   */
+  get knownDisks(): ReadonlyMap<NodeId, string> {
+    return this.membership.knownDisks.disks
+  }
+
   /** Describes the cluster to a member that wants to join it. */
   introduce(): Introduction | undefined {
     if (!this.state.isOpen) return undefined

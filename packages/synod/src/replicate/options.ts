@@ -51,9 +51,16 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
   readonly engine?: EngineName
   /** The signing keys. Required with `pbft`, and not allowed with other engines. */
   readonly signing?: ReplicateSigning
-  /** Set this for the first start of a member that was added with `addMember`. Default: false. */
-  readonly join?: boolean
-  /** Receives log messages, for example `console`. By default nothing is logged. */
+  /**
+   * How a member starts if its directory is empty.
+   *
+   * - `'auto'`: it asks the listed members. It joins their cluster, in place of its former self if there was one, or
+   *   founds a cluster if they are all empty. `replicate` waits for that, without a time limit. Not with `pbft`.
+   * - `true`: it was added with `addMember`.
+   * - `false`, the default: it is an initial member of a new cluster.
+   */
+  readonly join?: boolean | 'auto'
+  /** Receives log messages, for example `console`. By default nothing is logged, except that with `join: 'auto'`, warnings and errors go to standard error. */
   readonly log?: Logger
   /** Aborting this signal closes the member. */
   readonly signal?: AbortSignal

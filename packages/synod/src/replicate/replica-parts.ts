@@ -44,6 +44,8 @@ export interface ReplicaParts extends Omit<
 
   // The remaining fields are the user's options of the same names.
 
+  /** Whether `join` is `'auto'`. */
+  readonly joinsAutomatically?: boolean | undefined
   /** Performs the effects that commands request. */
   readonly perform?: Perform<never> | undefined
   /** How many calls of `perform` may run at the same time. */

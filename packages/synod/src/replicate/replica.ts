@@ -17,6 +17,7 @@ import { ExecutionChoice } from './execution/choice.ts'
 import { ExecutionSwitch } from './execution/execution-switch.ts'
 import { OnEveryMember } from './execution/on-every-member.ts'
 import { OnLeader } from './execution/on-leader.ts'
+import { Admission } from './joining/admission.ts'
 import { Effects, warnOfUnperformedEffects } from './leader/effects.ts'
 import { Timers } from './leader/timers.ts'
 import { LocalMember, type MachineMember } from './base/local-member.ts'
@@ -73,6 +74,7 @@ export class Replica {
   readonly events: Events
   readonly subscriptions: Subscriptions
   readonly transitions: Transitions
+  readonly admission: Admission
   /** Serves `execution: 'leader'`. Undefined if the machine declares no `commands`, or the engine is Byzantine. */
   readonly onLeader: OnLeader | undefined
   private readonly end = withResolvers<Halt | undefined>()
@@ -137,7 +139,8 @@ export class Replica {
     this.reads = new Reads({ ...serving, replay: member.replay, timeout })
     this.changes = new Changes({ ...serving, replay: member.replay })
     this.subscriptions = new Subscriptions({ ...serving, host })
-    this.events = new Events({ ...serving, watched: member, versionSwitch })
+    this.events = new Events({ ...parts, ...serving, watched: member, versionSwitch })
+    this.admission = new Admission({ ...parts, ...shared, watched: member })
 
     // The leader's work: it fires timers, and passes the _effects_ that commands request to the user's `perform`. These
     // parts run on signals alone, so nothing needs to refer to them.

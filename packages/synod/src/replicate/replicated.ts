@@ -16,7 +16,7 @@ import {
 import type { ClusterEvent, ReplicatedEvent } from './streams/event-types.ts'
 import { Calls, type Commands, type Queries } from './calls/calls.ts'
 import { metricsText, type ProcessFigures } from './monitoring/metrics.ts'
-import { checkName, joiningMember, nameIn, type JoiningMember } from './base/names.ts'
+import { checkName, joiningMember, nameOf, type JoiningMember } from './base/names.ts'
 import type { Replica } from './replica.ts'
 import { Selections } from './calls/selections.ts'
 import type { HostCounters, ReplicatedMetrics } from './monitoring/replicated-metrics.ts'
@@ -216,7 +216,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     return membersOf(committedMembership).map((id) => {
       const [url = ''] = readContact(contacts[id]).peerUrls
       const address = url.replace(/^https?:\/\//, '')
-      return { name: nameIn(id), address, votes: voters.includes(id), leads: id === leader }
+      return { name: nameOf(id, committedMembership), address, votes: voters.includes(id), leads: id === leader }
     })
   }
 
@@ -237,7 +237,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
 
     if (this.parts.isLone === true)
       throw new Rejected(
-        'this member was started without `members`, so no peer can reach it: restore a backup into a new cluster',
+        'this member was started without `members`, so no peer can reach it: restart it with `node` and `members`',
         { code: 'fixed-members' },
       )
 
@@ -318,7 +318,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   }
 
   private idOf(name: string): NodeId {
-    const id = membersOf(this.replica.member.status.committedMembership).find((member) => nameIn(member) === name)
+    const { committedMembership } = this.replica.member.status
+    const id = membersOf(committedMembership).find((member) => nameOf(member, committedMembership) === name)
     if (id === undefined) throw new Rejected(`member ${name} does not exist`, { code: 'unknown-member' })
     return id
   }
@@ -327,7 +328,10 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     const outcome = await this.replica.local.change([change])
     // The engines name a member by its ID, which callers never see.
     if (outcome instanceof Rejected)
-      throw new Rejected(outcome.message.replaceAll(change.id, nameIn(change.id)), outcome.detail)
+      throw new Rejected(
+        outcome.message.replaceAll(change.id, nameOf(change.id, this.replica.member.status.membership)),
+        outcome.detail,
+      )
     if (isError(outcome)) throw outcome
   }
 

@@ -13,6 +13,7 @@ import { createService } from './clients/serving/service.ts'
 import { Witness } from './clients/vouched/witness.ts'
 import { refuseFrozenTimers } from './startup/fake-timers.ts'
 import type { JoiningMember } from './base/names.ts'
+import { watchForStrangers } from './joining/strangers.ts'
 import type { ReplicateOptions } from './options.ts'
 import { checkOwnCertificate, expiryOf } from './startup/own-certificate.ts'
 import type { Replica } from './replica.ts'
@@ -22,6 +23,7 @@ import { joiningMemberWithKey } from './startup/signing.ts'
 import { launchReplica, startWaits, type LaunchSettings } from './startup/launch-replica.ts'
 import { isLone } from './startup/lone-member.ts'
 import { parseOptions } from './startup/parsed-options.ts'
+import { prepareDirectory } from './startup/prepare-directory.ts'
 import { supervise } from './startup/supervise.ts'
 
 /**
@@ -42,8 +44,10 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   const { clients, log, keys, credentials, tls } = parsed
   if (credentials !== undefined) checkOwnCertificate(credentials, options.node, log)
 
+  const decision = await prepareDirectory(options, parsed, settings).catch(throwWithCode)
+
   const halted = withResolvers<Halt>()
-  const running = await launchReplica(options, parsed, settings, halted.resolve).catch(throwWithCode)
+  const running = await launchReplica(options, parsed, { ...settings, decision }, halted.resolve).catch(throwWithCode)
   const { assembled: replica, identity } = running
 
   // The listener needs `replicated`, whose `stop` must in turn close the listener. So it is assigned further down, and
@@ -102,6 +106,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     log.info('serving clients', { url: clients.url, cluster })
   }
 
+  if (parsed.join === 'auto') watchForStrangers(replica, parsed)
   // From now on, reload the certificate when its files change.
   credentials?.watch()
   // If the member ever halts, `supervise` closes it and reports the reason.

@@ -7,7 +7,7 @@ import { storedIdentity } from './stored-identity.ts'
 
 /** `Discovery` has this member's peer URL and engine, and the _seeds_: the peer URLs of the members to ask. */
 export interface IdentityOptions extends Discovery {
-  /** The identity of an initial member, or undefined if this member was added to a running cluster. */
+  /** The identity for a directory that has never been used. If undefined, the seeds are asked for it. */
   readonly initial: MemberIdentity | undefined
   /** Throws if this process must not join as the member that the cluster has at its peer URL. */
   checkJoin(self: NodeId, membership: Membership): void
@@ -93,6 +93,11 @@ function joinAs(self: NodeId, introduction: Introduction, options: IdentityOptio
   // already has a disk ID for the member, the member has run before with another directory.
   if (readContact(membership.contacts[self]).disk !== undefined) throw options.explain({ code: 'other-disk', self })
 
+  return addedIdentity(self, introduction)
+}
+
+/** Returns the identity with which the member `self`, which the cluster has added, formats its directory. */
+export function addedIdentity(self: NodeId, { cluster, membership }: Introduction): MemberIdentity {
   // The other members' contacts let this member reach its peers until it has received the membership from them.
   const otherContacts = Object.entries(membership.contacts).filter(([id]) => id !== self)
   const introducers = Object.fromEntries(otherContacts)

@@ -7,7 +7,7 @@ import { NodeClock } from './node-clock.ts'
 import { type DiskCounters, MeteredDisk } from './disk/metered-disk.ts'
 import { NodePorts } from './node-ports.ts'
 import type { StartWaits } from './start-waits.ts'
-import type { Identity } from './transport/context.ts'
+import type { AnswerInquiry, Identity } from './transport/context.ts'
 import type { TransportLimits } from './transport/limits.ts'
 import type { AddressBook } from './transport/peer.ts'
 import type { PeerSecurity } from './transport/tls-settings.ts'
@@ -48,6 +48,12 @@ export interface StartMemberOptions {
    * @internal
    */
   readonly advertisedUrls?: readonly string[] | undefined
+  /**
+   * Answers the processes that ask how to join.
+   *
+   * @internal
+   */
+  readonly answerInquiry?: AnswerInquiry | undefined
   /** Required if this member listens with TLS, or connects to a peer with TLS. */
   readonly tls?: PeerSecurity | undefined
   readonly log: Logger

@@ -15,6 +15,7 @@ import type {
 } from '../../core/index.ts'
 import type { EngineEnvironment } from './effects.ts'
 import type { MemberOptions } from './options.ts'
+import type { ReviseChanges } from '../membership/change-validation.ts'
 
 /** The argument of `Member`'s constructor: ports, engine, codec, state machine and options. */
 export interface MemberParts<Message, Durable, Context> {
@@ -62,6 +63,8 @@ export interface MemberHooks<Context> {
    * proposed ahead of those of clients. Without this hook, all operations keep their order.
    */
   callerOf?(context: Context): Caller | undefined
+  /** Called on the leader before it validates membership changes, whichever member has requested them. */
+  readonly reviseChanges?: ReviseChanges | undefined
   /** Returns the size of the state, for health reports. */
   sizeBytes?(): number
   /**

@@ -12,7 +12,15 @@ export interface ValidationContext {
   readonly originDisk: string | undefined
   /** The maximum number of learners. */
   readonly learnersMax: number
+  /** The host's own rules, which are applied first. See `MemberHooks.reviseChanges`. */
+  readonly revise?: ReviseChanges | undefined
 }
+
+/** Returns a refusal, or the changes to make instead. `membership` is the latest one. May throw `Malformed`. */
+export type ReviseChanges = (
+  changes: readonly MembershipChange[],
+  membership: Membership,
+) => readonly MembershipChange[] | ChangeRefusal
 
 /**
  * Checks membership changes before the leader passes them to its engine. Returns the first refusal, or else the changes
@@ -27,8 +35,12 @@ export function validateChanges(
 ): readonly MembershipChange[] | ChangeRefusal {
   const completed: MembershipChange[] = []
   try {
-    for (const change of changes) {
-      const result = validateChange(change, context)
+    const revised = context.revise?.(changes, context.membership) ?? changes
+    if ('code' in revised) return revised
+
+    const remaining = { ...context, membership: withoutRemoved(context.membership, revised) }
+    for (const change of revised) {
+      const result = validateChange(change, isAddition(change) ? remaining : context)
       const isRefusal = 'message' in result
       if (isRefusal) return result
 
@@ -39,6 +51,19 @@ export function validateChanges(
     if (!(error instanceof Malformed)) throw error
     return { code: 'malformed', message: error.message }
   }
+}
+
+export function isAddition(
+  change: MembershipChange,
+): change is Extract<MembershipChange, { type: 'addVoter' | 'addLearner' }> {
+  return change.type === 'addVoter' || change.type === 'addLearner'
+}
+
+/** A new member may take the address, and the place among the learners, of one that the same changes remove. */
+function withoutRemoved(membership: Membership, changes: readonly MembershipChange[]): Membership {
+  const stays = (member: NodeId): boolean => !changes.some(({ type, id }) => type === 'remove' && id === member)
+  const contacts = Object.entries(membership.contacts).filter(([id]) => stays(id))
+  return { ...membership, learners: membership.learners.filter(stays), contacts: Object.fromEntries(contacts) }
 }
 
 function validateChange(change: MembershipChange, context: ValidationContext): MembershipChange | ChangeRefusal {

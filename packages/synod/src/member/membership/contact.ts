@@ -143,20 +143,30 @@ export function diskIn(contacts: Readonly<Record<NodeId, string>>, id: NodeId): 
 /** A member's metadata has the names of at most this many restores. */
 const restoresMax = 8
 
-/**
- * Returns the names of the restores from which the member has recovered, oldest first. Earlier releases accept any
- * value in this field, so one of the wrong type is ignored here too. Throws `Malformed`.
- */
+/** Returns the names of the restores from which the member has recovered, oldest first. Throws `Malformed`. */
 export function restoresIn(text: string | undefined): string[] {
-  const { restores } = parse(text)
-  return Array.isArray(restores) ? restores.filter((name) => typeof name === 'string') : []
+  return extensionIn(text, 'restores')
 }
 
 /** Adds a field to `patch`, so that merging it into `known` records the name of a restore. Throws `Malformed`. */
 export function withRestore(patch: string, known: string | undefined, name: string): string {
   const earlier = restoresIn(known)
   const restores = earlier.includes(name) ? earlier : [...earlier, name].slice(-restoresMax)
-  return format({ ...parse(patch), restores })
+  return withExtension(patch, 'restores', restores)
+}
+
+/**
+ * Returns a list of texts that a contact has besides its basic fields. Earlier releases accept any value
+ * in such a field, so one of the wrong type is ignored here too. Throws `Malformed`.
+ */
+export function extensionIn(text: string | undefined, field: string): string[] {
+  const value = parse(text)[field]
+  return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : []
+}
+
+/** Sets such a list. Throws `Malformed`. */
+export function withExtension(text: string, field: string, items: readonly string[]): string {
+  return format({ ...parse(text), [field]: items })
 }
 
 /** Returns all fields except the version, including unknown ones. Throws `Malformed`. */

@@ -161,6 +161,11 @@ export class KnownDisks {
     return undefined
   }
 
+  /** The saved disk IDs of all peers. */
+  get disks(): ReadonlyMap<NodeId, string> {
+    return new Map(Object.entries(this.peers.disks))
+  }
+
   /** The disk ID that is saved for this peer. */
   diskOf(id: NodeId): string | undefined {
     return Object.hasOwn(this.peers.disks, id) ? this.peers.disks[id] : undefined

@@ -24,7 +24,7 @@ import type { PeerMessage } from '../base/peer-messages.ts'
 
 type Core = Pick<
   MemberCore,
-  'ports' | 'options' | 'engine' | 'status' | 'timers' | 'sequences' | 'syncTimes' | 'transmit'
+  'ports' | 'options' | 'engine' | 'status' | 'timers' | 'sequences' | 'syncTimes' | 'transmit' | 'hooks'
 >
 
 /** The result of a membership change that is committed and in force. */
@@ -333,7 +333,8 @@ export class MembershipChanges {
   private validate(origin: NodeId, changes: readonly MembershipChange[]): readonly MembershipChange[] | ChangeRefusal {
     const { membership } = this.core.status
     const learnersMax = this.limits.learners
-    return validateChanges(changes, { origin, membership, originDisk: this.diskOf(origin), learnersMax })
+    const revise = this.core.hooks.reviseChanges
+    return validateChanges(changes, { origin, membership, originDisk: this.diskOf(origin), learnersMax, revise })
   }
 
   // As origin: following the change to its end

@@ -1,6 +1,6 @@
 import type { EngineName } from '../../assembly/names/index.ts'
 import { readContact, type Condition } from '../../member/index.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 import type { Replica } from '../replica.ts'
 import { upgradeStageOf, type UpgradeStage } from '../upgrade/level-support.ts'
 
@@ -78,9 +78,9 @@ export function clusterStatus({ member, machine, events, levelRaiser, versionSwi
   return {
     cluster: member.options.cluster,
     engine: parts.engine,
-    reportedBy: nameIn(member.options.self),
+    reportedBy: parts.description.name,
     problem: events.problem ?? null,
-    leader: leader === undefined ? null : nameIn(leader),
+    leader: leader === undefined ? null : nameOf(leader, member.status.membership),
     tolerance,
     machineVersion: machine.state.version,
     blockedSwitch:
@@ -103,7 +103,7 @@ export function clusterStatus({ member, machine, events, levelRaiser, versionSwi
       // A contact is the metadata that a member has published.
       const { peerUrls, clientUrls } = readContact(membership.contacts[id])
       return {
-        name: nameIn(id),
+        name: nameOf(id, membership),
         address: firstAddress(peerUrls),
         clientAddress: firstAddress(clientUrls),
         votes: membership.voters.includes(id),

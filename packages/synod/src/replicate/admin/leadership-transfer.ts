@@ -6,7 +6,7 @@
 import { Rejected, Unknown, type Failure, type NodeId } from '../../core/index.ts'
 import { conditions, isHealthy } from '../../member/index.ts'
 import type { MachineMember } from '../base/local-member.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 import type { Replica } from '../replica.ts'
 
 /** How many election timeouts a transfer may take. The engine gives up after one, and an election may follow. */
@@ -30,11 +30,11 @@ export async function transferLeadership(
 
   const { leading, leader, membership } = local.status
   if (!leading) {
-    const advice = leader === undefined ? 'no leader is known' : `call this on member ${nameIn(leader)}`
+    const advice = leader === undefined ? 'no leader is known' : `call this on member ${nameOf(leader, membership)}`
     return new Rejected(`only the leader can transfer leadership: ${advice}`, { code: 'no-leader' })
   }
   if (to !== undefined && !membership.voters.includes(to))
-    return new Rejected(`member ${nameIn(to)} does not vote, so it cannot lead`, { code: 'no-voters' })
+    return new Rejected(`member ${nameOf(to, membership)} does not vote, so it cannot lead`, { code: 'no-voters' })
 
   // If the member stops meanwhile, the result is a failure instead of a boolean. The wait below then ends at once.
   const hasBegun = await local.call<boolean>((settle) => settle(member.transfer(to)))
@@ -50,10 +50,10 @@ export async function transferLeadership(
 }
 
 /** Explains why the member has refused to begin a transfer of leadership. */
-function whyNoSuccessor({ health, engine }: MachineMember, to: NodeId | undefined): string {
+function whyNoSuccessor({ health, engine, status }: MachineMember, to: NodeId | undefined): string {
   if (to === undefined) return 'no other voter can take over'
 
-  const problem = `member ${nameIn(to)} cannot take over`
+  const problem = `member ${nameOf(to, status.membership)} cannot take over`
   const condition = health.view().members.find(({ id }) => id === to)?.condition
   if (condition !== undefined && !isHealthy(condition))
     return `${problem}, because it ${conditions[condition].text}: fix it first, or choose a healthy voter`

@@ -1,7 +1,7 @@
 import { membersOf } from '../../core/index.ts'
 import { handlersOf, type MachineCode, type MachineState } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
 import { codeSumOf, libraryOf, runtimeOf } from '../upgrade/libraries.ts'
 import { newestVersionOf } from '../upgrade/versions.ts'
@@ -62,7 +62,10 @@ export class Hints {
 
     const others = membersOf(status.membership)
       .filter((member) => member !== self && libraryOf(status.membership, member) !== ownLibrary)
-      .map((member) => `${nameIn(member)} has ${libraryOf(status.membership, member) ?? 'an unknown version'}`)
+      .map(
+        (member) =>
+          `${nameOf(member, status.membership)} has ${libraryOf(status.membership, member) ?? 'an unknown version'}`,
+      )
     if (ownLibrary === undefined || others.length === 0) return undefined
 
     return `that this member has ${ownLibrary}, but ${others.join(' and ')}: use one version on all members`
@@ -92,7 +95,7 @@ export class Hints {
     if (others.length === 0) return undefined
 
     return (
-      `that the code of the machine differs from that on ${others.map((id) => nameIn(id)).join(' and ')}, without a ` +
+      `that the code of the machine differs from that on ${others.map((id) => nameOf(id, this.parts.member.status.membership)).join(' and ')}, without a ` +
       'new version. Before you repair a member, find out which code is right: the majority may run the wrong one'
     )
   }
@@ -105,7 +108,7 @@ export class Hints {
       const isSelf = id === member.self
       const otherRuntime = isSelf ? this.earlierRuntime : runtimeOf(membership, id)
       if (otherRuntime === undefined || otherRuntime === runtime) return []
-      return isSelf ? `it ran on ${otherRuntime} before` : `${nameIn(id)} runs on ${otherRuntime}`
+      return isSelf ? `it ran on ${otherRuntime} before` : `${nameOf(id, membership)} runs on ${otherRuntime}`
     })
     if (others.length === 0) return undefined
 

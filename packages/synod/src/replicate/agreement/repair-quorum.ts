@@ -3,7 +3,7 @@ import { isError, present } from '../../core/index.ts'
 import { addressIn } from '../../member/index.ts'
 import { askForIntroduction, type PeerSecurity } from '../../runtime/index.ts'
 import type { StoppedMember } from '../backup/stopped-member.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 
 // `repairFromPeers` has a stopped member get its state from the other members again. This is the check that it makes
 // before it changes anything in the member's directory.
@@ -15,12 +15,13 @@ const responseTimeoutMs = 5000
  * without such a quorum its repair could never finish.
  */
 export async function checkQuorum(
-  { self, cluster, protocol }: StoppedMember,
+  node: string,
+  { cluster, protocol }: StoppedMember,
   urls: Readonly<Record<string, string>>,
   tls: PeerSecurity | undefined,
 ): Promise<void> {
   // Ask each other member for its _introduction_: its cluster, its membership, and how much of the log it has decided.
-  const others = Object.entries(urls).filter(([name]) => name !== nameIn(self))
+  const others = Object.entries(urls).filter(([name]) => name !== node)
   const responses = await Promise.all(
     others.map(async ([name, url]) => {
       const address = present(addressIn(url), 'the options have valid addresses')
@@ -36,7 +37,7 @@ export async function checkQuorum(
 
   // The member that has decided the most entries knows the newest membership.
   const mostRecent = running.toSorted((a, b) => b.decided - a.decided)[0]
-  const voters = mostRecent?.membership.voters.map(nameIn) ?? []
+  const voters = mostRecent?.membership.voters.map((id) => nameOf(id, mostRecent.membership)) ?? []
   const runningVoters = running.filter(({ name }) => voters.includes(name))
 
   // If up to f voters may be Byzantine, a quorum is more than (voters + f) / 2. `witnesses` is the number of voters
@@ -48,7 +49,7 @@ export async function checkQuorum(
     isError(response) ? `; ${name}: ${response.message}` : [],
   )
   throw new Error(
-    `a repair needs a quorum of voters besides ${nameIn(self)} to be running and listed in \`members\`${failures.join('')}. ` +
+    `a repair needs a quorum of voters besides ${node} to be running and listed in \`members\`${failures.join('')}. ` +
       'Nothing was changed. If no quorum is intact, choose one member’s state with `backupFromDirectory`',
   )
 }

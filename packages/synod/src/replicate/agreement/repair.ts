@@ -8,7 +8,7 @@ import { peerTls } from '../../runtime/tls/peer-tls.ts'
 import { lockDirectory, nativeChecksum, syncDirectory } from '../../runtime/index.ts'
 import { memberIn, type StoppedMember } from '../backup/stopped-member.ts'
 import { checkKind } from '../startup/kind-marker.ts'
-import { nameIn } from '../base/names.ts'
+import { loneId, nameIn } from '../base/names.ts'
 import { checkOptions } from '../startup/check-options.ts'
 import { peerKeys } from '../startup/member-secret.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
@@ -39,7 +39,8 @@ export async function repair<State, Command, Result, Piece, Effect>(
   const { data, node } = options
   const code = new MachineCode(options.machine)
   const member = await memberIn(data)
-  if (nameIn(member.self) !== node)
+  // The ID of a member that began without `members` does not show its name.
+  if (member.self !== loneId && nameIn(member.self) !== node)
     throw new TypeError(`data: ${data} belongs to member ${nameIn(member.self)}, not to ${node}`)
 
   const lock = await lockDirectory(data)
@@ -51,7 +52,7 @@ export async function repair<State, Command, Result, Piece, Effect>(
     // Contact them to make sure of that, before anything is moved.
     const certificates = certificatesIn(options)
     const certificateTls = certificates && peerTls(new OwnCredentials(certificates, silent), Object.keys(urls))
-    await checkQuorum(member, urls, peerKeys(options) ?? certificateTls)
+    await checkQuorum(node, member, urls, peerKeys(options) ?? certificateTls)
 
     const asideDirectory = await setAside(data)
     checkNoSavedState(code, member, data, asideDirectory)

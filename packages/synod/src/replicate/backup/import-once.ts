@@ -25,6 +25,27 @@ export interface ImportSource {
 /** Matches the names that `writeRestoredMember` creates before the identity. */
 const restoredFile = /^(?:restored|trial|snapshot-\d+-\d+|journal-\d+|peers|.+-aside)$/
 
+/** Removes what an interrupted import has left in a directory, which is then either empty or a whole member. */
+export async function discardUnfinishedImport(data: string, waits: StartWaits): Promise<void> {
+  if (!existsSync(scratchIn(data))) return
+
+  const lock = await lockDirectory(data, waits)
+  try {
+    await discardScratch(data)
+  } finally {
+    lock.release()
+  }
+}
+
+function scratchIn(data: string): string {
+  return join(data, '.import')
+}
+
+/** A member that has run has the file `openings`. If it has lost its identity, its start reports that. */
+function belongsToMember(data: string): boolean {
+  return hasMember(data) || existsSync(join(data, 'openings'))
+}
+
 /** Returns false, and reads nothing from the source, if the directory already belongs to a member. */
 export async function importOnce<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
@@ -32,18 +53,13 @@ export async function importOnce<State, Command, Result, Piece, Effect>(
   waits?: StartWaits,
 ): Promise<boolean> {
   const { data } = options
-  const scratch = join(data, '.import')
+  const scratch = scratchIn(data)
 
   createDirectory(data)
   const lock = await lockDirectory(data, waits)
   try {
-    // A member that has run has the file `openings`. If it has lost its identity, its start reports that.
-    if (hasMember(data) || existsSync(join(data, 'openings'))) {
-      await rm(scratch, { recursive: true, force: true })
-      return false
-    }
-
-    if (existsSync(scratch)) await removeRemains(data, scratch)
+    await discardScratch(data)
+    if (belongsToMember(data)) return false
     await checkEmpty(data, source)
 
     createDirectory(scratch)
@@ -52,20 +68,22 @@ export async function importOnce<State, Command, Result, Piece, Effect>(
       const origin = await source.writeBackup(file)
       const digest = await readBackup(file, () => undefined)
       await writeRestoredMember(options, { file, digest, origin })
-    } catch (error) {
-      if (!hasMember(data)) await removeRemains(data, scratch)
-      throw error
+    } finally {
+      await discardScratch(data)
     }
-
-    await rm(scratch, { recursive: true })
     return true
   } finally {
     lock.release()
   }
 }
 
-async function removeRemains(data: string, scratch: string): Promise<void> {
-  const remains = (await readdir(data)).filter((name) => restoredFile.test(name))
+/** Removes the mark of an import, and unless that import has completed, all its other files. */
+async function discardScratch(data: string): Promise<void> {
+  const scratch = scratchIn(data)
+  if (!existsSync(scratch)) return
+
+  const names = belongsToMember(data) ? [] : await readdir(data)
+  const remains = names.filter((name) => restoredFile.test(name))
   for (const name of remains) await rm(join(data, name), { recursive: true })
 
   // The mark must outlast the files that it explains.

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { engines } from '../../assembly/index.ts'
 import { defaultEngine } from '../../assembly/names/index.ts'
-import { encodeUtf8, messageOf, present, readSwitch, sha256 } from '../../core/index.ts'
+import { encodeUtf8, messageOf, present, sha256 } from '../../core/index.ts'
 import type { Digest, DiskError, Halt } from '../../core/index.ts'
 import { MachineCode, ReplicatedMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../member/index.ts'
@@ -14,6 +14,7 @@ import { initialIdentity } from '../startup/identity.ts'
 import { restoredMarker } from '../base/lineage.ts'
 import { checkOptions } from '../startup/check-options.ts'
 import { checkDataPath } from '../startup/data-path.ts'
+import { readJoin } from '../startup/join-option.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { readBackup, reportingErrors } from './backup-file.ts'
 
@@ -27,7 +28,7 @@ export async function restore<State, Command, Result, Piece, Effect>(
 ): Promise<void> {
   checkOptions(options)
   checkDataPath(options.data)
-  if (readSwitch('join', options.join))
+  if (readJoin(options.join) === true)
     throw new TypeError('join: a joining member gets its data from its peers, not from a backup')
 
   // Read the whole file once without using its chunks. This verifies the file, and computes its digest.
@@ -86,7 +87,12 @@ export async function writeRestoredMember<State, Command, Result, Piece, Effect>
     await completed((done) => disk.sync(writer.name, done))
 
     // Write the member's identity, and a journal that begins after the snapshot.
-    const identity = { cluster, self: node, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
+    const identity = {
+      cluster,
+      self: freshCluster.self,
+      diskId: randomBytes(16).toString('hex'),
+      protocol: codec.protocol,
+    }
     const journalOptions = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
     const restoredMember = { ...initialLog, ...journalOptions, disk, checksum: nativeChecksum, identity }
     await completed((done) => formatRestored(restoredMember, done))

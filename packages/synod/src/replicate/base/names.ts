@@ -4,24 +4,39 @@
  *
  * @module
  */
-import { isNodeId, type NodeId } from '../../core/index.ts'
-import { writeContact } from '../../member/index.ts'
+import { isNodeId, type Membership, type NodeId } from '../../core/index.ts'
+import { readContact, writeContact } from '../../member/index.ts'
+
+/**
+ * The ID of a member that was first started without `members`. It is not a valid name, so no other member can have it.
+ * Such a member publishes `loneName`, until it is started with a name and an address.
+ */
+export const loneId = '_local'
+export const loneName = 'local'
 
 const nameForm = /^[A-Za-z0-9][\w.-]{0,31}$/
 /** The suffix that follows the name in the ID of an added member. */
 const idEnding = /-[\da-f]{12}$/
 
-/**
- * Throws a `TypeError` unless a member may have this name. It must not end like an ID, or `nameIn` would shorten it.
- */
+/** A name must not end like an ID, or `nameIn` would shorten it. */
+export function isName(text: string): boolean {
+  return nameForm.test(text) && isNodeId(text) && !idEnding.test(text)
+}
+
+/** Throws a `TypeError` unless a member may have this name. */
 export function checkName(name: string): void {
-  if (nameForm.test(name) && isNodeId(name) && !idEnding.test(name)) return
+  if (isName(name)) return
   throw new TypeError(`${JSON.stringify(name)} is not a valid member name: use up to 32 letters, digits and .-_`)
 }
 
 /** Returns the name in a member's ID. Unlike the name that a member publishes, a faulty member cannot falsify it. */
 export function nameIn(id: NodeId): string {
   return id.replace(idEnding, '')
+}
+
+/** Returns the name of any member, even of one that began without a name. */
+export function nameOf(id: NodeId, { contacts }: Pick<Membership, 'contacts'>): string {
+  return id === loneId ? readContact(contacts[id]).name || loneName : nameIn(id)
 }
 
 /** A member that is to be added. */

@@ -11,7 +11,7 @@
 import { isInstance, Rejected, Writer, type Failure, type NodeId, type Term } from '../../core/index.ts'
 import type { CallIdentity, CommandOperation, Handlers } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
 import { tooSlow } from './abandonment.ts'
 import { CallMap } from './call-map.ts'
@@ -90,7 +90,7 @@ export class Intake {
     const unseen = requests.filter(({ command }) => attemptNumber > (this.highestAttempts.get(command.session) ?? 0))
     for (const { command } of unseen) this.highestAttempts.set(command.session, attemptNumber)
 
-    const context = { handlers, senderVersion: codeVersion, leader: nameIn(member.self) }
+    const context = { handlers, senderVersion: codeVersion, leader: nameOf(member.self, member.status.membership) }
     const now = member.now()
     for (const request of unseen) {
       const { command, timeLeft } = request

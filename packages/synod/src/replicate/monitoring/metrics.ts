@@ -7,7 +7,7 @@
 import type { Histogram } from '../../core/index.ts'
 import { systemLimits } from '../../machine/system/limits.ts'
 import { isHealthy, type ClusterHealth } from '../../member/index.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 import type { Replica } from '../replica.ts'
 import { exposition, type Metric } from './prometheus.ts'
 
@@ -64,7 +64,10 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
   gauge(
     'member_healthy',
     '1 for each `member` that this member considers healthy.',
-    ({ health }) => new Map(health.members.map(({ id, condition }) => [nameIn(id), Number(isHealthy(condition))])),
+    ({ health, replica }) => {
+      const { membership } = replica.member.status
+      return new Map(health.members.map(({ id, condition }) => [nameOf(id, membership), Number(isHealthy(condition))]))
+    },
     'member',
   ),
   gauge('applied_index', 'The last log entry that this member has applied.', ({ replica }) => replica.local.applied),

@@ -11,6 +11,7 @@ import {
 import { checkAddresses, type Addresses, type AddressOptions } from '../../runtime/member-addresses.ts'
 import { checkName } from '../base/names.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
+import { readJoin } from './join-option.ts'
 import { isLone, loneAddresses } from './lone-member.ts'
 import { memberSecretsIn } from './member-secret.ts'
 
@@ -93,7 +94,7 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
     throw new TypeError(`holdUpgrade must be true or false, not ${shown(options['holdUpgrade'])}`)
   checkConsent(options['acceptRevertedMajority'] ?? false)
   // This throws for text that means neither true nor false.
-  readSwitch('join', options['join'])
+  readJoin(options['join'])
 
   const machine = options['machine'] as Readonly<Record<string, unknown>>
   checkMachine(machine)
@@ -186,7 +187,7 @@ function checkPriority(engine: EngineName, priority = 0): void {
 /** Checks the options of a cluster that tolerates Byzantine faults. */
 function checkByzantine(engine: EngineName, options: Omit<OptionsToCheck, 'machine'>): void {
   const { members, signing, perform } = options
-  const join = readSwitch('join', options.join)
+  const join = readJoin(options.join)
   const insecure = readSwitch('insecure', options.insecure)
   const { min, max } = faultModels[engine].initialMembers
   const names = Object.keys(members)
@@ -195,6 +196,12 @@ function checkByzantine(engine: EngineName, options: Omit<OptionsToCheck, 'machi
     throw new TypeError(
       `secret: with ${engine}, a faulty member could use a shared secret to pose as the others: remove the option, and use \`tls\``,
     )
+
+  if (join === 'auto')
+    throw new TypeError(
+      `join: ${engine} admits a member only with the consent of a quorum, so 'auto' is not allowed: use \`addMember\` and \`join: true\``,
+    )
+
   if ((options.acceptRevertedMajority ?? false) !== false)
     throw new TypeError(
       `acceptRevertedMajority: ${engine} cannot trust a member’s claim to the best log: remove the option, and restore a backup instead`,

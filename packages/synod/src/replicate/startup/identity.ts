@@ -1,10 +1,12 @@
+import { randomBytes } from 'node:crypto'
 import type { MemberIdentity } from '../../assembly/index.ts'
 import type { EngineName } from '../../assembly/names/index.ts'
-import { encodeUtf8, sha256, simpleMembership, type NodeId, type Ports } from '../../core/index.ts'
-import { writeContact } from '../../member/index.ts'
+import { encodeUtf8, sha256, simpleMembership, type Membership, type NodeId, type Ports } from '../../core/index.ts'
+import { readContact, writeContact } from '../../member/index.ts'
 import { resolveIdentity, type JoinFailure, type PeerSecurity } from '../../runtime/index.ts'
-import { nameIn } from '../base/names.ts'
-import { loneAddresses, loneMember } from './lone-member.ts'
+import { loneId, loneName, nameIn } from '../base/names.ts'
+import type { Decision } from '../joining/decision.ts'
+import { loneAddresses, loneUrl } from './lone-member.ts'
 import { idWithKey } from './signing.ts'
 
 interface IdentityOptions {
@@ -15,6 +17,8 @@ interface IdentityOptions {
   readonly engine: EngineName
   /** Whether this member joins an existing cluster. */
   readonly join: boolean
+  /** What an empty directory has learned from its peers under `join: 'auto'`. */
+  readonly decision: Decision | undefined
   /** The URL of each member, by name. */
   readonly urls: Readonly<Record<string, string>>
   /** Set if members sign their messages. The keys are part of the cluster's identity. */
@@ -30,7 +34,7 @@ interface IdentityOptions {
  * suffix. Throws a `TypeError` that names the option to change.
  */
 export async function identify(options: IdentityOptions, ports: Ports): Promise<MemberIdentity> {
-  const { node, data, engine, join, urls, tls } = options
+  const { node, engine, urls, tls } = options
   const { [node]: peerUrl = '', ...others } = urls
   // The seeds are the peers that a joining member asks.
   const seeds = Object.values(others)
@@ -40,7 +44,7 @@ export async function identify(options: IdentityOptions, ports: Ports): Promise<
     peerUrl,
     seeds,
     tls,
-    initial: join ? undefined : initialIdentity(options),
+    initial: identityIfUnused(options),
     isSelf: (id) => nameIn(id) === node,
     checkJoin: (self) => {
       if (nameIn(self) !== node) throw new TypeError(`node: this member was added as ${nameIn(self)}, not as ${node}`)
@@ -54,21 +58,34 @@ export async function identify(options: IdentityOptions, ports: Ports): Promise<
   })
 
   // `checkJoin` runs only when a member joins. An identity that was read from the directory needs the same checks.
-  const owner = nameIn(identity.self)
-  if (owner !== node) throw new TypeError(`data: ${data} belongs to member ${owner}${wrongOwnerAdvice(owner, options)}`)
+  if (identity.self !== loneId) checkOwner(nameIn(identity.self), options)
   checkKey(identity.self, options)
   return identity
 }
 
-/** Users do not choose the name of a lone member, so it would not help them by itself. */
-function wrongOwnerAdvice(owner: string, { node, urls }: IdentityOptions): string {
-  if (urls === loneAddresses.urls) return ' of a cluster: pass `node` and `members`'
-  if (owner !== loneMember.node) return `, not to ${node}`
+/** The identity for a directory that has never been used. Undefined keeps the stored one, or else asks the peers. */
+function identityIfUnused(options: IdentityOptions): MemberIdentity | undefined {
+  const { join, decision } = options
+  if (decision?.type === 'join') return decision.identity
+  return join || decision?.type === 'resume' ? undefined : initialIdentity(options)
+}
 
-  return (
-    `, not to ${node}. If it was created without \`members\`, back it up with \`backupFromDirectory\`, and give each ` +
-    'member an empty directory and that backup with `restoreFromBackup`'
-  )
+/**
+ * A lone member takes the name with which it is first given an address. This throws if it has already taken another.
+ * Its ID does not show that, so the check must wait until the membership has been read.
+ */
+export function checkNamedOwner(self: NodeId, { contacts }: Membership, options: IdentityOptions): void {
+  if (self !== loneId) return
+
+  const { name, peerUrls } = readContact(contacts[self])
+  if (!peerUrls.includes(loneUrl)) checkOwner(name, options)
+}
+
+function checkOwner(owner: string, { node, data, urls }: IdentityOptions): void {
+  const problem = `data: ${data} belongs to member ${owner}`
+  // Users do not choose the name of a lone member, so it would not help them.
+  if (urls === loneAddresses.urls) throw new TypeError(`${problem} of a cluster: pass \`node\` and \`members\``)
+  if (owner !== node) throw new TypeError(`${problem}, not to ${node}`)
 }
 
 /**
@@ -81,6 +98,8 @@ export function initialIdentity({
   urls,
   publicKeys,
 }: Pick<IdentityOptions, 'node' | 'engine' | 'urls' | 'publicKeys'>): MemberIdentity {
+  if (urls === loneAddresses.urls) return loneIdentity()
+
   const names = Object.keys(urls).toSorted()
   // A contact is a member's metadata in the membership: here, its name and its address.
   const contacts = names.map((name) => [name, writeContact({ name, peerUrls: [urls[name] ?? ''] })])
@@ -92,6 +111,13 @@ export function initialIdentity({
 
   const membership = simpleMembership(names, Object.fromEntries(contacts) as Record<NodeId, string>)
   return { cluster, self: node, membership }
+}
+
+/** No peer must compute a lone member's cluster ID, so it is random. Two such members thus never pass for one cluster. */
+function loneIdentity(): MemberIdentity {
+  const contact = writeContact({ name: loneName, peerUrls: [loneUrl] })
+  const membership = simpleMembership([loneId], { [loneId]: contact })
+  return { cluster: randomBytes(8).toString('hex'), self: loneId, membership }
 }
 
 /**
@@ -128,7 +154,7 @@ function explain(failure: JoinFailure, { node, data, engine, urls }: IdentityOpt
     case 'other-disk':
       return (
         `data: ${data} is empty, but member ${node} has already run with another directory. If that directory is lost, call ` +
-        '`removeMember` and `addMember` on another member first'
+        "`removeMember` and `addMember` on another member first, or start all members with `join: 'auto'`"
       )
   }
 }

@@ -2,7 +2,7 @@ import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
-import { isError, readSwitch } from '../../core/index.ts'
+import { isError } from '../../core/index.ts'
 import { defaultEngine } from '../../assembly/names/index.ts'
 import type { DiskError, Halt, Logger } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
@@ -12,7 +12,9 @@ import type { LaunchedMember } from '../../runtime/index.ts'
 import type { StartWaits } from '../../runtime/start-waits.ts'
 import { wrapPlatform } from '../ambient/platform-wrappers.ts'
 import { batchVerifier } from '../clients/vouched/statements.ts'
-import { identify } from './identity.ts'
+import type { Decision } from '../joining/decision.ts'
+import { answering } from '../joining/inquiries.ts'
+import { checkNamedOwner, identify } from './identity.ts'
 import { checkKind, markKind } from './kind-marker.ts'
 import { isLone } from './lone-member.ts'
 import { restoredMarker } from '../base/lineage.ts'
@@ -29,7 +31,18 @@ import type { ParsedOptions } from './parsed-options.ts'
 
 /** What Synod's own callers may set besides the user's options. */
 export interface LaunchSettings
-  extends Pick<MemberOptions, 'clusterMismatchAdvice'>, Pick<StartWaits, 'signal' | 'onWait'> {}
+  extends Pick<MemberOptions, 'clusterMismatchAdvice'>, Pick<StartWaits, 'signal' | 'onWait'> {
+  /**
+   * Called when an empty directory is about to become an initial member of a new cluster. It may lock the directory and
+   * fill it, as a restore does. Meanwhile, a member with `join: 'auto'` goes on telling its peers that it is empty.
+   */
+  readonly beforeFounding?: (() => Promise<void>) | undefined
+}
+
+interface Launch extends LaunchSettings {
+  /** What an empty directory has learned from its peers under `join: 'auto'`. */
+  readonly decision: Decision | undefined
+}
 
 /** Returns how the start waits. Unlike the option `signal`, that of the settings does not close a running member. */
 export function startWaits(
@@ -43,8 +56,8 @@ export function startWaits(
 /** Opens the data directory and the port for peers, and builds the replica. */
 export async function launchReplica<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-  { urls, listen, clients, log, keys, tls }: ParsedOptions,
-  settings: LaunchSettings,
+  { join, urls, listen, clients, log, keys, tls }: ParsedOptions,
+  settings: Launch,
   onHalt: (reason: Halt) => void,
 ): Promise<LaunchedMember<Replica>> {
   const { node, data, engine = defaultEngine } = options
@@ -53,6 +66,18 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
   // The callback `assemble` below creates the replica. `onHalt` and `release` may be called before it exists.
   let replica: Replica | undefined
   let launched: LaunchedMember<Replica> | undefined
+
+  const publicKeys = options.signing?.publicKeys
+  const identityOptions = {
+    node,
+    data,
+    engine,
+    join: join === true,
+    decision: settings.decision,
+    urls,
+    publicKeys,
+    tls,
+  }
 
   launched = await launchMember({
     directory: data,
@@ -70,11 +95,9 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     },
     electionTimeout,
     // Finds out which member of which cluster this is.
-    identify: async (ports) => {
-      const { signing } = options
-      const join = readSwitch('join', options.join)
-      return identify({ node, data, engine, join, urls, publicKeys: signing?.publicKeys, tls }, ports)
-    },
+    identify: async (ports) => identify(identityOptions, ports),
+    check: ({ self }, membership) => checkNamedOwner(self, membership, identityOptions),
+    answerInquiry: answering((question) => replica?.admission.answer(question)),
     keys: ({ self }) => keys && keysOfMember(keys, node, self),
     release: () => replica?.machine.close(),
     assemble: async (parts, enter) => {
@@ -99,6 +122,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         ...unchangedOptions(options),
         log,
         timeout,
+        joinsAutomatically: join === 'auto',
         settings: { ...parts.settings, ...memberSettings(options, settings, timeout) },
         description: {
           name: node,

@@ -1,16 +1,22 @@
 /**
  * A _lone_ member is a cluster of one that opens no port for peers, and does not keep its process alive. Its directory
- * is that of an ordinary member, which can be started with a real address later.
+ * is that of an ordinary member, which can be started with a name and a real address later.
  *
  * @module
  */
 import type { Addresses, AddressOptions } from '../../runtime/member-addresses.ts'
+import { loneName } from '../base/names.ts'
 
 /** The options that select a lone member. Users cannot pass these by accident, because they may not name the port 0. */
-export const loneMember: Pick<AddressOptions, 'node' | 'members'> = { node: 'local', members: { local: 'localhost:0' } }
+export const loneMember: Pick<AddressOptions, 'node' | 'members'> = {
+  node: loneName,
+  members: { [loneName]: 'localhost:0' },
+}
+
+export const loneUrl = 'http://localhost:0'
 
 export const loneAddresses: Addresses = {
-  urls: { local: 'http://localhost:0' },
+  urls: { [loneName]: loneUrl },
   listen: { host: 'localhost', port: 0, secure: false },
 }
 

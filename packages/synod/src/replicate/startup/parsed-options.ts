@@ -10,7 +10,9 @@ import { checkOptions } from './check-options.ts'
 import { checkDataPath } from './data-path.ts'
 import { peerKeys } from './member-secret.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
+import { readJoin } from './join-option.ts'
 import { readKeys } from './signing.ts'
+import { standardErrorLogger } from './standard-error-logger.ts'
 
 // The first step of `replicate`: turning the user's options into addresses, keys and certificates.
 
@@ -18,6 +20,7 @@ import { readKeys } from './signing.ts'
 export interface ParsedOptions extends Addresses {
   /** Where the member listens for clients, and the URL that it publishes. Undefined if it serves none. */
   readonly clients: ReturnType<typeof checkClients> | undefined
+  readonly join: boolean | 'auto'
   readonly log: Logger
   /** The keys with which PBFT members sign and verify their messages. Undefined with any other engine. */
   readonly keys: SigningKeys | undefined
@@ -34,13 +37,16 @@ export function parseOptions<State, Command, Result, Piece, Effect>(
   const addresses = checkOptions(options)
   checkDataPath(options.data)
 
-  const log = guardedLogger(options.log ?? silent)
+  // With 'auto', a start can wait for as long as it takes, and must be able to say why.
+  const join = readJoin(options.join)
+  const log = guardedLogger(options.log ?? (join === 'auto' ? standardErrorLogger : silent))
   const certificates = certificatesIn(options)
   const credentials = certificates === undefined ? undefined : new OwnCredentials(certificates, log, options.node)
 
   return {
     ...addresses,
     clients: options.clients === undefined ? undefined : checkClients(options.clients, options),
+    join,
     log,
     keys: options.signing === undefined ? undefined : readKeys(options.signing, options.node),
     credentials,

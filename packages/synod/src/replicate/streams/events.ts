@@ -3,7 +3,7 @@ import type { MachineState } from '../../machine/index.ts'
 import { isHealthy } from '../../member/index.ts'
 import type { Alarm } from '../base/alarm.ts'
 import type { LocalMember, MachineMember } from '../base/local-member.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
 import type { PeerFailures } from '../base/peer-failures.ts'
@@ -17,12 +17,13 @@ interface EventsParts {
   readonly member: Pick<LocalMember, 'alarm'>
   readonly machine: Pick<MachineState, 'awaitsMigration'>
   /** The underlying member, whose status and health the events describe. */
-  readonly watched: Pick<MachineMember, 'status' | 'applied' | 'reads' | 'health'>
+  readonly watched: Pick<MachineMember, 'status' | 'applied' | 'reads' | 'health' | 'options'>
   readonly state: ReplicaState
   readonly transitions: Pick<Transitions, 'obstacle'>
   readonly peerFailures: Pick<PeerFailures, 'addTo'>
   readonly versionSwitch: Pick<VersionSwitch, 'events'>
   readonly signals: Signals
+  readonly joinsAutomatically?: boolean | undefined
 }
 
 /**
@@ -130,12 +131,15 @@ export class Events {
     const { tolerance: failures, members } = this.parts.watched.health.view()
     const unhealthy = members
       .filter(({ condition }) => !isHealthy(condition))
-      .map(({ id, condition }) => [nameIn(id), condition] as const)
+      .map(({ id, condition }) => [nameOf(id, this.parts.watched.status.membership), condition] as const)
     return { type: 'tolerance', failures, unhealthy: Object.fromEntries(unhealthy) }
   }
 
   private leaderEvent(): ReplicatedEvent {
-    return { type: 'leader', leader: this.leader === undefined ? undefined : nameIn(this.leader) }
+    return {
+      type: 'leader',
+      leader: this.leader === undefined ? undefined : nameOf(this.leader, this.parts.watched.status.membership),
+    }
   }
 
   /** Stops looking for changes, but leaves the streams open. Called when the member no longer accepts calls. */

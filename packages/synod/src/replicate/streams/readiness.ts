@@ -6,9 +6,10 @@ import type { Transitions } from '../transitions.ts'
 import type { ReplicatedEvent } from './event-types.ts'
 
 interface ReadinessParts {
-  readonly watched: Pick<MachineMember, 'applied' | 'reads' | 'health'>
+  readonly watched: Pick<MachineMember, 'applied' | 'reads' | 'health' | 'status' | 'options'>
   readonly state: ReplicaState
   readonly transitions: Pick<Transitions, 'obstacle'>
+  readonly joinsAutomatically?: boolean | undefined
 }
 
 /** Whether this member can serve calls, as an event: `ready`, `quorum-lost` or `unhealthy`. */
@@ -60,7 +61,7 @@ export class ReadinessCheck {
       // depends on this member's vote, so serving is not enough: the member must also be healthy and up to date.
       case 'serving': {
         const isUpToDate = this.readyAtIndex !== undefined && applied >= this.readyAtIndex
-        return isHealthy(health.condition) && isUpToDate ? { type: 'ready' } : undefined
+        return isHealthy(health.condition) && isUpToDate && !this.awaitsPromotion ? { type: 'ready' } : undefined
       }
 
       // All members await an upgrade at the same moment. Reporting that would take them all out of service at once.
@@ -72,5 +73,16 @@ export class ReadinessCheck {
       case 'stopped':
         return undefined
     }
+  }
+
+  /** Whether this member was added as a voter, and does not vote yet. Only `join: 'auto'` waits for that. */
+  private get awaitsPromotion(): boolean {
+    const { watched, joinsAutomatically = false } = this.parts
+    if (!joinsAutomatically) return false
+
+    const { self } = watched.options
+    const { voters, learners, joining } = watched.status.committedMembership
+    const isNonVoting = learners.includes(self) && !joining.includes(self)
+    return !voters.includes(self) && !isNonVoting
   }
 }

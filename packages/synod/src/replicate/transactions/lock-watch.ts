@@ -2,7 +2,7 @@ import { membersOf, type Logger, type Term } from '../../core/index.ts'
 import type { LockTicket, MachineState } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
 
 interface LockWatchParts {
@@ -123,7 +123,9 @@ export class LockWatch {
 
   private async remove({ member: holder, id }: LockTicket, reason: string): Promise<void> {
     const { member, log } = this.parts
-    log.warn(`taking the write lock from a member, because ${reason}`, { member: nameIn(holder) })
+    log.warn(`taking the write lock from a member, because ${reason}`, {
+      member: nameOf(holder, member.status.membership),
+    })
 
     // If this fails, the next review tries again.
     this.isRemoving = true

@@ -8,7 +8,7 @@
  */
 import { membersOf, type Membership, type NodeId } from '../../core/index.ts'
 import { readContact } from '../../member/index.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 import { perMembership } from '../base/per-membership.ts'
 import { hasStarted } from './versions.ts'
 
@@ -47,7 +47,7 @@ export const differingLibraries: (membership: Membership) => string | undefined 
   const libraries = new Set(members.map((member) => libraryOf(membership, member)))
   if (libraries.size < 2) return undefined
 
-  return members.map((member) => `${nameIn(member)} has ${libraryOf(membership, member)}`).join('; ')
+  return members.map((member) => `${nameOf(member, membership)} has ${libraryOf(membership, member)}`).join('; ')
 })
 
 /**

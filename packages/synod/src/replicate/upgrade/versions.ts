@@ -14,7 +14,7 @@
 import { membersOf, type Membership, type NodeId } from '../../core/index.ts'
 import { reservedVersion, type MachineCode } from '../../machine/index.ts'
 import { readContact } from '../../member/index.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 
 const versionsPrefix = 'versions:'
 /**
@@ -154,8 +154,8 @@ export function migrationConflict(
     const others = voters.filter((voter) => voter !== self && readContact(contacts[voter]).features.some(isOther))
     if (others.length === 0) continue
 
-    const names = others.map(nameIn).join(', ')
-    return `the migration to version ${version} differs between ${nameIn(self)} and ${names}: deploy the same build to all members`
+    const names = others.map((id) => nameOf(id, { contacts })).join(', ')
+    return `the migration to version ${version} differs between ${nameOf(self, { contacts })} and ${names}: deploy the same build to all members`
   }
   return undefined
 }

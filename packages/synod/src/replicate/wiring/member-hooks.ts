@@ -10,6 +10,7 @@ import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
 import type { ByzantineFilter } from '../byzantine/filter.ts'
 import type { OnLeader } from '../execution/on-leader.ts'
+import { withRemovedNames } from '../joining/removed-names.ts'
 import type { ReplicaParts } from '../replica-parts.ts'
 import type { Changes } from '../streams/changes.ts'
 import type { Subscriptions } from '../streams/subscriptions.ts'
@@ -47,7 +48,7 @@ const nothing = (): void => undefined
 const inputsContext: MachineContext = { applied: nothing, readable: nothing, failed: nothing }
 
 export function hooksOf(
-  { host, settings, isRestored = false }: ReplicaParts,
+  { host, settings, isRestored = false, joinsAutomatically = false }: ReplicaParts,
   outer: OuterParts,
   inner: InnerParts,
   member: () => MachineMember,
@@ -97,6 +98,8 @@ export function hooksOf(
     // The client that waits for an operation. Internal operations have none, and are proposed first.
     callerOf: (context) => context.caller,
     preface,
+
+    reviseChanges: joinsAutomatically ? withRemovedNames : undefined,
   }
 }
 

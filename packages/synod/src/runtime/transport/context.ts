@@ -16,6 +16,9 @@ export interface Identity {
   readonly protocol: string
 }
 
+/** Returns the answer to an inquiry (see introduction.ts), or undefined while starting. May throw `Malformed`. */
+export type AnswerInquiry = (body: Uint8Array) => Uint8Array | undefined
+
 /** What the connections of a transport share. */
 export interface TransportContext {
   readonly identity: Identity
@@ -35,6 +38,7 @@ export interface TransportContext {
    */
   readonly incomingAuthentication: Authentication | undefined
   readonly limits: TransportLimits
+  readonly answerInquiry?: AnswerInquiry | undefined
   /**
    * Synod's first release (0.1.0, build 78bc5fe) lacks features that the cluster may have begun to use. Returns why a
    * peer that runs it must be refused, or undefined to accept it.

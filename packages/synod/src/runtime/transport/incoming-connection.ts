@@ -10,7 +10,7 @@ import {
   readGreeting,
   readGreetingHead,
 } from './handshake.ts'
-import { encodeIntroduction, isQuestion } from './introduction.ts'
+import { encodeInquiryAnswer, encodeIntroduction, isInquiry, isQuestion, readInquiry } from './introduction.ts'
 import { ReceiptSender } from './receipts.ts'
 import { TurnBudget } from './turn-budget.ts'
 import type { TransportContext } from './context.ts'
@@ -185,7 +185,7 @@ export class IncomingConnection {
     const asksForMembership = isQuestion(buffered)
     if (asksForMembership === undefined) return
     if (asksForMembership) {
-      this.introduce()
+      this.answerQuestion(buffered)
       return
     }
 
@@ -210,10 +210,18 @@ export class IncomingConnection {
     this.refuse({ code: 'version', message })
   }
 
-  /** Sends the membership to a process that wants to join, and closes. */
-  private introduce(): void {
+  /** Answers a process that wants to join, and closes. It does nothing yet if an inquiry is incomplete. */
+  private answerQuestion(question: Uint8Array): void {
+    const { host, answerInquiry } = this.context
+    if (answerInquiry === undefined || !isInquiry(question)) return this.endWith(encodeIntroduction(host.introduce()))
+
+    const body = readInquiry(question)
+    if (body !== undefined) this.endWith(encodeInquiryAnswer(answerInquiry(body)))
+  }
+
+  private endWith(answer: Uint8Array): void {
     this.state = 'ending'
-    this.socket.end(encodeIntroduction(this.context.host.introduce()))
+    this.socket.end(answer)
   }
 
   /** Checks the peer's release and certificate, and that no other process runs as the same member. */

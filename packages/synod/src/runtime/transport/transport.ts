@@ -15,7 +15,7 @@ import { IncomingConnections } from './incoming-connections.ts'
 import { listen } from './listen.ts'
 import { MemberHosts } from './member-hosts.ts'
 import { OutgoingConnection } from './outgoing-connection.ts'
-import type { Identity, TransportContext } from './context.ts'
+import type { AnswerInquiry, Identity, TransportContext } from './context.ts'
 import { defaultLimits, type TransportLimits } from './limits.ts'
 import { peerOf, type AddressBook, type Peer } from './peer.ts'
 import { TlsServers } from './tls-servers.ts'
@@ -47,6 +47,12 @@ export interface TransportOptions {
    * @internal
    */
   readonly advertisedUrls?: readonly string[] | undefined
+  /**
+   * Answers the processes that ask how to join.
+   *
+   * @internal
+   */
+  readonly answerInquiry?: AnswerInquiry | undefined
   readonly log: Logger
   /** Makes `start` wait for an address that is not available yet. */
   readonly waits?: StartWaits | undefined

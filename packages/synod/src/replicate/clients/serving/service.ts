@@ -2,7 +2,7 @@ import { generationOf, membersOf, Rejected, type Caller, type Membership } from 
 import { NotPlain } from '../../../machine/values/plain-value.ts'
 import { readContact } from '../../../member/index.ts'
 import type { Admit, Calls, QueryStep } from '../../calls/calls.ts'
-import { nameIn } from '../../base/names.ts'
+import { nameOf } from '../../base/names.ts'
 import type { ProposalOptions } from '../../calls/proposer.ts'
 import type { Replica } from '../../replica.ts'
 import type { CommandRequest, MemberStatus, VouchRequest } from '../messages.ts'
@@ -112,13 +112,13 @@ function rejectUnencodable(error: unknown): never {
 }
 
 /** Returns `Service.status`, which keeps its last result until something changes. */
-function statusReader({ local, machine, events, execution }: Replica): () => MemberStatus {
-  let status: MemberStatus = { member: nameIn(local.self), addresses: {} }
+function statusReader({ local, machine, events, execution, parts }: Replica): () => MemberStatus {
+  let status: MemberStatus = { member: parts.description.name, addresses: {} }
   let lastMembership: Membership | undefined
 
   return () => {
     const { committedMembership, leader: leaderId, term } = local.status
-    const leader = leaderId === undefined ? undefined : nameIn(leaderId)
+    const leader = leaderId === undefined ? undefined : nameOf(leaderId, committedMembership)
     // Why the member cannot serve commands now, if it cannot.
     const { problem } = events
     const { founding } = machine.state
@@ -147,7 +147,7 @@ function statusReader({ local, machine, events, execution }: Replica): () => Mem
 function addressesIn(membership: Membership): MemberStatus['addresses'] {
   const entries = membersOf(membership).flatMap((id) =>
     readContact(membership.contacts[id]).clientUrls.map(
-      (url) => [nameIn(id), url.replace(/^https?:\/\//, '')] as const,
+      (url) => [nameOf(id, membership), url.replace(/^https?:\/\//, '')] as const,
     ),
   )
   return Object.fromEntries(entries)

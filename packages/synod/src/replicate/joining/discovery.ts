@@ -1,0 +1,62 @@
+import { messageOf, type Milliseconds } from '../../core/index.ts'
+import { decide, type Decision, type Newcomer, type Responses } from './decision.ts'
+import { foundingList, type Answer, type EmptyPeer, type Question } from './messages.ts'
+
+/** What a discovery needs from its surroundings, which are either a real process or a simulation. */
+export interface DiscoveryHost {
+  /** Asks the process at this URL. Rejects with an error that says why there was no answer. */
+  ask(url: string, question: Question): Promise<Answer>
+  /** Rejects if the process is to stop. */
+  sleep(duration: Milliseconds): Promise<void>
+  /** Called after each round of questions that has led to no decision. */
+  waiting(reason: string): void
+  /** A text that no other process uses. */
+  readonly token: string
+}
+
+/** The pause between two rounds of questions grows from the first value to the second while nothing changes. */
+const shortestPause: Milliseconds = 25
+const longestPause: Milliseconds = 500
+
+/** Asks the listed peers until it is clear how a process with an empty directory must start. There is no time limit. */
+export async function discover(newcomer: Newcomer, host: DiscoveryHost): Promise<Decision> {
+  const { node: name, urls } = newcomer
+  const { token } = host
+  let cluster: string | undefined
+  let lastReason: string | undefined
+  let pause = shortestPause
+
+  for (;;) {
+    const responses = await askPeers(newcomer, host, { name, url: urls[name] ?? '', token, cluster })
+    const decision = decide(newcomer, token, responses)
+    if (decision.type !== 'wait') return decision
+
+    cluster = decision.cluster
+    pause = decision.reason === lastReason ? Math.min(2 * pause, longestPause) : shortestPause
+    lastReason = decision.reason
+    host.waiting(decision.reason)
+    await host.sleep(pause)
+  }
+}
+
+/** What the process answers its peers meanwhile. */
+export function newcomerAnswer({ node, engine, urls }: Newcomer): EmptyPeer {
+  return { type: 'empty', name: node, disks: new Map(), list: foundingList(engine, urls), isRestored: false }
+}
+
+/** Asks each listed member except the asker once. */
+export async function askPeers(
+  { urls }: Pick<Newcomer, 'urls'>,
+  host: Pick<DiscoveryHost, 'ask'>,
+  question: Question,
+): Promise<Responses> {
+  const responseOf = async (name: string, url: string): Promise<Answer | string> => {
+    const response = await host.ask(url, question).catch(messageOf)
+    // If two names resolve to one process, its answer must not count for both.
+    const isFromAnother = typeof response === 'object' && response.name !== name
+    return isFromAnother ? `the process at ${url} is ${JSON.stringify(response.name)}: check \`members\`` : response
+  }
+
+  const peers = Object.entries(urls).filter(([name]) => name !== question.name)
+  return new Map(await Promise.all(peers.map(async ([name, url]) => [name, await responseOf(name, url)] as const)))
+}

@@ -1,0 +1,148 @@
+/**
+ * The _lobby_ is where a real process with an empty directory waits until `discover` has decided how it must start.
+ * It listens on the peer port, so that its peers can learn that it is empty. It writes nothing.
+ *
+ * @module
+ */
+import { randomBytes } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isError, type DiskError, type Host, type Logger } from '../../core/index.ts'
+import type { Identity } from '../../member/index.ts'
+import type { DataDirectory } from '../../runtime/disk/data-directory.ts'
+import { GuardedHost } from '../../runtime/guarded-host.ts'
+import { silent } from '../../runtime/guarded-logger.ts'
+import { dataDirectories, nativeChecksum } from '../../runtime/index.ts'
+import type { StartMemberOptions } from '../../runtime/start-member.ts'
+import type { StartWaits } from '../../runtime/start-waits.ts'
+import { storedIdentity } from '../../runtime/stored-identity.ts'
+import { Transport } from '../../runtime/transport/transport.ts'
+import type { Decision, Newcomer } from './decision.ts'
+import { discover, newcomerAnswer } from './discovery.ts'
+import { answering, askPeer } from './inquiries.ts'
+
+interface LobbyOptions extends Pick<StartMemberOptions, 'directory' | 'listen' | 'tls'> {
+  readonly newcomer: Omit<Newcomer, 'unused'>
+  readonly waits: StartWaits
+  /** Runs once the decision is to found a cluster. The directory is unlocked then, but the peers still get answers. */
+  readonly beforeFounding: () => Promise<void>
+}
+
+/** The identity of the lobby's transport, which never sends it, because it connects to no member. */
+const placeholder = { cluster: '', id: 'lobby', diskId: '', protocol: '' }
+
+/** Replicas start some seconds apart. A longer wait is worth a warning. */
+const quietMs = 5000
+/** How often the warning is repeated while its reason stays the same. */
+const reminderMs = 60_000
+
+/** Returns how the member must start, or undefined at once if its directory has data. */
+export async function waitInLobby(options: LobbyOptions): Promise<Decision | undefined> {
+  // It is too early to warn that the member would start empty beside other files: one of them may yet be imported.
+  const directory = await dataDirectories.lock(options.directory, silent, options.waits)
+  let transport: Transport | undefined
+
+  try {
+    let decision: Decision
+    try {
+      const contents = await contentsOf(directory)
+      if (contents === 'data') return undefined
+
+      const newcomer = { ...options.newcomer, unused: contents }
+      transport = answeringTransport(newcomer, options)
+      await transport.start(placeholder)
+      decision = await askUntilDecided(newcomer, options)
+    } finally {
+      directory.release()
+    }
+
+    if (decision.type === 'found') await options.beforeFounding()
+    return decision
+  } finally {
+    await transport?.close()
+  }
+}
+
+/** Returns 'data', or else the identity of a directory that is formatted but has never been used. */
+async function contentsOf(directory: DataDirectory): Promise<Identity | 'data' | undefined> {
+  // No member is running, so the disk's callbacks are called directly.
+  const disk = directory.openDisk((call) => call())
+  try {
+    const stored = await storedIdentity({ disk, checksum: nativeChecksum })
+    if (stored !== undefined) return stored.isUsed ? 'data' : stored
+
+    // A directory that has lost only its identity is not empty. The member reports that when it opens.
+    const names = await new Promise<readonly string[] | DiskError>((done) => disk.list(done))
+    if (isError(names)) throw names
+    return names.some((name) => name === 'openings' || name.startsWith('snapshot-')) ? 'data' : undefined
+  } finally {
+    await disk.close()
+  }
+}
+
+function answeringTransport(newcomer: Newcomer, { listen, tls, waits }: LobbyOptions): Transport {
+  const { log } = waits
+  const host = new GuardedHost(({ message }) => log.error(`cannot answer the peers: ${message}`))
+  host.bind(refusingHost(newcomer.node))
+
+  const answerInquiry = answering(() => newcomerAnswer(newcomer))
+  return new Transport({ host, listen, tls, log, waits, answerInquiry, random: Math.random })
+}
+
+async function askUntilDecided(newcomer: Newcomer, { tls, waits }: LobbyOptions): Promise<Decision> {
+  const { log, signal, onWait } = waits
+  const logReason = reasonLogger(log)
+
+  try {
+    return await discover(newcomer, {
+      token: randomBytes(8).toString('hex'),
+      ask: async (url, question) => askPeer(url, question, { tls, signal }),
+      sleep: async (duration) => sleep(duration, undefined, { signal }),
+      waiting: (reason) => {
+        signal?.throwIfAborted()
+        onWait?.(reason)
+        logReason(reason)
+      },
+    })
+  } catch (error) {
+    // An interrupted `sleep` throws an error of its own, and not the signal's reason.
+    signal?.throwIfAborted()
+    throw error
+  } finally {
+    onWait?.(undefined)
+  }
+}
+
+/** Stands in for the member. The peers may still be dialing its former self, and are told to try again later. */
+function refusingHost(node: string): Host {
+  const nothing = (): undefined => undefined
+  return {
+    greeted: (_hello, answer) => answer({ code: 'busy', message: `${node} has not joined a cluster yet` }),
+    alarm: nothing,
+    flush: nothing,
+    arrived: nothing,
+    refused: nothing,
+    connected: nothing,
+    introduce: nothing,
+  }
+}
+
+function reasonLogger(log: Logger): (reason: string) => void {
+  let lastReason: string | undefined
+  let warned: { readonly reason: string | undefined; readonly at: number } = {
+    reason: undefined,
+    at: performance.now(),
+  }
+
+  return (reason) => {
+    const message = `this member has no data, and waits to join: ${reason}`
+    const now = performance.now()
+
+    if (now - warned.at >= (reason === warned.reason ? reminderMs : quietMs)) {
+      warned = { reason, at: now }
+      log.warn(message)
+    } else if (reason !== lastReason) {
+      log.info(message)
+    }
+    lastReason = reason
+  }
+}

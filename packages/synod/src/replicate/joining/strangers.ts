@@ -1,0 +1,63 @@
+import { membersOf, type Logger } from '../../core/index.ts'
+import { startTimeout } from '../../platform/index.ts'
+import type { PeerSecurity } from '../../runtime/index.ts'
+import { nameOf } from '../base/names.ts'
+import type { Replica } from '../replica.ts'
+import { keepOneAdvice } from './decision.ts'
+import { askPeers } from './discovery.ts'
+import { askPeer } from './inquiries.ts'
+import type { Answer, Question } from './messages.ts'
+
+interface StrangersParts {
+  readonly urls: Readonly<Record<string, string>>
+  readonly tls: PeerSecurity | undefined
+  readonly log: Logger
+}
+
+/** The pause between two checks, in election timeouts. */
+const pauseTimeouts = 10
+
+/**
+ * Logs an error if a name in `members` is not a member, and its process has data of its own. No member connects to
+ * such a process, so two clusters would otherwise serve side by side, and nothing would say so.
+ */
+export function watchForStrangers(replica: Replica, { urls, tls, log }: StrangersParts): void {
+  const { name } = replica.parts.description
+  const stopping = new AbortController()
+  const ask = async (url: string, question: Question): Promise<Answer> =>
+    askPeer(url, question, { tls, signal: stopping.signal })
+  const reported = new Set<string>()
+
+  const check = async (): Promise<void> => {
+    const { membership } = replica.member.status
+    const names = new Set(membersOf(membership).map((id) => nameOf(id, membership)))
+    const unknown = Object.entries(urls).filter(([peer]) => !names.has(peer) && !reported.has(peer))
+
+    const question = { name, url: urls[name] ?? '', token: '', cluster: undefined }
+    const responses = await askPeers({ urls: Object.fromEntries(unknown) }, { ask }, question)
+    for (const [peer, response] of responses) {
+      if (typeof response === 'string' || !isStranger(response, replica)) continue
+
+      reported.add(peer)
+      log.error(
+        `${peer} is listed in \`members\`, but belongs to another cluster, with data of its own. ${keepOneAdvice}`,
+      )
+    }
+
+    if (!stopping.signal.aborted) timer = schedule(pauseTimeouts * replica.local.electionTimeout)
+  }
+
+  const schedule = (delay: number): NodeJS.Timeout => startTimeout(() => void check(), delay).unref()
+  let timer = schedule(replica.local.electionTimeout)
+
+  void replica.closed.finally(() => {
+    stopping.abort()
+    clearTimeout(timer)
+  })
+}
+
+/** A process that runs on a copy of this member's directory is a stranger too, although its cluster has the same ID. */
+function isStranger(answer: Answer, { member }: Replica): boolean {
+  if (answer.type !== 'member') return false
+  return answer.introduction.cluster !== member.options.cluster || answer.self === member.options.self
+}
