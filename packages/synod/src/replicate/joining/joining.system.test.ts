@@ -15,12 +15,11 @@ async function replicas<Name extends string>(...names: Name[]): Promise<Record<N
   return Object.fromEntries(quick) as Record<Name, Config>
 }
 
-/** Opens a client. `logged` waits until its log has a text. */
+/** Opens a client. `log` returns the messages that it has logged so far. */
 function openWithLog(config: Config) {
   const record = vi.fn<(message: string) => void>()
   const client = open({ ...config, log: { ...silent, info: record, warn: record, error: record } })
-  const logged = async (text: string) => expect.poll(() => record.mock.calls.join(), patiently).toContain(text)
-  return { client, logged }
+  return { client, log: (): string => record.mock.calls.join() }
 }
 
 async function untilReady(...clients: Client[]): Promise<void> {
@@ -90,8 +89,10 @@ test('empty members wait for a silent one, and `close` ends the wait', async () 
   const configs = await replicas('a', 'b', 'c')
   open(configs.b)
 
-  const { client, logged } = openWithLog(configs.a)
-  await logged('once every listed member answers that it is empty, but c has not answered')
+  const { client, log } = openWithLog(configs.a)
+  await expect
+    .poll(log, patiently)
+    .toContain('once every listed member answers that it is empty, but c has not answered')
   await client.close()
 
   await expect(client.member).rejects.toThrow('the client was closed')
@@ -103,9 +104,9 @@ test('a second process does not take the place of a running member', async () =>
   const clients = [configs.a, configs.b, configs.c].map((config) => open({ ...config, members }))
   await untilReady(...clients)
 
-  const { logged } = openWithLog({ ...configs.c, members, listen: spareAddress, data: folder() })
+  const { log } = openWithLog({ ...configs.c, members, listen: spareAddress, data: folder() })
 
-  await logged('the cluster already has a member c, with another directory')
+  await expect.poll(log, patiently).toContain('the cluster already has a member c, with another directory')
 })
 
 test('a removed name stays out until it is added again', async () => {
@@ -116,8 +117,8 @@ test('a removed name stays out until it is added again', async () => {
   await wipe(clients.c, configs.c)
   await vi.waitFor(async () => member.removeMember('c'), patiently)
 
-  const { client, logged } = openWithLog(configs.c)
-  await logged('an operator has removed c')
+  const { client, log } = openWithLog(configs.c)
+  await expect.poll(log, patiently).toContain('an operator has removed c')
   await member.addMember('c', String(configs.c.members?.['c']))
   await untilReady(client)
 
@@ -135,8 +136,8 @@ test('members that have other data are reported, and an empty one joins neither'
   await untilReady(a.client, open(configs.b))
   const c = openWithLog(configs.c)
 
-  await a.logged('b is listed in `members`, but belongs to another cluster')
-  await c.logged('a and b run on copies of one directory')
+  await expect.poll(a.log, patiently).toContain('b is listed in `members`, but belongs to another cluster')
+  await expect.poll(c.log, patiently).toContain('a and b run on copies of one directory')
 })
 
 test('members without a quorum name the recovery, and join the recovered member', async () => {

@@ -52,9 +52,9 @@ export function withRemovedNames(
     if (isAutomatic && before.includes(name)) return { code: 'unknown-member', message: removedByOperator(name) }
   }
 
-  const addedNames = additions.map(({ id }) => nameOfId(id))
+  const addedNames = new Set(additions.map(({ id }) => nameOfId(id)))
   const candidates = new Set([...before, ...leaving.map(nameOfId)])
-  const after = [...candidates].filter((name) => !addedNames.includes(name)).slice(-removedNamesMax)
+  const after = [...candidates].filter((name) => !addedNames.has(name)).slice(-removedNamesMax)
   if (before.length === 0 && after.length === 0) return changes
 
   const withNames = (contact: string): string => withExtension(contact, 'removed', after)

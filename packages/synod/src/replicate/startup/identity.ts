@@ -15,8 +15,8 @@ interface IdentityOptions {
   /** The data directory. */
   readonly data: string
   readonly engine: EngineName
-  /** Whether this member joins an existing cluster. */
-  readonly join: boolean
+  /** True if an operator has added this member to an existing cluster. */
+  readonly join: boolean | 'auto'
   /** What an empty directory has learned from its peers under `join: 'auto'`. */
   readonly decision: Decision | undefined
   /** The URL of each member, by name. */
@@ -67,7 +67,7 @@ export async function identify(options: IdentityOptions, ports: Ports): Promise<
 function identityIfUnused(options: IdentityOptions): MemberIdentity | undefined {
   const { join, decision } = options
   if (decision?.type === 'join') return decision.identity
-  return join || decision?.type === 'resume' ? undefined : initialIdentity(options)
+  return join === true || decision?.type === 'resume' ? undefined : initialIdentity(options)
 }
 
 /**

@@ -67,17 +67,9 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
   let replica: Replica | undefined
   let launched: LaunchedMember<Replica> | undefined
 
+  const { decision } = settings
   const publicKeys = options.signing?.publicKeys
-  const identityOptions = {
-    node,
-    data,
-    engine,
-    join: join === true,
-    decision: settings.decision,
-    urls,
-    publicKeys,
-    tls,
-  }
+  const identityOptions = { node, data, engine, join, decision, urls, publicKeys, tls }
 
   launched = await launchMember({
     directory: data,
