@@ -1,0 +1,116 @@
+import { setImmediate as nextTick } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { listAt, listMachine, startTime, WrittenLineage } from '../../../../test/fixtures/replicate/written-lineage.ts'
+import { MemoryStore } from '../stores/memory-store.ts'
+import { lineageToRestore, restoreTogether } from './founding-state.ts'
+import { readRestoreOption } from './option.ts'
+import { lineagesWithData, surveyLineage } from './survey.ts'
+
+// Goal: the members of a new cluster start from one state of the archive, and never from an outdated one.
+// Method: the members a and b share a store in memory. The entry at index N has the time 00:00:N.
+
+async function choice(store: MemoryStore, option: unknown): Promise<string | undefined> {
+  return lineageToRestore(store, await lineagesWithData(store, {}), readRestoreOption(option), {})
+}
+
+/** Returns the member's state. With `crashes`, it throws instead of waiting for the other member. */
+async function restore(
+  { store, name }: WrittenLineage,
+  self: string,
+  { option = true, crashes = false }: { readonly option?: unknown; readonly crashes?: boolean } = {},
+): Promise<unknown> {
+  const waitFor = async (): Promise<void> => (crashes ? Promise.reject(new Error('crashed')) : nextTick())
+  const founder = {
+    self,
+    members: ['a', 'b'],
+    lineages: await lineagesWithData(store, {}),
+    now: () => startTime,
+    waitFor,
+  }
+  const request = readRestoreOption(option) ?? expect.unreachable()
+
+  const survey = await surveyLineage(store, name, {})
+  const { machine } = await restoreTogether(survey, request, founder, { store, machineFor: () => listMachine })
+  return machine.state.storage.state
+}
+
+function lineageUpTo6(store?: MemoryStore, number?: number): WrittenLineage {
+  const lineage = new WrittenLineage(store, number)
+  lineage.snapshot(2)
+  lineage.segment(2, 6)
+  return lineage
+}
+
+test('an empty archive lets a cluster begin, unless the option expects data', async () => {
+  const store = new MemoryStore()
+
+  expect(await choice(store, undefined)).toBeUndefined()
+  expect(await choice(store, true)).toBeUndefined()
+  await expect(choice(store, { time: new Date() })).rejects.toThrow('is empty')
+})
+
+test('an archive with data needs the option, which must name one of several lineages', async () => {
+  const first = lineageUpTo6()
+  const { store } = first
+
+  await expect(choice(store, undefined)).rejects.toThrow('add `restore: true`')
+  expect(await choice(store, true)).toBe(first.name)
+
+  const second = lineageUpTo6(store, 1)
+  await expect(choice(store, false)).rejects.toThrow(`restore: { lineage: '${second.name}' }`)
+  await expect(choice(store, true)).rejects.toThrow(`${first.name}, ${second.name} (the newest)`)
+  expect(await choice(store, { lineage: first.name })).toBe(first.name)
+})
+
+test('an option that has stayed in the configuration does not undo the writes since its restore', async () => {
+  const first = lineageUpTo6()
+  const option = { lineage: first.name }
+  await Promise.all([restore(first, 'a', { option }), restore(first, 'b', { option })])
+
+  // Until the restored cluster has uploaded something, the restore may be repeated.
+  expect(await choice(first.store, option)).toBe(first.name)
+
+  const second = lineageUpTo6(first.store, 1)
+  await expect(choice(first.store, option)).rejects.toThrow(`restore: { lineage: '${second.name}' }`)
+  expect(await choice(first.store, { ...option, time: '2027-01-02T00:00:04Z' })).toBe(first.name)
+})
+
+test('an upload between the listings of two members is restored by both', async () => {
+  const lineage = lineageUpTo6()
+  const a = restore(lineage, 'a')
+  await expect.poll(() => [...lineage.store.objects.keys()].join()).toContain('/restores/')
+
+  lineage.segment(6, 9)
+
+  expect(await Promise.all([a, restore(lineage, 'b')])).toEqual([listAt(9), listAt(9)])
+})
+
+test('a member that restarts after the other has finished restores the same state, despite a late upload', async () => {
+  const lineage = lineageUpTo6()
+  await expect(restore(lineage, 'a', { crashes: true })).rejects.toThrow('crashed')
+  expect(await restore(lineage, 'b')).toEqual(listAt(6))
+
+  lineage.segment(6, 9)
+
+  expect(await restore(lineage, 'a')).toEqual(listAt(6))
+})
+
+test('an abandoned restore does not count once the old cluster has gone on', async () => {
+  const lineage = lineageUpTo6()
+  await Promise.all([restore(lineage, 'a'), restore(lineage, 'b')])
+
+  lineage.segment(6, 70)
+
+  expect(await Promise.all([restore(lineage, 'a'), restore(lineage, 'b')])).toEqual([listAt(70), listAt(70)])
+})
+
+test.each([
+  ['yes', 'must be true, false, or an object'],
+  [new Date(), 'must be true, false, or an object'],
+  [{ until: '2027-01-02T00:00:04Z' }, 'until'],
+  [{ time: '2027-01-02T00:00:04' }, 'has no time zone'],
+  [{ time: new Date(NaN) }, 'must be a valid Date'],
+  [{ lineage: 'newest' }, 'is not the name of a lineage'],
+])('the option %j is refused', (option, message) => {
+  expect(() => readRestoreOption(option)).toThrow(message)
+})

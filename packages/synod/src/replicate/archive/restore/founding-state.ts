@@ -1,0 +1,103 @@
+/**
+ * Decides which state a new cluster starts from, if it has an archive. It uses only the store and the waits that it is
+ * given, and start-over.ts connects it to a real member.
+ *
+ * @module
+ */
+import type { Index } from '../../../core/index.ts'
+import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
+import type { RestoreRequest } from './option.ts'
+import { currentOf, Proposals, successorOf } from './proposals.ts'
+import { replayArchive, type Replayed, type ReplayOptions } from './replay.ts'
+import { chooseLineage, surveyLineage, type Survey } from './survey.ts'
+
+/** Returns the lineage to restore, or undefined if the cluster starts without one. Throws if it must not start. */
+export async function lineageToRestore(
+  store: ArchiveStore,
+  lineages: readonly string[],
+  request: RestoreRequest | undefined,
+  options: StoreCallOptions,
+): Promise<string | undefined> {
+  // `restore: true` may be set from a service's first day. A lineage or a time says that data is expected.
+  const expectsData = request?.lineage !== undefined || request?.time !== undefined
+  if (lineages.length === 0 && !expectsData) return undefined
+  if (request === undefined) throw notRequested(store, lineages)
+
+  const lineage = chooseLineage(store, lineages, request.lineage, '`archive.restore.lineage`')
+
+  // The option may have stayed in the configuration since an earlier loss. Repeating that restore would drop everything
+  // that was written after it.
+  const successor = successorOf(await new Proposals(store, lineage, request, options).read(), lineages)
+  if (successor === undefined) return lineage
+  throw new Error(
+    `\`archive.restore\` is out of date: lineage ${lineage} was restored with it before, and the newer lineage ` +
+      `${successor} has continued from there. To get the newest data, set \`restore: { lineage: '${successor}' }\`. ` +
+      'To go back on purpose, give another `time`, or delete the newer lineages',
+  )
+}
+
+function notRequested({ url }: ArchiveStore, lineages: readonly string[]): Error {
+  const option = lineages.length === 1 ? 'restore: true' : `restore: { lineage: '${lineages.at(-1)}' }`
+  return new Error(
+    `this member would begin a new cluster, but the archive ${url} has the data of an earlier one. If the members ` +
+      `still have their directories, check \`data\` and the volumes. To restore the newest data, add \`${option}\` to ` +
+      '`archive` on all members. To start without it, choose another `archive.url`',
+  )
+}
+
+export interface Founder {
+  readonly self: string
+  /** The names of all initial members. */
+  readonly members: readonly string[]
+  /** The archive's lineages when this member chose one. */
+  readonly lineages: readonly string[]
+  readonly now: () => number
+  /** Pauses while these members have not proposed an index. */
+  readonly waitFor: (members: readonly string[]) => Promise<void>
+}
+
+/** Restores the state on which all initial members agree. */
+export async function restoreTogether(
+  survey: Survey,
+  request: RestoreRequest,
+  founder: Founder,
+  options: ReplayOptions,
+): Promise<Replayed> {
+  // The replay comes first, so that a member proposes only an index that can be reached.
+  const until = request.time === undefined ? undefined : { time: request.time }
+  const own = await replayArchive(survey, until, options)
+
+  let isAgreed = false
+  let index: Index
+  try {
+    index = await agreeOnIndex(survey, request, own.point.index, founder, options)
+    isAgreed = index === own.point.index
+    if (isAgreed) return own
+  } finally {
+    if (!isAgreed) await own.close()
+  }
+
+  // A new listing shows what another member has seen.
+  const newSurvey = await surveyLineage(options.store, survey.lineage, options)
+  return replayArchive(newSurvey, { index }, options)
+}
+
+async function agreeOnIndex(
+  { lineage, end }: Survey,
+  request: RestoreRequest,
+  ownIndex: Index,
+  { self, members, lineages, now, waitFor }: Founder,
+  { store, signal }: ReplayOptions,
+): Promise<Index> {
+  const proposals = new Proposals(store, lineage, request, { signal })
+  const endTime = end?.time ?? 0
+
+  for (;;) {
+    const current = currentOf(await proposals.read(), members, endTime)
+    const absent = members.filter((name) => !current.some(({ member }) => member === name))
+    if (absent.length === 0) return Math.max(...current.map(({ index }) => index))
+
+    if (!absent.includes(self)) await waitFor(absent)
+    else await proposals.add({ member: self, index: ownIndex, time: Math.max(now(), endTime), lineages })
+  }
+}

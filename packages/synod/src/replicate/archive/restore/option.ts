@@ -1,0 +1,43 @@
+import { anyValue, aString, checkOptions, isInstance, isPlainObject } from '../../../core/index.ts'
+import { isLineageName } from '../layout.ts'
+import { parseZonedTime } from './points.ts'
+
+/** Says what a new cluster restores from its archive. */
+export interface ArchiveRestore {
+  /** A name from `synod replicate archive list`. It is required if the archive has several lineages. */
+  readonly lineage?: string | undefined
+  /** Restores the state at this time. A text needs a zone, as in `2027-01-02T13:05:00Z`. Default: the newest state. */
+  readonly time?: string | Date | undefined
+}
+
+/** The option `archive.restore`, after it has been checked. */
+export interface RestoreRequest {
+  readonly lineage: string | undefined
+  readonly time: number | undefined
+}
+
+const name = 'archive.restore'
+
+/** Returns undefined if no restore is wanted. Throws a `TypeError` if the option is invalid. */
+export function readRestoreOption(value: unknown): RestoreRequest | undefined {
+  if (value === undefined || value === false) return undefined
+  if (value === true) return { lineage: undefined, time: undefined }
+  if (!isPlainObject(value))
+    throw new TypeError(`${name} must be true, false, or an object with \`lineage\` or \`time\``)
+
+  // A misspelled field must not turn into a restore of the newest state.
+  checkOptions(name, value, { lineage: aString, time: anyValue })
+  const { lineage, time } = value as ArchiveRestore
+  if (lineage !== undefined && !isLineageName(lineage))
+    throw new TypeError(
+      `${name}.lineage: ${JSON.stringify(lineage)} is not the name of a lineage. \`synod replicate archive list\` shows them`,
+    )
+
+  return { lineage, time: time === undefined ? undefined : readTime(time) }
+}
+
+function readTime(time: unknown): number {
+  if (typeof time === 'string') return parseZonedTime(time, `${name}.time`)
+  if (isInstance(time, Date) && !Number.isNaN(time.getTime())) return time.getTime()
+  throw new TypeError(`${name}.time must be a valid Date, or a text such as '2027-01-02T13:05:00Z'`)
+}

@@ -1,0 +1,160 @@
+/**
+ * Finds out from listings what an archive can restore, and which of its objects are missing.
+ *
+ * @module
+ */
+import { DamagedObject } from '../envelope.ts'
+import { folderOf, latestKeyOf, type Position } from '../layout.ts'
+import { firstMissingIndex, rangesOf, type Listing, type Range } from '../ranges.ts'
+import { listLineage, listLineages, readLatest } from '../reading.ts'
+import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
+import { pointText, type Point } from './points.ts'
+
+/** The part of a history between two ranges, or after the last one. */
+export interface Gap {
+  /** The last point before it. Undefined if the lineage has no range at all. */
+  readonly after: Point | undefined
+  /** The first point after it. Undefined at the end of the lineage. */
+  readonly before: Point | undefined
+  /** Says what is missing. Undefined if the cluster has skipped this part, because the store was unavailable. */
+  readonly damage: string | undefined
+}
+
+/** What one lineage can restore, as far as is known. */
+export class Survey {
+  readonly lineage: string
+  /** The objects that were found to be damaged, and that `listing` and `ranges` no longer have. */
+  readonly damaged: DamagedObject[] = []
+  /** The furthest position that any object names, whether or not it can be reached. */
+  readonly end: Position | undefined
+  listing: Listing
+  ranges: readonly Range[]
+  /** All objects, including the damaged ones. */
+  private readonly listed: Listing
+  /** Set if objects are missing after the last range. */
+  private readonly lostEnd: string | undefined
+
+  /** `latest` is the content of the object that says how far the lineage reaches. */
+  constructor(lineage: string, listing: Listing, latest: Position | DamagedObject | undefined) {
+    this.lineage = lineage
+    this.listed = listing
+    this.listing = listing
+    this.ranges = rangesOf(listing)
+
+    const recorded = latest instanceof DamagedObject ? undefined : latest
+    const ends = [this.ranges.at(-1)?.to, listing.segments.at(-1), recorded].filter((end) => end !== undefined)
+    this.end = ends.toSorted((a, b) => b.index - a.index)[0]
+    this.lostEnd = this.findLostEnd(latest)
+  }
+
+  private findLostEnd(latest: Position | DamagedObject | undefined): string | undefined {
+    if (latest instanceof DamagedObject) return `${latest.message}, so it is unknown where the lineage ends`
+
+    const { end, listing } = this
+    const reached = this.ranges.at(-1)?.to.index
+    if (end === undefined || end.index === reached) return undefined
+
+    const missing = reached === undefined ? undefined : firstMissingIndex(listing, reached, end.index)
+    if (missing !== undefined)
+      return `the lineage reaches ${pointText(end)}, but the log from index ${missing} is missing`
+
+    // After a gap, the log may arrive before its snapshot. That snapshot is missing only if it was once there.
+    const wasRestorable = latest !== undefined && latest.index > (reached ?? -1)
+    return wasRestorable ? `the lineage reaches ${pointText(end)}, but a snapshot is missing` : undefined
+  }
+
+  /** Leaves out a damaged object from now on. Others may cover the same points. */
+  exclude(damage: DamagedObject): void {
+    const { snapshots, segments, gaps } = this.listing
+    const isIntact = ({ key }: { readonly key: string }): boolean => key !== damage.key
+
+    this.damaged.push(damage)
+    this.listing = { snapshots: snapshots.filter(isIntact), segments: segments.filter(isIntact), gaps }
+    this.ranges = rangesOf(this.listing)
+  }
+
+  /** Whether the newest restorable point may be older than what the cluster has uploaded. */
+  get isEndLost(): boolean {
+    return this.lostEnd !== undefined
+  }
+
+  /** The gaps in the listing, oldest first. They do not reflect `damaged`. */
+  get gaps(): Gap[] {
+    const ranges = rangesOf(this.listed)
+    const gaps: Gap[] = []
+
+    let after: Point | undefined
+    for (const { from, to } of ranges) {
+      if (after !== undefined) gaps.push({ after, before: from, damage: this.missingBetween(after, from) })
+      after = to
+    }
+
+    const endsWithGap = this.isEndLost || this.end?.index !== after?.index
+    if (endsWithGap) gaps.push({ after, before: undefined, damage: this.lostEnd })
+    return gaps
+  }
+
+  private missingBetween(after: Point, before: Point): string | undefined {
+    const missing = firstMissingIndex(this.listed, after.index, before.index)
+    return missing === undefined ? undefined : `the log from index ${missing} is missing`
+  }
+
+  /** A warning for a restore of the newest point, if the log goes on beyond it. */
+  get unreachableEnd(): string | undefined {
+    const { end } = this
+    if (end === undefined || end.index === this.ranges.at(-1)?.to.index) return undefined
+    return `the cluster has reached ${pointText(end)}, but after a gap it has not uploaded the snapshot that leads there`
+  }
+
+  /** Describes every missing or damaged object that is known. */
+  get damage(): string[] {
+    return [...this.damaged.map(({ message }) => message), ...this.gaps.flatMap(({ damage }) => damage ?? [])]
+  }
+
+  /** The size of the lineage's snapshots and log. */
+  get bytes(): number {
+    const { snapshots, segments } = this.listed
+    return [...snapshots, ...segments].reduce((sum, { size }) => sum + size, 0)
+  }
+}
+
+export async function surveyLineage(store: ArchiveStore, lineage: string, options: StoreCallOptions): Promise<Survey> {
+  // In this order, an upload in between cannot look like a missing object.
+  const latest = await readLatest(store, lineage, options).catch((error: unknown) => {
+    if (error instanceof DamagedObject) return error
+    throw error
+  })
+  return new Survey(lineage, await listLineage(store, lineage, options), latest)
+}
+
+/** Returns the lineages that hold a state or have held one, oldest first. One that awaits its first snapshot does not. */
+export async function lineagesWithData(store: ArchiveStore, options: StoreCallOptions): Promise<string[]> {
+  const hasData = async (lineage: string): Promise<boolean> => {
+    const prefixes = [folderOf(lineage, 'snapshot'), latestKeyOf(lineage)]
+    for (const prefix of prefixes) for await (const _ of store.list(prefix, options)) return true
+    return false
+  }
+
+  const lineages: string[] = []
+  for (const lineage of await listLineages(store, options)) if (await hasData(lineage)) lineages.push(lineage)
+  return lineages
+}
+
+/**
+ * Returns the lineage that the user has named, or the only one. Otherwise throws, because a guess could restore an
+ * abandoned history. `optionName` is the option or the flag that names a lineage.
+ */
+export function chooseLineage(
+  { url }: ArchiveStore,
+  lineages: readonly string[],
+  named: string | undefined,
+  optionName: string,
+): string {
+  const newest = lineages.at(-1)
+  if (newest === undefined) throw new Error(`the archive ${url} is empty: check its URL`)
+  if (named === undefined ? lineages.length === 1 : lineages.includes(named)) return named ?? newest
+
+  const problem = named === undefined ? 'has several lineages' : `has no lineage ${JSON.stringify(named)}`
+  const choices = [...lineages.slice(0, -1), `${newest} (the newest)`].join(', ')
+  throw new Error(`the archive ${url} ${problem}. Set ${optionName} to one of these: ${choices}`)
+}
