@@ -124,6 +124,13 @@ const plainOperations = valuesOf<PlainOperation>({
     { member: 'a', id: 2 ** 52 + 1, limit: 0, silence: 0 },
     { member: 'b', id: 2 ** 52 + 2, limit: 600_000, silence: 30_000 },
   ],
+  beginLineage: [
+    { lineage: { name: '20270101T120000Z-0123456789ab', origin: 'c0ffee/0' }, replaces: undefined },
+    {
+      lineage: { name: '20270102T120000Z-ba9876543210', origin: 'c0ffee/1' },
+      replaces: '20270101T120000Z-0123456789ab',
+    },
+  ],
   unlock: [
     { member: 'a', id: 2 ** 52 + 1, stamp: undefined },
     { member: 'b', id: 2 ** 52 + 2, stamp: 2 ** 52 + 9 },

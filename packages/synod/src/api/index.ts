@@ -54,6 +54,7 @@ export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../repl
 export type { CallOptions, CommandOptions, ReadOptions } from '../replicate/calls/call-options.ts'
 export { connect, type ConnectOptions, type MachineClient } from '../replicate/clients/connect.ts'
 export type { FailedTimer } from '../replicate/admin/failed-timers.ts'
+export type { ArchiveOptions } from '../replicate/archive/options.ts'
 export type { ClientsOptions } from '../replicate/clients/options.ts'
 export type { EffectDetails, Perform } from '../replicate/leader/effects.ts'
 export type { ClusterEvent, ReplicatedEvent } from '../replicate/streams/event-types.ts'

@@ -26,6 +26,7 @@ type SharedOptions = Pick<
   | 'tlsFiles'
   | 'insecure'
   | 'clients'
+  | 'archive'
   | 'signal'
   | 'timeout'
   | 'electionTimeout'
@@ -111,6 +112,7 @@ const sharedRules: Rules<Omit<SharedOptions, 'signal'> & Pick<Config, 'node' | '
     insecure: anyValue,
     join: anyValue,
     clients: anyValue,
+    archive: anyValue,
     log: anyValue,
     timeout: anyValue,
     electionTimeout: anyValue,

@@ -33,7 +33,7 @@ export { deferringErrors } from './values/deferring-errors.ts'
 export { MachineSink, MachineSnapshot } from './snapshots/snapshot.ts'
 export { snapshotCheck } from './snapshots/snapshot-check.ts'
 export type { Guard, Place } from './contract/guard.ts'
-export type { MachineObserver } from './contract/observer.ts'
+export type { EndedEntry, MachineObserver } from './contract/observer.ts'
 
 // Values, outcomes and errors
 export { canonicalText, plainText } from './values/plain-value.ts'

@@ -81,6 +81,7 @@ export interface MachineParts extends StateParts {
 /** The entry that is being applied. */
 interface InEntry extends Entry {
   readonly type: 'inEntry'
+  readonly bytes: Uint8Array
   readonly operations: readonly Operation[]
   /**
    * For each operation, by position, the callbacks (its _context_) that tell its caller the outcome. Undefined unless
@@ -224,6 +225,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     // The storage's files contain this entry already. A caller that still waits gets its outcome by retrying.
     if (index <= (this.stored?.index ?? 0)) {
       this.parts.guard?.applied(index, this.state.commands)
+      this.parts.observer?.entryEnded?.({ index, bytes, operations: readTrustedEntry(bytes), wasSaved: true })
       return failAll(contexts, alreadyAppliedError)
     }
 
@@ -232,7 +234,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     if (operations === undefined) return failAll(contexts, refusedError)
 
     assert(contexts === undefined || contexts.length === operations.length, 'each operation has its own context')
-    this.stage = { type: 'inEntry', index, operations, contexts, done: 0, inputs: undefined }
+    this.stage = { type: 'inEntry', index, bytes, operations, contexts, done: 0, inputs: undefined }
     return this.proceed(control)
   }
 
@@ -309,6 +311,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     this.appliedIndex = index
     if (hasMigrated) this.requestSnapshot(index)
     this.digests.applied(index)
+    this.parts.observer?.entryEnded?.({ index, bytes: entry.bytes, operations, wasSaved: false })
     return false
   }
 
@@ -400,6 +403,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       // The new cluster has a log of its own, in which it records where its commands run.
       onLeaderAfter: undefined,
       lockQueue: undefined,
+      // Its history begins a new lineage, even if it gets the ID of a cluster that was restored before.
+      archiveLineage: undefined,
     }
     return this.backups.add(this.openSnapshot(overrides, scratch))
   }

@@ -2,6 +2,7 @@ import type { EngineName } from '../assembly/names/index.ts'
 import type { Logger } from '../core/index.ts'
 import type { EffectOf, Machine, StorageMachine } from '../machine/index.ts'
 import type { AddressOptions } from '../runtime/member-addresses.ts'
+import type { ArchiveOptions } from './archive/options.ts'
 import type { ClientsOptions } from './clients/options.ts'
 import type { Perform } from './leader/effects.ts'
 
@@ -47,6 +48,11 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
   readonly keyRetention?: number
   /** Serves the clients of `connect`, and the `synod` command, on a second port. By default there is none. */
   readonly clients?: ClientsOptions
+  /**
+   * Continuously uploads the cluster's history, so that its state at any time can be restored. It needs a machine with
+   * `execution: 'leader'`. By default there is no archive.
+   */
+  readonly archive?: ArchiveOptions
   /** The consensus engine. Default: `raft`. It cannot be changed for an existing data directory. */
   readonly engine?: EngineName
   /** The signing keys. Required with `pbft`, and not allowed with other engines. */

@@ -3,6 +3,7 @@ import type { EngineName } from '../assembly/names/index.ts'
 import type { Logger, NodeId } from '../core/index.ts'
 import type { MachineCode, MachineContext, SystemLimits, VerifyBatch } from '../machine/index.ts'
 import type { MemberDescription } from '../member/index.ts'
+import type { ArchiveSettings } from './archive/parts.ts'
 import type { Perform } from './leader/effects.ts'
 import type { MemberHost } from './base/member-host.ts'
 import type { PeerConnection } from './base/peer-failures.ts'
@@ -41,6 +42,8 @@ export interface ReplicaParts extends Omit<
   readonly verifyBatch?: VerifyBatch
   /** Replaces the machine's built-in limits with lower ones, which a simulation can reach. */
   readonly limits?: SystemLimits | undefined
+  /** Undefined without the option `archive`. */
+  readonly archive?: ArchiveSettings | undefined
 
   // The remaining fields are the user's options of the same names.
 

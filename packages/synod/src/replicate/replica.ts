@@ -6,6 +6,8 @@ import { Comparison } from './agreement/comparison.ts'
 import { Hints } from './agreement/hints.ts'
 import type { Quarantine } from './agreement/quarantine.ts'
 import { Rejections } from './agreement/rejections.ts'
+import { Archiver } from './archive/archiver.ts'
+import { defaultLimits } from './archive/parts.ts'
 import { assembleMember } from './wiring/assemble-member.ts'
 import { KeyRetention } from './calls/key-retention.ts'
 import { Proposer } from './calls/proposer.ts'
@@ -77,6 +79,8 @@ export class Replica {
   readonly admission: Admission
   /** Serves `execution: 'leader'`. Undefined if the machine declares no `commands`, or the engine is Byzantine. */
   readonly onLeader: OnLeader | undefined
+  /** Undefined without the option `archive`. */
+  readonly archiver: Archiver | undefined
   private readonly end = withResolvers<Halt | undefined>()
   private haltReason: Halt | undefined
   /** Resolves after `stopped`: with the reason for the halt, or with undefined if the member was closed. */
@@ -150,6 +154,7 @@ export class Replica {
     new Timers({ ...leading, execution, code, clock }).start()
     if (perform === undefined) warnOfUnperformedEffects(leading)
     else new Effects({ ...leading, perform, concurrency: concurrentEffects, timeout: effectTimeout }).start()
+    this.archiver = buildArchiver(this)
 
     // If the machine keeps its own files, as SQLite does, keep checking them for damage.
     verifyStorage(machine, this.local, signals)
@@ -182,6 +187,7 @@ export class Replica {
     // After a halt, the streams throw this message. After a normal close, they just end.
     const errorMessage = reason && whyStopped(reason)
     for (const stream of [this.changes, this.events, this.subscriptions]) stream.end(errorMessage)
+    this.archiver?.end()
     this.end.resolve(reason)
   }
 }
@@ -213,6 +219,15 @@ function buildUpgradeParts(
   const versionSwitch = new VersionSwitch({ ...shared, code, clock, advertisement, levelRaiser })
   new OldCodeWatch({ ...shared, code }).start()
   return { levelRaiser, versionSwitch }
+}
+
+function buildArchiver({ parts, local, machine, comparison, clock, state, signals }: Replica): Archiver | undefined {
+  const { archive, host, log, ports, settings } = parts
+  if (archive === undefined) return undefined
+
+  const surroundings = { cluster: settings.cluster, host, log, disk: ports.disk, checksum: ports.checksum }
+  const replicaParts = { member: local, machine, comparison, clock, state, signals }
+  return new Archiver({ limits: defaultLimits, ...archive, ...surroundings, ...replicaParts })
 }
 
 /**

@@ -380,7 +380,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
 
   /**
    * Transfers leadership, waits up to 3 seconds for calls in flight, saves the state, and releases the directory and
-   * the port. Except with PBFT, the next start runs none of the applied commands again.
+   * the port. Except with PBFT, the next start runs none of the applied commands again. With `archive`, the
+   * leader also uploads the last changes, and waits up to 6 seconds for the store.
    */
   async close(): Promise<void> {
     const { replica } = this
@@ -390,8 +391,16 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     // A member that has halted is already being shut down by the code that started it, which may first have to save its
     // state. In that case, only wait for the end.
     const hasHalted = replica.local.refusal !== undefined
-    this.closing ??= hasHalted ? replica.closed : this.parts.stop(graceMs).then(() => replica.stopped(undefined))
+    this.closing ??= hasHalted ? replica.closed : this.stopGracefully()
     await this.closing
+  }
+
+  private async stopGracefully(): Promise<undefined> {
+    const { replica, parts } = this
+    const stop = async (): Promise<void> => parts.stop(graceMs)
+
+    await (replica.archiver?.closeAround(stop) ?? stop())
+    replica.stopped(undefined)
   }
 
   /** Calls `close`, for `await using`. */

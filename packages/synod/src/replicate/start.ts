@@ -7,6 +7,7 @@ import type { LaunchedMember, SigningKeys } from '../runtime/index.ts'
 import type { Addresses } from '../runtime/member-addresses.ts'
 import { isSecret } from '../runtime/tls/secrets.ts'
 import { adminHandlers } from './admin/handlers.ts'
+import { flushBeforeExit } from './archive/in-process.ts'
 import { queuedBackups } from './backup/queued-backups.ts'
 import { ClientListener } from './clients/serving/listener.ts'
 import { createService } from './clients/serving/service.ts'
@@ -111,6 +112,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   credentials?.watch()
   // If the member ever halts, `supervise` closes it and reports the reason.
   void supervise(replica, halted.promise, options.data, closeAbruptly)
+  if (isLone(options)) flushBeforeExit(replica)
   await closeOnAbort(replicated, options.signal)
   return replicated
 }

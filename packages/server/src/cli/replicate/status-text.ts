@@ -27,6 +27,7 @@ export function statusText(status: ClusterStatus): string {
     ...(problem === null ? [] : [`${reportedBy} is not ready: ${problem}`]),
     ...blockedSwitchLines(status),
     ...timerLines(status),
+    ...archiveLines(status),
     toleranceText(status),
     ...upgradeLines(status),
   ].join('\n')
@@ -51,6 +52,21 @@ function blockedSwitchLines({ blockedSwitch }: ClusterStatus): string[] {
 function timerLines({ timers }: ClusterStatus): string[] {
   if (timers === undefined || timers.failed + timers.waiting === 0) return []
   return [`timers: ${timers.failed} failed, ${timers.waiting} waiting for a command; see \`synod replicate timers\``]
+}
+
+/** A line about the archive, and another if it has a problem. */
+function archiveLines({ archive }: ClusterStatus): string[] {
+  if (archive === undefined) return []
+  const { url, lineage, lagSeconds, problem } = archive
+
+  const place = lineage === null ? url : `${url}, lineage ${lineage}`
+  const problemLines = problem === null ? [] : [`the archive ${problem}`]
+  return [`archive ${place}: ${lagText(lagSeconds)}`, ...problemLines]
+}
+
+function lagText(lagSeconds: number | null): string {
+  if (lagSeconds === null) return 'the lag is unknown, because no leader has reported it'
+  return lagSeconds === 0 ? 'up to date' : `a lag of ${lagSeconds.toFixed(1)} s`
 }
 
 /** `tolerance` is the number of voters that may still fail. If it is negative, that many are missing for a quorum. */

@@ -19,7 +19,7 @@ import { foundingFrom, type Founding } from './founding.ts'
 import type { Head } from '../log/head.ts'
 import { newestLevel, rulesAt, unknownLevelMessage, usualCommandRules } from '../log/levels.ts'
 import type { CommandRules, Rules } from '../log/levels.ts'
-import type { CallIdentity, InputsOperation, Operation, WayOfExecution } from '../log/operations.ts'
+import type { ArchiveLineage, CallIdentity, InputsOperation, Operation, WayOfExecution } from '../log/operations.ts'
 import type { MachineCode } from './machine-code.ts'
 import type { Outcome, Thrown } from '../values/outcome.ts'
 import { RunApplier } from '../runs/run-applier.ts'
@@ -62,6 +62,8 @@ export class MachineState {
   founding: Founding | undefined
   /** Names the cluster's history. It changes when a restore or a recovery has lost the end of that history. */
   lineage: string | undefined
+  /** Where the cluster's history is archived. Undefined until a leader with the option `archive` has chosen that. */
+  archiveLineage: ArchiveLineage | undefined
   /** When members next compare checksums of their states, and the checksums that they have reported. */
   schedule: DigestSchedule = { next: 1, reports: [] }
   /** The entry with the newest migration that this process has run. It is not replicated. */
@@ -266,6 +268,9 @@ export class MachineState {
       case 'setExecution':
         if (operation.version === this.version) this.setExecution(operation.execution, entry.index)
         return undefined
+      case 'beginLineage':
+        if (operation.replaces === this.archiveLineage?.name) this.archiveLineage = operation.lineage
+        return undefined
       case 'raise':
         if (operation.level > this.level) this.raiseLevel(entry, operation.level)
         return undefined
@@ -381,6 +386,7 @@ export class MachineState {
       ...(lastRun !== undefined && { lastRun }),
       ...(onLeaderAfter !== undefined && { onLeaderAfter }),
       ...(this.writeLock.holder !== undefined && { lockQueue: this.writeLock.queue }),
+      ...(this.archiveLineage !== undefined && { archiveLineage: this.archiveLineage }),
       level,
     }
   }
@@ -397,6 +403,7 @@ export class MachineState {
     this.lastEffect = head.lastEffect
     this.founding = head.founding
     this.lineage = head.lineage
+    this.archiveLineage = head.archiveLineage
     this.lastRun = head.lastRun
     this.onLeaderAfter = head.onLeaderAfter
     this.writeLock.queue = head.lockQueue ?? []

@@ -1,6 +1,15 @@
 import type { Index, Rejected } from '../../core/index.ts'
-import type { CallIdentity } from '../log/operations.ts'
+import type { CallIdentity, Operation } from '../log/operations.ts'
 import type { Outcome } from '../values/outcome.ts'
+
+/** A log entry that is now part of the state. */
+export interface EndedEntry {
+  readonly index: Index
+  readonly bytes: Uint8Array
+  readonly operations: readonly Operation[]
+  /** Whether it was skipped after a restart, because the storage's files had it. The state may then be a later one. */
+  readonly wasSaved: boolean
+}
 
 /**
  * Tells the rest of `replicate()` what the replicated state machine has done. The methods are called while the member is
@@ -15,6 +24,8 @@ export interface MachineObserver {
   replaced?(): void
   /** Called when the machine has finished applying a log entry, or has paused in the middle of a long one. */
   applied?(): void
+  /** Called once for each entry with operations, in the order of the log. */
+  entryEnded?(entry: EndedEntry): void
 
   // Commands and queries
 

@@ -14,7 +14,7 @@
  * | 1 | Level 0, without a version of the machine | |
  * | 2 | Level 0, with a version | `version`, `clock`, `kind` |
  * | 3 | Level 1 | `"finalized":true` |
- * | 4 | Level 2 and above | `level`, and possibly `founding`, `lineage`, `keyRetention`, `lastRun`, `onLeaderAfter` and `lockQueue` |
+ * | 4 | Level 2 and above | `level`, and possibly `founding`, `lineage`, `keyRetention`, `lastRun`, `onLeaderAfter`, `lockQueue` and `archiveLineage` |
  *
  * @module
  */
@@ -29,6 +29,7 @@ import type { KeyRetention } from '../system/keys.ts'
 import { decodeValue, encodeValue, isEncodable } from '../values/values.ts'
 import { firstPlainLevel } from './earlier-encoding.ts'
 import { newestLevel, unknownLevelMessage } from './levels.ts'
+import type { ArchiveLineage } from './operations.ts'
 
 /** What a snapshot has beside the user's state. */
 export interface Head {
@@ -64,6 +65,8 @@ export interface Head {
   readonly onLeaderAfter?: Index | undefined
   /** The queue for the write lock. Absent while it is empty. */
   readonly lockQueue?: readonly LockTicket[] | undefined
+  /** Absent until the cluster has an archive. */
+  readonly archiveLineage?: ArchiveLineage | undefined
   /** Present if the head is followed by Synod's stored timers, idempotency keys, events or clients. */
   readonly hasPages?: true
 }
@@ -140,7 +143,8 @@ function isHead(head: unknown): head is Head {
   if (lineage !== undefined && typeof lineage !== 'string') return false
   if (keyRetention !== undefined && !hasFields(keyRetention, { duration: 'number', since: 'number' })) return false
 
-  const { founding, lockQueue } = head
+  const { founding, lockQueue, archiveLineage } = head
+  if (archiveLineage !== undefined && !hasFields(archiveLineage, { name: 'string', origin: 'string' })) return false
   if (lockQueue !== undefined && !isList(lockQueue, isTicket)) return false
   if (founding !== undefined && !hasFields(founding, { lineage: 'string', time: 'number', level: 'number' }))
     return false

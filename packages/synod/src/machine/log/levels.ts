@@ -48,6 +48,7 @@ const levels = [
     'foundings', // A new cluster gets a random lineage, and the IDs of its effects begin at the time.
     'slowCommands', // The leader may ask its followers to wait while it runs a command.
     'transactions', // Any member may make the run of an interactive transaction, and a write lock orders the members.
+    'archiveLineages', // The log may name the folder in which the cluster's history is archived.
   ],
 ] as const
 

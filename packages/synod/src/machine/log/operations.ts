@@ -50,11 +50,20 @@ export type Operation =
   | UpgradeOperation
   /** Sets where commands run from now on. It does nothing unless the user's machine still has this version. */
   | { readonly type: 'setExecution'; readonly execution: WayOfExecution; readonly version: number }
+  /** Sets the archive's lineage, provided that the current one is still `replaces`. */
+  | { readonly type: 'beginLineage'; readonly lineage: ArchiveLineage; readonly replaces: string | undefined }
   /** Raises the cluster level. */
   | { readonly type: 'raise'; readonly level: number }
   /** What a malformed or unknown note is decoded as. Every release skips it. */
   | { readonly type: 'nothing' }
   | Note
+
+/** The folder in which a cluster's history is archived. */
+export interface ArchiveLineage {
+  readonly name: string
+  /** The cluster's ID and generation when the name was chosen. The name is void once either has changed. */
+  readonly origin: string
+}
 
 /** Where commands run: on the leader alone, or on all members. These are the values of the option `execution`. */
 export type WayOfExecution = 'leader' | 'all'

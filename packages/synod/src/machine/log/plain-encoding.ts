@@ -254,6 +254,21 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
       stamp: input.flag() ? input.u53() : undefined,
     }),
   },
+  beginLineage: {
+    kind: 30,
+    needs: 'archiveLineages',
+    write: (out, { lineage, replaces }) => {
+      out.text(lineage.name)
+      out.text(lineage.origin)
+      out.flag(replaces !== undefined)
+      if (replaces !== undefined) out.text(replaces)
+    },
+    read: (input) => ({
+      type: 'beginLineage',
+      lineage: { name: input.text(), origin: input.text() },
+      replaces: input.flag() ? input.text() : undefined,
+    }),
+  },
 }
 
 const encodingsByKind = new Map<number, Encoding<Operation>>(

@@ -1,6 +1,7 @@
 import type { EngineName } from '../../assembly/names/index.ts'
 import { readContact, type Condition } from '../../member/index.ts'
 import { nameOf } from '../base/names.ts'
+import type { ArchiveStatus } from '../archive/archiver.ts'
 import type { Replica } from '../replica.ts'
 import { upgradeStageOf, type UpgradeStage } from '../upgrade/level-support.ts'
 
@@ -48,6 +49,8 @@ export interface ClusterStatus {
     /** False at a cluster level that discards a timer when its command throws. */
     readonly keepsFailed: boolean
   }
+  /** Absent if the member has no option `archive`. */
+  readonly archive?: ArchiveStatus
   readonly members: readonly {
     readonly name: string
     /** The address for peers, as `host:port`. */
@@ -68,7 +71,8 @@ export interface ClusterStatus {
  *
  * The report names members by name, not by ID.
  */
-export function clusterStatus({ member, machine, events, levelRaiser, versionSwitch, parts }: Replica): ClusterStatus {
+export function clusterStatus(replica: Replica): ClusterStatus {
+  const { member, machine, events, levelRaiser, versionSwitch, archiver, parts } = replica
   const { membership, leader } = member.status
   const { tolerance, members } = member.health.view()
   const blocked = versionSwitch.blockedSwitch
@@ -99,6 +103,7 @@ export function clusterStatus({ member, machine, events, levelRaiser, versionSwi
       failed: failed.size,
       keepsFailed: machine.state.rules.keptTimers,
     },
+    ...(archiver !== undefined && { archive: archiver.status }),
     members: members.map(({ id, condition, lag }) => {
       // A contact is the metadata that a member has published.
       const { peerUrls, clientUrls } = readContact(membership.contacts[id])

@@ -6,6 +6,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { Index } from '../../core/index.ts'
+import type { StoredObject } from './stores/store.ts'
 
 /** A place in a lineage's history. */
 export interface Position {
@@ -38,8 +39,8 @@ export interface GapName {
 
 export type ObjectName = SnapshotName | SegmentName | GapName
 
-/** An object that a listing has shown. `size` is in bytes. */
-export type Listed<Name extends ObjectName> = Name & { readonly key: string; readonly size: number }
+/** An object that a listing has shown. */
+export type Listed<Name extends ObjectName> = Name & StoredObject
 
 const folders = { snapshot: 'snapshots', segment: 'log', gap: 'gaps' } as const
 /** Indexes are padded to the length of the largest safe integer, so that keys sort by index. */

@@ -99,6 +99,21 @@ export class ClusterClock {
     return this.read() ? this.reading : undefined
   }
 
+  /**
+   * Returns the time according to the last check, without beginning another. It follows the monotonic clock if the wall
+   * clock has jumped since. Returns undefined before the first check.
+   */
+  checkedNow(): number | undefined {
+    const { host } = this.parts
+    const { ownOffset, correction, expiresAt } = this.lastResult
+    if (expiresAt === -Infinity) return undefined
+
+    const wall = host.wallClock()
+    const steadyWall = Math.round(host.now() + ownOffset)
+    const hasJumped = Math.abs(wall - steadyWall) > toleranceMs
+    return Math.max(0, (hasJumped ? steadyWall : wall) + correction)
+  }
+
   private async beginCheck(ownOffset: Offset): Promise<void> {
     const check = new ClockCheck(this.parts, ownOffset)
     this.check = check

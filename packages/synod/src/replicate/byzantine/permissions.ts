@@ -68,6 +68,9 @@ export function mayPropose(
     case 'unlock':
       // These belong to runs. Under PBFT, the state changes only by commands that all members run.
       return false
+    case 'beginLineage':
+      // PBFT has no archive.
+      return false
     case 'retainKeys':
       // This sets how long idempotency keys are kept. Forbidding it would not help, because a faulty member can also
       // make keys expire by proposing a wrong time. The other members set the retention back.

@@ -183,6 +183,18 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
     },
   ),
 
+  // The archive
+  gauge(
+    'archive_lag_seconds',
+    'For how long the oldest change has been waiting to become restorable from the archive. Only on the leader.',
+    ({ replica }) => replica.archiver?.status.lagSeconds ?? undefined,
+  ),
+  counter(
+    'archive_failures_total',
+    "This member's failed attempts to upload to the archive, or to delete from it. Only with `archive`.",
+    ({ replica }) => replica.archiver?.failures,
+  ),
+
   // Files and certificates
   histogram(
     'journal_sync_duration_seconds',

@@ -9,6 +9,7 @@ import {
   type Rules,
 } from '../../core/index.ts'
 import { checkAddresses, type Addresses, type AddressOptions } from '../../runtime/member-addresses.ts'
+import { checkArchive, type ArchiveOptions } from '../archive/options.ts'
 import { checkName } from '../base/names.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
 import { readJoin } from './join-option.ts'
@@ -20,6 +21,7 @@ type OptionsToCheck = AddressOptions &
   Pick<ReplicateOptions<unknown, unknown, unknown, unknown, unknown>, 'engine' | 'machine' | 'signing' | 'join'> & {
     readonly secret?: unknown
     readonly perform?: unknown
+    readonly archive?: ArchiveOptions
     readonly acceptRevertedMajority?: boolean | string
     readonly holdUpgrade?: boolean
     readonly keyRetention?: number
@@ -43,6 +45,7 @@ const knownOptions: Rules<ReplicateOptions<unknown, unknown, unknown, unknown, u
   commandTimeLimit: anyValue,
   keyRetention: anyValue,
   clients: anyValue,
+  archive: anyValue,
   engine: anyValue,
   signing: anyValue,
   join: anyValue,
@@ -62,15 +65,16 @@ const knownOptions: Rules<ReplicateOptions<unknown, unknown, unknown, unknown, u
 export function checkOptions({ engine = defaultEngine, machine, ...options }: OptionsToCheck): Addresses {
   checkTypes({ ...options, machine })
 
-  // A likely misspelling of one of these three names is an error, because starting without the option can have effects
+  // A likely misspelling of one of these names is an error, because starting without the option can have effects
   // that cannot be undone.
-  checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention', 'acceptRevertedMajority'])
+  checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention', 'acceptRevertedMajority', 'archive'])
   // Any other unknown option only causes a warning, because existing programs may pass one.
   checkReleasedOptions('replicate', options, knownOptions)
 
   if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
   for (const name of Object.keys(options.members)) checkName(name)
 
+  if (options.archive !== undefined) checkArchive(options.archive, machine, faultModels[engine].isByzantine)
   checkPriority(engine, options.leaderPriority)
   if (faultModels[engine].isByzantine) checkByzantine(engine, options)
   else if (options.signing !== undefined) throw new TypeError('signing: only the pbft engine uses signing keys')

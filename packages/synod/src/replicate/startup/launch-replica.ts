@@ -11,6 +11,7 @@ import { dataDirectories, guardedLogger, launchMember } from '../../runtime/inde
 import type { LaunchedMember } from '../../runtime/index.ts'
 import type { StartWaits } from '../../runtime/start-waits.ts'
 import { wrapPlatform } from '../ambient/platform-wrappers.ts'
+import { openArchive } from '../archive/in-process.ts'
 import { batchVerifier } from '../clients/vouched/statements.ts'
 import type { Decision } from '../joining/decision.ts'
 import { answering } from '../joining/inquiries.ts'
@@ -63,6 +64,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
   const { node, data, engine = defaultEngine } = options
   const { electionTimeout = 1000, timeout = defaultTimeout(options.commandTimeLimit) } = options
   const machineCode = new MachineCode(options.machine)
+  const archive = options.archive && (await openArchive(options.archive, data))
   // The callback `assemble` below creates the replica. `onHalt` and `release` may be called before it exists.
   let replica: Replica | undefined
   let launched: LaunchedMember<Replica> | undefined
@@ -110,6 +112,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         markKind: (kind) => markKind(parts.ports, kind),
         isRestored: fileNames.includes(restoredMarker),
         host: processHost(enter),
+        archive,
         connections: () => launched?.peers ?? new Map(),
         ...unchangedOptions(options),
         log,

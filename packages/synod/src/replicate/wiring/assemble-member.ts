@@ -108,6 +108,7 @@ function observerOf(parts: ReplicaParts, outer: OuterParts): MachineObserver {
 
   return {
     applied: () => signals.applied.emit(),
+    ...(parts.archive && { entryEnded: (entry) => outer.archiver?.entryEnded(entry) }),
     changed: () => outer.changes.publishOrSkip(),
     concluded: (call, outcome) => outer.onLeader?.concluded(call, outcome),
     replayDiffered: (index) => signals.replayDiffered.emit(index),

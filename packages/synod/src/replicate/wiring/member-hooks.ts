@@ -4,6 +4,8 @@ import type { MemberHooks } from '../../member/index.ts'
 import type { Comparison } from '../agreement/comparison.ts'
 import type { OutcomeGuard } from '../agreement/outcome-guard.ts'
 import type { Quarantine } from '../agreement/quarantine.ts'
+import type { Archiver } from '../archive/archiver.ts'
+import type { ClusterClock } from '../base/cluster-clock.ts'
 import { lineageOf } from '../base/lineage.ts'
 import type { MachineMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
@@ -36,6 +38,8 @@ export interface InnerParts {
 export interface OuterParts {
   readonly signals: Signals
   readonly state: ReplicaState
+  readonly clock: Pick<ClusterClock, 'checkedNow'>
+  readonly archiver: Pick<Archiver, 'entryEnded'> | undefined
   readonly levelRaiser: Pick<LevelRaiser, 'announceRaise' | 'warnOfClockOrRandom'>
   readonly comparison: Pick<Comparison, 'contradicted'>
   readonly onLeader: Pick<OnLeader, 'received' | 'endTick' | 'concluded' | 'hasCalls'> | undefined
@@ -60,11 +64,15 @@ export function hooksOf(
   // The member begins each log entry with the operation that this returns. The `inputs` operation gives the entry's
   // commands their time and random seed.
   const preface = (): { operation: Uint8Array; context: MachineContext } => {
-    const { rules } = inner.machine.state
+    const { rules, archiveLineage } = inner.machine.state
     const lineage = rules.lineages ? lineageOf(settings.cluster, member().status.term, isRestored) : undefined
 
+    // An archive finds entries by this time, so it must not come from one wrong clock.
+    const checkedTime = archiveLineage === undefined ? undefined : outer.clock.checkedNow()
+    const time = checkedTime ?? host.wallClock()
+
     out.reset()
-    writeOperation({ type: 'inputs', time: host.wallClock(), seed: host.seed(), lineage }, rules, out)
+    writeOperation({ type: 'inputs', time, seed: host.seed(), lineage }, rules, out)
     return { operation: out.written, context: inputsContext }
   }
 

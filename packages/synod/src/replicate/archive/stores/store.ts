@@ -9,6 +9,8 @@ export interface StoredObject {
   readonly key: string
   /** The size in bytes. */
   readonly size: number
+  /** When the object was written, in milliseconds since 1970 by the store's clock. Absent if it has none. */
+  readonly modifiedAt?: number
 }
 
 /** The contents of a new object. The store may keep a chunk, so the caller must not change it afterward. */

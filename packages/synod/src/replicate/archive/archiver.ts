@@ -1,0 +1,432 @@
+import { isError, present, type Index, type Term } from '../../core/index.ts'
+import { handlersOf, type EndedEntry } from '../../machine/index.ts'
+import { withResolvers } from '../../platform/with-resolvers.ts'
+import type { Alarm } from '../base/alarm.ts'
+import { survey, type Cut, type LineageWriter } from './lineage-writer.ts'
+import { currentLineage, openLineage, submit } from './lineages.ts'
+import type { ArchiveParts } from './parts.ts'
+import { RecentEntries } from './recent-entries.ts'
+import { deleteExpired } from './retention.ts'
+import { uploadSnapshot } from './snapshot-upload.ts'
+import { Task } from './task.ts'
+import { checkedTime, within } from './waiting.ts'
+
+/** Changes are collected for this long. That leaves three of the promised five seconds for the upload. */
+const roundEveryMs = 2000
+/** A round waits this long for a quorum, and then uploads what is committed without it. */
+const quorumWaitMs = 500
+/** The least time between two snapshots of a small state, and between two passes of retention. */
+const pauseMs = { snapshot: 10_000, retention: 600_000 }
+/** How long `close` waits for the store while the member runs, and at least once it has stopped. */
+const closeWaitMs = { running: 5000, stopped: 1000 }
+
+export interface ArchiveStatus {
+  readonly url: string
+  /** Null until the cluster has one. */
+  readonly lineage: string | null
+  /** For how long the oldest change has been waiting to become restorable, or 0. Null except on the leader. */
+  readonly lagSeconds: number | null
+  /** Why the last attempt to upload or to delete has failed. */
+  readonly problem: string | null
+}
+
+/**
+ * Decides when the leader uploads. No command ever waits for it. It has three tasks, which run side by side:
+ *
+ * - A _round_ uploads the log. It follows a change, so an idle cluster has none.
+ * - A snapshot follows a round, if the log needs one.
+ * - Retention follows a round, now and then.
+ */
+export class Archiver {
+  private readonly parts: ArchiveParts
+  private readonly entries = new RecentEntries()
+  private readonly alarm: Alarm
+  private readonly rounds: Task
+  private readonly snapshots: Task
+  private readonly retention: Task
+  private readonly damagedSnapshots = new Set<string>()
+  private readonly ended = withResolvers<void>()
+  /** The term in which this member has last led. Undefined once it has uploaded the entries of that term. */
+  private term: Term | undefined
+  /** Undefined until a round of that term has listed the lineage. */
+  private writer: LineageWriter | undefined
+  /** When the oldest change that is not restorable was applied. This and the next fields use the monotonic clock. */
+  private behindSince: number | undefined
+  private nextRoundAt = -Infinity
+  private nextSnapshotAt = -Infinity
+  private nextRetentionAt = -Infinity
+  /** Set once the member is closing. From then on, only `finish` begins a round. */
+  private closeDeadline: number | undefined
+
+  constructor(parts: ArchiveParts) {
+    const { member, state, signals } = parts
+    this.parts = parts
+    this.alarm = member.alarm(() => this.advance())
+    this.rounds = new Task(parts, 'upload the log', roundEveryMs, this.alarm.soon)
+    this.snapshots = new Task(parts, 'upload a snapshot', 60_000, this.alarm.soon)
+    this.retention = new Task(parts, 'delete expired objects', 0, this.alarm.soon)
+
+    // The engine takes a peer's snapshot first, and the machine usually installs it afterward.
+    signals.opened.on(() => this.entries.restartAfter(member.applied))
+    signals.replaced.on(() => this.stateJumps())
+    signals.ticked.on(() => {
+      if ((member.status.snapshot?.index ?? 0) > member.applied) this.stateJumps()
+    })
+
+    signals.statusChanged.on(this.alarm.soon)
+    state.changed.on(() => {
+      if (!state.allows.calls) this.snapshots.abort()
+      this.alarm.soon()
+    })
+  }
+
+  get status(): ArchiveStatus {
+    const { store, member } = this.parts
+    const lagMs = member.now() - (this.behindSince ?? member.now())
+    return {
+      url: store.url,
+      lineage: currentLineage(this.parts) ?? null,
+      lagSeconds: this.isLeading ? Math.ceil(lagMs) / 1000 : null,
+      problem: this.rounds.problem ?? this.snapshots.problem ?? this.retention.problem ?? null,
+    }
+  }
+
+  get failures(): number {
+    return this.rounds.failures + this.snapshots.failures + this.retention.failures
+  }
+
+  /** Called inside the member, on followers too. */
+  entryEnded(entry: EndedEntry): void {
+    const { machine, member, limits } = this.parts
+    const { commands, stamp } = machine.state
+    const now = member.now()
+    this.entries.add(entry, entry.wasSaved ? undefined : { commands, stamp }, now)
+    this.entries.shrinkTo(this.term === undefined ? limits.followerMemory : limits.leaderMemory)
+    if (this.term === undefined || this.entries.lastChange !== entry.index) return
+
+    this.behindSince ??= now
+    if (this.rounds.running === undefined) this.alarm.at(this.roundDueAt)
+  }
+
+  private stateJumps(): void {
+    this.entries.restartAfter(this.parts.member.status.snapshot?.index ?? 0)
+    this.snapshots.abort()
+  }
+
+  // Scheduling
+
+  /** A state that is not confirmed allows no calls, and no uploads either. */
+  private get isLeading(): boolean {
+    const { member, state } = this.parts
+    return member.status.leading && state.allows.calls
+  }
+
+  private get isAlone(): boolean {
+    return this.parts.member.status.committedMembership.voters.length === 1
+  }
+
+  private get needsRound(): boolean {
+    const { writer } = this
+    if (writer?.head === undefined) return true
+    return this.entries.lastChange > writer.head.index || writer.owesAnnouncement
+  }
+
+  private get roundDueAt(): number {
+    const isSegmentFull = this.entries.bytes >= this.parts.limits.segment
+    const isUrgent = isSegmentFull || this.writer?.owesAnnouncement === true
+    return Math.max(this.rounds.retryAt, isUrgent ? 0 : this.nextRoundAt)
+  }
+
+  private advance(): void {
+    const { member } = this.parts
+    this.noteLeadership()
+    if (this.term === undefined || this.closeDeadline !== undefined || this.rounds.running !== undefined) return
+    if (!this.isLeading) return void this.handOver()
+
+    // A snapshot is attempted only while the store works, which a round has to show after a failure.
+    const retriesSnapshot = this.writer?.needsSnapshot === true && this.snapshots.running === undefined
+    if (!this.needsRound && !retriesSnapshot) return
+
+    const dueAt = this.needsRound ? this.roundDueAt : Math.max(this.rounds.retryAt, this.snapshots.retryAt)
+    if (member.now() < dueAt) this.alarm.at(dueAt)
+    else void this.round()
+  }
+
+  private noteLeadership(): void {
+    const { member } = this.parts
+    if (!this.isLeading) {
+      this.snapshots.abort()
+      this.retention.abort()
+    } else if (this.term !== member.status.term) {
+      // Other leaders may have written meanwhile, so the lineage is listed again.
+      this.abortAll()
+      this.term = member.status.term
+      this.writer = undefined
+      this.behindSince ??= member.now()
+      this.nextRoundAt = -Infinity
+    }
+  }
+
+  /** A leader that has lost its quorum may be the only member that knows which entries are committed. */
+  private async handOver(): Promise<void> {
+    if (this.writer !== undefined && this.needsRound) await this.round()
+    if (this.isLeading || this.closeDeadline !== undefined) return
+
+    this.term = undefined
+    this.writer = undefined
+    this.behindSince = undefined
+    for (const task of this.tasks) task.reset()
+  }
+
+  private get tasks(): readonly Task[] {
+    return [this.rounds, this.snapshots, this.retention]
+  }
+
+  private abortAll(): void {
+    for (const task of this.tasks) task.abort()
+  }
+
+  // Rounds
+
+  /** Waits for the round in progress, or runs one. */
+  private async round(): Promise<void> {
+    return this.rounds.start(async (signal) => {
+      this.nextRoundAt = this.parts.member.now() + roundEveryMs
+      try {
+        await this.uploadLog(signal)
+      } catch (error) {
+        // The store may be full.
+        if (!signal.aborted) await this.startRetentionIfDue()
+        throw error
+      }
+      this.startSnapshotIfDue()
+      void this.startRetentionIfDue()
+    })
+  }
+
+  private async uploadLog(signal: AbortSignal): Promise<void> {
+    const writer = await this.openWriter(signal)
+    if (writer === undefined) return
+
+    if (!writer.canContinue && this.isLeading) await this.skipLog(writer, signal)
+    const cut = await this.cut()
+
+    // The member may have learned of a recovery meanwhile, whose entries belong to another lineage.
+    if (writer.lineage !== currentLineage(this.parts) || this.parts.state.isDoubted) return
+    await writer.append(cut, signal)
+    await writer.announce(signal)
+
+    if (writer !== this.writer || !writer.isRestorable || !writer.canContinue) return
+    const pending = [...this.entries.after(writer.head?.index ?? 0)]
+    this.behindSince = pending.find(({ isChange }) => isChange)?.appliedAt
+  }
+
+  /** Returns undefined if this member no longer leads, and the cluster has no lineage. */
+  private async openWriter(signal: AbortSignal): Promise<LineageWriter | undefined> {
+    const { parts, entries } = this
+    const lineage = currentLineage(parts)
+    if (this.isLeading) {
+      checkArchivable(parts)
+      // A position needs a link, and so an entry. A member that has just started may have none.
+      if (entries.linkAt(parts.member.applied) === undefined)
+        await submit(parts, { type: 'compare', resetsSum: false, isUrgent: false })
+    } else if (lineage === undefined) {
+      return undefined
+    }
+    if (this.writer !== undefined && this.writer.lineage === lineage) return this.writer
+
+    const writer = await openLineage(parts, entries, signal)
+    signal.throwIfAborted()
+    this.writer = writer
+    return writer
+  }
+
+  /** Continues from the newest entry. The log after it is uploaded at once, without waiting for its snapshot. */
+  private async skipLog(writer: LineageWriter, signal: AbortSignal): Promise<void> {
+    const time = await checkedTime(this.parts, signal)
+    if (writer.lineage !== currentLineage(this.parts)) return
+
+    const index = this.parts.member.applied
+    const link = present(this.entries.linkAt(index), 'a leader that uploads has applied an entry')
+    await writer.skipTo({ index, time, link }, signal)
+  }
+
+  /** A linearizable read shows that nothing else was committed before it, which tells how far the archive reaches. */
+  private async cut(): Promise<Cut> {
+    const { member, clock } = this.parts
+    const before = this.isLeading ? clock.estimate() : undefined
+    const reading = before === undefined ? undefined : member.read(() => undefined)
+    const read = reading && (await within(this.parts, quorumWaitMs, reading))
+
+    const isCurrent = read !== undefined && !isError(read)
+    return { index: member.applied, completeAt: isCurrent ? (before ?? 0) : 0, now: clock.checkedNow() ?? Infinity }
+  }
+
+  // Snapshots and retention
+
+  /** With a short `keep`, the usual pauses would make the archive hold much more than that. */
+  private nextTimeFor(activity: keyof typeof pauseMs): number {
+    return this.parts.member.now() + Math.min(pauseMs[activity], this.parts.keepMs / 4)
+  }
+
+  private startSnapshotIfDue(): void {
+    const { writer, entries, parts } = this
+    const now = parts.member.now()
+    if (writer === undefined || !this.isLeading || this.closeDeadline !== undefined) return
+    if (this.snapshots.running !== undefined || now < this.snapshots.retryAt) return
+    if (!writer.needsSnapshot && !(writer.hasOutgrownSnapshot && now >= this.nextSnapshotAt)) return
+
+    this.nextSnapshotAt = this.nextTimeFor('snapshot')
+    void this.snapshots.start(async (signal) => {
+      const storeLogThrough = async (index: Index): Promise<void> => this.storeLogThrough(writer, index, signal)
+      writer.snapshotStored(await uploadSnapshot(parts, { lineage: writer.lineage, entries, storeLogThrough, signal }))
+    })
+  }
+
+  private async storeLogThrough(writer: LineageWriter, index: Index, signal: AbortSignal): Promise<void> {
+    const isStored = (): boolean => (writer.head?.index ?? 0) >= index
+
+    // The round in progress may have made its cut before the snapshot.
+    if (!isStored()) await this.rounds.running
+    if (!isStored() && !signal.aborted) await this.round()
+
+    signal.throwIfAborted()
+    if (!isStored() || writer !== this.writer) throw new Error('the log before it is not uploaded yet')
+  }
+
+  private async startRetentionIfDue(): Promise<void> {
+    const { writer, parts } = this
+    if (writer === undefined || !this.isLeading || this.closeDeadline !== undefined) return
+    if (this.retention.running !== undefined || parts.member.now() < this.nextRetentionAt) return
+
+    this.nextRetentionAt = this.nextTimeFor('retention')
+    await this.retention.start(async (signal) => {
+      const { store, keepMs } = parts
+      const { lineage } = writer
+      const now = await checkedTime(parts, signal)
+      await deleteExpired({
+        store,
+        lineage,
+        keepMs,
+        now,
+        isAlone: this.isAlone,
+        damaged: this.damagedSnapshots,
+        signal,
+      })
+      await this.checkRestorable(writer, signal)
+    })
+  }
+
+  /** Notices if someone has deleted or damaged objects. Without a new snapshot, all further uploads would be useless. */
+  private async checkRestorable(writer: LineageWriter, signal: AbortSignal): Promise<void> {
+    const { store, log } = this.parts
+    const { head, isRestorable, lineage } = writer
+    if (head === undefined || !isRestorable) return
+
+    const { restorable, newestSnapshot } = await survey(store, lineage, signal)
+    const isSnapshotDamaged = this.damagedSnapshots.has(newestSnapshot?.key ?? '')
+    if (!isSnapshotDamaged && (restorable?.index ?? 0) >= head.index) return
+
+    log.error('objects of the archive are missing or damaged: it continues from a new snapshot', { lineage })
+    writer.markBroken()
+    this.behindSince ??= this.parts.member.now()
+  }
+
+  // Closing
+
+  /** Whether `flush` has anything to do. */
+  get hasWork(): boolean {
+    return this.isLeading && (this.isBehind || this.tasks.some(({ running }) => running !== undefined))
+  }
+
+  private get isBehind(): boolean {
+    return this.needsRound || this.writer?.needsSnapshot === true
+  }
+
+  /** Uploads everything now. It gives up at the first failure, or after a few seconds. */
+  async flush(): Promise<void> {
+    const { failures } = this
+    let isOver = false
+
+    const work = async (): Promise<void> => {
+      this.noteLeadership()
+      this.snapshots.retryAt = -Infinity
+      while (!isOver && this.hasWork && this.failures === failures) {
+        if (this.isBehind) await this.round()
+        await Promise.all(this.tasks.map(async ({ running }) => running))
+      }
+    }
+    await this.waitAtClose(closeWaitMs.running, work())
+
+    isOver = true
+    this.abortAll()
+  }
+
+  /**
+   * Stops the member with `stop`, and uploads what it has committed. A snapshot needs the running member, so it comes
+   * first. That delays the handover of leadership, so a cluster waits only for a snapshot that it cannot do without.
+   */
+  async closeAround(stop: () => Promise<void>): Promise<void> {
+    const deadline = this.parts.member.now() + closeWaitMs.running
+    this.noteLeadership()
+    if (this.isAlone || this.writer?.needsSnapshot !== false) await this.flush()
+
+    this.closeDeadline = deadline
+    this.snapshots.abort()
+    this.retention.abort()
+    await this.waitAtClose(closeWaitMs.stopped, this.snapshots.running)
+
+    try {
+      await stop()
+    } finally {
+      await this.finish(deadline)
+    }
+  }
+
+  /** Uploads even the bookkeeping, because a restarted member continues only from an archive that has all of it. */
+  private async finish(deadline: number): Promise<void> {
+    const { member, log, store } = this.parts
+    if (this.term === undefined) return
+
+    let isOver = false
+    const work = async (): Promise<void> => {
+      await this.rounds.running
+      if (!isOver) await this.round()
+    }
+    await this.waitAtClose(Math.max(deadline - member.now(), closeWaitMs.stopped), work())
+    isOver = true
+    this.abortAll()
+
+    if (this.writer?.isRestorable !== true || this.entries.lastChange > (this.writer.head?.index ?? 0))
+      log.warn('this member has closed before the archive had its last changes: the next leader uploads them', {
+        url: store.url,
+        problem: this.status.problem ?? 'the upload took too long',
+      })
+  }
+
+  private async waitAtClose(limitMs: number, work: Promise<void> | undefined): Promise<void> {
+    const release = this.parts.holdProcess?.()
+    try {
+      await within(this.parts, limitMs, Promise.race([work, this.ended.promise]))
+    } finally {
+      release?.()
+    }
+  }
+
+  /** Called when the member has stopped for good. */
+  end(): void {
+    this.term = undefined
+    this.ended.resolve()
+    this.abortAll()
+  }
+}
+
+/** Throws if a restore could not replay this cluster's log. */
+function checkArchivable({ machine: { state } }: ArchiveParts): void {
+  if (!state.rules.archiveLineages)
+    throw new Error('the Synod upgrade is not finalized: upgrade all members, and finalize it if it is held')
+
+  const hasCommands = handlersOf(state.code.machine) !== undefined
+  if (state.version === 0 || (hasCommands && state.execution !== 'leader'))
+    throw new Error("the cluster has not switched to `execution: 'leader'` yet: deploy it on all members")
+}

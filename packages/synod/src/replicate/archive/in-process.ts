@@ -1,0 +1,41 @@
+/**
+ * Connects the archive to a real process.
+ *
+ * @module
+ */
+import { statfsSync } from 'node:fs'
+import type { Replica } from '../replica.ts'
+import { keepMsOf, type ArchiveOptions } from './options.ts'
+import type { ArchiveSettings } from './parts.ts'
+import { openStore } from './stores/open-store.ts'
+
+/** Opens the store without contacting it. Throws if it needs a package or a variable that is missing. */
+export async function openArchive({ url, keep }: ArchiveOptions, dataDirectory: string): Promise<ArchiveSettings> {
+  const freeBytes = (): number => {
+    const { bavail: freeBlocks, bsize: blockBytes } = statfsSync(dataDirectory)
+    return freeBlocks * blockBytes
+  }
+  return { store: await openStore(url), keepMs: keepMsOf(keep), freeBytes, holdProcess }
+}
+
+function holdProcess(): () => void {
+  const timer = setInterval(() => undefined, 60_000)
+  return () => clearInterval(timer)
+}
+
+/**
+ * A lone member lets its process exit without `close`. This uploads the last changes first. It tries once for each
+ * state, so a store that is down cannot keep the process alive.
+ */
+export function flushBeforeExit({ archiver, machine, closed }: Replica): void {
+  if (archiver === undefined) return
+  let flushedCommands: number | undefined
+
+  const flush = (): void => {
+    if (flushedCommands === machine.state.commands || !archiver.hasWork) return
+    flushedCommands = machine.state.commands
+    void archiver.flush()
+  }
+  process.on('beforeExit', flush)
+  void closed.then(() => process.off('beforeExit', flush))
+}

@@ -1,0 +1,75 @@
+/**
+ * Chooses the lineage that a leader writes to. README.md says when a new one begins.
+ *
+ * @module
+ */
+import { generationOf, isError } from '../../core/index.ts'
+import type { Operation } from '../../machine/index.ts'
+import { newLineageName, type Position } from './layout.ts'
+import { LineageWriter, survey } from './lineage-writer.ts'
+import type { ArchiveParts } from './parts.ts'
+import type { RecentEntries } from './recent-entries.ts'
+import { checkedTime } from './waiting.ts'
+
+function originOf({ cluster, member }: ArchiveParts): string {
+  return `${cluster}/${generationOf(member.status.term)}`
+}
+
+/** Undefined if the cluster has no lineage yet, or has recovered from a reverted majority since it got one. */
+export function currentLineage(parts: ArchiveParts): string | undefined {
+  const { archiveLineage } = parts.machine.state
+  return archiveLineage?.origin === originOf(parts) ? archiveLineage.name : undefined
+}
+
+/** Finds where the current lineage ends. Begins a new one if there is none, or if it holds another history. */
+export async function openLineage(
+  parts: ArchiveParts,
+  entries: RecentEntries,
+  signal: AbortSignal,
+): Promise<LineageWriter> {
+  for (;;) {
+    const lineage = currentLineage(parts)
+    if (lineage === undefined) {
+      await beginLineage(parts, parts.machine.state.archiveLineage?.name, signal)
+      continue
+    }
+
+    const found = await survey(parts.store, lineage, signal)
+    if (found.head === undefined || (await isOwnHistory(parts, entries, found.head)))
+      return new LineageWriter(parts, entries, lineage, found)
+
+    parts.log.warn(
+      'the archive has entries that this cluster lacks, so its data directories are copies: it begins a new lineage, ' +
+        'and leaves the old one as it is',
+      { lineage },
+    )
+    await beginLineage(parts, lineage, signal)
+  }
+}
+
+async function beginLineage(parts: ArchiveParts, replaces: string | undefined, signal: AbortSignal): Promise<void> {
+  const name = newLineageName(await checkedTime(parts, signal), parts.host.seed())
+  await submit(parts, { type: 'beginLineage', lineage: { name, origin: originOf(parts) }, replaces })
+
+  // Another leader's name may have come first.
+  if (currentLineage(parts) === name)
+    parts.log.info('the archive begins a lineage', { url: parts.store.url, lineage: name })
+}
+
+async function isOwnHistory({ member }: ArchiveParts, entries: RecentEntries, head: Position): Promise<boolean> {
+  // This member may only be lagging. After a linearizable read, it has every entry that a leader can have uploaded.
+  if (head.index > member.applied) {
+    const read = await member.read(() => undefined)
+    if (isError(read)) throw read
+  }
+  if (head.index > member.applied) return false
+
+  const link = entries.linkAt(head.index)
+  return link === undefined || link === head.link
+}
+
+/** Proposes an operation, and throws if that fails. */
+export async function submit({ member }: ArchiveParts, operation: Operation): Promise<void> {
+  const outcome = await member.submit(operation)
+  if (isError(outcome)) throw outcome
+}

@@ -1,0 +1,82 @@
+/**
+ * The option `archive`.
+ *
+ * @module
+ */
+import { anObject, aString, checkOptions, checkValue, messageOf, type Rule, type Rules } from '../../core/index.ts'
+import { handlersOf } from '../../machine/index.ts'
+import { parseStoreUrl } from './stores/store-url.ts'
+
+/** Where the cluster's history is archived, and for how long. Give all members the same. */
+export interface ArchiveOptions {
+  /** `s3://BUCKET/PREFIX`, or `file:///DIRECTORY` for a directory that all members share. */
+  readonly url: string
+  /**
+   * How far back a restore can go: a number with the unit `s`, `m`, `h` or `d`, or milliseconds. `Infinity` deletes
+   * nothing. Default: `'7d'`.
+   */
+  readonly keep?: string | number | undefined
+}
+
+const unitMs: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+/** A smaller number was probably meant as days, and would delete nearly everything. */
+const keepMsMin = 1000
+
+/** Returns NaN if the text is not a duration. */
+export function keepMsOf(keep: string | number = '7d'): number {
+  if (typeof keep === 'number') return keep
+
+  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)([smhd])$/.exec(keep) ?? []
+  return Number(amount) * (unitMs[unit] ?? Number.NaN)
+}
+
+const aDuration: Rule = {
+  expected: "a duration of at least one second, such as '7d', '12h' or '30m', or a number of milliseconds",
+  accepts: (value) => (typeof value === 'string' || typeof value === 'number') && keepMsOf(value) >= keepMsMin,
+}
+
+const rules: Rules<ArchiveOptions> = { url: aString, keep: aDuration }
+
+const fromEnvironment = 'set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL instead'
+const advice = {
+  retention: 'use `keep`',
+  credentials: fromEnvironment,
+  accessKeyId: fromEnvironment,
+  secretAccessKey: fromEnvironment,
+  endpoint: fromEnvironment,
+  region: fromEnvironment,
+}
+
+/** Throws a `TypeError` that says what to change. */
+export function checkArchive(archive: ArchiveOptions, machine: object, isByzantine: boolean): void {
+  // The usual message would quote the text, which may contain a password.
+  if (typeof archive === 'string') throw new TypeError("archive must be an object, such as { url: 's3://bucket/shop' }")
+  checkValue('archive', archive, anObject)
+  checkOptions('archive', archive, rules, advice)
+  checkUrl(archive.url)
+
+  if (isByzantine)
+    throw new TypeError(
+      'archive: with pbft, the member that uploads may be faulty: remove the option, and take backups instead',
+    )
+  if (handlersOf(machine)?.runsOnLeader !== true && !isLibsqlMachine(machine))
+    throw new TypeError(
+      "archive: the machine must come from `sqlite` or `collections`, with `execution: 'leader'`. Otherwise a restore " +
+        'would need the code of every past command: set that option, or take backups instead',
+    )
+}
+
+function checkUrl(url: string | undefined): void {
+  if (url === undefined) throw new TypeError("archive needs `url`, such as 's3://bucket/shop' or 'file:///mnt/archive'")
+
+  try {
+    parseStoreUrl(url)
+  } catch (cause) {
+    throw new TypeError(`archive.url: ${messageOf(cause)}`, { cause })
+  }
+}
+
+/** The machine of `synod/libsql` has no commands, so its log holds nothing but writes. */
+function isLibsqlMachine(machine: { readonly kindOf?: (version: number) => string }): boolean {
+  return machine.kindOf?.(1) === 'libsql'
+}
