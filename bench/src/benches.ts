@@ -72,6 +72,10 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'inserts per second and latency of connect(), against callers inside the leader',
     run: async (options) => (await import('./replicate/connect.ts')).main(options),
   },
+  secret: {
+    about: 'inserts per second of a cluster with a secret, against one with certificates',
+    run: async (options) => (await import('./replicate/secret.ts')).main(options),
+  },
   signing: {
     about: 'commands per second and latency of a PBFT client with signing, against one that trusts a member',
     run: async (options) => (await import('./replicate/signing.ts')).main(options),

@@ -8,7 +8,8 @@ export interface MemberSettings {
   readonly node: string
   readonly data: string
   readonly members: Readonly<Record<string, string>>
-  readonly clients: { readonly listen: string }
+  readonly clients: { readonly listen: string; readonly secret?: string }
+  readonly secret?: string
   readonly tls?: ReplicateTls
 }
 
