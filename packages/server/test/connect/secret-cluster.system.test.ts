@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { connect, replicate, type Logger } from 'synod'
+import { connect, repairFromPeers, replicate, type Logger } from 'synod'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { TestAuthority } from '../fixtures/certificates.ts'
 import { machine } from '../fixtures/ledger.ts'
@@ -88,6 +88,20 @@ test('a member joins with a list of which the cluster knows only the second secr
   const b = await start(cluster, 'b', 'ab', { secret: [newSecret, oldSecret], join: true })
 
   expect(await b.member.queries.all()).toEqual(['entry'])
+})
+
+test('a repair asks the other members with the secret', async () => {
+  const cluster = await Cluster.withPortsFor(3)
+  const startOne = async (node: string) => start(cluster, node, 'abc', { secret: oldSecret })
+  const [a, , c] = await Promise.all([startOne('a'), startOne('b'), startOne('c')])
+  await a.member.commands.add('entry')
+  await c.member.close()
+  const { data, members } = cluster.options('c', ['a', 'b', 'c'])
+  const options = { node: 'c', data, members, machine }
+
+  await expect(repairFromPeers(options)).rejects.toThrow('it requires TLS')
+  await expect(repairFromPeers({ ...options, secret: newSecret })).rejects.toThrow('it has a different secret')
+  await expect(repairFromPeers({ ...options, secret: oldSecret })).resolves.toContain('before-repair-1')
 })
 
 test.each(['a', 'ab'])('the members "%s" can restart with a secret after running without TLS', async (among) => {
