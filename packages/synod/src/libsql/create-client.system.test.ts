@@ -1,5 +1,6 @@
 import { createServer, Server } from 'node:net'
 import { join } from 'node:path'
+import { inspect } from 'node:util'
 import type { Client as LocalClient } from '@libsql/client'
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { clusterOf, column, open, runScript } from '../../test/fixtures/libsql/members.ts'
@@ -29,6 +30,19 @@ test('calls that are made during the start run in their order, and a lone member
   await expect(other.execute('SELECT v FROM t')).rejects.toThrow('no such table')
   expect(listen).not.toHaveBeenCalled()
   await expect((await client.member).addMember('b', '127.0.0.1:7002')).rejects.toThrow('no peer can reach it')
+})
+
+test('a lone member can restart with a secret, which printing its client does not show', async () => {
+  const data = folder()
+  const secret = 's'.repeat(32)
+  const before = open({ data })
+  await before.executeMultiple(`${createTable}; INSERT INTO t VALUES (1)`)
+  before.close()
+
+  const client = open({ data, secret })
+
+  expect(await column(client, 'SELECT v FROM t')).toEqual([1])
+  expect(inspect([client, await client.member], { depth: Infinity, showHidden: true })).not.toContain(secret)
 })
 
 test('a script that never calls close exits, but not before its calls have ended', async () => {
