@@ -19,7 +19,8 @@ export function chromiumOptions(): { executablePath: string; args: string[] } {
   return { executablePath, args: ['--disable-gpu', '--disable-software-rasterizer'] }
 }
 
-function findProgram(name: string): string | undefined {
+/** Returns the path of a program on the PATH. */
+export function findProgram(name: string): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter)
   return folders.map((folder) => join(folder, name)).find((file) => existsSync(file))
 }

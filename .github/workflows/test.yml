@@ -51,7 +51,7 @@ jobs:
         with:
           go-version-file: packages/server/interop/go/go.mod
           cache-dependency-path: packages/server/interop/go/go.sum
-      - if: matrix.job == 'deployment' || matrix.job == 'chart'
+      - if: matrix.job == 'system' || matrix.job == 'deployment' || matrix.job == 'chart'
         uses: mamba-org/setup-micromamba@v2
       - run: .ci/run ${{ matrix.job }}
 

@@ -213,7 +213,7 @@ export class FileStore implements ArchiveStore {
         if (mayHavePrefix && mayBeAfter) yield* this.walk(path, prefix, after, run)
       } else if (path.startsWith(prefix) && path > after) {
         const file = await run(() => unlessMissing(stat(join(this.root, path))))
-        if (file !== undefined) yield { key: path, size: file.size }
+        if (file !== undefined) yield { key: path, size: file.size, modifiedAt: file.mtimeMs }
       }
     }
   }

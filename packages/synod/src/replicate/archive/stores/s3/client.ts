@@ -38,9 +38,12 @@ export interface S3Response extends HttpResponse {
 
 /** Times in milliseconds. */
 export interface S3Timing {
+  /** A request fails if no byte is sent or received for this long. */
   readonly stallTimeout: number
   /** The longest wait before the first retry. It doubles with each further one. */
   readonly firstBackoff: number
+  /** How long a failed upload waits for the server to discard its parts. */
+  readonly discardTimeout: number
 }
 
 export interface S3ClientOptions {
@@ -58,6 +61,7 @@ const maxAttempts = 4
 const toleratedSkew = 60_000
 
 export class S3Client {
+  readonly timing: S3Timing
   private readonly options: S3ClientOptions
   private readonly bucketUrl: string
   private readonly region: string
@@ -66,6 +70,7 @@ export class S3Client {
 
   /** Throws a `StoreError` if the environment lacks a setting. */
   constructor(options: S3ClientOptions) {
+    this.timing = options.timing
     this.options = options
     this.bucketUrl = bucketUrlFrom(options.environment, options.bucket)
     this.region = regionFrom(options.environment)
@@ -86,7 +91,7 @@ export class S3Client {
           throw this.failure(request.action, printable(outcome.reason, credentials))
         }
 
-        const backoff = this.options.timing.firstBackoff * 2 ** (attempt - 1)
+        const backoff = this.timing.firstBackoff * 2 ** (attempt - 1)
         await sleep(Math.random() * backoff, undefined, { signal: request.signal })
       }
     } catch (error) {
@@ -117,7 +122,7 @@ export class S3Client {
 
     let response: HttpResponse
     try {
-      response = await sendHttp({ method, url, headers, body, signal, stallTimeout: this.options.timing.stallTimeout })
+      response = await sendHttp({ method, url, headers, body, signal, stallTimeout: this.timing.stallTimeout })
     } catch (error) {
       const reason = `the request to ${new URL(url).origin} failed: ${systemFailure(error).message}`
       return { reason, isTransient: true }
@@ -126,7 +131,10 @@ export class S3Client {
     return this.interpret(request, response)
   }
 
-  private interpret({ method, path, expects, tolerates }: S3Request, response: HttpResponse): S3Response | Refusal {
+  private interpret(
+    { method, path, expects, tolerates = [] }: S3Request,
+    response: HttpResponse,
+  ): S3Response | Refusal {
     const isSuccess = response.status >= 200 && response.status < 300
     const isData = isSuccess && method === 'GET' && path !== ''
     const xml = isData ? '' : Buffer.concat(response.chunks).toString()
@@ -134,7 +142,7 @@ export class S3Client {
     // S3 sends the status 200 before it has completed a multipart upload, so an error may follow in the body.
     if (!isSuccess || elementsOf(xml, 'Error').length > 0) {
       const refusal = refusalOf(response, xml)
-      if (refusal.code !== undefined && tolerates?.includes(refusal.code)) {
+      if (refusal.code !== undefined && tolerates.includes(refusal.code)) {
         return { ...response, xml, errorCode: refusal.code }
       }
       return this.correctClock(response) ? { ...refusal, isTransient: true } : refusal

@@ -52,12 +52,13 @@ export function refusalOf({ status, headers }: HttpResponse, xml: string): Refus
     return { reason: `the server responded with status ${status}${advice}`, isTransient }
   }
 
-  const message = textOf(xml, 'Message')?.replace(/\.$/, '')
+  const message = textOf(xml, 'Message')?.replace(/\.$/, '') ?? ''
   const region = headers['x-amz-bucket-region'] ?? textOf(xml, 'Region')
   const usualAdvice = adviceByCode.get(code)
-  const advice = usualAdvice === checkRegion && region ? `Set AWS_REGION to ${String(region)}` : usualAdvice
+  const advice =
+    usualAdvice === checkRegion && region !== undefined ? `Set AWS_REGION to ${String(region)}` : usualAdvice
 
-  const summary = `the server responded with ${code} (status ${status})${message ? `: ${message}` : ''}`
+  const summary = `the server responded with ${code} (status ${status})${message === '' ? '' : `: ${message}`}`
   return { code, reason: advice === undefined ? summary : `${summary}. ${advice}`, isTransient }
 }
 

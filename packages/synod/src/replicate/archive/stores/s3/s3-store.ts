@@ -17,7 +17,7 @@ import { elementsOf, textOf } from './xml.ts'
 /** An object is read in ranges of this size. A broken connection repeats only one, and a slow reader holds none open. */
 const rangeBytes = 4 * 1024 * 1024
 
-const defaultTiming: S3Timing = { stallTimeout: 20_000, firstBackoff: 200 }
+const defaultTiming: S3Timing = { stallTimeout: 20_000, firstBackoff: 200, discardTimeout: 3000 }
 
 /** Opens a store without contacting it. `prefix` is empty, or ends with a slash. */
 export async function openS3Store(
@@ -97,8 +97,8 @@ class S3Store implements ArchiveStore {
 
       // A page may be short or empty even if more follow.
       if (textOf(xml, 'IsTruncated') === 'false') return
-      const token = textOf(xml, 'NextContinuationToken')
-      if (!token || token === position['continuation-token']) {
+      const token = textOf(xml, 'NextContinuationToken') ?? ''
+      if (token === '' || token === position['continuation-token']) {
         throw this.client.failure(action, 'the server did not name the next page. It must support ListObjectsV2')
       }
       position = { 'continuation-token': token }
@@ -120,7 +120,10 @@ class S3Store implements ArchiveStore {
       }
 
       const key = path.slice(this.root.length)
-      return isKey(key) ? { key, size } : []
+      if (!isKey(key)) return []
+
+      const modifiedAt = Date.parse(textOf(contents, 'LastModified') ?? '')
+      return Number.isNaN(modifiedAt) ? { key, size } : { key, size, modifiedAt }
     })
   }
 }

@@ -22,6 +22,7 @@ export async function loadSigner(): Promise<Sign> {
   let library
   try {
     // A bundler must not fail if the package is absent. For esbuild the `try` says so, and for webpack the comment.
+    // oxlint-disable-next-line no-restricted-imports -- an optional peer dependency
     library = await import(/* webpackIgnore: true */ 'aws4fetch')
   } catch (error) {
     const message = 'an archive on S3 needs the package aws4fetch. Install it with `npm install aws4fetch`'

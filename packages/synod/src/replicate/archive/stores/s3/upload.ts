@@ -17,9 +17,6 @@ interface Part {
 
 const mebibyte = 1024 * 1024
 
-/** How many milliseconds a failed upload waits for the server to discard its parts. */
-const discardTimeout = 3000
-
 export async function upload(client: S3Client, target: Target, body: ObjectBody): Promise<void> {
   let uploadId: string | undefined
   const etags: string[] = []
@@ -65,7 +62,7 @@ async function complete(client: S3Client, target: Target, uploadId: string, etag
 
 /** It has a signal of its own, because that of the upload may be the reason for discarding it. */
 async function discard(client: S3Client, target: Target, uploadId: string): Promise<void> {
-  const signal = AbortSignal.timeout(discardTimeout)
+  const signal = AbortSignal.timeout(client.timing.discardTimeout)
   await client.send({ ...target, method: 'DELETE', query: { uploadId }, tolerates: ['NoSuchUpload'], signal })
 }
 
