@@ -1,6 +1,7 @@
 import { printable } from 'synod/internal/core'
 import type { KeyValue } from 'synod/internal/store'
 import { hexadecimal } from '../base/identity.ts'
+import { displayWidth } from './display-width.ts'
 import { asText } from './key-text.ts'
 
 // What commands print. Text may come from a cluster or a file, so it passes through `printable`, which replaces control
@@ -75,15 +76,20 @@ export function named(name: string, bytes: Uint8Array): object {
   return text === undefined ? { [`${name}Base64`]: Buffer.from(bytes).toString('base64') } : { [name]: text }
 }
 
+/** A cell with more characters does not widen its column, because every other row would be padded to its length. */
+const alignedLengthMax = 200
+
 /** Columns as wide as their widest cell, two spaces apart. Control characters in cells are escaped. */
 export function table(cells: readonly (readonly string[])[]): string {
   const rows = cells.map((row) => row.map((cell) => printable(cell)))
+  const widthOf = (cell: string): number => (cell.length > alignedLengthMax ? 0 : displayWidth(cell))
   const widths: number[] = []
   for (const row of rows) {
-    for (const [column, cell] of row.entries()) widths[column] = Math.max(widths[column] ?? 0, cell.length)
+    for (const [column, cell] of row.entries()) widths[column] = Math.max(widths[column] ?? 0, widthOf(cell))
   }
 
-  const padded = (cell: string, column: number): string => cell.padEnd(widths[column] ?? 0)
+  const padded = (cell: string, column: number): string =>
+    cell.length > alignedLengthMax ? cell : cell + ' '.repeat((widths[column] ?? 0) - widthOf(cell))
   const lines = rows.map((row) => row.map(padded).join('  ').trimEnd())
   return lines.join('\n')
 }

@@ -74,6 +74,7 @@ export type { TimedRow } from './system/row-text.ts'
 export { attemptsOfOthers, commandNameIn, errorOfFailed, isAttemptedBy } from './system/timer-tables.ts'
 
 // Commands that run on the leader alone
+export { operatorCommandName, operatorCommandText } from './runs/operator-command.ts'
 export type { OpenChange, RunMaker, Speculation } from './runs/speculation.ts'
 export type { LockTicket } from './runs/write-lock.ts'
 export type { ChangeInputs, Draft, InteractiveChange } from './runs/write-recorder.ts'

@@ -409,12 +409,17 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     return this.backups.add(this.openSnapshot(overrides, scratch))
   }
 
+  /** Writes the applied state to the storage's files, if it has any. */
+  saveNow(): void {
+    // Just after a restart, this process has applied nothing yet, and the files have the higher index.
+    this.stored?.save(Math.max(this.appliedIndex, this.stored.index))
+  }
+
   /** Both arguments are only for a backup. `backupOverrides` replaces fields of the head. */
   private openSnapshot(backupOverrides?: Partial<Head>, scratch?: string): SnapshotSource {
     const { state } = this
-    // A storage with files takes a snapshot only directly after a save. Just after a restart, this process has applied
-    // nothing yet, and the files have the higher index.
-    this.stored?.save(Math.max(this.appliedIndex, this.stored.index))
+    // A storage with files takes a snapshot only directly after a save.
+    this.saveNow()
     assert(!this.hasHalted, 'a machine that has halted takes no snapshot')
     this.beforeWritingState()
 

@@ -3,6 +3,7 @@ import { assert, type Logger, type SnapshotSink, type SnapshotSource } from '../
 import { standaloneRules, StorageFailure } from '../machine/index.ts'
 import type { DigestSource, Draft, ExtraSums, ExtraSumsKeeper, RulesInForce } from '../machine/index.ts'
 import type { StorageFiles, StorageOptions, StorageProgress } from '../machine/index.ts'
+import type { QueryRequest, QueryResult, SqlAccess } from '../replicate/admin/sql-access.ts'
 import type { BaseConnection } from './base-connection.ts'
 import { emptyBookmark, readBookmark, writeBookmark } from './bookmark.ts'
 import { readRecords, replaceRecords, writeRecords } from './records.ts'
@@ -13,6 +14,7 @@ import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
 import { checkNotEdited, fingerprintOf } from './migrations.ts'
 import { failureOf, orFail } from './node-sqlite.ts'
+import { queryInChildProcess } from './operator/query.ts'
 import { RunningSum } from './checksums/running-sum.ts'
 
 /** Creates the connection to a medium's current database. */
@@ -39,7 +41,7 @@ type OpenConnection<Connection> = (medium: Medium, rules: RulesInForce) => Conne
  *
  * The last two together are the _extra sums_.
  */
-export abstract class BaseStorage<Connection extends BaseConnection> implements ExtraSumsKeeper {
+export abstract class BaseStorage<Connection extends BaseConnection> implements ExtraSumsKeeper, SqlAccess {
   protected abstract readonly oldestVersion: number
   /** The operations on the database's file. Undefined in a simulation, whose database is in memory. */
   readonly files: StorageFiles | undefined
@@ -159,6 +161,18 @@ export abstract class BaseStorage<Connection extends BaseConnection> implements 
   /** Reconnects if the medium has opened its database again. */
   private reconnectIfReopened(): void {
     if (this.sharedConnection.db !== this.medium.db) this.sharedConnection = this.connect()
+  }
+
+  async querySaved(request: QueryRequest, signal: AbortSignal): Promise<QueryResult> {
+    const { medium } = this
+    assert(medium instanceof FileMedium, 'a simulated member has no administrator')
+
+    const { db } = medium
+    const result = await queryInChildProcess(medium.path, request, signal)
+
+    // The query may have opened the old database together with the WAL of the new one.
+    if (medium.db !== db) throw new Error("the member's database was replaced during the query: try again")
+    return result
   }
 
   // Changes

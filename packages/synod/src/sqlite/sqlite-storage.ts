@@ -2,6 +2,7 @@ import { assert, present } from '../core/index.ts'
 import { checkSynchronous, checkValue } from '../machine/index.ts'
 import type { CommandContext, DatabaseStorage, Storage, StorageOptions } from '../machine/index.ts'
 import type { RecordingStorage, WriteRecorder, Writes } from '../machine/index.ts'
+import type { WriteRequest } from '../replicate/admin/sql-access.ts'
 import { BaseStorage } from './base-storage.ts'
 import { Connection } from './connection.ts'
 import type { Database, ReadonlyDatabase } from './database.ts'
@@ -11,6 +12,7 @@ import { refusalAmongDialects } from './statements/dialect.ts'
 import type { Inputs } from './statements/functions.ts'
 import { fingerprintOf, initialInputs, previewOf, runMigrations } from './migrations.ts'
 import { checkWritesUsed, forgetWritesOnError, ormChecksOf, runningCommand, type OrmChecks } from './orm-checks.ts'
+import { runScript } from './operator/write-script.ts'
 import { pendingColumnsOf } from './pending-columns.ts'
 import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
 import { totalOf } from './checksums/change-checksum.ts'
@@ -28,6 +30,7 @@ export class SqliteStorage<Command, Result, Effect>
   readonly writeRecorder: WriteRecorder = {
     openDraft: () => this.openDraft(),
     record: (command, context, writes) => this.record(command, context, writes),
+    recordSql: (request, context, writes) => this.recordSql(request as WriteRequest, context, writes),
     replay: (writes, inputs) => this.replay(writes, inputs),
     rowSum: () => totalOf(this.connection.checksum),
   }
@@ -246,12 +249,30 @@ export class SqliteStorage<Command, Result, Effect>
 
   /** Applies a command, and adds the statements with which it writes to `writes`. */
   private record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown {
+    return this.recorded(context, writes, (counted) => this.apply(command as Command, counted))
+  }
+
+  /** Like `record`, for an operator's statements. The rules for a command's SQL apply to them too. */
+  private recordSql(request: WriteRequest, context: CommandContext<unknown>, writes: Writes): unknown {
+    const execute = (sql: string): number => this.writer.prepare(sql).run().changes
+    const finish = (): void => void writes.textIfFitsWith([])
+
+    return this.recorded(context, writes, (counted) =>
+      this.asCommand(counted, () => runScript(request, { execute, finish })),
+    )
+  }
+
+  private recorded(
+    context: CommandContext<unknown>,
+    writes: Writes,
+    work: (context: CommandContext<unknown>) => unknown,
+  ): unknown {
     // The random numbers are counted, so that a replay can skip those that were drawn outside the recorded statements.
     const inputs = new CountedInputs(context)
 
     this.recording = new Recording(writes, inputs)
     try {
-      return this.apply(command as Command, { ...context, random: inputs.random })
+      return work({ ...context, random: inputs.random })
     } finally {
       this.recording = undefined
     }

@@ -60,6 +60,21 @@ test("with a secret, only the members' secret administers the cluster", async ()
   expect(await cluster.run('status')).toMatchObject(failure(1, 'the member requires TLS and a secret'))
 })
 
+test("the clients' secret can neither read nor change the data", async () => {
+  const cluster = await clusterWithSecrets()
+  const asClient = `--secret-file=${cluster.path('secret', clientSecret)}`
+
+  for (const args of [
+    ['sql', 'SELECT 1'],
+    ['sql', '--write', 'DELETE FROM t'],
+    ['get'],
+    ['export', cluster.path('db')],
+  ])
+    expect(await cluster.run(...args, asClient)).toMatchObject(
+      failure(1, "administration requires the members' secret"),
+    )
+})
+
 test("the environment can hold either secret, and the members' takes precedence", async () => {
   const cluster = await clusterWithSecrets()
 

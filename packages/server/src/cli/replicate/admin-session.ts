@@ -1,6 +1,7 @@
 // Connects the `synod replicate` commands to the members of a program that uses the library's `replicate()`.
 
 import { Rejected, Unknown } from 'synod/internal/core'
+import type { FileImport } from 'synod/internal/libsql/admin'
 import { connectAdmin, type AdminConnection } from 'synod/internal/replicate/admin'
 import { parseAddresses } from '../../config/addresses.ts'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
@@ -84,8 +85,15 @@ export function isReady({ status }: AdminConnection): boolean {
   return status.problem === undefined
 }
 
+/** The credentials among the flags, as the options of a member. */
+export function credentialsOf(options: ClientTlsOptions & SecretOptions): Pick<FileImport['config'], 'tls' | 'secret'> {
+  const tls = tlsOf(options)
+  const secret = secretsOf(options, tls !== undefined)
+  return secret === undefined ? { tls } : { secret }
+}
+
 /** The contents of the TLS files, or undefined if none are given. */
-function tlsOf(options: AdminOptions): Record<'ca' | 'cert' | 'key', string> | undefined {
+function tlsOf(options: ClientTlsOptions): Record<'ca' | 'cert' | 'key', string> | undefined {
   const tls = clientTlsOf(options)
   if (tls === undefined) return undefined
   const { ca, cert, key } = tls

@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import type { Setting } from '../../config/options.ts'
 import { addCommand, type Done } from '../../terminal/add-command.ts'
 import type { AdminOptions } from './admin-session.ts'
+import { addDataCommands } from './data-program.ts'
 import type * as Commands from './replicate-commands.ts'
 import type * as TimerCommands from './timer-commands.ts'
 
@@ -54,6 +55,7 @@ export function addReplicateCommands(program: Command, done: Done): void {
     .description('Operate the cluster of a program that uses replicate().')
     .exitOverride()
   addClusterCommands(group, done)
+  addDataCommands(group, commonSettings, done)
   addTimerCommands(group, done)
 }
 

@@ -3,37 +3,13 @@
  *
  * @module
  */
-import { leadingTokensOf, withoutByteOrderMark } from '../../sqlite/statements/sql-tokens.ts'
+import { splitStatements } from '../../sqlite/statements/split-statements.ts'
 import { beginsTransaction, TransactionExtent } from './control.ts'
 import { type Statement, statementWithoutValues } from './statement.ts'
 
-const triggerStart = /^(?:EXPLAIN (?:QUERY PLAN )?)?CREATE (?:TEMP |TEMPORARY )?TRIGGER /
-
 export function splitScript(script: string): Statement[] {
   if (typeof script !== 'string') throw new TypeError('a script must be a string')
-
-  const statements: Statement[] = []
-  let rest = withoutByteOrderMark(script)
-  for (;;) {
-    const { tokens, start, length } = leadingTokensOf(rest)
-    if (tokens.length === 0) return statements
-
-    const isTrigger = triggerStart.test(tokens.slice(0, 7).join(' '))
-    const end = isTrigger ? endOfTrigger(rest, length) : length
-    statements.push(statementWithoutValues(rest.slice(start, end)))
-    rest = rest.slice(end)
-  }
-}
-
-/** A trigger's body has semicolons of its own. Its `END` follows one of them, which the `END` of a `CASE` never does. */
-function endOfTrigger(sql: string, afterFirstSemicolon: number): number {
-  let end = afterFirstSemicolon
-  while (end < sql.length) {
-    const { tokens, length } = leadingTokensOf(sql.slice(end))
-    end += length
-    if (tokens[0] === 'END') break
-  }
-  return end
+  return splitStatements(script).map((sql) => statementWithoutValues(sql))
 }
 
 /** Consecutive statements of a script. */

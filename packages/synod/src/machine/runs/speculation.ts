@@ -31,6 +31,7 @@ import { sumOfTimer } from '../system/timer-tables.ts'
 import { thrownOf } from '../values/thrown.ts'
 import { randomOf, Transaction } from '../apply/transaction.ts'
 import { decodeValue, encodeValue } from '../values/values.ts'
+import { operatorInputIn } from './operator-command.ts'
 import { rowSumChangeSince } from './write-recorder.ts'
 import type { ChangeInputs, Draft, InteractiveChange, WriteRecorder } from './write-recorder.ts'
 import { Writes } from './writes.ts'
@@ -216,7 +217,8 @@ export class Speculation {
   private runCommand(subject: RunOperation['subject'], text: string, requests: Requests | undefined): RunOperation {
     const { state, recorder } = this
     const stamp = this.nextStamp()
-    const command = decodeValue(text)
+    const operatorInput = operatorInputIn(text)
+    const command = operatorInput ?? decodeValue(text)
 
     // The command has no log index yet.
     const index = 0
@@ -230,7 +232,11 @@ export class Speculation {
     try {
       const writes = new Writes()
       const rowSumBefore = recorder.rowSum()
-      const answer = recorder.record(command, transaction.contextFor(stamp), writes)
+      const context = transaction.contextFor(stamp)
+      const answer =
+        operatorInput !== undefined && recorder.recordSql !== undefined
+          ? recorder.recordSql(command, context, writes)
+          : recorder.record(command, context, writes)
 
       const rowSumChange = state.rules.checkedRuns ? rowSumChangeSince(rowSumBefore, recorder) : undefined
       changes = changesOf(transaction, answer, writes, rowSumChange)

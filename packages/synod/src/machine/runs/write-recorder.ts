@@ -48,6 +48,8 @@ export interface WriteRecorder {
   readonly beginChange?: ((inputs: ChangeInputs, writes: Writes) => InteractiveChange) | undefined
   /** Like `Storage.apply`, but also adds the command's writes to `writes`. */
   record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown
+  /** Like `record`, for the input of an operator's command. Undefined if the storage cannot run SQL. */
+  readonly recordSql?: ((input: unknown, context: CommandContext<unknown>, writes: Writes) => unknown) | undefined
   /**
    * Repeats recorded writes. As with `Storage.apply`, the caller then commits them or rolls them back. `inputs` has the
    * time that the command saw, and a generator that repeats its random numbers. Throws if a write has another outcome

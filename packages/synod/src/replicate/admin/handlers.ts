@@ -3,14 +3,16 @@ import type { AdminHandlers } from '../clients/serving/service.ts'
 import type { Replica } from '../replica.ts'
 import type { Replicated } from '../replicated.ts'
 import { clusterStatus } from './cluster-status.ts'
+import { listTables, readRows } from './collection-rows.ts'
 import { changeTimers, listedTimers } from './failed-timers.ts'
+import { querySql, writeSql } from './operator-sql.ts'
 import { OutgoingBackup } from './outgoing-backup.ts'
+import { fieldsOf, positiveField, stringField, type Fields } from './request-fields.ts'
 
 type Operations = Pick<
   Replicated<unknown, never, unknown>,
   'addMember' | 'promoteMember' | 'removeMember' | 'finalizeUpgrade' | 'backup'
 >
-type Fields = Readonly<Record<string, unknown>>
 
 /**
  * The member's side of `synod replicate`: one handler for each request that an administrator can send to the client
@@ -26,7 +28,7 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
    */
   function changeHandler(description: string, perform: (fields: Fields) => Promise<unknown>) {
     return async (input: unknown): Promise<unknown> => {
-      const fields: Fields = typeof input === 'object' ? { ...input } : {}
+      const fields = fieldsOf(input)
       // The name is not validated yet, so only its beginning is logged.
       const details = typeof fields['name'] === 'string' ? { name: fields['name'].slice(0, 200) } : {}
       log.info(`an administrator asks to ${description}`, details)
@@ -47,6 +49,7 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
   }
 
   return {
+    ...dataHandlers(replica),
     status: () => clusterStatus(replica),
     add: changeHandler('add a member', async (fields) =>
       member.addMember(stringField(fields, 'name'), stringField(fields, 'address'), {
@@ -67,8 +70,31 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
   }
 }
 
-function stringField(fields: Fields, name: string): string {
-  const value = fields[name]
-  if (typeof value !== 'string') throw new TypeError(`${name} must be a string`)
-  return value
+/** The handlers of `synod replicate sql` and `get`. The log never gets the SQL, which may contain the users' data. */
+function dataHandlers(replica: Replica): AdminHandlers {
+  return {
+    query: async (input, signal) => {
+      const fields = fieldsOf(input)
+      const limits = { limit: positiveField(fields, 'limit'), timeLimit: positiveField(fields, 'timeLimit') }
+      return querySql(replica, { sql: stringField(fields, 'sql'), ...limits }, signal)
+    },
+    write: async (input) => {
+      const fields = fieldsOf(input)
+      const request = { sql: stringField(fields, 'sql'), isDryRun: fields['isDryRun'] !== false }
+
+      const result = await writeSql(replica, request)
+      if (!request.isDryRun) replica.parts.log.info('an administrator has changed the database', { ...result })
+      return result
+    },
+    tables: async () => listTables(replica),
+    rows: async (input) => {
+      // The table itself checks the keys.
+      const fields = fieldsOf(input)
+      return readRows(replica, {
+        ...fields,
+        table: stringField(fields, 'table'),
+        limit: positiveField(fields, 'limit'),
+      })
+    },
+  }
 }

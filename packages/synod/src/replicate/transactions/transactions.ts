@@ -17,6 +17,9 @@ export interface TransactionsOptions {
 /** How long `drain` waits. */
 const drainMs = 3000
 
+/** Finds a member's transactions, for an operator's writes. */
+export const transactionsOf: WeakMap<Replica, Pick<TransactionSource<unknown, unknown>, 'write'>> = new WeakMap()
+
 /** The entry point to one member's transactions. A member has at most one of these. */
 export class Transactions<State, Change> implements TransactionSource<State, Change> {
   private readonly handle: Pick<Replicated<State, never, unknown>, 'read'>
@@ -39,6 +42,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     this.handle = replicated
     this.replica = replica
     this.options = options
+    transactionsOf.set(replica, this)
 
     const scheduler = new Scheduler({
       member,

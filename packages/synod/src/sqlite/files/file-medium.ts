@@ -46,7 +46,7 @@ interface Opened {
 }
 
 export class FileMedium implements Medium {
-  private readonly path: string
+  readonly path: string
   /** Tells SQLite to stop using this data directory for its temporary files. */
   private readonly releaseTemporaryFiles: () => void
   private opened: Opened

@@ -2,12 +2,14 @@ import { randomBytes } from 'node:crypto'
 import { assert } from '../../core/index.ts'
 import type { ChangeInputs, DatabaseStorage, RecordingStorage, Storage } from '../../machine/index.ts'
 import type { StorageOptions, WriteRecorder, Writes } from '../../machine/index.ts'
+import type { WriteRequest, WriteResult } from '../../replicate/admin/sql-access.ts'
 import { BaseStorage } from '../base-storage.ts'
 import { totalOf } from '../checksums/change-checksum.ts'
+import { runScript } from '../operator/write-script.ts'
 import type { Inputs } from '../statements/functions.ts'
 import { databaseOn } from '../statements/prepare.ts'
 import { Change, replayChange } from './change.ts'
-import type { SqlArguments, SqlChange, SqlOutcome, SqlState } from './contract.ts'
+import { SqlError, type SqlArguments, type SqlChange, type SqlOutcome, type SqlState } from './contract.ts'
 import { InteractiveConnection, type Statement } from './interactive-connection.ts'
 import { failureOf, refuseCounters, runQuery } from './queries.ts'
 import { StatementRecorder } from './recorded-statements.ts'
@@ -77,6 +79,16 @@ export class InteractiveStorage
   private beginChange(inputs: ChangeInputs, writes: Writes): SqlChange {
     this.begin()
     return new Change(this.connection, inputs, { recorder: new StatementRecorder(writes), rules: this.rules })
+  }
+
+  /** Runs an operator's statements in this transaction. */
+  writeIn(change: SqlChange, request: WriteRequest): WriteResult {
+    const execute = (sql: string): number => {
+      const outcome = change.execute(sql, [])
+      if (outcome.type === 'failure') throw new SqlError(outcome)
+      return outcome.changes
+    }
+    return runScript(request, { execute, finish: () => change.finish() })
   }
 
   private replay(writes: string, now: number): void {

@@ -13,11 +13,8 @@ import { withDatabase } from '../node-sqlite.ts'
  * loop, so do not call it in a member's process. Throws if `database` exists.
  */
 export async function exportDatabase(backup: string, database: string): Promise<void> {
-  await createPlainFile(database, `cannot export ${backup}`, async (scratch) => {
-    const copy = join(scratch, 'copy')
-    await extract(backup, copy)
-    return copy
-  })
+  const failure = `cannot export ${backup}`
+  await createPlainFile(database, failure, async (scratch) => extractDatabase(backup, scratch, failure))
 }
 
 /**
@@ -61,10 +58,11 @@ function checkUnused(database: string, failure: string): void {
 }
 
 /**
- * Writes the SQLite file that a backup contains to `path`. A backup holds a snapshot, which consists of the state
- * machine's own bytes (here, the SQLite file) and named pages of Synod's own data.
+ * Writes the SQLite file that a backup contains into `scratch`, and returns its path. A backup holds a snapshot, which
+ * consists of the state machine's own bytes (here, the SQLite file) and named pages of Synod's own data.
  */
-async function extract(backup: string, path: string): Promise<void> {
+export async function extractDatabase(backup: string, scratch: string, failure: string): Promise<string> {
+  const path = join(scratch, 'copy')
   const appendToFile = (bytes: Uint8Array): void => writeFileSync(path, bytes, { flag: 'a' })
   const ignorePage = (): void => undefined
 
@@ -74,10 +72,11 @@ async function extract(backup: string, path: string): Promise<void> {
       throw new Error('it is not the backup of a sqlite() machine, nor of synod/libsql')
     return { write: appendToFile, finish() {} }
   }, ignorePage)
-  const reportingParser = reportingErrors(parser, (error) => `cannot export ${backup}: ${messageOf(error)}`)
+  const reportingParser = reportingErrors(parser, (error) => `${failure}: ${messageOf(error)}`)
 
   await readBackup(backup, (bytes) => reportingParser.write(bytes))
   reportingParser.finish()
+  return path
 }
 
 /**

@@ -1,0 +1,134 @@
+import type { Command } from 'commander'
+import { UsageError } from '../../base/exit.ts'
+import { integerIn, type Setting } from '../../config/options.ts'
+import { addCommand, type Done } from '../../terminal/add-command.ts'
+import type { AdminOptions } from './admin-session.ts'
+import type { GetOptions } from './get-command.ts'
+import type { SqlOptions } from './sql-command.ts'
+import type { ImportOptions } from './transfer-commands.ts'
+
+const rowLimit = integerIn(1, 1_000_000)
+
+const sqlSettings: readonly Setting[] = [
+  { flag: '--file', argument: 'file', description: 'Read the SQL from this file' },
+  { flag: '--write', description: 'Run statements that change the database, as one transaction' },
+  { flag: '--dry-run', description: 'With --write: count the changed rows, and roll back' },
+  {
+    flag: '--limit',
+    argument: 'rows',
+    parse: rowLimit,
+    description: "Maximum number of a query's rows. Default: 1000",
+  },
+  { flag: '--timeout', argument: 'time', description: 'How long the member lets a query run. Default: 30s' },
+  { flag: '--database', argument: 'file', description: 'Query this SQLite file instead of a cluster' },
+  { flag: '--insert-into', argument: 'table', description: 'Print all rows as INSERT statements for this table' },
+  {
+    flag: '--on-conflict',
+    argument: 'action',
+    choices: ['skip', 'update'],
+    description: 'With --insert-into: what to do if the row exists. By default, the statement fails',
+  },
+]
+
+const sqlHelp = `
+A query is linearizable. --write needs synod/libsql, or a sqlite() machine with
+execution: 'leader'. A write that exits with 1 was not applied. One that exits
+with 3 or 130 may have been.
+
+Examples:
+  export SYNOD_ENDPOINTS=127.0.0.1:7101
+  synod replicate sql 'SELECT * FROM orders WHERE id = 7'
+  synod replicate sql --write --dry-run 'DELETE FROM orders WHERE id = 7'
+  synod replicate sql --database before.db --insert-into orders \\
+    'SELECT * FROM orders WHERE id = 7' | synod replicate sql --write`
+
+const getSettings: readonly Setting[] = [
+  { flag: '--prefix', argument: 'key', description: 'Only the keys that begin with this text or these array elements' },
+  { flag: '--from', argument: 'key', description: 'Begin at this key' },
+  { flag: '--limit', argument: 'rows', parse: rowLimit, fallback: 1000, description: 'Maximum number of rows' },
+]
+
+const getHelp = `
+Without a table, it lists the tables. Exits with 4 if the key does not exist.
+
+Examples:
+  synod replicate get --endpoints 127.0.0.1:7101
+  synod replicate get orders --prefix '["ann"]' --endpoints 127.0.0.1:7101`
+
+const exportHelp = `
+The file has every write that was acknowledged before the export began. It
+appears only when it is complete, and never replaces a file.
+
+Example:
+  synod replicate export shop.db --endpoints 127.0.0.1:7101`
+
+const importSettings: readonly Setting[] = [
+  { flag: '--data', argument: 'directory', required: true, description: "The member's `data`, which must be empty" },
+  { flag: '--node', argument: 'name', description: "The member's `node`" },
+  { flag: '--members', argument: 'list', description: 'Its `members`, as name=host:port with commas between them' },
+  { flag: '--engine', argument: 'name', choices: ['raft', 'multi-paxos'], description: 'Its `engine`. Default: raft' },
+  { flag: '--insecure', description: 'It has `insecure: true`, instead of a secret or certificates' },
+  {
+    flag: '--machine',
+    argument: 'file',
+    description: 'Module that exports its sqlite() machine. Omit for synod/libsql',
+  },
+  {
+    flag: '--applied',
+    argument: 'count',
+    parse: integerIn(1, 1_000_000),
+    description: "How many of the machine's migrations the file has had. Default: those that Drizzle lists, or all",
+  },
+]
+
+const importHelp = `
+Run it once for each member of the new cluster, with the same file, and with
+the options and credentials that the member will have. It contacts no member.
+
+Example:
+  synod replicate import shop.db --data data/a --node a \\
+    --members a=127.0.0.1:7001,b=127.0.0.1:7002,c=127.0.0.1:7003`
+
+/** A forgotten environment variable must never turn a query into a write, or choose other data. */
+function flagsOnly(settings: readonly Setting[]): Setting[] {
+  return settings.map((setting) => ({ ...setting, environment: false }))
+}
+
+/** Adds the commands that read, change and move a cluster's data. `common` are the flags for reaching a member. */
+export function addDataCommands(group: Command, common: readonly Setting[], done: Done): void {
+  const withOptionalEndpoints = common.map((setting) => ({ ...setting, required: false }))
+  addCommand(group, 'sql', 'Query or change a SQLite database.', [...flagsOnly(sqlSettings), ...withOptionalEndpoints])
+    .argument('[sql]', 'Without this and --file, the SQL is read from standard input')
+    .addHelpText('after', sqlHelp)
+    .action(async (text: string | undefined, options: SqlOptions, command: Command) => {
+      if (options.database !== undefined && command.getOptionValueSource('endpoints') === 'cli')
+        throw new UsageError('--database queries a local file, and cannot be used with --endpoints')
+      done(await (await import('./sql-command.ts')).sql(text, options))
+    })
+
+  addCommand(group, 'get', 'Show the tables and rows of collections.', [...flagsOnly(getSettings), ...common])
+    .argument('[table]')
+    .argument('[key]', 'A text, a number, or a JSON array')
+    .addHelpText('after', getHelp)
+    .action(async (table: string | undefined, key: string | undefined, options: GetOptions) =>
+      done(await (await import('./get-command.ts')).get(table, key, options)),
+    )
+
+  addCommand(group, 'export', 'Save the database as a plain SQLite file.', common)
+    .argument('<file>')
+    .addHelpText('after', exportHelp)
+    .action(async (file: string, options: AdminOptions) =>
+      done(await (await import('./transfer-commands.ts')).exportFile(file, options)),
+    )
+
+  const offline = common.filter(({ flag }) => flag !== '--endpoints' && flag !== '--dial-timeout')
+  addCommand(group, 'import', "Create a new member's directory from a SQLite file.", [
+    ...flagsOnly(importSettings),
+    ...offline,
+  ])
+    .argument('<file>')
+    .addHelpText('after', importHelp)
+    .action(async (file: string, options: ImportOptions) =>
+      done(await (await import('./transfer-commands.ts')).importInto(file, options)),
+    )
+}

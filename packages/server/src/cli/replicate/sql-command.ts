@@ -1,0 +1,162 @@
+// `synod replicate sql`: a query of a cluster or of a local file, or a write to a cluster.
+
+import { Rejected, Unknown } from 'synod/internal/core'
+import { queryFile } from 'synod/internal/libsql/admin'
+import type { QueryResult, WriteResult } from 'synod/internal/replicate/admin'
+import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
+import { readStandardInput, readText } from '../../base/input.ts'
+import { size } from '../../base/size.ts'
+import { parseTime } from '../../config/options.ts'
+import { printJson, printLine, printWarning, reader, table } from '../../terminal/output.ts'
+import { ProgressLine } from '../../terminal/progress-line.ts'
+import { runUntilCtrlC, withMembers, type AdminOptions } from './admin-session.ts'
+import { callMember, readFromCluster, requireFile, requireSqlite } from './data-calls.ts'
+import { cellJson, cellText, countOf, insertStatements, whyCut, type InsertOptions } from './data-text.ts'
+import { printResult } from './replicate-commands.ts'
+
+export interface SqlOptions extends Omit<AdminOptions, 'endpoints'> {
+  readonly endpoints?: string
+  readonly file?: string
+  readonly write?: boolean
+  readonly dryRun?: boolean
+  readonly limit?: number
+  readonly timeout?: string
+  readonly database?: string
+  readonly insertInto?: string
+  readonly onConflict?: InsertOptions['onConflict']
+}
+
+const defaultLimit = 1000
+const defaultTimeout = '30s'
+/** The SQL must fit into one request, and its writes into one log entry. */
+const sqlBytesMax = 16 * 2 ** 20
+
+export async function sql(argument: string | undefined, options: SqlOptions): Promise<number> {
+  checkFlags(options)
+  const text = await readSql(argument, options)
+
+  if (options.write === true) await write(text, options)
+  else if (options.insertInto === undefined)
+    printRows(await query(text, options.limit ?? defaultLimit, options), options)
+  else await printInserts(text, options.insertInto, options)
+  return exitCodes.ok
+}
+
+function checkFlags({ write: isWrite, dryRun, onConflict, ...options }: SqlOptions): void {
+  const { limit, timeout, database, insertInto, json } = options
+
+  const queryFlags = { '--limit': limit, '--timeout': timeout, '--database': database, '--insert-into': insertInto }
+  const [queryFlag] = Object.entries(queryFlags).find(([, value]) => value !== undefined) ?? []
+  if (isWrite === true && queryFlag !== undefined)
+    throw new UsageError(`${queryFlag} is for queries, and cannot be used with --write`)
+
+  if (dryRun === true && isWrite !== true) throw new UsageError('--dry-run needs --write')
+  if (onConflict !== undefined && insertInto === undefined) throw new UsageError('--on-conflict needs --insert-into')
+  if (insertInto !== undefined && json === true) throw new UsageError('--insert-into prints SQL: remove --json')
+  if (database !== undefined && timeout !== undefined)
+    throw new UsageError('--timeout is for a cluster: a query of --database runs until Ctrl-C')
+  if (database === undefined && options.endpoints === undefined)
+    throw new UsageError('name a cluster with --endpoints, or a SQLite file to query with --database')
+}
+
+async function readSql(argument: string | undefined, { file }: SqlOptions): Promise<string> {
+  if (argument !== undefined && file !== undefined) throw new UsageError('pass the SQL or --file, but not both')
+  if (argument === undefined && file === undefined && process.stdin.isTTY)
+    throw new UsageError('pass the SQL as an argument, with --file, or on standard input')
+
+  const isPiped = (argument ?? file ?? '-') === '-'
+  const text = isPiped ? await readStandardInput() : (argument ?? readText(file ?? ''))
+
+  if (text.trim() === '') throw new UsageError('the SQL is empty')
+  // SQLite would take the character for the end of the statement, and ignore a WHERE clause after it.
+  if (text.includes('\0')) throw new UsageError('the SQL contains a NUL character: is it a text file?')
+  if (Buffer.byteLength(text) > sqlBytesMax)
+    throw new UsageError(`the SQL has more than ${size(sqlBytesMax)}: split it into several transactions`)
+  return text
+}
+
+function clusterOf(options: SqlOptions): AdminOptions {
+  return { ...options, endpoints: options.endpoints ?? '' }
+}
+
+// Queries
+
+async function query(text: string, limit: number, options: SqlOptions): Promise<QueryResult> {
+  if (options.database !== undefined) return queryLocalFile(options.database, text, limit)
+
+  const timeLimit = parseTime(options.timeout ?? defaultTimeout)
+  if (timeLimit === 0) throw new UsageError('--timeout must be greater than 0')
+  return (await readFromCluster(clusterOf(options), 'query', { sql: text, limit, timeLimit })) as QueryResult
+}
+
+/** Ctrl-C is not caught, because only the end of the process stops the query. */
+async function queryLocalFile(file: string, text: string, limit: number): Promise<QueryResult> {
+  requireSqlite('--database')
+  requireFile(file)
+
+  const progress = new ProgressLine(() => 'running the query')
+  try {
+    return await queryFile(file, text, limit)
+  } catch (cause) {
+    throw new CommandError(`${file}: ${messageOf(cause)}`, exitCodes.failed, { cause })
+  } finally {
+    progress.end()
+  }
+}
+
+function printRows(result: QueryResult, { json }: SqlOptions): void {
+  const { columns, rows } = result
+  const cut = whyCut(result)
+
+  if (json === true) printJson({ columns, rows: rows.map((row) => row.map(cellJson)), truncated: cut !== undefined })
+  else printLine(table([columns, ...rows.map((row) => row.map(cellText))]))
+  if (cut !== undefined) printWarning(cut)
+}
+
+/** The output may go straight into a write, so it has all rows or none. */
+async function printInserts(text: string, tableName: string, options: SqlOptions): Promise<void> {
+  const result = await query(text, options.limit ?? Number.MAX_SAFE_INTEGER, options)
+  const cut = whyCut(result)
+  if (cut !== undefined) throw new CommandError(`nothing was printed, because ${cut}`)
+  if (result.rows.length === 0) return printWarning('the query has no rows')
+
+  // SQLite marks generated columns with 2 or 3.
+  const generatedQuery = `SELECT name FROM pragma_table_xinfo('${tableName.replaceAll("'", "''")}') WHERE hidden > 1`
+  const { rows: generatedRows } = await query(generatedQuery, Number.MAX_SAFE_INTEGER, options)
+  const generated = new Set(generatedRows.flat().map(cellText))
+
+  printLine(insertStatements(result, { table: tableName, generated, onConflict: options.onConflict }).join('\n'))
+}
+
+// Writes
+
+const unknownOutcome =
+  'the statements may have been applied, or may still be: check with a query before you repeat them'
+
+async function write(text: string, options: SqlOptions): Promise<void> {
+  const isDryRun = options.dryRun === true
+
+  const result = await withMembers(clusterOf(options), async (members) =>
+    runUntilCtrlC(members, isDryRun ? 'nothing was written' : unknownOutcome, async ({ step }) => {
+      // The request goes to one member, and is never repeated. Another member could not tell it from a new one.
+      const [member] = members
+      step(`waiting for member ${member.status.member}`)
+      return callMember(member, 'write', { sql: text, isDryRun }).catch((error) => explainFailure(error, isDryRun))
+    }),
+  )
+  // If printing fails now, the exit code must not say that nothing was applied.
+  reader.hasWrittenToCluster = !isDryRun
+
+  const { statements, changes } = result as WriteResult
+  const rows = countOf(changes, 'row')
+  const summary = isDryRun ? `${rows} would be changed. Nothing was written` : `${rows} changed`
+  printResult(options, { statements, changes, dryRun: isDryRun }, summary)
+}
+
+function explainFailure(error: unknown, isDryRun: boolean): never {
+  if (error instanceof Unknown && !isDryRun)
+    throw new CommandError(`outcome unknown: ${error.message}\n${unknownOutcome}`, exitCodes.unknown)
+
+  if (!(error instanceof Rejected || error instanceof Unknown)) throw error
+  throw new CommandError(`nothing was written: ${error.message}`, exitCodes.failed, { cause: error })
+}

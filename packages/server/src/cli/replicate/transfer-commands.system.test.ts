@@ -1,0 +1,83 @@
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { DatabaseSync } from 'node:sqlite'
+import { expect, test } from 'vitest'
+import { runCommandInProcess, type Ended } from '../../../test/fixtures/processes.ts'
+import { schema } from '../../../test/fixtures/replicate/notes-machine.ts'
+import { rowsOf, sqlCluster, startLibsql, startSqlite } from '../../../test/fixtures/replicate/sql-cluster.ts'
+import { Cluster, failure } from '../../../test/fixtures/replicate/sum-cluster.ts'
+
+// `cluster.run` runs `synod replicate` at member a, `cluster.path(name, contents?)` returns the path of a temporary
+// file, and `failure(code, text)` matches an exit code and part of an error.
+
+/** Creates a plain SQLite file whose only note has the ID 9. */
+function plainFile(cluster: Cluster): string {
+  const file = cluster.path('plain.db')
+  using db = new DatabaseSync(file)
+  db.exec(`${schema} DELETE FROM notes; INSERT INTO notes (id) VALUES (9)`)
+  return file
+}
+
+async function importFor(cluster: Cluster, node: string, ...args: string[]): Promise<Ended> {
+  const members = `--members=a=${cluster.peerAddress('a')},b=${cluster.peerAddress('b')}`
+  return runCommandInProcess([
+    'replicate',
+    'import',
+    `--data=${cluster.path(node)}`,
+    `--node=${node}`,
+    members,
+    ...args,
+  ])
+}
+
+test('export writes a plain file, and never replaces one', async () => {
+  const cluster = await sqlCluster('sqlite')
+  const file = cluster.path('out.db')
+  const taken = cluster.path('taken.db', 'precious')
+
+  expect(await cluster.run('export', file)).toMatchObject({ code: 0, stdout: expect.stringContaining('exported') })
+  expect(await cluster.run('export', taken)).toMatchObject(failure(1, 'taken.db exists'))
+
+  using db = new DatabaseSync(file)
+  expect(db.prepare('SELECT name, (SELECT count(*) FROM notes) AS notes FROM sqlite_master').all()).toEqual([
+    { name: 'notes', notes: 3 },
+  ])
+  expect(readFileSync(taken, 'utf8')).toBe('precious')
+  expect(readdirSync(cluster.path('.')).toSorted()).toEqual(['a', 'out.db', 'taken.db'])
+})
+
+test('members of synod/libsql that have imported the same file form a cluster', async () => {
+  const cluster = await Cluster.withPortsFor(2)
+  const file = plainFile(cluster)
+
+  for (const node of ['a', 'b']) expect(await importFor(cluster, node, file)).toMatchObject({ code: 0 })
+  expect(await importFor(cluster, 'a', file)).toMatchObject(failure(1, 'already belongs to a member'))
+  await Promise.all(['a', 'b'].map(async (node) => startLibsql(cluster, node, ['a', 'b'])))
+
+  expect(rowsOf(await cluster.run('sql', '--json', 'SELECT id FROM notes'))).toEqual([[9]])
+})
+
+test('members of a sqlite() machine that have imported the same file form a cluster', async () => {
+  const cluster = await Cluster.withPortsFor(2)
+  const file = plainFile(cluster)
+  const machine = `--machine=${import.meta.dirname}/../../../test/fixtures/replicate/notes-machine.ts`
+
+  for (const node of ['a', 'b']) expect(await importFor(cluster, node, file, machine)).toMatchObject({ code: 0 })
+  await Promise.all(['a', 'b'].map(async (node) => startSqlite(cluster, node, { members: ['a', 'b'] })))
+
+  expect(rowsOf(await cluster.run('sql', '--json', 'SELECT id FROM notes'))).toEqual([[9]])
+})
+
+test('a failed import leaves the directory as it was', async () => {
+  const cluster = await Cluster.withPortsFor(2)
+  mkdirSync(cluster.path('b'))
+  cluster.path('b/precious', 'data')
+
+  expect(await importFor(cluster, 'a', cluster.path('missing.db'))).toMatchObject(failure(2, 'does not exist'))
+  expect(await importFor(cluster, 'a', cluster.path('text.db', 'text'))).toMatchObject(failure(1, 'not a database'))
+  expect(await importFor(cluster, 'b', plainFile(cluster))).toMatchObject(failure(1, 'needs an empty directory'))
+
+  const visibleIn = (node: string): string[] =>
+    readdirSync(cluster.path(node)).filter((name) => !name.startsWith('.lock'))
+  expect(visibleIn('a')).toEqual([])
+  expect(visibleIn('b')).toEqual(['precious'])
+})

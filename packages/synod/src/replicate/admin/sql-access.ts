@@ -1,0 +1,64 @@
+/**
+ * What `synod replicate sql` sends and gets, and what it needs from a storage.
+ *
+ * @module
+ */
+
+/** A value in a query's result. A number is a safe integer. The tagged forms keep all other values exact. */
+export type SqlCell =
+  | null
+  | string
+  | number
+  | { readonly $integer: string }
+  | { readonly $real: string }
+  | { readonly $base64: string }
+
+/** The rows of one response have at most this size. A message may be somewhat larger. */
+export const rowBytesMax: number = 16 * 2 ** 20
+
+/** The first rows of a result. */
+export interface LimitedRows<Row> {
+  readonly rows: readonly Row[]
+  /** Why further rows were left out: the requested `limit`, or the `size` of a response. Null if there are none. */
+  readonly cutBy: 'limit' | 'size' | null
+}
+
+export interface QueryResult extends LimitedRows<readonly SqlCell[]> {
+  /** Several columns may have the same name. */
+  readonly columns: readonly string[]
+}
+
+export interface QueryRequest {
+  readonly sql: string
+  /** Maximum number of rows. */
+  readonly limit: number
+  /** In milliseconds. */
+  readonly timeLimit: number
+}
+
+export interface WriteRequest {
+  /** One or more statements. */
+  readonly sql: string
+  readonly isDryRun: boolean
+}
+
+export interface WriteResult {
+  readonly statements: number
+  /** Rows that a trigger or a foreign key has changed do not count. */
+  readonly changes: number
+}
+
+/** The `code` of the error with which a dry run rolls itself back. The error's `data` is the `WriteResult`. */
+export const dryRunCode = 'dry-run'
+
+/** What the storages on SQLite offer to an operator. */
+export interface SqlAccess {
+  /** Runs a query on the state as it was last saved, without blocking the member. */
+  querySaved(request: QueryRequest, signal: AbortSignal): Promise<QueryResult>
+  /** Runs the statements in an interactive transaction. Only the storage of `synod/libsql` has those. */
+  writeIn?(change: unknown, request: WriteRequest): WriteResult
+}
+
+export function sqlAccessOf(storage: object): SqlAccess | undefined {
+  return 'querySaved' in storage ? (storage as SqlAccess) : undefined
+}
