@@ -36,8 +36,8 @@ execution: 'leader'. A write that exits with 1 was not applied. One that exits
 with 3 or 130 may have been.
 
 Examples:
+  synod replicate sql 'SELECT * FROM orders' --endpoints 127.0.0.1:7101
   export SYNOD_ENDPOINTS=127.0.0.1:7101
-  synod replicate sql 'SELECT * FROM orders WHERE id = 7'
   synod replicate sql --write --dry-run 'DELETE FROM orders WHERE id = 7'
   synod replicate sql --database before.db --insert-into orders \\
     'SELECT * FROM orders WHERE id = 7' | synod replicate sql --write`
