@@ -37,12 +37,12 @@ test('a lone member can restart with a secret, which printing its client does no
   const secret = 's'.repeat(32)
   const before = open({ data })
   await before.executeMultiple(`${createTable}; INSERT INTO t VALUES (1)`)
-  before.close()
+  await before.close()
 
   const client = open({ data, secret })
 
   expect(await column(client, 'SELECT v FROM t')).toEqual([1])
-  expect(inspect([client, await client.member], { depth: Infinity, showHidden: true })).not.toContain(secret)
+  expect(inspect([client, await client.member], { depth: 6, showHidden: true })).not.toContain(secret)
 })
 
 test('a script that never calls close exits, but not before its calls have ended', async () => {

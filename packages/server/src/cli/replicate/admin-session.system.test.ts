@@ -98,8 +98,10 @@ test('an empty secret, or one on the command line, is refused and not printed', 
   expect(withEmptyFile).toMatchObject(failure(2, '--secret-file is empty'))
 
   for (const name of ['SYNOD_SECRET_FILE', 'SYNOD_SECRET']) {
+    vi.unstubAllEnvs()
     setVariable(name, '')
-    expect(await cluster.run('status')).toMatchObject(failure(2, `${name} is empty`))
+    const args = ['replicate', 'status', `--endpoints=${cluster.clientAddress('a')}`]
+    expect(await runCommandInProcess(args, { [name]: '' })).toMatchObject(failure(2, `${name} is empty`))
   }
 })
 
