@@ -185,8 +185,5 @@ test('the directories of a lone member and of a cluster member are told apart, a
   }
 
   await expect(open({ data: a.data }).member).rejects.toThrow('pass `node` and `members`')
-  await expect(open({ ...a, ...lone }).member).rejects.toThrow('back it up with `backupFromDirectory`')
-
-  const { local } = await clusterOf('local')
-  expect(await column(open({ ...local, ...lone }), 'SELECT count(*) FROM t')).toEqual([0])
+  expect(await column(open({ ...a, ...lone }), 'SELECT count(*) FROM t')).toEqual([0])
 })

@@ -570,7 +570,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
    *
    * @internal
    */
-  get knownDisks(): ReadonlyMap<NodeId, string> {
+  get peerDisks(): ReadonlyMap<NodeId, string> {
     return this.membership.knownDisks.disks
   }
 

@@ -13,7 +13,7 @@ const missedTimeouts = 10
 
 interface AdmissionParts extends Pick<ReplicaParts, 'description' | 'host' | 'isRestored' | 'joinsAutomatically'> {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'isJoining' | 'electionTimeout' | 'change'>
-  readonly watched: Pick<MachineMember, 'status' | 'health' | 'options' | 'introduce' | 'knownDisks'>
+  readonly watched: Pick<MachineMember, 'status' | 'health' | 'options' | 'introduce' | 'peerDisks'>
   readonly signals: Signals
   readonly log: Logger
 }
@@ -45,7 +45,7 @@ export class Admission {
     const introduction = watched.introduce()
     if (introduction === undefined) return undefined
 
-    const disks = watched.knownDisks
+    const disks = watched.peerDisks
     if (member.isJoining) return { type: 'empty', name, disks, isRestored, list: this.ownList(introduction.protocol) }
 
     const isRequest = question.cluster === introduction.cluster && member.status.leading

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { present } from '../../core/index.ts'
+import { isInstance, present } from '../../core/index.ts'
 import { addressIn } from '../../member/index.ts'
 import type { PeerSecurity } from '../../runtime/index.ts'
 import type { AnswerInquiry } from '../../runtime/transport/context.ts'
@@ -21,7 +21,7 @@ export async function askPeer(
   const inquiry = { body: encodeQuestion(question), signal }
 
   const response = await inquire(address, defaultLimits.connectTimeout, tls, inquiry)
-  if (response instanceof Uint8Array) return decodeAnswer(response)
+  if (isInstance(response, Uint8Array)) return decodeAnswer(response)
   throw new Error("it runs a release before 0.3.0, or the etcd-compatible server, which do not support `join: 'auto'`")
 }
 
