@@ -3,13 +3,13 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { freePorts } from '../../../../verify/free-ports.ts'
-import { column, open, patiently, runScript } from '../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, open, patiently, runScript } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
 import { lockDirectory } from '../runtime/index.ts'
 
-// Goal: a start waits for a directory or a name that is not available yet, and its calls say so. Method: real members,
-// a second process, and a name that only the test resolves.
+// Goal: a start waits for a directory, a name or peers that are not available yet, and its calls say so. Method: real
+// members, a second process, and a name that only the test resolves.
 
 /** Returns a logger, and the messages that it has received at any level but `debug`. */
 function recordingLog() {
@@ -93,4 +93,28 @@ test('`close` ends the wait for a name, releases the directory, and logs no fail
   expect(lines).not.toContainEqual(expect.stringContaining('cannot start'))
   const lock = await lockDirectory(data)
   lock.release()
+})
+
+test('calls are rejected while an empty member waits for its peers, and work once it has joined', async () => {
+  const { a, b } = await clusterOf('a', 'b')
+  const client = open({ ...a, timeout: 300 })
+
+  await expect(client.execute('SELECT 1')).rejects.toMatchObject({
+    code: 'SQLITE_BUSY',
+    message: expect.stringContaining('b has not answered'),
+  })
+  open(b)
+  await expect.poll(() => column(client, 'SELECT 1'), patiently).toEqual([1])
+})
+
+test('`close` ends the wait for the peers, and fails the calls', async () => {
+  const { a } = await clusterOf('a', 'b')
+  const { lines, log } = recordingLog()
+  const client = open({ ...a, log })
+  const outcome = client.execute('SELECT 1').catch((error: unknown) => error)
+  await expect.poll(() => lines, patiently).toContainEqual(expect.stringContaining('b has not answered'))
+
+  await client.close()
+
+  expect(await outcome).toMatchObject({ message: expect.stringContaining('the client was closed') })
 })

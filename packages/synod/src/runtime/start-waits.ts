@@ -58,11 +58,11 @@ export async function retryAtStart<Result>(
   }
 }
 
-/** The wait for one obstacle. It counts the pauses, so a blocked event loop does not use up its time. */
+/** The wait for one obstacle. */
 class Wait {
   readonly obstacle: Obstacle
   private readonly waits: StartWaits
-  private waited: Milliseconds = 0
+  private readonly began = performance.now()
   private hasWarned = false
 
   constructor(obstacle: Obstacle, waits: StartWaits) {
@@ -71,6 +71,10 @@ class Wait {
 
     waits.onWait?.(obstacle.reason)
     if (obstacle.warnAfter > 0) waits.log.info(obstacle.reason)
+  }
+
+  private get waited(): Milliseconds {
+    return performance.now() - this.began
   }
 
   get isOver(): boolean {
@@ -89,7 +93,6 @@ class Wait {
 
     await sleep(period, signal)
     signal?.throwIfAborted()
-    this.waited += period
   }
 }
 

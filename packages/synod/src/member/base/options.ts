@@ -123,6 +123,12 @@ export interface MemberOptions {
    */
   readonly clusterMismatchAdvice?: string
   /**
+   * Another remedy, which a member with a new directory names when its peers know it with a different one.
+   *
+   * @internal
+   */
+  readonly lostDiskAdvice?: string
+  /**
    * If true, an election does not wait for the election timeout. It starts as soon as the leader's connections close,
    * or as soon as the members of a starting cluster have connected. True in `defaultMemberOptions`.
    */

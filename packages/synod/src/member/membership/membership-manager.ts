@@ -94,7 +94,7 @@ export class MembershipManager {
    */
   refused(by: NodeId, { code, message }: Refusal): void {
     const { core } = this
-    const { self, clusterMismatchAdvice } = core.options
+    const { self, clusterMismatchAdvice, lostDiskAdvice } = core.options
     if (!this.peerSet.trusts(by)) return
 
     const reporters = this.refusedBy.get(code) ?? new Set()
@@ -119,9 +119,10 @@ export class MembershipManager {
       core.halt({ code, message: `${message} (reported by member ${by}): ${advice}` })
     } else if (code === 'lost-disk') {
       const lost = `member ${self} has lost its disk (member ${by} knows it with a different disk)`
+      const alternative = lostDiskAdvice === undefined ? '' : `, or ${lostDiskAdvice}`
       // A member that has taken part in a cluster has data, which may be all that is left of that cluster.
       const warning = this.isNew
-        ? ''
+        ? alternative
         : '. But if the other members have started again with empty directories, keep this one, and bring theirs back'
       core.halt({ code, message: `${lost}: remove it and add it again${warning}` })
     }

@@ -64,7 +64,7 @@ export class PeerFailures {
     if (!member.isJoining)
       return 'Check the addresses in `members`, and that each member has its own data directory of this cluster'
 
-    const howToJoin = isByzantine ? '`join: true`, after `addMember`' : "`join: 'auto'`"
+    const howToJoin = isByzantine ? '`join: true`, after `addMember`' : "set `join: 'auto'` on all members"
     return (
       'If another cluster already runs there, this member is not one of its members: to add it, start it with an empty ' +
       `data directory and ${howToJoin}. For a new cluster, all members need the same \`members\` at their first start`

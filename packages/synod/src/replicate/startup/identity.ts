@@ -133,6 +133,8 @@ function checkKey(self: NodeId, { node, publicKeys }: IdentityOptions): void {
 
 /** Returns the message for a failed start. `seedCount` is the number of other members that were asked. */
 function explain(failure: JoinFailure, { node, data, engine, urls }: IdentityOptions, seedCount: number): string {
+  const orAuto = engine === 'pbft' ? '' : ", or start all members with `join: 'auto'`"
+
   switch (failure.code) {
     case 'no-seeds':
       return 'join: no other member responds'
@@ -148,13 +150,13 @@ function explain(failure: JoinFailure, { node, data, engine, urls }: IdentityOpt
     case 'several-clusters':
       return `join: the other members belong to different clusters (${failure.seeds.join('; ')}): stop those that are left over from before a recovery`
     case 'not-added':
-      return `join: the cluster has no member at ${urls[node]}: call \`addMember\` on an existing member first`
+      return `join: the cluster has no member at ${urls[node]}: call \`addMember\` on an existing member first${orAuto}`
     case 'other-engine':
       return `engine: the other members run ${failure.protocol}, but this one is set to ${engine}`
     case 'other-disk':
       return (
         `data: ${data} is empty, but member ${node} has already run with another directory. If that directory is lost, call ` +
-        "`removeMember` and `addMember` on another member first, or start all members with `join: 'auto'`"
+        `\`removeMember\` and \`addMember\` on another member first${orAuto}`
       )
   }
 }

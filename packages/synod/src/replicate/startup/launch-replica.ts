@@ -138,12 +138,15 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
 function memberSettings(
   options: Pick<
     ReplicateOptions<unknown, unknown, unknown, unknown>,
-    'leaderPriority' | 'acceptRevertedMajority' | 'snapshotEntries'
+    'engine' | 'join' | 'leaderPriority' | 'acceptRevertedMajority' | 'snapshotEntries'
   >,
   { clusterMismatchAdvice }: LaunchSettings,
   timeout: number,
 ) {
+  const couldJoinAutomatically = options.join !== 'auto' && options.engine !== 'pbft'
+
   return {
+    ...(couldJoinAutomatically && { lostDiskAdvice: "start all members with `join: 'auto'`" }),
     ...(clusterMismatchAdvice !== undefined && { clusterMismatchAdvice }),
     leaderPriority: options.leaderPriority ?? 0,
     acceptRevertedMajority: options.acceptRevertedMajority ?? false,

@@ -11,7 +11,7 @@ import type { PeerSecurity } from './tls-settings.ts'
 /** Returns why this address cannot be dialed, or undefined if it can. */
 export function dialProblem({ secure }: Address, tls: PeerSecurity | undefined): string | undefined {
   if (!secure || tls !== undefined) return undefined
-  return 'its URL is https://, but this member has no certificate (--peer-cert-file)'
+  return 'its URL is https://, but this member has no certificate (--peer-cert-file). In the library, set `secret` or `tls`'
 }
 
 /**

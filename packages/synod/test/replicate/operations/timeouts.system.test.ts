@@ -48,6 +48,18 @@ test('a member with data names its peer’s latest failure, and is never advised
   await expect.poll(() => errorOf(a.propose(1)), patiently).toMatch(cause)
 })
 
+test('a member that has lost its directory names `join` as a remedy', async () => {
+  const cluster = await LocalCluster.create()
+  const a = await cluster.start(cluster.options('a', 'ab'))
+  const b = await cluster.start(cluster.options('b', 'ab'))
+  await a.propose(1)
+  await b.close()
+
+  const emptied = await cluster.start(cluster.options('b', 'ab', 'empty'))
+
+  expect(await emptied.closed).toMatchObject({ code: 'lost-disk', message: expect.stringContaining("join: 'auto'") })
+})
+
 test('a peer that has connected is no longer named as a cause', async () => {
   const cluster = await LocalCluster.create()
   const a = await cluster.start({ ...cluster.options('a', 'abc'), timeout: 50 })
