@@ -72,7 +72,7 @@ export async function playToEnd(
   return { duration: replicas.now, faults: timeline.faults, timeline: timeline.lines, failure }
 }
 
-function failureOf(error: unknown, fault: string | undefined): Failure {
+export function failureOf(error: unknown, fault: string | undefined): Failure {
   // The simulator itself notices a member that stops, and a storage that fails to undo or to repeat a command.
   if (fault !== undefined)
     return failureOfViolation(new Violation('all members keep running, with the same state', fault))

@@ -397,7 +397,10 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
 
   private async stopGracefully(): Promise<undefined> {
     const { replica, parts } = this
-    const stop = async (): Promise<void> => parts.stop(graceMs)
+    const stop = async (): Promise<void> => {
+      await parts.stop(graceMs)
+      replica.halted(undefined)
+    }
 
     await (replica.archiver?.closeAround(stop) ?? stop())
     replica.stopped(undefined)

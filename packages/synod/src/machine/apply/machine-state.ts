@@ -42,6 +42,9 @@ const effectIdsPerMs = 1000
  */
 const effectJumpMax = 8e15
 
+/** The operations that change only Synod's own records, and have no outcome. */
+type Bookkeeping = Extract<Operation, { type: 'open' | 'retainKeys' | 'performed' | 'digest' | 'beginLineage' }>
+
 /** The replicated state, which is the user's storage with sessions, effects and a version, and its operations. */
 export class MachineState {
   /** How many commands were applied or rejected. A migration counts as one. */
@@ -211,9 +214,6 @@ export class MachineState {
    */
   perform(operation: Operation, entry: Entry): Outcome | undefined {
     switch (operation.type) {
-      case 'open':
-        this.sessions.open(operation.member, operation.opening)
-        return undefined
       case 'inputs':
         this.takeInputs(entry, operation)
         return undefined
@@ -253,23 +253,18 @@ export class MachineState {
       case 'retryTimers':
       case 'dropTimers':
         return this.timerRunner.change(entry, operation)
+      case 'open':
       case 'retainKeys':
-        this.system.keys.retain(operation.retention, Math.max(this.clock, operation.time))
-        return undefined
       case 'performed':
-        this.effects.delete(operation.effect)
-        return undefined
       case 'digest':
-        addReport(this.schedule, operation.digest, this.commands)
+      case 'beginLineage':
+        this.keepRecords(operation)
         return undefined
       case 'upgrade':
         if (operation.version > this.version) this.upgrader.upgrade(entry, operation)
         return undefined
       case 'setExecution':
         if (operation.version === this.version) this.setExecution(operation.execution, entry.index)
-        return undefined
-      case 'beginLineage':
-        if (operation.replaces === this.archiveLineage?.name) this.archiveLineage = operation.lineage
         return undefined
       case 'raise':
         if (operation.level > this.level) this.raiseLevel(entry, operation.level)
@@ -285,6 +280,26 @@ export class MachineState {
       case 'content':
       case 'nothing':
         return undefined
+    }
+  }
+
+  private keepRecords(operation: Bookkeeping): void {
+    switch (operation.type) {
+      case 'open':
+        this.sessions.open(operation.member, operation.opening)
+        break
+      case 'retainKeys':
+        this.system.keys.retain(operation.retention, Math.max(this.clock, operation.time))
+        break
+      case 'performed':
+        this.effects.delete(operation.effect)
+        break
+      case 'digest':
+        addReport(this.schedule, operation.digest, this.commands)
+        break
+      case 'beginLineage':
+        if (operation.replaces === this.archiveLineage?.name) this.archiveLineage = operation.lineage
+        break
     }
   }
 

@@ -8,15 +8,16 @@ import { runLibsqlPlan } from './run.ts'
 // Method: run the campaign of `synod simulate libsql`, from seeds that change with every commit.
 
 /** Returns the first plan of this kind from the test's seed on, so that the command can repeat it by its seed. */
-function freshPlan(faults: LibsqlPlan['faults'], timeLimit: number): LibsqlPlan {
+function freshPlan(faults: LibsqlPlan['faults'], timeLimit: number, hasArchive: boolean): LibsqlPlan {
   for (let seed = testSeed(); ; seed++) {
     const plan = libsqlPlanOf(seed)
-    if (plan.timeLimit === timeLimit && plan.members === 3 && plan.faults === faults) return plan
+    const isOfKind = plan.timeLimit === timeLimit && plan.members === 3 && plan.faults === faults
+    if (isOfKind && (plan.archive !== undefined) === hasArchive) return plan
   }
 }
 
 test('a fresh seed with an ample time limit makes every check, and passes it', async () => {
-  const plan = freshPlan('aimed', ampleTimeLimit)
+  const plan = freshPlan('aimed', ampleTimeLimit, /* hasArchive */ true)
 
   const { failure, checks } = await runLibsqlPlan(plan)
 
@@ -25,7 +26,7 @@ test('a fresh seed with an ample time limit makes every check, and passes it', a
 })
 
 test('a fresh seed with a short time limit violates no guarantee', async () => {
-  const plan = freshPlan('random', 30)
+  const plan = freshPlan('random', 30, /* hasArchive */ false)
 
   const { failure, checks } = await runLibsqlPlan(plan)
 

@@ -13,22 +13,32 @@ export const libsqlGuarantees = [
   'without faults, no call fails',
   'calls on the other members survive a crash',
   'no reader waits for an open transaction',
+  'a restore has the state that the cluster had then',
+  'retention deletes nothing that is needed',
+  'the archive is one lineage, without damage',
+  'the archive catches up',
+  'the archive has a write within five seconds',
+  'an idle cluster uploads nothing',
 ] as const
 
 export type LibsqlGuarantee = (typeof libsqlGuarantees)[number]
 
 /** Situations that some runs should reach. */
 export const libsqlCoverageGoals = [
+  'archived objects that were deleted',
   'backups that were restored',
   'calls that were committed',
   'calls that were rejected',
   'calls with an unknown outcome',
   'calls with an unknown outcome that were applied',
+  'changes to the archive that took effect late',
   'crashes of a leader that no other call noticed',
   'crashes of a lock holder that no other call noticed',
   'errors that were confirmed',
   'reads',
   'reads that were local',
+  'restores from an archive with a gap',
+  'restores from the archive',
   'rollbacks and read-only transactions that were confirmed',
   'schema changes',
   'transactions that a conflict aborted',

@@ -1,4 +1,5 @@
 import type { EngineName } from '../../assembly/names/index.ts'
+import type { RandomState } from '../../core/index.ts'
 import { chance, Draws, pick } from '../../simulator/index.ts'
 import { engines } from '../plan.ts'
 
@@ -20,7 +21,19 @@ export interface LibsqlPlan {
   readonly faults: 'aimed' | 'random' | 'lone' | 'failovers'
   /** Whether members keep their log as in production. Otherwise they replace it with snapshots all the time. */
   readonly keepsLog: boolean
+  /** Undefined if the cluster has no archive. */
+  readonly archive: ArchivePlan | undefined
 }
+
+export interface ArchivePlan {
+  readonly keepMs: number
+  /** Whether members keep so few entries for the store that a short outage leaves a gap. */
+  readonly hasLittleMemory: boolean
+  /** By how much one member's clock is wrong. */
+  readonly skewMs: number
+}
+
+const dayMs = 86_400_000
 
 /** With a shorter limit than this, a slow message suffices for the leader to take the lock from its holder. */
 export const ampleTimeLimit = 1000
@@ -52,6 +65,15 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
     timeLimit: faults === 'failovers' ? ampleTimeLimit : pick(stream, [30, 150, ampleTimeLimit]),
     faults,
     keepsLog: chance(stream, faults === 'failovers' ? 0.5 : 0.2),
+    archive: chance(stream, 0.5) ? drawArchivePlan(stream) : undefined,
+  }
+}
+
+function drawArchivePlan(stream: RandomState): ArchivePlan {
+  return {
+    keepMs: pick(stream, [2000, 6000, 20_000, dayMs]),
+    hasLittleMemory: chance(stream, 0.5),
+    skewMs: pick(stream, [0, 0, 0, 30 * dayMs, -30 * dayMs]),
   }
 }
 
@@ -59,5 +81,13 @@ export function libsqlPlanText(plan: LibsqlPlan): string {
   const parts = [`${plan.members} members of ${plan.engine}`, faultTexts[plan.faults]]
   parts.push(`a time limit of ${plan.timeLimit} ms`)
   if (plan.keepsLog) parts.push('a long log')
+  if (plan.archive !== undefined) parts.push(archiveText(plan.archive))
   return parts.join('; ')
+}
+
+function archiveText({ keepMs, hasLittleMemory, skewMs }: ArchivePlan): string {
+  const parts = [`an archive that keeps ${keepMs / 1000} s`]
+  if (hasLittleMemory) parts.push('little memory for it')
+  if (skewMs !== 0) parts.push(`one clock ${Math.abs(skewMs) / dayMs} days ${skewMs > 0 ? 'ahead' : 'behind'}`)
+  return parts.join(', ')
 }

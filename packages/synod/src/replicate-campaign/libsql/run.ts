@@ -2,8 +2,9 @@ import { libsqlMachine } from '../../libsql/machine.ts'
 import { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
 import { Backups } from '../backups.ts'
 import { Checks } from '../checks.ts'
-import { memberNames, playToEnd, type Run } from '../run.ts'
+import { failureOf, memberNames, playToEnd, type Run } from '../run.ts'
 import { Timeline } from '../timeline.ts'
+import { ArchiveTrial } from './archive.ts'
 import type { LibsqlCoverageGoal, LibsqlGuarantee } from './guarantees.ts'
 import type { LibsqlChecks } from './history.ts'
 import type { LibsqlPlan } from './plan.ts'
@@ -18,6 +19,7 @@ export async function runLibsqlPlan(
   const checks: LibsqlChecks = new Checks()
   const backups = new Backups()
   const timeline = new Timeline(() => replicas.now, beat)
+  const archive = plan.archive && new ArchiveTrial(plan.archive, plan.seed, () => trial)
 
   const replicas: LibsqlReplicas = new SimulatedReplicas(
     {
@@ -27,11 +29,24 @@ export async function runLibsqlPlan(
       disturbances: plan.faults === 'random' || plan.faults === 'lone',
       keepsLog: plan.keepsLog,
       writeBackup: backups.write,
+      archive: archive?.settings,
       observer: { disturbed: timeline.noteFault, warned: timeline.note },
     },
     plan.seed,
   )
-  const trial = new LibsqlTrial({ plan, replicas, backups, checks, noteFault: timeline.noteFault })
+  const trial: LibsqlTrial = new LibsqlTrial({ plan, replicas, backups, checks, noteFault: timeline.noteFault })
 
-  return { ...(await playToEnd(replicas, timeline, async () => playLibsqlScenario(trial))), checks }
+  const run = await playToEnd(replicas, timeline, async () => {
+    void archive?.disturb()
+    await playLibsqlScenario(trial)
+    await archive?.finish()
+  })
+  if (archive === undefined || run.failure !== undefined) return { ...run, checks }
+
+  try {
+    await archive.checkRestores()
+    return { ...run, checks }
+  } catch (error) {
+    return { ...run, checks, failure: failureOf(error, replicas.fault) }
+  }
 }

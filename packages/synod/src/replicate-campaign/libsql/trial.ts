@@ -41,6 +41,9 @@ export class LibsqlTrial {
   readonly aimedFaults: AimedFaults = new AimedFaults(this)
   /** In the order in which they have ended. */
   readonly calls: Call[] = []
+  /** By a call's ID, the time of day at which it began, and at which it was told that it had committed. */
+  readonly beganAt: Map<string, number> = new Map()
+  readonly acknowledgedAt: Map<string, number> = new Map()
   private readonly callers = new Map<object, SimulatedCaller>()
   /** Counts the IDs and the readings of the clock. Simulated time cannot order what happens within one event. */
   private ticks = 0
@@ -54,7 +57,9 @@ export class LibsqlTrial {
   }
 
   newId(member: string): string {
-    return `${member}.${++this.ticks}`
+    const id = `${member}.${++this.ticks}`
+    this.beganAt.set(id, this.replicas.timeOfDay)
+    return id
   }
 
   /** Returns the caller of the member's latest incarnation. */
@@ -96,6 +101,7 @@ export class LibsqlTrial {
 
   private record(call: Call): void {
     this.calls.push(call)
+    if (call.outcome === 'committed') this.acknowledgedAt.set(call.id, this.replicas.timeOfDay)
     for (const goal of goalsOf(call)) this.checks.count(goal)
   }
 

@@ -55,15 +55,16 @@ export class Archiver {
   private nextRoundAt = -Infinity
   private nextSnapshotAt = -Infinity
   private nextRetentionAt = -Infinity
-  /** Set once the member is closing. From then on, only `finish` begins a round. */
-  private closeDeadline: number | undefined
+  private hasHadLastRound = false
+  /** From then on, only `finish` begins a round. */
+  private isStopping = false
 
   constructor(parts: ArchiveParts) {
     const { member, state, signals } = parts
     this.parts = parts
     this.alarm = member.alarm(() => this.advance())
     this.rounds = new Task(parts, 'upload the log', roundEveryMs, this.alarm.soon)
-    this.snapshots = new Task(parts, 'upload a snapshot', 60_000, this.alarm.soon)
+    this.snapshots = new Task(parts, 'upload a snapshot', 30_000, this.alarm.soon)
     this.retention = new Task(parts, 'delete expired objects', 0, this.alarm.soon)
 
     // The engine takes a peer's snapshot first, and the machine usually installs it afterward.
@@ -76,13 +77,15 @@ export class Archiver {
     signals.statusChanged.on(this.alarm.soon)
     state.changed.on(() => {
       if (!state.allows.calls) this.snapshots.abort()
+      // A state that may be wrong would put wrong checks into a segment.
+      if (state.isDoubted) this.resign()
       this.alarm.soon()
     })
   }
 
   get status(): ArchiveStatus {
     const { store, member } = this.parts
-    const lagMs = member.now() - (this.behindSince ?? member.now())
+    const lagMs = this.behindSince === undefined ? 0 : Math.max(1, member.now() - this.behindSince)
     return {
       url: store.url,
       lineage: currentLineage(this.parts) ?? null,
@@ -140,8 +143,8 @@ export class Archiver {
   private advance(): void {
     const { member } = this.parts
     this.noteLeadership()
-    if (this.term === undefined || this.closeDeadline !== undefined || this.rounds.running !== undefined) return
-    if (!this.isLeading) return void this.handOver()
+    if (this.term === undefined || this.isStopping || this.rounds.running !== undefined) return
+    if (!this.isLeading) return this.handOver()
 
     // A snapshot is attempted only while the store works, which a round has to show after a failure.
     const retriesSnapshot = this.writer?.needsSnapshot === true && this.snapshots.running === undefined
@@ -157,21 +160,30 @@ export class Archiver {
     if (!this.isLeading) {
       this.snapshots.abort()
       this.retention.abort()
-    } else if (this.term !== member.status.term) {
-      // Other leaders may have written meanwhile, so the lineage is listed again.
-      this.abortAll()
-      this.term = member.status.term
-      this.writer = undefined
-      this.behindSince ??= member.now()
-      this.nextRoundAt = -Infinity
+      return
     }
+
+    this.hasHadLastRound = false
+    if (this.term === member.status.term) return
+
+    // Other leaders may have written meanwhile, so the lineage is listed again.
+    this.abortAll()
+    this.term = member.status.term
+    this.writer = undefined
+    this.behindSince ??= member.now()
+    this.nextRoundAt = -Infinity
   }
 
   /** A leader that has lost its quorum may be the only member that knows which entries are committed. */
-  private async handOver(): Promise<void> {
-    if (this.writer !== undefined && this.needsRound) await this.round()
-    if (this.isLeading || this.closeDeadline !== undefined) return
+  private handOver(): void {
+    const needsLastRound = !this.hasHadLastRound && this.writer !== undefined && this.needsRound
+    this.hasHadLastRound = true
+    if (needsLastRound) void this.round()
+    else this.resign()
+  }
 
+  private resign(): void {
+    this.abortAll()
     this.term = undefined
     this.writer = undefined
     this.behindSince = undefined
@@ -210,9 +222,10 @@ export class Archiver {
 
     if (!writer.canContinue && this.isLeading) await this.skipLog(writer, signal)
     const cut = await this.cut()
+    signal.throwIfAborted()
 
     // The member may have learned of a recovery meanwhile, whose entries belong to another lineage.
-    if (writer.lineage !== currentLineage(this.parts) || this.parts.state.isDoubted) return
+    if (writer.lineage !== currentLineage(this.parts)) return
     await writer.append(cut, signal)
     await writer.announce(signal)
 
@@ -272,7 +285,7 @@ export class Archiver {
   private startSnapshotIfDue(): void {
     const { writer, entries, parts } = this
     const now = parts.member.now()
-    if (writer === undefined || !this.isLeading || this.closeDeadline !== undefined) return
+    if (writer === undefined || !this.isLeading || this.isStopping) return
     if (this.snapshots.running !== undefined || now < this.snapshots.retryAt) return
     if (!writer.needsSnapshot && !(writer.hasOutgrownSnapshot && now >= this.nextSnapshotAt)) return
 
@@ -296,7 +309,7 @@ export class Archiver {
 
   private async startRetentionIfDue(): Promise<void> {
     const { writer, parts } = this
-    if (writer === undefined || !this.isLeading || this.closeDeadline !== undefined) return
+    if (writer === undefined || !this.isLeading || this.isStopping) return
     if (this.retention.running !== undefined || parts.member.now() < this.nextRetentionAt) return
 
     this.nextRetentionAt = this.nextTimeFor('retention')
@@ -371,7 +384,7 @@ export class Archiver {
     this.noteLeadership()
     if (this.isAlone || this.writer?.needsSnapshot !== false) await this.flush()
 
-    this.closeDeadline = deadline
+    this.isStopping = true
     this.snapshots.abort()
     this.retention.abort()
     await this.waitAtClose(closeWaitMs.stopped, this.snapshots.running)
@@ -415,9 +428,8 @@ export class Archiver {
 
   /** Called when the member has stopped for good. */
   end(): void {
-    this.term = undefined
+    this.resign()
     this.ended.resolve()
-    this.abortAll()
   }
 }
 

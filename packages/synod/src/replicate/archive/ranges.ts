@@ -38,20 +38,22 @@ export function rangesOf({ snapshots, segments }: Pick<Listing, 'snapshots' | 's
       ranges.push(range)
     }
     range.snapshots.push(snapshot)
-    if (isLater(snapshot, range.to)) range.to = snapshot
+    range.to = furthestOf(range.to, snapshot)
 
     // Follow the log as far as it is unbroken. The segment that begins first is at the end of `unused`.
     for (let next = unused.at(-1); next !== undefined && next.after <= range.to.index; next = unused.at(-1)) {
       unused.pop()
       if (next.index > range.to.index) range.segments.push(next)
-      if (isLater(next, range.to)) range.to = next
+      range.to = furthestOf(range.to, next)
     }
   }
   return ranges
 }
 
-function isLater(a: Position, b: Position): boolean {
-  return a.index > b.index || (a.index === b.index && a.time > b.time)
+/** Of two overlapping leaders, one may have reached the higher index, and the other the later time. */
+function furthestOf(a: Position, b: Position): Position {
+  const { index, link } = b.index > a.index ? b : a
+  return { index, link, time: Math.max(a.time, b.time) }
 }
 
 /**

@@ -28,6 +28,8 @@ function sizeOf({ bytes }: RecentEntry): number {
 export class RecentEntries {
   /** The index of the newest change, or 0. */
   lastChange: Index = 0
+  /** The highest time of any entry. */
+  latestTime = 0
   /** The memory in use. */
   bytes = 0
   /** Ascending by index, from the position `first` on. The places before that are empty, and are reclaimed in bulk. */
@@ -61,6 +63,7 @@ export class RecentEntries {
     const entry = { index, time, check, bytes: new Uint8Array(bytes), isChange, needsCode, appliedAt }
     this.entries.push(entry)
     this.bytes += sizeOf(entry)
+    this.latestTime = Math.max(this.latestTime, time)
     if (isChange) this.lastChange = index
   }
 

@@ -35,7 +35,7 @@ export async function deleteExpired(pass: RetentionPass): Promise<void> {
   } finally {
     // A full store refuses the gap, and needs the deletes most. With snapshots first, no reader misses a segment.
     await deleteThrough(pass, 'snapshot', base.index - 1)
-    await deleteThrough(pass, 'segment', base.index)
+    await deleteThrough(pass, 'segment', base.index - 1)
   }
   await deleteThrough(pass, 'gap', base.index - 1)
 }
@@ -54,7 +54,7 @@ async function findBase(pass: RetentionPass): Promise<Listed<SnapshotName> | und
 
   for (const candidate of expired.toReversed()) {
     const hasOlderSnapshot = expired.some(({ index }) => index < candidate.index)
-    if (!hasOlderSnapshot && !(await hasSegmentThrough(pass, candidate.index))) return undefined
+    if (!hasOlderSnapshot && !(await hasSegmentThrough(pass, candidate.index - 1))) return undefined
     if (await isIntact(pass, candidate.key)) return candidate
   }
   return undefined

@@ -18,7 +18,7 @@ const confirmationWaitMs = 60_000
 
 interface SnapshotRequest {
   readonly lineage: string
-  readonly entries: Pick<RecentEntries, 'linkAt'>
+  readonly entries: Pick<RecentEntries, 'linkAt' | 'latestTime'>
   /** Resolves once the store has the log, or a gap, up to this index. */
   readonly storeLogThrough: (index: Index) => Promise<void>
   /** It must be aborted if the state is replaced or doubted, because a later comparison then says nothing about it. */
@@ -57,24 +57,24 @@ export async function uploadSnapshot(parts: ArchiveParts, request: SnapshotReque
 
 /** Opens the snapshot within a linearizable read, so that a deposed leader cannot pass off an old state as current. */
 async function openSnapshot(parts: ArchiveParts, request: SnapshotRequest): Promise<OpenSnapshot> {
-  for (;;) {
-    await checkedTime(parts, request.signal)
-    const read = await parts.member.read(() => openIfPossible(parts, request))
+  const readAt = await checkedTime(parts, request.signal)
+  const read = await parts.member.read(() => openInMember(parts, request, readAt))
 
-    const outcome = isError(read) ? read : read.state
-    if (isError(outcome)) throw outcome
-    if (outcome !== undefined) return outcome
-  }
+  const outcome = isError(read) ? read : read.state
+  if (isError(outcome)) throw outcome
+  return outcome
 }
 
 /** This runs inside the member, where an exception would halt it, so an error is returned instead. */
-function openIfPossible(parts: ArchiveParts, { entries, signal }: SnapshotRequest): OpenSnapshot | Error | undefined {
+function openInMember(parts: ArchiveParts, { entries, signal }: SnapshotRequest, readAt: number): OpenSnapshot | Error {
   const { member, machine, clock, cluster } = parts
   const { version, kind, commands, code } = machine.state
-  const time = clock.checkedNow()
-  if (signal.aborted || time === undefined) return undefined
+
+  // The state has everything from before the read, and may have later entries too.
+  const time = Math.max(readAt, Math.min(entries.latestTime, clock.checkedNow() ?? readAt))
 
   try {
+    signal.throwIfAborted()
     const link = present(entries.linkAt(member.applied), 'a leader that uploads has applied an entry')
     const name = { type: 'snapshot', index: member.applied, time, link } as const
     const header = { cluster, kind: present(kind, 'the state has a version'), version, migrations: migrationsOf(code) }

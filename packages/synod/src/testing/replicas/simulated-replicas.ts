@@ -99,6 +99,8 @@ export class SimulatedReplicas<
   private readonly replicas = new Map<NodeId, Replica>()
   /** For each of those replicas, the public object through which the scenario uses it. */
   private readonly handles = new Map<NodeId, Replicated<State, Command, Result, Api>>()
+  /** The incarnations with an archive that were closed. Their timers go on, as they may still wait for the store. */
+  private readonly closedLives = new Set<string>()
   /** The members that `deploy` has given other code. */
   private readonly deployedMachines = new Map<NodeId, AnyMachineCode>()
   /** Set when a member logs that a migration has failed, so that `upgrade` can throw. */
@@ -171,6 +173,7 @@ export class SimulatedReplicas<
       perform,
       holdUpgrade: this.options.holding?.has(self),
       limits: this.options.limits,
+      archive: this.options.archive,
       effectTimeout,
       commandTimeLimit,
       keyRetention,
@@ -254,7 +257,7 @@ export class SimulatedReplicas<
       now: () => ports.clock.now() + clock.skipped,
       startTimer: (delay, ring) =>
         clock.start('alarm', delay, () => {
-          if (isAlive()) ring()
+          if (isAlive() || this.closedLives.has(`${self} ${life}`)) ring()
         }),
       wallClock: () => this.wallClocks.timeAt(self),
       seed: () => `${self} ${life} ${random(seeds)} ${random(seeds)}`,
@@ -279,6 +282,8 @@ export class SimulatedReplicas<
         // Ask the member to stop. If it crashes meanwhile, it never calls back, so also wait for the replica to close.
         const stopped = new Promise((resolve) => world.act(self, () => replica.member.stopAndSave(graceMs, resolve)))
         await Promise.race([stopped, replica.closed])
+
+        if (replica.archiver !== undefined) this.closedLives.add(`${self} ${life}`)
 
         // If the process is still alive, end it. Otherwise tell the replica why it has ended.
         if (world.node(self).lives(life)) world.kill(self)
@@ -311,6 +316,11 @@ export class SimulatedReplicas<
   /** @internal The time that has been simulated, in milliseconds. Idle time that was skipped does not count. */
   get now(): number {
     return this.world.now
+  }
+
+  /** @internal The time that a majority of the members' wall clocks has reached, in milliseconds since 1970. */
+  get timeOfDay(): number {
+    return this.wallClocks.majorityTime()
   }
 
   /** Returns a random integer below `alternatives`, determined by the seed. */

@@ -1,0 +1,296 @@
+import { expect, test } from 'vitest'
+import {
+  ArchivedCluster,
+  notesMachine,
+  restoredNotes,
+  upperCaseNotesMachine,
+} from '../../../test/fixtures/replicate/archived-cluster.ts'
+import { metricOf, surveyOf } from '../../replicate-campaign/archive/contents.ts'
+import type { WriteBackup } from '../backup/live-backup.ts'
+
+// Goal: the leader keeps the archive restorable through failovers and failures of the store, and never delays a command.
+// Method: a simulated cluster archives to a simulated store, from which the real restore then reads.
+
+const dayMs = 86_400_000
+const littleMemory = { leaderMemory: 8000, followerMemory: 8000, segment: 2000 }
+/** Makes the state so large that the log of a test does not outgrow it. */
+const large = 'x'.repeat(50_000)
+
+function numbered(count: number): string[] {
+  return Array.from({ length: count }, (_, at) => `note ${at}`)
+}
+
+/** Puts the note `large` into the archive's first snapshot. Returns the leader's name. */
+async function beginWithLargeSnapshot(cluster: ArchivedCluster): Promise<string> {
+  cluster.store.condition = 'down'
+  await cluster.add(large)
+  cluster.store.condition = 'working'
+  return cluster.caughtUp()
+}
+
+function othersThan({ replicas }: ArchivedCluster, member: string): string[] {
+  return replicas.members.filter((other) => other !== member)
+}
+
+test('a write is restorable within five seconds, and so is the time before it', async () => {
+  const cluster = new ArchivedCluster()
+  let between = 0
+
+  await cluster.play(async () => {
+    await cluster.caughtUp()
+    await cluster.add('first')
+    await cluster.pass(100)
+    between = cluster.replicas.timeOfDay
+    await cluster.pass(100)
+    await cluster.add('second')
+    await cluster.pass(5000)
+  })
+
+  expect(await restoredNotes(cluster.store.contents)).toEqual(['first', 'second'])
+  expect(await restoredNotes(cluster.store.contents, { time: between })).toEqual(['first'])
+  expect(cluster.warnings).toEqual([])
+})
+
+test('an idle cluster uploads nothing, despite comparisons, restarts and a pending timer', async () => {
+  const cluster = new ArchivedCluster()
+  let idleCalls = 0
+
+  await cluster.play(async () => {
+    const leader = await beginWithLargeSnapshot(cluster)
+    await cluster.call('remind', 2 * dayMs)
+    await cluster.caughtUp()
+    await cluster.pass(200)
+    const { calls } = cluster.store
+
+    const [follower = ''] = othersThan(cluster, leader)
+    cluster.replicas.crash(follower)
+    cluster.replicas.start(follower)
+    await cluster.replicas.sleep(dayMs)
+    idleCalls = cluster.store.calls - calls
+
+    await cluster.replicas.sleep(dayMs + 10_000)
+    await cluster.caughtUp()
+  })
+
+  expect(idleCalls).toBe(0)
+  expect(await restoredNotes(cluster.store.contents)).toEqual([large, 'reminder'])
+})
+
+test('a new leader continues the log, without a gap or a snapshot', async () => {
+  const cluster = new ArchivedCluster()
+
+  await cluster.play(async () => {
+    const leader = await beginWithLargeSnapshot(cluster)
+    cluster.store.condition = 'down'
+    await cluster.add('before the crash')
+    cluster.replicas.crash(leader)
+    cluster.store.condition = 'working'
+
+    await cluster.add('after the crash')
+    await cluster.caughtUp()
+  })
+
+  expect(cluster.survey.ranges.map(({ snapshots }) => snapshots.length)).toEqual([1])
+  expect(await restoredNotes(cluster.store.contents)).toEqual([large, 'before the crash', 'after the crash'])
+})
+
+test('closing uploads the last write, and a restart continues from there', async () => {
+  const cluster = new ArchivedCluster()
+  const { replicas, store } = cluster
+  let afterClosing = store.copy()
+
+  await cluster.play(async () => {
+    await beginWithLargeSnapshot(cluster)
+    await cluster.add('first')
+    await cluster.add('last')
+    await Promise.all(replicas.members.map(async (member) => replicas.replica(member).close()))
+    afterClosing = store.copy()
+
+    for (const member of replicas.members) replicas.start(member)
+    await cluster.add('after the restart')
+    await cluster.caughtUp()
+  })
+
+  expect(await restoredNotes(afterClosing)).toEqual([large, 'first', 'last'])
+  expect(await restoredNotes(store.contents)).toEqual([large, 'first', 'last', 'after the restart'])
+  expect(cluster.survey.ranges).toHaveLength(1)
+})
+
+test('closing gives up on a store that hangs, and says so', async () => {
+  const cluster = new ArchivedCluster({}, { members: ['a'] })
+
+  await cluster.play(async () => {
+    cluster.store.condition = 'hanging'
+    await cluster.add('not archived')
+    await cluster.replicas.replica('a').close()
+  })
+
+  expect(cluster.warnings).toEqual([expect.stringContaining('has closed before the archive had its last changes')])
+})
+
+test('a leader that loses its quorum still uploads what it has committed', async () => {
+  const cluster = new ArchivedCluster()
+
+  await cluster.play(async () => {
+    const leader = await beginWithLargeSnapshot(cluster)
+    await cluster.add('last', leader)
+    for (const follower of othersThan(cluster, leader)) cluster.replicas.crash(follower)
+    await cluster.pass(5000)
+  })
+
+  expect(await restoredNotes(cluster.store.contents)).toEqual([large, 'last'])
+})
+
+test.each(['down', 'hanging', 'full'] as const)(
+  'commands go on while the store is %s, and the archive resumes after a gap',
+  async (condition) => {
+    const cluster = new ArchivedCluster({ limits: littleMemory })
+    const notes = numbered(30)
+    let lagInOutage = 0
+
+    await cluster.play(async () => {
+      await cluster.caughtUp()
+      cluster.store.condition = condition
+      for (const note of notes) await cluster.add(note)
+      await cluster.pass(3000)
+      lagInOutage = cluster.lag ?? 0
+
+      cluster.store.condition = 'working'
+      await cluster.caughtUp()
+    })
+
+    expect(lagInOutage).toBeGreaterThan(3)
+    expect(cluster.survey.gaps.map(({ damage }) => damage)).toEqual([undefined])
+    expect(await restoredNotes(cluster.store.contents)).toEqual(notes)
+  },
+)
+
+test('a snapshot follows when the log has outgrown the last one, but only once it is confirmed', async () => {
+  const cluster = new ArchivedCluster({ keepMs: 4000 })
+  const { store, replicas } = cluster
+  const unconfirmed: number[] = []
+
+  store.aroundChange = ({ type, key }, apply) => {
+    apply()
+    if (type !== 'put' || !key.includes('/snapshots/')) return
+
+    const [, commands] =
+      /"v":4,"commands":(\d+)/.exec(Buffer.from(store.contents.objects.get(key) ?? []).toString()) ?? []
+    const leader = replicas.replica(cluster.leader)
+    const confirmed = leader.metrics().commands - (metricOf(leader, 'uncompared_commands') ?? 0)
+    unconfirmed.push(Math.max(0, Number(commands) - confirmed))
+  }
+  await cluster.play(async () => {
+    await cluster.caughtUp()
+    for (const note of numbered(90)) {
+      await cluster.add(note)
+      await cluster.pass(20)
+    }
+  })
+
+  expect(unconfirmed.length).toBeGreaterThan(1)
+  expect(new Set(unconfirmed)).toEqual(new Set([0]))
+})
+
+test('a snapshot follows a migration, so that a restore need not run it', async () => {
+  const cluster = new ArchivedCluster({}, { upgradeFrom: notesMachine, machine: upperCaseNotesMachine })
+
+  await cluster.play(async () => {
+    await beginWithLargeSnapshot(cluster)
+    await cluster.replicas.upgrade()
+    await cluster.caughtUp()
+    await cluster.pass(5000)
+  })
+
+  const { snapshots, segments } = cluster.survey.listing
+  const migration = segments.find(({ needsCode }) => needsCode)
+  expect(snapshots.at(-1)?.index).toBeGreaterThanOrEqual(migration?.index ?? Infinity)
+  expect(await restoredNotes(cluster.store.contents)).toEqual([large.toUpperCase()])
+})
+
+test.each([
+  ['ahead', 365 * dayMs],
+  ['behind', -365 * dayMs],
+])('a leader whose clock is a year %s neither deletes the history nor misdates it', async (_, skewMs) => {
+  const cluster = new ArchivedCluster({ keepMs: 40_000 })
+  const times: number[] = []
+
+  await cluster.play(async () => {
+    const leader = await cluster.caughtUp()
+    cluster.replicas.skewClock(leader, skewMs)
+
+    for (const note of numbered(3)) {
+      await cluster.add(note + large, leader)
+      await cluster.pass(1000)
+      times.push(cluster.replicas.timeOfDay)
+      await cluster.add('later', leader)
+      await cluster.add('later', leader)
+      await cluster.replicas.sleep(11_000)
+    }
+  })
+
+  expect(cluster.survey.listing.snapshots.length).toBeGreaterThan(1)
+  for (const [round, time] of times.entries())
+    expect(await restoredNotes(cluster.store.contents, { time: time - 500 })).toHaveLength(3 * round + 1)
+})
+
+test('the archive begins again from a snapshot if someone empties it', async () => {
+  const cluster = new ArchivedCluster({ keepMs: 4000 })
+
+  await cluster.play(async () => {
+    await beginWithLargeSnapshot(cluster)
+    await cluster.pass(1000)
+    cluster.store.contents.objects.clear()
+
+    await cluster.add('later')
+    await cluster.pass(5000)
+  })
+
+  expect(await restoredNotes(cluster.store.contents)).toEqual([large, 'later'])
+  expect(cluster.warnings).toContainEqual(expect.stringContaining('missing or damaged'))
+})
+
+// Two runs of one seed choose the same name for their lineage, like two copies of a cluster's directories.
+test.each([
+  ['behind', 1],
+  ['ahead of', 40],
+])('a copy of the cluster that is %s the archive begins a new lineage', async (_, copyNotes) => {
+  const original = new ArchivedCluster()
+  await original.play(async () => {
+    for (const note of numbered(15)) await original.add(`original ${note}`)
+    await original.caughtUp()
+  })
+
+  const copy = new ArchivedCluster()
+  const { contents } = copy.store
+  await copy.play(async () => {
+    copy.store.condition = 'hanging'
+    for (const [key, bytes] of original.store.contents.objects) contents.objects.set(key, bytes)
+    for (const note of numbered(copyNotes)) await copy.add(note)
+
+    copy.store.condition = 'working'
+    await copy.caughtUp()
+  })
+
+  expect(copy.warnings).toContainEqual(expect.stringContaining('its data directories are copies'))
+  expect(surveyOf(contents, original.lineages[0]).listing).toEqual(original.survey.listing)
+  expect(await restoredNotes(contents)).toEqual(numbered(copyNotes))
+})
+
+test('a backup lacks the lineage, so that each restore of it begins a new one', async () => {
+  let backup = ''
+  const writeBackup: WriteBackup = async (_file, open) => {
+    const source = await open('')
+    for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) backup += Buffer.from(chunk).toString()
+    source.close()
+  }
+  const cluster = new ArchivedCluster({}, { writeBackup })
+
+  await cluster.play(async () => {
+    await cluster.add('in the backup')
+    await cluster.replicas.replica(await cluster.caughtUp()).backup('backup')
+  })
+
+  expect(backup).toContain('in the backup')
+  expect(backup).not.toContain(cluster.lineages[0])
+})

@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest'
+import { collections, table } from '../../machine/index.ts'
+import { checkArchive, keepMsOf, type ArchiveOptions } from './options.ts'
+
+const url = 's3://bucket/shop'
+const tables = { notes: table<number, string>() }
+const commands = { clear: () => undefined }
+const machine = collections(tables, { execution: 'leader', commands })
+
+test.each([
+  [undefined, 7 * 86_400_000],
+  ['90s', 90_000],
+  ['30m', 1_800_000],
+  ['1.5h', 5_400_000],
+  [60_000, 60_000],
+  [Infinity, Infinity],
+])('keep: %s is accepted', (keep, milliseconds) => {
+  checkArchive({ url, keep }, machine, false)
+
+  expect(keepMsOf(keep)).toBe(milliseconds)
+})
+
+test.each([7, '7', '7 days', '7D', '1M', '0d', '-1d', '', Number.NaN, null])('keep: %j is refused', (keep) => {
+  expect(() => checkArchive({ url, keep } as ArchiveOptions, machine, false)).toThrow(/keep.*such as '7d'/)
+})
+
+test.each([
+  [url, 'must be an object, such as'],
+  [null, 'must be an object'],
+  [{}, 'needs `url`'],
+  [{ url: './archive' }, 's3://BUCKET/PREFIX'],
+  [{ url, retention: '7d' }, 'use `keep`'],
+  [{ url, endpoint: 'localhost' }, 'AWS_ENDPOINT_URL'],
+])('archive: %j is refused', (archive, advice) => {
+  expect(() => checkArchive(archive as ArchiveOptions, machine, false)).toThrow(advice)
+})
+
+test('a machine whose commands run on every member is refused', () => {
+  const plain = { initial: () => 0, apply: () => 0 }
+
+  for (const other of [plain, collections(tables, { commands })])
+    expect(() => checkArchive({ url }, other, false)).toThrow("`execution: 'leader'`")
+})
+
+test('a Byzantine cluster is refused', () => {
+  expect(() => checkArchive({ url }, machine, true)).toThrow('pbft')
+})
