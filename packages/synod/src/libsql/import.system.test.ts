@@ -202,7 +202,7 @@ test('a member that has served is not stopped by a peer with other data', async 
   const { promise: refused, resolve: markRefused } = Promise.withResolvers<void>()
   // The member hears only of the refusals on the urgent channel.
   const record = (message: string, fields: { readonly channel?: string } = {}): void => {
-    if (fields.channel === 'urgent' && message.includes('cluster-mismatch')) markRefused()
+    if (fields.channel === 'urgent' && message.includes('retrying: refused (cluster-mismatch)')) markRefused()
   }
   const log = { ...silent, debug: record, warn: record }
   const first = open({ ...a, url, log })
