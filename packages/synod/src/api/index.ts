@@ -55,6 +55,7 @@ export type { CallOptions, CommandOptions, ReadOptions } from '../replicate/call
 export { connect, type ConnectOptions, type MachineClient } from '../replicate/clients/connect.ts'
 export type { FailedTimer } from '../replicate/admin/failed-timers.ts'
 export type { ArchiveOptions } from '../replicate/archive/options.ts'
+export type { ArchiveRestore } from '../replicate/archive/restore/option.ts'
 export type { ClientsOptions } from '../replicate/clients/options.ts'
 export type { EffectDetails, Perform } from '../replicate/leader/effects.ts'
 export type { ClusterEvent, ReplicatedEvent } from '../replicate/streams/event-types.ts'

@@ -63,7 +63,9 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    * - `'auto'`: it asks the listed members. It joins their cluster, in place of its former self if there was one, or
    *   founds a cluster if they are all empty. `replicate` waits for that, without a time limit. Not with `pbft`.
    * - `true`: it was added with `addMember`.
-   * - `false`, the default: it is an initial member of a new cluster.
+   * - `false`: it is an initial member of a new cluster.
+   *
+   * Default: `false`, or `'auto'` with `archive`.
    */
   readonly join?: boolean | 'auto'
   /** Receives log messages, for example `console`. By default nothing is logged, except that with `join: 'auto'`, warnings and errors go to standard error. */

@@ -59,7 +59,7 @@ export async function retryAtStart<Result>(
 }
 
 /** The wait for one obstacle. */
-class Wait {
+export class Wait {
   readonly obstacle: Obstacle
   private readonly waits: StartWaits
   private readonly began = performance.now()

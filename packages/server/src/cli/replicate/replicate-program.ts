@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import type { Setting } from '../../config/options.ts'
 import { addCommand, type Done } from '../../terminal/add-command.ts'
 import type { AdminOptions } from './admin-session.ts'
+import { addArchiveCommands } from './archive-program.ts'
 import { addDataCommands } from './data-program.ts'
 import type * as Commands from './replicate-commands.ts'
 import type * as TimerCommands from './timer-commands.ts'
@@ -56,6 +57,7 @@ export function addReplicateCommands(program: Command, done: Done): void {
     .exitOverride()
   addClusterCommands(group, done)
   addDataCommands(group, commonSettings, done)
+  addArchiveCommands(group, done)
   addTimerCommands(group, done)
 }
 

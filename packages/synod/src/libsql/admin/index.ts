@@ -3,8 +3,10 @@
  *
  * @module
  */
+export { databaseName } from '../../sqlite/files/file-medium.ts'
 export { hasNodeSqlite } from '../../sqlite/node-sqlite.ts'
 export { queryFile } from '../../sqlite/operator/query.ts'
 export { identifier } from '../../sqlite/tables.ts'
 export { createPlainFile, extractDatabase } from '../../sqlite/transfer/export.ts'
 export { importFile, type FileImport } from './import-file.ts'
+export { machineForReplay } from './replay-machine.ts'

@@ -3,8 +3,18 @@
  *
  * @module
  */
-import { anObject, aString, checkOptions, checkValue, messageOf, type Rule, type Rules } from '../../core/index.ts'
+import {
+  anObject,
+  anyValue,
+  aString,
+  checkOptions,
+  checkValue,
+  messageOf,
+  type Rule,
+  type Rules,
+} from '../../core/index.ts'
 import { handlersOf } from '../../machine/index.ts'
+import { readRestoreOption, type ArchiveRestore } from './restore/option.ts'
 import { parseStoreUrl } from './stores/store-url.ts'
 
 /** Where the cluster's history is archived, and for how long. Give all members the same. */
@@ -16,6 +26,11 @@ export interface ArchiveOptions {
    * nothing. Default: `'7d'`.
    */
   readonly keep?: string | number | undefined
+  /**
+   * Lets a new cluster, whose members all have empty directories, start from the archive. Without it, they refuse to
+   * start if the archive has data. It has no effect on a cluster that exists, so it may stay set.
+   */
+  readonly restore?: boolean | ArchiveRestore | undefined
 }
 
 const unitMs: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
@@ -35,7 +50,7 @@ const aDuration: Rule = {
   accepts: (value) => (typeof value === 'string' || typeof value === 'number') && keepMsOf(value) >= keepMsMin,
 }
 
-const rules: Rules<ArchiveOptions> = { url: aString, keep: aDuration }
+const rules: Rules<ArchiveOptions> = { url: aString, keep: aDuration, restore: anyValue }
 
 const fromEnvironment = 'set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL instead'
 const advice = {
@@ -54,6 +69,7 @@ export function checkArchive(archive: ArchiveOptions, machine: object, isByzanti
   checkValue('archive', archive, anObject)
   checkOptions('archive', archive, rules, advice)
   checkUrl(archive.url)
+  readRestoreOption(archive.restore)
 
   if (isByzantine)
     throw new TypeError(

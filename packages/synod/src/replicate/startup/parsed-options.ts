@@ -37,8 +37,9 @@ export function parseOptions<State, Command, Result, Piece, Effect>(
   const addresses = checkOptions(options)
   checkDataPath(options.data)
 
+  // An empty member with an archive must know whether its peers have a cluster, or it would try to restore one.
+  const join = readJoin(options.join ?? (options.archive === undefined ? false : 'auto'))
   // With 'auto', a start can wait for as long as it takes, and must be able to say why.
-  const join = readJoin(options.join)
   const log = guardedLogger(options.log ?? (join === 'auto' ? standardErrorLogger : silent))
   const certificates = certificatesIn(options)
   const credentials = certificates === undefined ? undefined : new OwnCredentials(certificates, log, options.node)

@@ -24,7 +24,7 @@ import { release } from './open-files.ts'
 import type { PageSource } from './page-source.ts'
 import { keepTemporaryFilesIn } from './temporary-directory.ts'
 
-const databaseName = 'state.sqlite'
+export const databaseName = 'state.sqlite'
 
 /** A WAL that has grown beyond this size is cut when it starts over. */
 const walBytesMax = 64 * 2 ** 20

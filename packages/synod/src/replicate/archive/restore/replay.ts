@@ -222,7 +222,8 @@ class Replay {
     if (check !== undefined && (check.commands !== commands || check.stamp !== stamp))
       this.failure ??= { message: "the result differs from the cluster's. Check that the migrations are unchanged" }
     this.throwIfFailed(`the log entry at index ${index} cannot be replayed`)
-    this.point = { index, time }
+    // Two leaders may have given the entries their times.
+    this.point = { index, time: Math.max(time, this.point.time) }
 
     this.unsavedBytes += bytes.length
     if (this.unsavedBytes >= bytesPerSave) this.save()

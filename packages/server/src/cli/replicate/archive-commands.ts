@@ -1,0 +1,214 @@
+// The `synod replicate archive` commands, which archive-program.ts declares. Each returns its exit code.
+
+import { statSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { present } from 'synod/internal/core'
+import { createPlainFile, databaseName, machineForReplay } from 'synod/internal/libsql/admin'
+import * as archive from 'synod/internal/replicate/archive/restore'
+import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
+import { size } from '../../base/size.ts'
+import { printJson, printLine, printWarning } from '../../terminal/output.ts'
+import { lineageJson, lineageText, pointJson, type LineageReport } from './archive-text.ts'
+import { requireSqlite } from './data-calls.ts'
+import { runLongOperation, type LongOperation } from './long-operation.ts'
+import { loadMachine } from './machine-file.ts'
+import { printResult } from './replicate-commands.ts'
+
+export interface ArchiveOptions {
+  readonly lineage?: string
+  readonly machine?: string
+  readonly json?: boolean
+}
+
+export interface RestoreOptions extends ArchiveOptions {
+  readonly time?: string
+  readonly index?: number
+}
+
+export interface DeleteOptions extends ArchiveOptions {
+  readonly force?: boolean
+}
+
+export async function list(url: string, options: ArchiveOptions): Promise<number> {
+  const reports = await withStore(url, 'nothing was listed', async (store, operation) => {
+    const surveys = await surveyAll(store, options.lineage, operation)
+    return surveys.map((survey) => ({ survey, problems: survey.damage }))
+  })
+
+  return printReports(options, reports, reports.length === 0 ? `The archive ${url} is empty` : undefined)
+}
+
+export async function verify(url: string, options: ArchiveOptions): Promise<number> {
+  const machineFor = await machineChooser(options)
+
+  const reports = await withStore(url, 'the archive was not verified', async (store, operation) => {
+    const surveys = await surveyAll(store, options.lineage, operation)
+    if (surveys.every(({ ranges, damage }) => ranges.length === 0 && damage.length === 0))
+      throw new CommandError(`the archive ${url} has nothing that can be restored: check its URL`)
+
+    const scratch = await mkdtemp(join(tmpdir(), 'synod-verify-'))
+    try {
+      const verified: LineageReport[] = []
+      for (const survey of surveys) {
+        const replayOptions = replayOptionsFor(store, machineFor, scratch, operation)
+        verified.push({ survey, problems: await archive.verifyLineage(survey, replayOptions) })
+      }
+      return verified
+    } finally {
+      await rm(scratch, { recursive: true })
+    }
+  })
+
+  const isIntact = reports.every(({ problems }) => problems.length === 0)
+  return printReports(options, reports, isIntact ? 'Verified: every range was restored' : 'The archive is damaged')
+}
+
+export async function restore(url: string, file: string, options: RestoreOptions): Promise<number> {
+  if (file === '') throw new UsageError('the name of the file is empty')
+  const until = targetOf(options)
+  requireSqlite('archive restore')
+  const machineFor = onlyDatabases(await machineChooser(options))
+
+  const { survey, point } = await withStore(url, 'nothing was restored', async (store, operation) => {
+    const { signal, step } = operation
+    step(`listing ${store.url}`)
+    const lineages = await archive.lineagesWithData(store, { signal })
+    const lineage = archive.chooseLineage(store, lineages, options.lineage, '--lineage')
+    const listed = await archive.surveyLineage(store, lineage, { signal })
+
+    let restored: archive.Point | undefined
+    const writeCopy = async (scratch: string): Promise<string> => {
+      const replayOptions = replayOptionsFor(store, machineFor, scratch, operation)
+      const replayed = await archive.replayArchive(listed, until, replayOptions)
+      replayed.machine.close()
+      restored = replayed.point
+
+      step(`writing ${file}`)
+      return join(replayOptions.directory, databaseName)
+    }
+
+    await createPlainFile(file, 'nothing was restored', writeCopy, signal)
+    return { survey: listed, point: present(restored, 'the archive was replayed') }
+  })
+
+  for (const { message } of survey.damaged) printWarning(`${message}. Other objects were used instead`)
+  if (until === undefined && survey.unreachableEnd !== undefined) printWarning(survey.unreachableEnd)
+
+  const { lineage } = survey
+  const bytes = statSync(file).size
+  const text = `Restored ${file} (${size(bytes)}). Its last log entry is from ${archive.pointText(point)}, in lineage ${lineage}`
+  printResult(options, { file, bytes, lineage, ...pointJson(point) }, text)
+  return exitCodes.ok
+}
+
+export async function remove(url: string, lineage: string, options: DeleteOptions): Promise<number> {
+  const consequence = 'the lineage may be partly deleted. Run the command again'
+
+  const objects = await withStore(url, consequence, async (store, { signal, step }) => {
+    step(`listing ${store.url}`)
+    const sign = await archive.signOfUse(store, lineage, Date.now(), { signal })
+    if (sign !== undefined && options.force !== true)
+      throw new CommandError(
+        `nothing was deleted, because a cluster may still use lineage ${lineage}: ${sign}. If none does, add --force`,
+      )
+
+    const onProgress = (deleted: number, total: number): void => step(`deleted ${deleted} of ${total} objects`)
+    return archive.deleteLineage(store, lineage, { signal, onProgress })
+  })
+
+  printResult(options, { deleted: lineage, objects }, `Lineage ${lineage} deleted (${objects} objects)`)
+  return exitCodes.ok
+}
+
+/** Runs `work` as a long operation on the store. The library's errors say what has failed, and need no stack trace. */
+async function withStore<Result>(
+  url: string,
+  consequence: string,
+  work: (store: archive.ArchiveStore, operation: LongOperation) => Promise<Result>,
+): Promise<Result> {
+  const store = await archive.openStore(url).catch(throwAsUsageError)
+
+  return runLongOperation(consequence, async (operation) =>
+    work(store, operation).catch((cause: unknown) => {
+      throw cause instanceof CommandError ? cause : new CommandError(messageOf(cause), exitCodes.failed, { cause })
+    }),
+  )
+}
+
+function throwAsUsageError(cause: unknown): never {
+  throw new UsageError(messageOf(cause), { cause })
+}
+
+async function surveyAll(
+  store: archive.ArchiveStore,
+  named: string | undefined,
+  { signal, step }: LongOperation,
+): Promise<archive.Survey[]> {
+  step(`listing ${store.url}`)
+  const all = await archive.listLineages(store, { signal })
+  const lineages = named === undefined ? all : [archive.chooseLineage(store, all, named, '--lineage')]
+
+  const surveys: archive.Survey[] = []
+  for (const lineage of lineages) surveys.push(await archive.surveyLineage(store, lineage, { signal }))
+  return surveys
+}
+
+function printReports(options: ArchiveOptions, reports: readonly LineageReport[], summary: string | undefined): number {
+  if (options.json === true) printJson({ lineages: reports.map(lineageJson) })
+  else printLine([...reports.map(lineageText), ...(summary === undefined ? [] : [summary])].join('\n\n'))
+
+  return reports.some(({ problems }) => problems.length > 0) ? exitCodes.failed : exitCodes.ok
+}
+
+function targetOf({ time, index }: RestoreOptions): archive.Target | undefined {
+  if (time !== undefined && index !== undefined) throw new UsageError('give either --time or --index')
+  if (index !== undefined) return { index }
+
+  try {
+    return time === undefined ? undefined : { time: archive.parseZonedTime(time, '--time') }
+  } catch (error) {
+    return throwAsUsageError(error)
+  }
+}
+
+type MachineChooser = archive.ReplayOptions['machineFor']
+
+async function machineChooser({ machine: file }: ArchiveOptions): Promise<MachineChooser> {
+  const given = file === undefined ? undefined : ((await loadMachine(file)) as archive.ReplayMachine)
+
+  return (header) => {
+    const machine = given ?? machineForReplay(header)
+    if (machine === undefined)
+      throw new UsageError(`the archive holds a ${header.kind} machine: pass it with --machine`)
+    return machine
+  }
+}
+
+function onlyDatabases(machineFor: MachineChooser): MachineChooser {
+  return (header) => {
+    if (header.kind === 'sqlite' || header.kind === 'libsql') return machineFor(header)
+    throw new CommandError(
+      `the archive holds a ${header.kind} machine, which has no SQLite file. To read its data, start a member with ` +
+        'an empty directory and `archive.restore`, on a copy of the archive',
+    )
+  }
+}
+
+function replayOptionsFor(
+  store: archive.ArchiveStore,
+  machineFor: MachineChooser,
+  scratch: string,
+  { signal, step }: LongOperation,
+): archive.ReplayOptions & { readonly directory: string } {
+  // Progress is reported for every chunk, and the line is redrawn only at its own intervals.
+  let latest: archive.Progress | undefined
+  const onProgress = (progress: archive.Progress): void => {
+    const isNewStep = progress.step !== latest?.step
+    latest = progress
+    if (isNewStep) step(() => archive.progressText(latest ?? progress))
+  }
+
+  return { store, machineFor, directory: join(scratch, 'state'), signal, onProgress }
+}

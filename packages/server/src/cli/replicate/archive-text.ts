@@ -1,0 +1,43 @@
+// Describes the lineages of an archive, for `synod replicate archive list` and `verify`.
+
+import { timeText, type Point, type Survey } from 'synod/internal/replicate/archive/restore'
+import { size } from '../../base/size.ts'
+import { table } from '../../terminal/output.ts'
+
+export interface LineageReport {
+  readonly survey: Survey
+  readonly problems: readonly string[]
+}
+
+/** JSON has null where there is no point. */
+export function pointJson(point: Point | undefined): { time: string; index: number } | null {
+  return point === undefined ? null : { time: timeText(point.time), index: point.index }
+}
+
+export function lineageJson({ survey, problems }: LineageReport): object {
+  return {
+    name: survey.lineage,
+    bytes: survey.bytes,
+    ranges: survey.ranges.map(({ from, to }) => ({ from: pointJson(from), to: pointJson(to) })),
+    gaps: survey.gaps.map(({ after, before, damage }) => ({
+      after: pointJson(after),
+      before: pointJson(before),
+      damage: damage ?? null,
+    })),
+    problems,
+  }
+}
+
+export function lineageText({ survey, problems }: LineageReport): string {
+  const rows: string[][] = []
+  for (const [at, { from, to }] of survey.ranges.entries()) {
+    const previous = survey.ranges[at - 1]
+    if (previous !== undefined) rows.push(['  gap', timeText(previous.to.time), 'to', timeText(from.time)])
+    rows.push(['  restorable', timeText(from.time), 'to', timeText(to.time), `(indexes ${from.index} to ${to.index})`])
+  }
+
+  const lines = [`Lineage ${survey.lineage} (${size(survey.bytes)})`]
+  lines.push(rows.length === 0 ? '  nothing can be restored' : table(rows))
+  if (problems.length === 0 && survey.unreachableEnd !== undefined) lines.push(`  note: ${survey.unreachableEnd}`)
+  return [...lines, ...problems.map((problem) => `  damaged: ${problem}`)].join('\n')
+}

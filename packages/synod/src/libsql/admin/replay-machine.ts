@@ -1,0 +1,20 @@
+import type { SnapshotHeader } from '../../replicate/archive/objects.ts'
+import type { ReplayMachine } from '../../replicate/archive/restore/replay.ts'
+import { sqlite } from '../../sqlite/sqlite.ts'
+import { libsqlMachine } from '../machine.ts'
+
+/**
+ * Returns a machine that can replay an archive without the user's code, or undefined if the state is not a database.
+ * The log holds the commands' SQL, and the header has the migrations.
+ */
+export function machineForReplay({ kind, migrations }: SnapshotHeader): ReplayMachine | undefined {
+  if (kind === 'libsql') return libsqlMachine()
+  if (kind !== 'sqlite') return undefined
+
+  return sqlite({
+    migrations,
+    apply(): never {
+      throw new Error("it is a command from a time without `execution: 'leader'`, which needs the machine's code")
+    },
+  })
+}

@@ -1,0 +1,13 @@
+/**
+ * What the `synod` command needs to list, restore, verify and delete the lineages of an archive.
+ *
+ * @module
+ */
+export { listLineages } from '../reading.ts'
+export { openStore } from '../stores/open-store.ts'
+export type { ArchiveStore } from '../stores/store.ts'
+export { deleteLineage, signOfUse } from './delete-lineage.ts'
+export { parseZonedTime, pointText, timeText, type Point, type Target } from './points.ts'
+export { progressText, replayArchive, type Progress, type ReplayMachine, type ReplayOptions } from './replay.ts'
+export { chooseLineage, lineagesWithData, surveyLineage, type Survey } from './survey.ts'
+export { verifyLineage } from './verify.ts'

@@ -1,0 +1,160 @@
+/**
+ * The step of a member's start that keeps a new cluster from hiding the data in its archive, and restores that data on
+ * request. It runs only when an empty directory is about to become an initial member.
+ *
+ * @module
+ */
+import { dirname, join } from 'node:path'
+import { createDirectory } from '../../../runtime/index.ts'
+import { Wait, type Obstacle, type StartWaits } from '../../../runtime/start-waits.ts'
+import { writeBackup } from '../../backup/backup-file.ts'
+import { importOnce } from '../../backup/import-once.ts'
+import { dataFilesIn } from '../../backup/restore.ts'
+import type { ReplicateOptions } from '../../options.ts'
+import type { ArchiveOptions } from '../options.ts'
+import { openStore } from '../stores/open-store.ts'
+import { StoreError, type ArchiveStore } from '../stores/store.ts'
+import { lineageToRestore, restoreTogether, type Founder } from './founding-state.ts'
+import { readRestoreOption, type RestoreRequest } from './option.ts'
+import { pointText } from './points.ts'
+import { progressText, type Progress, type ReplayMachine } from './replay.ts'
+import { lineagesWithData, surveyLineage } from './survey.ts'
+
+type Options = Omit<ReplicateOptions<unknown, never, unknown, unknown, unknown>, 'perform'>
+
+/** The time between two log messages about a long restore. */
+const progressPeriodMs = 10_000
+
+/** Returns whether it has restored the archive into the directory. Throws if the cluster must not start. */
+export async function startOverArchive(options: Options, archive: ArchiveOptions, waits: StartWaits): Promise<boolean> {
+  const { log, signal } = waits
+  const request = readRestoreOption(archive.restore)
+  const store = await openStore(archive.url)
+  const pauses = new Pauses(waits)
+
+  try {
+    const lineages = await pauses.untilAvailable(async () => lineagesWithData(store, { signal }))
+    const lineage = await pauses.untilAvailable(async () => lineageToRestore(store, lineages, request, { signal }))
+    if (lineage === undefined || request === undefined) {
+      log.info('beginning a new cluster, because the archive is empty', { archive: store.url })
+      return false
+    }
+
+    const newest = lineages.at(-1)
+    if (lineage !== newest) log.warn(`restoring lineage ${lineage}, although lineage ${newest} is newer`)
+
+    const restoration = { options, store, lineage, lineages, request, waits, pauses }
+    await pauses.untilAvailable(async () => fillDirectory(restoration))
+    return true
+  } finally {
+    waits.onWait?.(undefined)
+  }
+}
+
+interface Restoration {
+  readonly options: Options
+  readonly store: ArchiveStore
+  readonly lineage: string
+  readonly lineages: readonly string[]
+  readonly request: RestoreRequest
+  readonly waits: StartWaits
+  readonly pauses: Pauses
+}
+
+async function fillDirectory(restoration: Restoration): Promise<void> {
+  const { options, waits } = restoration
+
+  // The directory may hold other files, such as the one in `url`. Those with the names of a member's own are refused.
+  createDirectory(options.data)
+  const files = (await dataFilesIn(options.data)).map((name) => join(options.data, name))
+  await importOnce(options, { files, writeBackup: async (file) => writeAgreedState(restoration, file) }, waits)
+}
+
+/** Writes a backup, and returns a text that is equal on the members that have restored the same state. */
+async function writeAgreedState(restoration: Restoration, file: string): Promise<string> {
+  const { options, store, lineage, lineages, request, waits, pauses } = restoration
+  const { log, signal, onWait } = waits
+  log.info('restoring the archive', { archive: store.url, lineage })
+  onWait?.(`restoring the archive ${store.url}`)
+
+  const founder: Founder = {
+    self: options.node,
+    members: Object.keys(options.members),
+    lineages,
+    now: Date.now,
+    waitFor: async (absent) => pauses.pause(peersObstacle(absent)),
+  }
+  const replayOptions = {
+    store,
+    machineFor: (): ReplayMachine => options.machine,
+    directory: join(dirname(file), 'state'),
+    signal,
+    onProgress: progressLogger(waits),
+  }
+
+  const survey = await surveyLineage(store, lineage, { signal })
+  const replayed = await restoreTogether(survey, request, founder, replayOptions)
+  try {
+    onWait?.(`restoring the archive ${store.url}`)
+    await writeBackup(file, async () => replayed.machine.backup(), signal)
+  } finally {
+    await replayed.close()
+  }
+
+  for (const { message } of survey.damaged) log.warn(`${message}. Other objects were used instead`)
+  const { end } = survey
+  if (request.time === undefined && end !== undefined && end.index > replayed.point.index)
+    log.warn(
+      `the log up to ${pointText(end)} is left out: it lacks a snapshot, or arrived after the members had agreed`,
+    )
+
+  // This is a warning, so that the default logger shows how much was brought back.
+  log.warn(`restored lineage ${lineage} of the archive to ${pointText(replayed.point)}`)
+  return `archive ${lineage} ${replayed.point.index}`
+}
+
+function peersObstacle(absent: readonly string[]): Obstacle {
+  const reason =
+    `waiting for ${absent.join(' and ')} to restore the archive too. All members need an empty directory, and the ` +
+    'same `archive`'
+  return { reason, limit: Infinity, warnAfter: 30_000, period: 500 }
+}
+
+function progressLogger({ log }: StartWaits): (progress: Progress) => void {
+  let loggedAt = performance.now()
+
+  return (progress) => {
+    if (performance.now() - loggedAt < progressPeriodMs) return
+    loggedAt = performance.now()
+    log.info(`restoring the archive: ${progressText(progress)}`)
+  }
+}
+
+/** Waits for one obstacle after another, and reports each only once. */
+class Pauses {
+  private readonly waits: StartWaits
+  private wait: Wait | undefined
+
+  constructor(waits: StartWaits) {
+    this.waits = waits
+  }
+
+  async pause(obstacle: Obstacle): Promise<void> {
+    if (this.wait?.obstacle.reason !== obstacle.reason) this.wait = new Wait(obstacle, this.waits)
+    await this.wait.pause()
+  }
+
+  /** Repeats `work` for as long as the store is unavailable. An archive that cannot be listed may have data. */
+  async untilAvailable<Result>(work: () => Promise<Result>): Promise<Result> {
+    for (;;) {
+      try {
+        return await work()
+      } catch (error) {
+        if (!(error instanceof StoreError && error.code === 'unavailable')) throw error
+
+        const reason = `waiting for the archive, which must be read before a new cluster begins: ${error.message}`
+        await this.pause({ reason, limit: Infinity, warnAfter: 0, period: 1000 })
+      }
+    }
+  }
+}
