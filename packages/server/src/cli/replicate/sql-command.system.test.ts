@@ -88,6 +88,8 @@ test('values are exact, the limit is reported, and text cannot control the termi
 
   expect(await cluster.run('sql', 'SELECT * FROM "\u001B[2J"')).toMatchObject(failure(1, 'no such table: \\u001b[2J'))
 
+  expect(await cluster.run('sql', 'SELECT ?')).toMatchObject(failure(1, 'the parameter ? has no value'))
+
   const cut = await cluster.run('sql', '--limit=2', 'SELECT id FROM notes')
   expect(cut).toMatchObject({ code: 0, stdout: 'id\n1\n2\n', stderr: expect.stringContaining('more than 2 rows') })
   expect(await cluster.run('sql', '--limit=3', 'SELECT id FROM notes')).toMatchObject({ code: 0, stderr: '' })

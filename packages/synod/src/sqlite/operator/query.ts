@@ -14,6 +14,7 @@ import { rowBytesMax, type QueryRequest, type QueryResult } from '../../replicat
 import { kindOf, parsePragma, verbOf } from '../interactive/statement-kind.ts'
 import { splitStatements } from '../statements/split-statements.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
+import { refuseParameters } from './parameters.ts'
 import { queryProcess, queryThread, type QueryJob, type QueryOutcome, type SupervisedJob } from './query-programs.ts'
 
 /** How much memory a query's process may use. */
@@ -100,6 +101,7 @@ function checkReadOnly(sql: string): void {
   const tokens = [...scanTokens(sql)]
   const verb = verbOf(tokens)
   const kind = kindOf(verb)
+  refuseParameters(tokens)
 
   if (kind === 'query' || kind === 'explain') return
   if (kind === 'write' || kind === 'schema')

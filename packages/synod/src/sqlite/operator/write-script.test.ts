@@ -23,7 +23,7 @@ test.for([
 
 test.for([
   'WITH old AS (SELECT id FROM a UNION SELECT id FROM b) DELETE FROM t WHERE id IN old',
-  "INSERT INTO t VALUES ('RETURNING; COMMIT')",
+  "INSERT INTO t VALUES ('RETURNING; COMMIT?')",
   'CREATE TRIGGER g AFTER INSERT ON t BEGIN DELETE FROM u; END;',
   'ROLLBACK TO before',
 ])('an ordinary write runs as it is: %s', (sql) => {
@@ -35,6 +35,7 @@ test.for([
   ['BEGIN; DELETE FROM t; COMMIT; BEGIN; DELETE FROM u; COMMIT', 'all statements run as one transaction'],
   ['PRAGMA foreign_keys = OFF; DELETE FROM t', 'would have no effect'],
   ['DELETE FROM t RETURNING id', 'remove RETURNING'],
+  ['UPDATE t SET a = $value', 'the parameter $value has no value'],
   ['-- nothing', 'no statement'],
 ] as const)('a script that would not do what it says is refused: %s', ([sql, message]) => {
   expect(() => executed(sql)).toThrow(message)

@@ -9,6 +9,7 @@ import { dryRunCode, type WriteRequest, type WriteResult } from '../../replicate
 import { isReadOnly, kindOf, verbOf } from '../interactive/statement-kind.ts'
 import { splitStatements } from '../statements/split-statements.ts'
 import { foldCase, scanTokens, tokensOf, type Token } from '../statements/sql-tokens.ts'
+import { refuseParameters } from './parameters.ts'
 
 /** An open transaction. */
 export interface ScriptTarget {
@@ -66,6 +67,7 @@ function checkStatement(sql: string, tokens: readonly Token[]): void {
   if (verb === 'PRAGMA' && isReadOnly(sql)) throw new Error('this pragma would have no effect: remove it')
   if (isReadOnly(sql)) throw new Error('--write prints no rows: run this query without it')
   if (hasWord('RETURNING')) throw new Error('--write prints no rows: remove RETURNING')
+  refuseParameters(tokens)
 
   // A write runs on the member's main thread, where nothing can interrupt it.
   if (hasRecursion(tokens))
