@@ -53,7 +53,10 @@ export interface InsertOptions {
   readonly onConflict: 'skip' | 'update' | undefined
 }
 
-/** Returns an INSERT statement for each row. */
+/** Preparing a statement takes a member about ten times as long as inserting a row. */
+const rowsPerInsert = 100
+
+/** Returns INSERT statements for all rows, with one row on each line. */
 export function insertStatements({ columns, rows }: QueryResult, options: InsertOptions): string[] {
   const { table, generated, onConflict } = options
   checkNames(table, columns)
@@ -61,11 +64,16 @@ export function insertStatements({ columns, rows }: QueryResult, options: Insert
   const isStored = (_: unknown, at: number): boolean => !generated.has(columns[at] ?? '')
   const names = columns.filter(isStored).map((name) => identifier(name))
   const assignments = names.map((name) => `${name} = excluded.${name}`).join(', ')
-  const clauses = { skip: ' ON CONFLICT DO NOTHING', update: ` ON CONFLICT DO UPDATE SET ${assignments}` }
+  const clauses = { skip: 'ON CONFLICT DO NOTHING', update: `ON CONFLICT DO UPDATE SET ${assignments}` }
 
   const head = `INSERT INTO ${identifier(table)} (${names.join(', ')})`
-  const tail = onConflict === undefined ? '' : clauses[onConflict]
-  return rows.map((row) => `${head} VALUES (${row.filter(isStored).map(sqlLiteral).join(', ')})${tail};`)
+  const tail = onConflict === undefined ? '' : `\n${clauses[onConflict]}`
+  const tuples = rows.map((row) => `  (${row.filter(isStored).map(sqlLiteral).join(', ')})`)
+
+  const statements: string[] = []
+  for (let start = 0; start < tuples.length; start += rowsPerInsert)
+    statements.push(`${head} VALUES\n${tuples.slice(start, start + rowsPerInsert).join(',\n')}${tail};`)
+  return statements
 }
 
 function checkNames(table: string, columns: readonly string[]): void {

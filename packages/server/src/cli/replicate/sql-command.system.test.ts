@@ -120,6 +120,8 @@ test('rows are put back exactly from an earlier copy', async () => {
     'NULL',
   ]
   await cluster.run('sql', '--write', `INSERT INTO notes (body) VALUES (${awkward.join('), (')})`)
+  // These rows need several statements.
+  await cluster.run('sql', '--write', `INSERT INTO notes (body) VALUES (0)${', (0)'.repeat(199)}`)
   const original = rowsOf(await cluster.run('sql', '--json', dump))
   await cluster.run('export', before)
   await cluster.run('sql', '--write', "DELETE FROM notes WHERE id > 1; UPDATE notes SET body = 'wrong'")
@@ -127,14 +129,14 @@ test('rows are put back exactly from an earlier copy', async () => {
   expect(await insertsFor('--limit=5')).toMatchObject(failure(1, 'nothing was printed'))
 
   const missing = cluster.path('missing.sql', (await insertsFor('--on-conflict=skip')).stdout)
-  expect(await cluster.run('sql', '--write', '--file', missing)).toMatchObject({ stdout: '10 rows changed\n' })
+  expect(await cluster.run('sql', '--write', '--file', missing)).toMatchObject({ stdout: '210 rows changed\n' })
 
   const { stdout: stdin } = await insertsFor('--on-conflict=update')
   const piped = await run(
     ['replicate', 'sql', '--write', `--endpoints=${cluster.clientAddress('a')}`, '--dial-timeout=30s'],
     { stdin },
   )
-  expect(piped).toMatchObject({ code: 0, stdout: '11 rows changed\n' })
+  expect(piped).toMatchObject({ code: 0, stdout: '211 rows changed\n' })
   expect(rowsOf(await cluster.run('sql', '--json', dump))).toEqual(original)
 })
 
