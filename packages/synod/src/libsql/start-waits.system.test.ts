@@ -118,3 +118,20 @@ test('`close` ends the wait for the peers, and fails the calls', async () => {
 
   expect(await outcome).toMatchObject({ message: expect.stringContaining('the client was closed') })
 })
+
+test('an empty member does not warn about the peers that dial it before it has joined', async () => {
+  const { a, b } = await clusterOf('a', 'b')
+  const established = recordingLog()
+  const client = open({ ...a, log: { ...established.log, debug: established.log.info } })
+  const former = open(b)
+  await client.execute('SELECT 1')
+  await former.close()
+  established.lines.length = 0
+
+  // Without its former self, there is no quorum that could admit this member.
+  const { lines, log } = recordingLog()
+  open({ ...b, data: folder(), log })
+
+  await expect.poll(() => established.lines, patiently).toContainEqual(expect.stringContaining('b has not joined'))
+  expect(lines).not.toContainEqual(expect.stringContaining('a peer was refused'))
+})

@@ -85,7 +85,7 @@ function answeringTransport(newcomer: Newcomer, { listen, tls, waits }: LobbyOpt
   host.bind(refusingHost(newcomer.node))
 
   const answerInquiry = answering(() => newcomerAnswer(newcomer))
-  return new Transport({ host, listen, tls, log, waits, answerInquiry, random: Math.random })
+  return new Transport({ host, listen, tls, log, waits, answerInquiry, expectsToBeBusy: true, random: Math.random })
 }
 
 async function askUntilDecided(newcomer: Newcomer, { tls, waits }: LobbyOptions): Promise<Decision> {

@@ -49,5 +49,7 @@ export interface TransportContext {
   /** The round-trip time to a peer, or 0 if it is unknown or as short as on a local network. */
   readonly roundTrip: (to: NodeId) => Milliseconds
   readonly log: Logger
+  /** See `TransportOptions`. */
+  readonly expectsToBeBusy?: boolean
   readonly random: () => number
 }

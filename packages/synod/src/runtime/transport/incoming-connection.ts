@@ -282,7 +282,9 @@ export class IncomingConnection {
   }
 
   private refuse(refusal: Refusal): void {
-    this.events.warn(`a peer was refused (${refusal.code}): ${refusal.message}`, this.logFields())
+    const isExpected = refusal.code === 'busy' && this.context.expectsToBeBusy === true
+    if (!isExpected) this.events.warn(`a peer was refused (${refusal.code}): ${refusal.message}`, this.logFields())
+
     this.state = 'ending'
     this.socket.end(encodeAnswer({ refusal }))
 

@@ -54,6 +54,8 @@ export interface TransportOptions {
    */
   readonly answerInquiry?: AnswerInquiry | undefined
   readonly log: Logger
+  /** If true, refusing a peer as `busy` is the normal course of events, and is not logged. */
+  readonly expectsToBeBusy?: boolean
   /** Makes `start` wait for an address that is not available yet. */
   readonly waits?: StartWaits | undefined
   readonly random: () => number
