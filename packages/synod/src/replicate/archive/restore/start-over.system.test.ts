@@ -64,7 +64,8 @@ test('an empty member waits while the archive cannot be listed, and one with dat
   const warn = vi.fn<(message: string) => void>()
   const closed = open({ data: folder(), archive, log: { ...silent, warn } })
   const empty = open({ data: folder(), archive })
-  await expect.poll(() => warn.mock.calls.join(), patiently).toContain('waiting for the archive')
+  await expect.poll(() => warn.mock.calls.length, patiently).toBeGreaterThan(0)
+  expect(warn.mock.calls[0]?.[0]).toContain('waiting for the archive')
   await closed.close()
 
   renameSync(`${directory}-away`, directory)
@@ -78,7 +79,7 @@ test('three members restore one state, and a member whose peers have a cluster j
     {
       version: 1,
       execution: 'leader',
-      commands: { add: ({ notes }, text: string) => void notes.set(text, text) },
+      commands: { add: ({ notes }, text: string) => notes.set(text, text) },
       queries: { all: ({ notes }) => [...notes.range()].map(([key]) => key) },
     },
   )
