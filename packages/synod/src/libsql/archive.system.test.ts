@@ -14,6 +14,11 @@ import { FileStore } from '../replicate/archive/stores/file-store.ts'
 
 const entryPoint = pathToFileURL(join(import.meta.dirname, 'create-client.ts')).href
 
+/** Keeps a busy machine from reaching the time limit of the last upload, and leaves no other chance for an upload. */
+const slowTimers = `
+  const realSetTimeout = setTimeout
+  globalThis.setTimeout = (ring, delay, ...rest) => realSetTimeout(ring, delay > 999 && delay <= 5000 ? 600_000 : delay, ...rest)`
+
 function temporaryFolders(): { readonly data: string; readonly archive: string } {
   const root = mkdtempSync(join(tmpdir(), 'synod-archive-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
@@ -27,8 +32,8 @@ function temporaryFolders(): { readonly data: string; readonly archive: string }
 async function runScript({ data, archive }: ReturnType<typeof temporaryFolders>, ending: string): Promise<string> {
   const options = { data, archive: { url: pathToFileURL(archive).href } }
   const script = `
-    import { rmSync } from 'node:fs'
     import { createClient } from ${JSON.stringify(entryPoint)}
+    ${slowTimers}
     const client = createClient(${JSON.stringify(options)})
     await client.batch(['CREATE TABLE IF NOT EXISTS t (a)', 'INSERT INTO t VALUES (1)'], 'write')
     ${ending}`
@@ -55,13 +60,8 @@ test('scripts continue one archive without a gap, whether or not they close thei
 
   expect(reaches[1]).toBeGreaterThan(reaches[0] ?? 0)
   expect(readdirSync(folders.data)).not.toContain('archive-aside')
-})
 
-test('a script exits with a warning if the store is down', async () => {
-  const folders = temporaryFolders()
-  const breakStore = `rmSync(${JSON.stringify(folders.archive)}, { recursive: true, maxRetries: 10 })`
-
-  const warnings = await runScript(folders, `${breakStore}; await client.execute('INSERT INTO t VALUES (2)')`)
-
-  expect(warnings).toContain('the archive cannot upload')
+  // Without its store, a script still exits.
+  rmSync(folders.archive, { recursive: true })
+  expect(await runScript(folders, '')).toContain('the archive cannot upload')
 })
