@@ -78,7 +78,8 @@ test('an option that has stayed in the configuration does not undo the writes si
 test('an upload between the listings of two members is restored by both', async () => {
   const lineage = lineageUpTo6()
   const a = restore(lineage, 'a')
-  await expect.poll(() => [...lineage.store.objects.keys()].join()).toContain('/restores/')
+  const hasProposal = (): boolean => [...lineage.store.objects.keys()].some((key) => key.includes('/restores/'))
+  while (!hasProposal()) await Promise.race([a, nextTick()])
 
   lineage.segment(6, 9)
 
