@@ -1,6 +1,6 @@
 // Formats stored values for `synod replicate sql` and `get`: for a table, as JSON and as SQL.
 
-import { printable } from 'synod/internal/core'
+import { isInstance, printable } from 'synod/internal/core'
 import { identifier } from 'synod/internal/libsql/admin'
 import type { LimitedRows, QueryResult, SqlCell } from 'synod/internal/replicate/admin'
 import { CommandError } from '../../base/exit.ts'
@@ -93,9 +93,9 @@ export function valueJson(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
 
   if (Array.isArray(value)) return value.map(valueJson)
-  if (value instanceof Uint8Array) return { $base64: Buffer.from(value).toString('base64') }
-  if (value instanceof Date) return { $date: value.toJSON() }
-  if (value instanceof Set) return { $set: Array.from(value, valueJson) }
-  if (value instanceof Map) return { $map: Array.from(value, valueJson) }
+  if (isInstance(value, Uint8Array)) return { $base64: Buffer.from(value).toString('base64') }
+  if (isInstance(value, Date)) return { $date: value.toJSON() }
+  if (isInstance(value, Set)) return { $set: Array.from(value, valueJson) }
+  if (isInstance(value, Map)) return { $map: Array.from(value, valueJson) }
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, valueJson(field)]))
 }

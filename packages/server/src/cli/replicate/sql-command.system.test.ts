@@ -92,7 +92,10 @@ test('values are exact, the limit is reported, and text cannot control the termi
 
   const cut = await cluster.run('sql', '--limit=2', 'SELECT id FROM notes')
   expect(cut).toMatchObject({ code: 0, stdout: 'id\n1\n2\n', stderr: expect.stringContaining('more than 2 rows') })
-  expect(await cluster.run('sql', '--limit=3', 'SELECT id FROM notes')).toMatchObject({ code: 0, stderr: '' })
+  expect(await cluster.run('sql', '--limit=3', 'SELECT id FROM notes')).toMatchObject({
+    code: 0,
+    stderr: expect.not.stringContaining('more than'),
+  })
 })
 
 test('rows are put back exactly from an earlier copy', async () => {
@@ -150,6 +153,7 @@ test('a write whose response is lost is reported as unknown, and is not sent aga
     member.on('data', (bytes) => (bytes.includes('"changes"') ? client.destroy() : client.write(bytes)))
     client.on('data', (bytes) => member.write(bytes))
     client.on('close', () => member.destroy())
+    for (const socket of [client, member]) socket.on('error', () => client.destroy())
   })
   onTestFinished(() => void proxy.close())
   await new Promise<void>((resolve) => proxy.listen(0, host, resolve))

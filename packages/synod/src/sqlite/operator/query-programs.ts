@@ -29,7 +29,7 @@ export const queryThread = `
   function cellOf(value) {
     if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : { $integer: String(value) }
     if (typeof value === 'number') return { $real: String(value) }
-    return value instanceof Uint8Array ? { $base64: Buffer.from(value).toString('base64') } : value
+    return ArrayBuffer.isView(value) ? { $base64: Buffer.from(value).toString('base64') } : value
   }
 
   function run(db) {
