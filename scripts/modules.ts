@@ -34,7 +34,17 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
     'replicate',
     'simulator',
   ],
-  'replicate-campaign': ['core', 'machine', 'assembly', 'replicate', 'sqlite', 'libsql', 'simulator', 'testing'],
+  'replicate-campaign': [
+    'core',
+    'machine',
+    'member',
+    'assembly',
+    'replicate',
+    'sqlite',
+    'libsql',
+    'simulator',
+    'testing',
+  ],
   lab: [
     'core',
     'chain',

@@ -24,6 +24,7 @@ jobs:
           - { subject: pbft, hours: 9 }
           - { subject: server, hours: 3 }
           - { subject: replicate, hours: 3 }
+          - { subject: joining, hours: 3 }
           - { subject: libsql, hours: 3 }
     steps:
       - uses: actions/checkout@v4
@@ -46,7 +47,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        campaign: [raft, multi-paxos, pbft, server, replicate, libsql, delegated-proof-of-stake]
+        campaign: [raft, multi-paxos, pbft, server, replicate, joining, libsql, delegated-proof-of-stake]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4

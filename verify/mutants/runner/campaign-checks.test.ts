@@ -68,5 +68,5 @@ test.each(engineCampaigns)('the mutants of %s name only checks that it declares'
 
 test('a mutant can name the campaign of every protocol', () => {
   // `introductions` has an entry for each protocol that `synod simulate` runs.
-  expect(campaigns.toSorted()).toEqual([...introductions.keys(), 'server', 'replicate', 'libsql'].toSorted())
+  expect(campaigns.toSorted()).toEqual([...introductions.keys(), 'server', 'replicate', 'joining', 'libsql'].toSorted())
 })

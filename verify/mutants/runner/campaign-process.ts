@@ -48,6 +48,7 @@ function isWanted({ check, message }: NonNullable<Violation>): boolean {
 async function loadCampaign(): Promise<Play> {
   if (job.campaign === 'server') return loadServer()
   if (job.campaign === 'replicate') return loadReplicate()
+  if (job.campaign === 'joining') return loadJoining()
   if (job.campaign === 'libsql') return loadLibsql()
   return loadProtocol()
 }
@@ -57,6 +58,15 @@ async function loadReplicate(): Promise<Play> {
 
   return async (seed) => {
     const { failure } = await runPlan(planOf(seed))
+    return failure && { check: failure.check, message: failure.details }
+  }
+}
+
+async function loadJoining(): Promise<Play> {
+  const { joiningPlanOf, runJoiningPlan } = await import('synod/internal/replicate-campaign')
+
+  return async (seed) => {
+    const { failure } = await runJoiningPlan(joiningPlanOf(seed))
     return failure && { check: failure.check, message: failure.details }
   }
 }

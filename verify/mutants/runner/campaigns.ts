@@ -13,7 +13,7 @@ const usage = `Plants each mutant that names a campaign, and runs that campaign 
 
   MODULE, NAME     select mutants, as for "npm run mutants"
   FILE             a patch (.patch or .diff), or a file of mutants (.txt) outside verify/mutants
-  --campaign NAME  a protocol, server, replicate or libsql: select its mutants, and use it for bugs that name none
+  --campaign NAME  a protocol, server, replicate, joining or libsql: select its mutants, and use it for bugs that name none
   --check NAME     the same for one check. Violations of other checks are then ignored.
   --seed N         the first seed (default: a random one)
   --seconds N      the CPU time for each mutant (default: ${defaults.seconds})

@@ -18,6 +18,7 @@ export const engineCampaigns: readonly string[] = ['raft', 'multi-paxos', 'pbft'
 export const campaigns: readonly string[] = [
   ...engineCampaigns,
   'replicate',
+  'joining',
   'libsql',
   'paxos',
   'ben-or',

@@ -17,8 +17,8 @@ export class Builds {
   readonly lastRound: number
   /** While this is set, the schemas refuse some inputs that they have accepted before. */
   refusesSomeInputs = true
-  private readonly plan: Plan
-  private readonly checks: Checks
+  private readonly plan: Pick<Plan, 'seed' | 'change' | 'storage'>
+  private readonly checks: Pick<Checks, 'count'>
   private readonly blockMember: (milliseconds: number) => void
   private readonly stream: RandomState
   /** The IDs of the requests that a leader has run. */
@@ -27,7 +27,11 @@ export class Builds {
   private executions = 0
 
   /** `blockMember` blocks the member that is running a command. */
-  constructor(plan: Plan, checks: Checks, blockMember: (milliseconds: number) => void) {
+  constructor(
+    plan: Pick<Plan, 'seed' | 'change' | 'storage'>,
+    checks: Pick<Checks, 'count'>,
+    blockMember: (milliseconds: number) => void,
+  ) {
     this.plan = plan
     this.checks = checks
     this.blockMember = blockMember

@@ -1,7 +1,7 @@
 import { Rejected, Unknown } from '../core/index.ts'
 import { purposefulFailure, type CommandName, type Entry } from './ledger-commands.ts'
 import type { Request, Response } from './ledger-history.ts'
-import { pause, type Trial } from './trial.ts'
+import { pause, type CallingTrial } from './trial.ts'
 
 const usualMix: readonly CommandName[] = ['append', 'append', 'append', 'plan', 'extra', 'look', 'fail']
 const mixWithOverflows: readonly CommandName[] = [...usualMix, 'rewrite', 'rewrite', 'overflow']
@@ -11,7 +11,7 @@ const callsPerSlowCall = 100
 const overflowMessages = /Maximum call stack size exceeded$|: Stack overflow$|^the stack overflowed inside a statement/
 
 /** Calls one random command after another on this member, until `signal` is aborted. */
-export async function keepCalling(trial: Trial, member: string, signal: AbortSignal): Promise<void> {
+export async function keepCalling(trial: CallingTrial, member: string, signal: AbortSignal): Promise<void> {
   const { replicas, history } = trial
 
   while (!signal.aborted) {
@@ -23,7 +23,7 @@ export async function keepCalling(trial: Trial, member: string, signal: AbortSig
   }
 }
 
-function drawCommand({ plan, replicas }: Trial): CommandName {
+function drawCommand({ plan, replicas }: CallingTrial): CommandName {
   if (plan.hasSlowCommands && replicas.choose(callsPerSlowCall) === 0)
     return replicas.choose(2) === 0 ? 'slow' : 'planSlow'
 
@@ -32,7 +32,7 @@ function drawCommand({ plan, replicas }: Trial): CommandName {
 }
 
 /** The calls share a key, or are one call of a client. */
-async function callTwice(trial: Trial, member: string, request: Request): Promise<void> {
+async function callTwice(trial: CallingTrial, member: string, request: Request): Promise<void> {
   const { replicas } = trial
   const other = replicas.members[replicas.choose(replicas.members.length)] ?? member
   const client = { id: request.id.replace(' ', '-'), sequence: 1, lowest: 1, since: 0 }
@@ -43,14 +43,14 @@ async function callTwice(trial: Trial, member: string, request: Request): Promis
 }
 
 /** Aborts some calls. A call of `extra` would otherwise wait for as long as the leader lacks that command. */
-async function callImpatiently(trial: Trial, member: string, request: Request, options: object): Promise<void> {
+async function callImpatiently(trial: CallingTrial, member: string, request: Request, options: object): Promise<void> {
   const abort = new AbortController()
   if (request.name === 'extra' || trial.replicas.choose(4) === 0) void pause(trial, 400).then(() => abort.abort())
 
   await call(trial, member, request, { ...options, signal: abort.signal })
 }
 
-export async function expectSuccess(trial: Trial, member: string): Promise<void> {
+export async function expectSuccess(trial: CallingTrial, member: string): Promise<void> {
   const response = await call(trial, member, trial.history.begin('append'), {})
 
   const details = (): string => `a call on ${member} gets ${JSON.stringify(response)}`
@@ -58,7 +58,7 @@ export async function expectSuccess(trial: Trial, member: string): Promise<void>
 }
 
 /** Makes one call, and records its response. */
-export async function call(trial: Trial, member: string, request: Request, options: object): Promise<Response> {
+export async function call(trial: CallingTrial, member: string, request: Request, options: object): Promise<Response> {
   const { calls } = trial.replicas.replica(member)
 
   const response = await responseTo(calls.command(request.name, { id: request.id }, options, 'member'))
@@ -67,7 +67,7 @@ export async function call(trial: Trial, member: string, request: Request, optio
   return response
 }
 
-function countOverflows({ plan, checks }: Trial, { name }: Request, response: Response): void {
+function countOverflows({ plan, checks }: CallingTrial, { name }: Request, response: Response): void {
   const hasCaught = name === 'rewrite' && plan.storage === 'collections'
   if (hasCaught && response.type === 'outcome') checks.count('commands that went on after stack overflows')
   if (response.type === 'rejected' && response.code === 'thrown')

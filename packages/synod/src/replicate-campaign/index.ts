@@ -1,12 +1,15 @@
 /**
- * The campaigns of `synod simulate replicate` and `synod simulate libsql`, and the parts of the latter that the chaos
- * run shares.
+ * The campaigns of `synod simulate replicate`, `joining` and `libsql`, and the parts of the last that the chaos run
+ * shares.
  *
  * @module
  */
 export { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
 export { Checks } from './checks.ts'
 export { coverageGoals, guarantees, Violation } from './guarantees.ts'
+export { joiningCoverageGoals, joiningGuarantees } from './joining/guarantees.ts'
+export { joiningPlanOf, joiningPlanText } from './joining/plan.ts'
+export { runJoiningPlan } from './joining/run.ts'
 export type { Caller } from './libsql/caller.ts'
 export { libsqlCoverageGoals, libsqlGuarantees } from './libsql/guarantees.ts'
 export { checkHistory, type Call } from './libsql/history.ts'

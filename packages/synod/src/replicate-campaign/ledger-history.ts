@@ -32,12 +32,12 @@ export class LedgerHistory {
   readonly events: Entry[] = []
   /** The highest place that anyone has seen. */
   floor = 0
-  private readonly checks: Checks
+  private readonly checks: Pick<Checks, 'demand' | 'count'>
   private readonly requests: Request[] = []
   private readonly effects = new Map<number, Entry>()
   private readonly sightings: { readonly by: string; readonly entry: Entry }[] = []
 
-  constructor(checks: Checks) {
+  constructor(checks: Pick<Checks, 'demand' | 'count'>) {
     this.checks = checks
   }
 
@@ -70,6 +70,27 @@ export class LedgerHistory {
 
   /** Throws a `Violation` if anything that was seen contradicts the final ledger. */
   check(ledger: readonly Entry[]): void {
+    this.checkCalls(ledger)
+
+    const effects = [...this.effects].toSorted(([a], [b]) => a - b).map(([, effect]) => effect)
+    this.demandNone('each effect is performed', firstDifference(effects, ledger))
+    this.demandNone('a subscriber gets each event once', firstDifference(this.events, ledger))
+  }
+
+  /** Returns the first entry that somebody has seen, and that this ledger lacks. */
+  missingFrom(ledger: readonly Entry[]): object | undefined {
+    const places = [beginning, ...ledger]
+    return this.sightings.find(({ entry }) => entry.mark !== places[entry.place]?.mark)
+  }
+
+  /** Returns an entry that was seen in the place of another. This check needs no final ledger. */
+  overwritten(): object | undefined {
+    const lastMarks = new Map(this.sightings.map(({ entry }) => [entry.place, entry.mark]))
+    return this.sightings.find(({ entry }) => entry.mark !== lastMarks.get(entry.place))
+  }
+
+  /** Like `check`, for a run without a subscriber and without effects. */
+  checkCalls(ledger: readonly Entry[]): void {
     const places = [beginning, ...ledger]
     const byId = new Map(ledger.map((entry) => [entry.id, entry]))
 
@@ -79,14 +100,9 @@ export class LedgerHistory {
     const repeated = ledger.find((entry) => byId.get(entry.id) !== entry)
     this.demandNone('a command is applied at most once', repeated)
 
-    const uncommitted = this.sightings.find(({ entry }) => entry.mark !== places[entry.place]?.mark)
-    this.demandNone('only committed entries are seen', uncommitted)
+    this.demandNone('only committed entries are seen', this.missingFrom(ledger))
 
     for (const request of this.requests) this.checkRequest(request, byId)
-
-    const effects = [...this.effects].toSorted(([a], [b]) => a - b).map(([, effect]) => effect)
-    this.demandNone('each effect is performed', firstDifference(effects, ledger))
-    this.demandNone('a subscriber gets each event once', firstDifference(this.events, ledger))
   }
 
   private demandNone(guarantee: Guarantee, counterexample: object | undefined): void {

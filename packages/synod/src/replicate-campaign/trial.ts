@@ -26,8 +26,21 @@ export interface Trial {
   readonly noteFault: (member: string, what: string) => void
 }
 
+/** The part of a trial that its callers need. */
+export interface CallingTrial {
+  readonly plan: Pick<Plan, 'storage' | 'hasOverflows' | 'hasSlowCommands'>
+  readonly replicas: Pick<Replicas, 'members' | 'choose' | 'sleep'> & {
+    replica(member: string): Pick<ReturnType<Replicas['replica']>, 'calls'>
+  }
+  readonly history: LedgerHistory
+  readonly checks: Pick<Checks, 'demand' | 'count'>
+}
+
 /** Waits for a random time. */
-export async function pause({ replicas }: { replicas: AnyReplicas }, millisecondsMax: number): Promise<void> {
+export async function pause(
+  { replicas }: { replicas: Pick<Replicas, 'choose' | 'sleep'> },
+  millisecondsMax: number,
+): Promise<void> {
   await replicas.sleep(1 + replicas.choose(millisecondsMax))
 }
 

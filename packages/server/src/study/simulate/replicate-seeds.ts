@@ -1,12 +1,17 @@
 import {
   coverageGoals,
   guarantees,
+  joiningCoverageGoals,
+  joiningGuarantees,
+  joiningPlanOf,
+  joiningPlanText,
   libsqlCoverageGoals,
   libsqlGuarantees,
   libsqlPlanOf,
   libsqlPlanText,
   planOf,
   planText,
+  runJoiningPlan,
   runLibsqlPlan,
   runPlan,
   type Run,
@@ -27,6 +32,15 @@ export async function simulateReplicateSeed(task: SystemTask, beat: () => void):
   const plan = planOf(task.seed)
   const run = await runPlan(plan, beat)
   return reportOf(task, run, { system: 'replicate', plan: planText(plan), coverageGoals, guarantees })
+}
+
+/** Runs one seed of `synod simulate joining`. */
+export async function simulateJoiningSeed(task: SystemTask, beat: () => void): Promise<SystemRun> {
+  const plan = joiningPlanOf(task.seed)
+  const run = await runJoiningPlan(plan, beat)
+
+  const lists = { coverageGoals: joiningCoverageGoals, guarantees: joiningGuarantees }
+  return reportOf(task, run, { system: 'joining', plan: joiningPlanText(plan), ...lists })
 }
 
 /** Runs one seed of `synod simulate libsql`. */

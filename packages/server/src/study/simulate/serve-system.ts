@@ -23,7 +23,7 @@ async function load(system: System, beat: () => void): Promise<SimulateSeed> {
     return prepareServerSeeds(beat)
   }
 
-  const { simulateLibsqlSeed, simulateReplicateSeed } = await import('./replicate-seeds.ts')
-  const simulateSeed = system === 'libsql' ? simulateLibsqlSeed : simulateReplicateSeed
-  return async (task) => simulateSeed(task, beat)
+  const { simulateJoiningSeed, simulateLibsqlSeed, simulateReplicateSeed } = await import('./replicate-seeds.ts')
+  const simulators = { replicate: simulateReplicateSeed, joining: simulateJoiningSeed, libsql: simulateLibsqlSeed }
+  return async (task) => simulators[system](task, beat)
 }

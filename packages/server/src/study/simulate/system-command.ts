@@ -49,8 +49,8 @@ interface ThreadOptions {
 }
 
 /**
- * `synod simulate server`, `replicate` and `libsql`: runs a system's real code in a simulated world, once for each seed
- * in the range. Prints the totals and the first failure, and returns the exit code. Throws `UsageError`.
+ * `synod simulate SYSTEM`: runs a system's real code in a simulated world, once for each seed in the range.
+ * Prints the totals and the first failure, and returns the exit code. Throws `UsageError`.
  */
 export async function simulateSystem(
   system: System,

@@ -1,7 +1,7 @@
-// Besides protocols, `synod simulate` runs three whole _systems_: the server with its clients, `replicate()` and
-// `synod/libsql`. Each has a scenario of its own, and none uses plans or replay files.
+// Besides protocols, `synod simulate` runs four whole _systems_: the server with its clients, `replicate()`, its
+// `join: 'auto'`, and `synod/libsql`. Each has a scenario of its own, and none uses plans or replay files.
 
-export const systems = ['server', 'replicate', 'libsql'] as const
+export const systems = ['server', 'replicate', 'joining', 'libsql'] as const
 
 export type System = (typeof systems)[number]
 

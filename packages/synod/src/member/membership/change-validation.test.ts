@@ -72,4 +72,32 @@ describe('the leader', () => {
       expect(validate(change)).toEqual([change])
     }
   })
+
+  const validateAll = (...changes: MembershipChange[]): unknown =>
+    validateChanges(changes, { origin: 'a', membership, originDisk: undefined, learnersMax: 1 })
+
+  it('gives a new member the address of the one that it replaces, and of no other', () => {
+    const addition: MembershipChange = { type: 'addVoter', id: 'e', contact: '{"v":1,"peerUrls":["http://b:1"]}' }
+
+    expect(validateAll({ type: 'remove', id: 'b' }, addition)).toEqual([{ type: 'remove', id: 'b' }, addition])
+    expect(validateAll({ type: 'remove', id: 'c' }, addition)).toMatchObject({ code: 'exists' })
+  })
+
+  it('replaces a learner although the learners are at their limit', () => {
+    const addition: MembershipChange = { type: 'addLearner', id: 'e', contact: '{"v":1}' }
+
+    expect(validateAll({ type: 'remove', id: 'd' }, addition)).toHaveLength(2)
+    expect(validateAll({ type: 'remove', id: 'b' }, addition)).toMatchObject({ code: 'too-many-learners' })
+  })
+
+  it("applies the host's rules, which may refuse the changes or add to them", () => {
+    const removal: MembershipChange = { type: 'remove', id: 'b' }
+    const refusal = { code: 'exists', message: 'not now' } as const
+
+    expect(validate(removal, { revise: () => refusal })).toEqual(refusal)
+    expect(validate(removal, { revise: (changes) => [...changes, update('c', '{"v":1,"name":"c"}')] })).toEqual([
+      removal,
+      update('c', '{"v":1,"name":"c","peerUrls":["http://c:1"]}'),
+    ])
+  })
 })

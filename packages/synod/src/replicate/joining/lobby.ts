@@ -6,7 +6,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isError, type DiskError, type Host, type Logger } from '../../core/index.ts'
+import { isError, type DiskError, type Host, type Logger, type Ports } from '../../core/index.ts'
 import type { Identity } from '../../member/index.ts'
 import type { DataDirectory } from '../../runtime/disk/data-directory.ts'
 import { GuardedHost } from '../../runtime/guarded-host.ts'
@@ -44,7 +44,7 @@ export async function waitInLobby(options: LobbyOptions): Promise<Decision | und
   try {
     let decision: Decision
     try {
-      const contents = await contentsOf(directory)
+      const contents = await readContents(directory)
       if (contents === 'data') return undefined
 
       const newcomer = { ...options.newcomer, unused: contents }
@@ -62,21 +62,25 @@ export async function waitInLobby(options: LobbyOptions): Promise<Decision | und
   }
 }
 
-/** Returns 'data', or else the identity of a directory that is formatted but has never been used. */
-async function contentsOf(directory: DataDirectory): Promise<Identity | 'data' | undefined> {
+async function readContents(directory: DataDirectory): Promise<Identity | 'data' | undefined> {
   // No member is running, so the disk's callbacks are called directly.
   const disk = directory.openDisk((call) => call())
   try {
-    const stored = await storedIdentity({ disk, checksum: nativeChecksum })
-    if (stored !== undefined) return stored.isUsed ? 'data' : stored
-
-    // A directory that has lost only its identity is not empty. The member reports that when it opens.
-    const names = await new Promise<readonly string[] | DiskError>((done) => disk.list(done))
-    if (isError(names)) throw names
-    return names.some((name) => name === 'openings' || name.startsWith('snapshot-')) ? 'data' : undefined
+    return await contentsOf({ disk, checksum: nativeChecksum })
   } finally {
     await disk.close()
   }
+}
+
+/** Returns 'data', or else the identity of a directory that is formatted but has never been used. */
+export async function contentsOf(ports: Pick<Ports, 'disk' | 'checksum'>): Promise<Identity | 'data' | undefined> {
+  const stored = await storedIdentity(ports)
+  if (stored !== undefined) return stored.isUsed ? 'data' : stored
+
+  // A directory that has lost only its identity is not empty. The member reports that when it opens.
+  const names = await new Promise<readonly string[] | DiskError>((done) => ports.disk.list(done))
+  if (isError(names)) throw names
+  return names.some((name) => name === 'openings' || name.startsWith('snapshot-')) ? 'data' : undefined
 }
 
 function answeringTransport(newcomer: Newcomer, { listen, tls, waits }: LobbyOptions): Transport {

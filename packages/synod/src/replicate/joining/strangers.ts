@@ -7,6 +7,7 @@ import { keepOneAdvice } from './decision.ts'
 import { askPeers } from './discovery.ts'
 import { askPeer } from './inquiries.ts'
 import type { Answer, Question } from './messages.ts'
+import { haltIfStranded } from './stranded-founder.ts'
 
 interface StrangersParts {
   readonly urls: Readonly<Record<string, string>>
@@ -20,6 +21,8 @@ const pauseTimeouts = 10
 /**
  * Logs an error if a name in `members` is not a member, and its process has data of its own. No member connects to
  * such a process, so two clusters would otherwise serve side by side, and nothing would say so.
+ *
+ * Each check also halts this member if it is stranded.
  */
 export function watchForStrangers(replica: Replica, { urls, tls, log }: StrangersParts): void {
   const { name } = replica.parts.description
@@ -29,6 +32,8 @@ export function watchForStrangers(replica: Replica, { urls, tls, log }: Stranger
   const reported = new Set<string>()
 
   const check = async (): Promise<void> => {
+    await haltIfStranded(replica, urls, { ask })
+
     const { membership } = replica.member.status
     const names = new Set(membersOf(membership).map((id) => nameOf(id, membership)))
     const unknown = Object.entries(urls).filter(([peer]) => !names.has(peer) && !reported.has(peer))

@@ -44,7 +44,7 @@ export async function identify(options: IdentityOptions, ports: Ports): Promise<
     peerUrl,
     seeds,
     tls,
-    initial: identityIfUnused(options),
+    initial: identityIfUnused(options, ports),
     isSelf: (id) => nameIn(id) === node,
     checkJoin: (self) => {
       if (nameIn(self) !== node) throw new TypeError(`node: this member was added as ${nameIn(self)}, not as ${node}`)
@@ -64,10 +64,20 @@ export async function identify(options: IdentityOptions, ports: Ports): Promise<
 }
 
 /** The identity for a directory that has never been used. Undefined keeps the stored one, or else asks the peers. */
-function identityIfUnused(options: IdentityOptions): MemberIdentity | undefined {
-  const { join, decision } = options
+function identityIfUnused(options: IdentityOptions, ports: Ports): MemberIdentity | undefined {
+  const { join, decision, urls } = options
   if (decision?.type === 'join') return decision.identity
-  return join === true || decision?.type === 'resume' ? undefined : initialIdentity(options)
+  if (join === true || decision?.type === 'resume') return undefined
+
+  // A list of one has nobody to ask, although others may have joined its former self. With the same cluster ID, it
+  // would accept their leader's entries into its new log.
+  const identity = initialIdentity(options)
+  const isUnasked = join === 'auto' && Object.keys(urls).length === 1
+  return isUnasked ? { ...identity, cluster: randomClusterId(ports) } : identity
+}
+
+function randomClusterId(ports: Ports): string {
+  return Array.from({ length: 16 }, () => Math.floor(16 * ports.random()).toString(16)).join('')
 }
 
 /**

@@ -6,6 +6,8 @@ export interface Processes {
   /** Kills the process. If `power` is true, its machine also loses unsynced writes. */
   crash(member: NodeId, power: boolean): void
   start(member: NodeId): void
+  /** Returns the member for the next fault, or undefined to skip that fault. Default: any member. */
+  readonly chooseTarget?: () => NodeId | undefined
   /** Is told of each fault before it is injected. */
   readonly disturbed?: ((member: NodeId, fault: string) => void) | undefined
 }
@@ -53,14 +55,19 @@ export class Disturbances<Simulated extends SimulatedNode> {
     this.world.schedule.after(100 + 700 * random(this.stream), () => {
       if (!this.injectsFaults) return
 
-      const members = [...this.world.nodes.keys()]
-      const member = members[choose(this.stream, members.length)]
+      const { chooseTarget = () => this.anyMember() } = this.processes
+      const member = chooseTarget()
       if (member !== undefined) {
         const restore = this.disturb(member)
         this.scheduleEnd(restore)
       }
       this.scheduleNext()
     })
+  }
+
+  private anyMember(): NodeId | undefined {
+    const members = [...this.world.nodes.keys()]
+    return members[choose(this.stream, members.length)]
   }
 
   /**

@@ -54,7 +54,7 @@ const catchUpMs = 10_000
  */
 const scenarioMsMax = 600_000
 /** The number of microtasks to run between events, so that code after an `await` continues immediately. */
-const microtasksPerEvent = 20
+export const microtasksPerEvent = 20
 
 /**
  * A simulated cluster that replicates a state machine, as passed to a `simulateReplicas` scenario. It runs the

@@ -1,0 +1,72 @@
+import type { EngineName } from '../../assembly/names/index.ts'
+import { chance, Draws, pick } from '../../simulator/index.ts'
+import { engines } from '../plan.ts'
+
+export type IncidentName =
+  | 'wipe'
+  | 'wipeTwice'
+  | 'wipeSeveral'
+  | 'wipeLeader'
+  | 'wipeFounder'
+  | 'wipeOutdated'
+  | 'startDuplicate'
+  | 'bringBackOldDirectory'
+  | 'removeAndAdd'
+
+const incidentsPerRun = 5
+const incidentMix: readonly IncidentName[] = [
+  'wipe',
+  'wipeTwice',
+  'wipeTwice',
+  'wipeSeveral',
+  'wipeLeader',
+  'startDuplicate',
+  'startDuplicate',
+  'bringBackOldDirectory',
+  'removeAndAdd',
+  'removeAndAdd',
+]
+/** The incidents that may precede the others, during the first start. */
+const earlyMix: readonly IncidentName[] = [
+  'wipe',
+  'wipeFounder',
+  'wipeOutdated',
+  'startDuplicate',
+  'bringBackOldDirectory',
+]
+
+/** What one seed of `synod simulate joining` does. The seed also determines the calls and the faults. */
+export interface JoiningPlan {
+  readonly seed: number
+  readonly engine: EngineName
+  /** The length of the list `members` at the first start, and after each growth. */
+  readonly sizes: readonly number[]
+  /** The incidents that begin before the cluster has formed. */
+  readonly earlyIncidents: readonly IncidentName[]
+  /** The later ones. They begin in this order, and may overlap. */
+  readonly incidents: readonly IncidentName[]
+  /** Whether disks are wiped even if the cluster needs them for its quorum. */
+  readonly mayLoseQuorum: boolean
+  /** Only one in this many of the simulator's faults happens. With all of them, few replacements would finish. */
+  readonly faultSpacing: number
+}
+
+export function joiningPlanOf(seed: number): JoiningPlan {
+  const stream = new Draws(seed).for('plan')
+  return {
+    seed,
+    engine: pick(stream, engines),
+    sizes: pick(stream, [[3], [3], [5], [1, 3], [3, 5], [1, 3, 5]]),
+    incidents: Array.from({ length: incidentsPerRun }, () => pick(stream, incidentMix)),
+    earlyIncidents: Array.from({ length: pick(stream, [0, 0, 0, 0, 1, 1, 2]) }, () => pick(stream, earlyMix)),
+    mayLoseQuorum: chance(stream, 0.25),
+    faultSpacing: pick(stream, [1, 3, 3, 8]),
+  }
+}
+
+export function joiningPlanText(plan: JoiningPlan): string {
+  const parts = [`${plan.sizes.join(', then ')} members of ${plan.engine}`]
+  if (plan.earlyIncidents.length > 0) parts.push('incidents during the first start')
+  if (plan.mayLoseQuorum) parts.push('a majority may lose its disks')
+  return parts.join('; ')
+}

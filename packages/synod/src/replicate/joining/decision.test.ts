@@ -1,0 +1,134 @@
+import { describe, expect, test } from 'vitest'
+import { simpleMembership, type Membership } from '../../core/index.ts'
+import { writeContact } from '../../member/index.ts'
+import { decide, type Newcomer } from './decision.ts'
+import { foundingList, type Answer, type EmptyPeer, type MemberPeer } from './messages.ts'
+import { withToken } from './removed-names.ts'
+
+// In each test, c has an empty directory, and has asked a and b.
+
+const urls = { a: 'http://a:1', b: 'http://b:1', c: 'http://c:1' }
+const newcomer: Newcomer = { node: 'c', engine: 'raft', urls, unused: undefined, canRestore: false }
+const cluster = '00000000000000c1'
+const token = 'token of c'
+/** The directory of an earlier start, which has never taken part. */
+const unused = { cluster, self: 'c', diskId: 'disk of c', protocol: 'raft' }
+const addedId = 'c-000000000001'
+
+const contactOf = (name: keyof typeof urls, disk?: string): string =>
+  writeContact({ name, peerUrls: [urls[name]], ...(disk !== undefined && { disk }) })
+const founders = simpleMembership(['a', 'b', 'c'], { a: contactOf('a'), b: contactOf('b'), c: contactOf('c') })
+
+/** The membership after c's former self has been replaced by a learner with this contact. */
+function withLearner(contact: string): Membership {
+  const contacts = { a: contactOf('a'), b: contactOf('b'), [addedId]: contact }
+  return { ...simpleMembership(['a', 'b']), learners: [addedId], joining: [addedId], contacts }
+}
+
+function empty(name: string, facts: Partial<EmptyPeer> = {}): EmptyPeer {
+  return { type: 'empty', name, disks: new Map(), list: foundingList('raft', urls), isRestored: false, ...facts }
+}
+
+function member(name: string, membership: Membership, facts: Partial<MemberPeer> = {}): MemberPeer {
+  const introduction = { cluster, protocol: 'raft', decided: 10, membership }
+  return { type: 'member', name, self: name, disks: new Map(), introduction, obstacle: undefined, ...facts }
+}
+
+function decisionOn(a: Answer | string, b: Answer | string, own: Partial<Newcomer> = {}): unknown {
+  return decide({ ...newcomer, ...own }, token, new Map(Object.entries({ a, b })))
+}
+
+const waits = (reason: string): unknown =>
+  expect.objectContaining({ type: 'wait', reason: expect.stringContaining(reason) })
+
+describe('founding', () => {
+  test('a cluster is founded if all peers are empty', () => {
+    expect(decisionOn(empty('a'), empty('b'))).toEqual({ type: 'found' })
+  })
+
+  test('a silent peer does not count as empty', () => {
+    expect(decisionOn(empty('a'), 'timed out')).toEqual(waits('b has not answered (timed out)'))
+  })
+
+  test('a peer with another list prevents it', () => {
+    const list = foundingList('raft', { ...urls, d: 'http://d:1' })
+
+    expect(decisionOn(empty('a'), empty('b', { list }))).toEqual(waits('need the same `members`'))
+  })
+
+  test('a peer that has accepted another directory of this name prevents it', () => {
+    const peer = empty('a', { disks: new Map([['c', unused.diskId]]) })
+
+    expect(decisionOn(peer, empty('b'))).toEqual(waits('an earlier directory of c'))
+    expect(decisionOn(peer, empty('b'), { unused })).toEqual({ type: 'found' })
+  })
+
+  test('a restored peer prevents it, unless this member restores too', () => {
+    const peer = empty('a', { isRestored: true })
+
+    expect(decisionOn(peer, empty('b'))).toEqual(waits('a was restored from a backup'))
+    expect(decisionOn(peer, empty('b'), { canRestore: true })).toEqual({ type: 'found' })
+  })
+
+  test('one peer with data prevents it, and the reason names the recovery procedure', () => {
+    expect(decisionOn(member('a', founders), empty('b'))).toEqual(waits('#disaster-recovery'))
+  })
+})
+
+describe('joining', () => {
+  const admitted = withLearner(withToken(contactOf('c'), token))
+
+  test('a wiped member asks to be added, and does not take its former ID', () => {
+    expect(decisionOn(member('a', founders), member('b', founders))).toMatchObject({ type: 'wait', cluster })
+  })
+
+  test.each([
+    ['its own request', admitted],
+    ['an operator', withLearner(contactOf('c'))],
+  ])('it takes an ID that was added for it by %s', (_, membership) => {
+    const decision = decisionOn(member('a', membership), 'timed out')
+
+    expect(decision).toMatchObject({ type: 'join', identity: { cluster, self: addedId } })
+  })
+
+  test('it leaves an ID that was added for another process', () => {
+    const membership = withLearner(withToken(contactOf('c'), 'another token'))
+
+    expect(decisionOn(member('a', membership), 'timed out')).toMatchObject({ type: 'wait' })
+  })
+
+  test('it leaves an ID whose disk is in the membership, or is known to a peer', () => {
+    const published = withLearner(contactOf('c', 'another disk'))
+    const witness = member('b', admitted, { disks: new Map([[addedId, 'another disk']]) })
+
+    expect(decisionOn(member('a', published), 'timed out')).toMatchObject({ type: 'wait' })
+    expect(decisionOn(member('a', admitted), witness)).toMatchObject({ type: 'wait' })
+  })
+
+  test('it joins neither of two clusters, nor two copies of one directory', () => {
+    const alone = (name: 'a' | 'b'): Membership => simpleMembership([name], { [name]: contactOf(name) })
+    const { introduction } = member('b', alone('b'))
+    const stranger = member('b', alone('b'), { introduction: { ...introduction, cluster: '00000000000000c2' } })
+
+    expect(decisionOn(member('a', alone('a')), stranger)).toEqual(waits('belong to different clusters'))
+    expect(decisionOn(member('a', admitted), member('b', admitted, { self: 'a' }))).toEqual(waits('copies of one'))
+  })
+})
+
+describe('resuming', () => {
+  test('an unused directory resumes in the cluster that has formed with it', () => {
+    expect(decisionOn(member('a', founders), 'timed out', { unused })).toEqual({ type: 'resume' })
+  })
+
+  test('it does not resume if a peer knows another disk', () => {
+    const witness = member('a', founders, { disks: new Map([['c', 'another disk']]) })
+
+    expect(decisionOn(witness, 'timed out', { unused })).toMatchObject({ type: 'wait' })
+  })
+
+  test('it does not resume if an initial member is gone, which would have to accept it', () => {
+    const withoutB = simpleMembership(['a', 'c'], founders.contacts)
+
+    expect(decisionOn(member('a', withoutB), 'timed out', { unused })).toMatchObject({ type: 'wait' })
+  })
+})
