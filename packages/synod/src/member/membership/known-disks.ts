@@ -1,6 +1,7 @@
 import {
   isNodeId,
   membersOf,
+  noWatermark,
   type Clock,
   type DiskError,
   type Hello,
@@ -20,6 +21,8 @@ export interface KnownDisksDependencies {
   readonly protocol: string
   readonly log: Logger
   readonly clock: Pick<Clock, 'now'>
+  /** This member's own disk ID. Undefined for a participant of a chain, whose peers keep no watermarks. */
+  readonly ownDisk?: string | undefined
   /** The newest membership. */
   readonly membership: Membership
   /** Whether the node is in the newest membership or the committed one. The newest may still be rolled back. */
@@ -96,7 +99,7 @@ export class KnownDisks {
 
   /** Handles a peer's handshake. The peer's disk ID is made durable before the peer is accepted. */
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    const refusal = this.checkCluster(hello) ?? this.checkSender(hello)
+    const refusal = this.checkCluster(hello) ?? this.checkSender(hello) ?? this.checkFounding(hello)
     if (refusal !== undefined) {
       answer(refusal)
       return
@@ -159,6 +162,23 @@ export class KnownDisks {
       return { code: 'lost-disk', message: `member ${hello.from} is registered with another disk` }
     }
     return undefined
+  }
+
+  /**
+   * A cluster that is founded again after a loss of its disks has the same ID as before. If members that were added to
+   * the earlier one return, they pass for unknown peers, and their leader would append to this member's log. What gives
+   * them away is that they have seen this member's ID with another disk.
+   */
+  private checkFounding({ from, lastSeen }: Hello): Refusal | undefined {
+    const { self, ownDisk } = this.dependencies
+    const seenDisk = lastSeen?.diskId ?? noWatermark.diskId
+    if (seenDisk === noWatermark.diskId || seenDisk === ownDisk) return undefined
+
+    const isUnknownPeer = this.dependencies.isMember(self) && !this.dependencies.isMember(from)
+    if (!isUnknownPeer) return undefined
+
+    const message = `member ${self} has started with an empty directory, in a new cluster that has the ID of the connecting member's`
+    return { code: 'cluster-mismatch', message }
   }
 
   /** The saved disk IDs of all peers. */

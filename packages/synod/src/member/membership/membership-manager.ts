@@ -57,6 +57,9 @@ export class MembershipManager {
       protocol,
       log: core.ports.log,
       clock: core.ports.clock,
+      get ownDisk() {
+        return core.state.diskId
+      },
       get membership() {
         return core.status.membership
       },

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { simpleMembership, type Membership, type NodeId } from '../../core/index.ts'
 import type { MemberCore } from '../base/member-core.ts'
+import { writeContact } from './contact.ts'
 import type { KnownDisks } from './known-disks.ts'
 import { PeerSet } from './peer-set.ts'
 
@@ -18,12 +19,14 @@ interface MemberStatus {
 interface Reported {
   readonly removedPeers: NodeId[]
   isSelfRemoved: boolean
+  linkedPeers: NodeId[]
 }
 
 /** Starts a `PeerSet` for the member `self`. Everything around it is a stub. */
 function startPeerSet(self: NodeId, status: MemberStatus): { peerSet: PeerSet; reported: Reported } {
-  const reported: Reported = { removedPeers: [], isSelfRemoved: false }
+  const reported: Reported = { removedPeers: [], isSelfRemoved: false, linkedPeers: [] }
   const ignore = (): void => undefined
+  const reconfigure = (contacts: object): void => void (reported.linkedPeers = Object.keys(contacts).toSorted())
 
   const member = {
     // `farewell` is how long a removed peer stays connected. It does not matter here.
@@ -32,7 +35,7 @@ function startPeerSet(self: NodeId, status: MemberStatus): { peerSet: PeerSet; r
     get status() {
       return { ...status, committedMembership: status.membership }
     },
-    ports: { links: { reconfigure: ignore, requireHandshake: ignore }, clock: { now: () => 0 } },
+    ports: { links: { reconfigure, requireHandshake: ignore }, clock: { now: () => 0 } },
     timers: { on: ignore, ensure: ignore },
     // There is no disk to wait for.
     effects: { onceDurable: (action: () => void) => action() },
@@ -58,11 +61,22 @@ test('a removed peer is recorded, and a member notices its own removal', () => {
 
   status.membership = simpleMembership(['a', 'b'])
   peerSet.refresh()
-  expect(reported).toEqual({ removedPeers: ['c'], isSelfRemoved: false })
+  expect(reported).toMatchObject({ removedPeers: ['c'], isSelfRemoved: false })
 
   status.membership = simpleMembership(['b'])
   peerSet.refresh()
   expect(reported.isSelfRemoved).toBe(true)
+})
+
+test('a removed peer keeps its link, unless its replacement has its address', () => {
+  const at = (port: number): string => writeContact({ peerUrls: [`http://host:${port}`] })
+  const status = { membership: simpleMembership(['a', 'b', 'c'], { a: at(1), b: at(2), c: at(3) }), repairing: false }
+  const { peerSet, reported } = startPeerSet('a', status)
+
+  status.membership = simpleMembership(['a', 'new-c'], { a: at(1), 'new-c': at(3) })
+  peerSet.refresh()
+
+  expect(reported.linkedPeers).toEqual(['a', 'b', 'new-c'])
 })
 
 test('a member that replays old memberships after losing its snapshot treats no member as removed', () => {
@@ -73,7 +87,7 @@ test('a member that replays old memberships after losing its snapshot treats no 
   // The replay passes through a membership from before d and e joined. They are missing from it, but were not removed.
   status.membership = simpleMembership(['a', 'b', 'c'])
   peerSet.refresh()
-  expect(reported).toEqual({ removedPeers: [], isSelfRemoved: false })
+  expect(reported).toMatchObject({ removedPeers: [], isSelfRemoved: false })
 
   // The replay reaches the current membership again, and then the repair ends.
   status.membership = currentMembership
@@ -84,5 +98,5 @@ test('a member that replays old memberships after losing its snapshot treats no 
   // Now e is really removed, and that is reported.
   status.membership = simpleMembership(['a', 'd'])
   peerSet.refresh()
-  expect(reported).toEqual({ removedPeers: ['e'], isSelfRemoved: false })
+  expect(reported).toMatchObject({ removedPeers: ['e'], isSelfRemoved: false })
 })

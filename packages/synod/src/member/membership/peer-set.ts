@@ -1,6 +1,6 @@
 import { assert, membersOf, type Hello, type Membership, type Milliseconds, type NodeId } from '../../core/index.ts'
 import type { MemberCore } from '../base/member-core.ts'
-import { diskIn } from './contact.ts'
+import { diskIn, isContact, readContact } from './contact.ts'
 import type { KnownDisks } from './known-disks.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'faultModel' | 'effects' | 'timers' | 'state' | 'halt'>
@@ -192,9 +192,20 @@ export class PeerSet {
   /** Tells the links which peers to connect to. */
   private connect(): void {
     // A peer with an empty contact has given no address.
-    const temporary = [...this.unknownPeers, ...this.removedPeers].filter(([, { contact }]) => contact !== '')
+    const temporary = [...this.unknownPeers, ...this.reachableRemovedPeers()].filter(
+      ([, { contact }]) => contact !== '',
+    )
     const temporaryContacts = Object.fromEntries(temporary.map(([id, { contact }]) => [id, contact]))
     this.core.ports.links.reconfigure({ ...this.introducersInUse(), ...temporaryContacts, ...this.memberContacts() })
+  }
+
+  /** A removed peer whose address belongs to its replacement would only be refused there. */
+  private reachableRemovedPeers(): [NodeId, { readonly contact: string }][] {
+    if (this.removedPeers.size === 0) return []
+
+    const urlsIn = (contact: string): readonly string[] => (isContact(contact) ? readContact(contact).peerUrls : [])
+    const takenUrls = new Set(Object.values(this.memberContacts()).flatMap(urlsIn))
+    return [...this.removedPeers].filter(([, { contact }]) => !urlsIn(contact).some((url) => takenUrls.has(url)))
   }
 
   /** The introducers are used only until this member has learned a membership. */

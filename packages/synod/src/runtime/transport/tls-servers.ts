@@ -68,7 +68,11 @@ export class TlsServers {
       refused: (socket, reason, error) => {
         // Some versions of OpenSSL send no alert to a peer without TLS, which would then not learn the reason.
         if (error !== undefined && isPlaintext(error)) this.handshakes.get(socketKey(socket))?.write(tlsRequiredAlert)
-        this.refuse(socket, reason)
+
+        // A process that stops, or leaves its lobby, cuts its handshakes short. That says nothing about a secret.
+        const isCutShort = error !== undefined && 'code' in error && error.code === 'ECONNRESET'
+        if (isCutShort) socket.destroy()
+        else this.refuse(socket, reason)
       },
     })
     return server.on('connection', (socket: Socket) => this.trackHandshake(socket))
