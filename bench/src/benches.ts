@@ -68,6 +68,10 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'synod/libsql against PostgreSQL with a synchronous standby: reads, inserts and transactions in Drizzle',
     run: async (options) => (await import('./libsql/beside-postgres.ts')).main(options),
   },
+  archive: {
+    about: 'throughput with an archive, the writes that a total loss costs, and the memory and time of a restore',
+    run: async (options) => (await import('./archive/main.ts')).main(options),
+  },
   connect: {
     about: 'inserts per second and latency of connect(), against callers inside the leader',
     run: async (options) => (await import('./replicate/connect.ts')).main(options),
