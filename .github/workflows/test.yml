@@ -38,7 +38,7 @@ jobs:
     # .ci/run installs Debian's packages. Tests kill processes, whose children need an init process.
     container:
       image: node:24-bookworm
-      options: --init --shm-size 1g ${{ (matrix.job == 'deployment' || matrix.job == 'chart') && '--privileged' || '' }}
+      options: --init --shm-size 1g ${{ contains(fromJSON('["deployment", "chart", "web-service"]'), matrix.job) && '--privileged' || '' }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -51,7 +51,7 @@ jobs:
         with:
           go-version-file: packages/server/interop/go/go.mod
           cache-dependency-path: packages/server/interop/go/go.sum
-      - if: matrix.job == 'system' || matrix.job == 'deployment' || matrix.job == 'chart'
+      - if: contains(fromJSON('["system", "deployment", "chart", "web-service"]'), matrix.job)
         uses: mamba-org/setup-micromamba@v2
       - run: .ci/run ${{ matrix.job }}
 

@@ -5,7 +5,7 @@ import { cached } from '../cache.ts'
 import { debianBase, debianHost } from './debian.ts'
 import { releasedExecutable, run } from './programs.ts'
 
-// Builds packaging/Containerfile without a registry, and runs the result without a container engine.
+// Builds images, such as those of packaging/Containerfile, without a registry, and runs them without a container engine.
 
 export interface Image {
   /** The folder with the image's files. */
@@ -32,16 +32,28 @@ function script(storage: string, text: string, variables: Readonly<Record<string
   return run(['env', ...environment, 'unshare', '--mount', 'sh', '-ec', text, 'sh', ...buildah(storage)])
 }
 
-/** buildah's storage, with a stand-in for Debian's image. It is emptied when the images' `inputs` change. */
-function storageWithBase(inputs: unknown): string {
-  const NAME = 'docker.io/library/debian:bookworm-slim'
+/** Adds a stand-in for the registry's image `name` to the storage: Debian, plus the files in the folder `extras`. */
+export function addBaseImage(storage: string, name: string, extras = ''): void {
   const commit = `
     container=$("$@" from scratch)
     files=$("$@" mount $container)
     cp --archive "$TREE/." "$files"
+    [ -z "$EXTRAS" ] || cp --archive "$EXTRAS/." "$files"
     "$@" config --env PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin $container
     "$@" commit --quiet --rm --format docker $container $NAME`
-  return cached('deployment/storage', inputs, (folder) => void script(folder, commit, { NAME, TREE: debianBase() }))
+  script(storage, commit, { NAME: name, TREE: debianBase(), EXTRAS: extras })
+}
+
+/** Runs `buildah build` with these arguments, and writes the image into `folder`, from which `imageIn` reads it. */
+export function buildImage(storage: string, tag: string, args: readonly string[], folder: string): void {
+  const options = ['--isolation=chroot', '--format=docker', '--layers', '--pull-never', `--tag=${tag}`]
+  run(['unshare', '--mount', ...buildah(storage), 'build', ...options, ...args])
+  unpack(storage, tag, folder)
+}
+
+export function imageIn(folder: string): Image {
+  const { Docker } = JSON.parse(readFileSync(join(folder, 'image.json'), 'utf8')) as { Docker: Pick<Image, 'config'> }
+  return { root: join(folder, 'root'), config: Docker.config }
 }
 
 /** Builds one of the Containerfile's images. The released executable replaces the stage that would compile it. */
@@ -50,7 +62,9 @@ export function builtImage(target: 'synod' | 'etcd' = 'synod'): Image {
   const text = readFileSync(containerfile, 'utf8')
   const inputs = [text, statSync(executable).mtimeMs]
   const image = cached(`deployment/image-${target}`, inputs, (folder) => {
-    const storage = storageWithBase(inputs)
+    // Both images share the storage, which is emptied when their inputs change.
+    const base = 'docker.io/library/debian:bookworm-slim'
+    const storage = cached('deployment/storage', inputs, (empty) => addBaseImage(empty, base))
 
     // This folder stands in for every stage and image from which the Containerfile copies.
     const standIns = join(folder, 'stand-ins')
@@ -61,19 +75,15 @@ export function builtImage(target: 'synod' | 'etcd' = 'synod'): Image {
 
     const contexts = new Set(text.match(/(?<=^COPY --from=)\S+/gm))
     const options = [
-      ...'--isolation=chroot --format=docker --layers --pull-never'.split(' '),
       ...[...contexts].map((name) => `--build-context=${name}=${standIns}`),
       `--file=${containerfile}`,
       `--target=${target}`,
-      `--tag=${target}`,
     ]
-    run(['unshare', '--mount', ...buildah(storage), 'build', ...options, standIns])
+    buildImage(storage, target, [...options, standIns], folder)
     rmSync(standIns, { recursive: true })
-    unpack(storage, target, folder)
   })
 
-  const { Docker } = JSON.parse(readFileSync(join(image, 'image.json'), 'utf8')) as { Docker: Pick<Image, 'config'> }
-  return { root: join(image, 'root'), config: Docker.config }
+  return imageIn(image)
 }
 
 function unpack(storage: string, NAME: string, FOLDER: string): void {

@@ -2,10 +2,11 @@ import { copyFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Cluster } from './cluster/cluster.ts'
+import { chartImages } from './cluster/images.ts'
 
 // Runs an empty cluster until it is interrupted. main.ts has written `enter`.
 
-const cluster = await Cluster.start()
+const cluster = await Cluster.start(await chartImages())
 await cluster.addNodes('node', 5)
 
 const enter = join(tmpdir(), 'enter')

@@ -8,14 +8,16 @@ import { createAuthority } from '../../packages/server/src/tls/certificates/cert
 import { root } from '../../scripts/release/artifacts.ts'
 import { chartRelease, whyUnavailable } from '../released/builds.ts'
 import { Cluster } from './cluster/cluster.ts'
-import { eventually, Installation } from './installation.ts'
+import { chartImages } from './cluster/images.ts'
+import { Installation } from './installation.ts'
+import { eventually } from './site.ts'
 import { Writer } from './writer.ts'
 
 // Goal: no routine operation on the chart loses the quorum or an acknowledged write, and the manual's recoveries work.
 // Method: Helm and kubectl operate the release artifacts in the cluster that README.md describes. The tests mostly
 // wait, so an idle machine can run them side by side, with --maxConcurrency=5.
 
-const cluster = await Cluster.start()
+const cluster = await Cluster.start(await chartImages())
 
 async function namespace(name: string, nodes: number): Promise<Installation> {
   const site = new Installation(cluster, name)

@@ -3,7 +3,12 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 const cache = join(import.meta.dirname, '.cache')
-const condaPackages = ['kubernetes-server=1.34.3', 'kubernetes-client=1.34.3', 'kubernetes-helm=4.2.0']
+const condaPackages = [
+  'kubernetes-server=1.34.3',
+  'kubernetes-client=1.34.3',
+  'kubernetes-helm=4.2.0',
+  'docker-compose=5.5.1',
+]
 const conda = join(cache, 'conda')
 const debian = join(cache, 'debian')
 
@@ -13,6 +18,7 @@ const paths = {
   kubeadm: join(conda, 'bin/kubeadm'),
   'kube-apiserver': join(conda, 'bin/kube-apiserver'),
   'kube-controller-manager': join(conda, 'bin/kube-controller-manager'),
+  'docker-compose': join(conda, 'bin/docker-compose'),
   promtool: join(debian, 'promtool'),
 }
 

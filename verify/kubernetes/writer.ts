@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Rejected, Unknown } from '@synod/client'
 import type { Client } from '@synod/client'
-import { eventually } from './installation.ts'
+import { eventually } from './site.ts'
 
 const prefix = 'app/written/'
 

@@ -7,7 +7,7 @@ import { temporaryFolder } from '../../../packages/server/test/fixtures/processe
 import { ControlPlane } from '../control-plane.ts'
 import { Api } from './api.ts'
 import { streamExec } from './exec-stream.ts'
-import { images } from './images.ts'
+import type { Images } from './images.ts'
 import { createBridge, gateway, Network } from './network.ts'
 import { PodWorker } from './pod-worker.ts'
 import type { Host } from './pod-worker.ts'
@@ -22,7 +22,7 @@ export class Cluster {
   /** By the pod's UID. */
   private readonly workers = new Map<string, PodWorker>()
 
-  static async start(): Promise<Cluster> {
+  static async start(images: Images): Promise<Cluster> {
     const folder = temporaryFolder().path
     const logs = join(import.meta.dirname, '../.cache/logs')
     createBridge(folder)
@@ -34,8 +34,8 @@ export class Cluster {
     plane.startControllers()
 
     const api = new Api(plane)
-    const network = new Network(api, Number(new URL(plane.url).port))
-    return new Cluster(plane, { api, network, images: await images(), folder, logs })
+    const network = new Network(api, Number(new URL(plane.url).port), folder)
+    return new Cluster(plane, { api, network, images, folder, logs })
   }
 
   private constructor(plane: ControlPlane, host: Host) {

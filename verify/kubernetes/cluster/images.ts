@@ -6,13 +6,14 @@ import type { Container, Image } from '../../deployment/image.ts'
 import { chartRelease, releasedBuild, whyUnavailable } from '../../released/builds.ts'
 
 export type Mounts = NonNullable<Container['mounts']>
+/** The images that pods can pull, by name. */
 export type Images = ReadonlyMap<string, { readonly image: Image; readonly mounts: Mounts }>
 
 /**
- * The images that pods can pull. `synod:current` has the executable of `npm run release`. `synod:released` is the same
+ * The images for the chart. `synod:current` has the executable of `npm run release`. `synod:released` is the same
  * image with the last release's command, unless the clone lacks that commit.
  */
-export async function images(): Promise<Images> {
+export async function chartImages(): Promise<Images> {
   const image = builtImage()
   // The service account is mounted below it, and an absolute link would be followed outside the image.
   const run = join(image.root, 'var/run')

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { closeSync, constants, openSync, writeFileSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import type { Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
@@ -31,18 +31,26 @@ export function createBridge(folder: string): void {
   ip('link add name pods address 02:00:00:00:00:01 up type bridge', `address add ${gateway}/16 dev pods`)
 }
 
-/** Stands in for the pod network, for DNS (with a shared /etc/hosts) and for kube-proxy (with a TCP proxy). */
+/** Stands in for the pod network, for DNS (with /etc/hosts) and for kube-proxy (with a TCP proxy). */
 export class Network {
   private readonly api: Api
   private readonly apiPort: number
+  private readonly folder: string
   private readonly proxies = new Set<string>()
-  private hosts = ''
+  /** The content of each hosts file, by its path. */
+  private readonly hosts = new Map<string, string>()
   private lastAddress = 1
   private connections = 0
 
-  constructor(api: Api, apiPort: number) {
+  constructor(api: Api, apiPort: number, folder: string) {
     this.api = api
     this.apiPort = apiPort
+    this.folder = folder
+  }
+
+  /** The file that the pods of a namespace see as /etc/hosts. It is written by `sync`. */
+  hostsFile(namespace: string | undefined): string {
+    return join(this.folder, `hosts.${namespace}`)
   }
 
   /** Creates a network namespace, and returns its name, which is also its address. No address is used twice. */
@@ -74,10 +82,26 @@ export class Network {
       }
     }
 
-    // The file is overwritten without truncation, so that no pod finds it empty.
-    const hosts = `${lines.join('\n')}\n`.padEnd(this.hosts.length, '\n')
-    if (hosts !== this.hosts) writeFileSync('/etc/hosts', hosts, { flag: 'r+' })
-    this.hosts = hosts
+    this.writeHosts('/etc/hosts', lines)
+
+    // As with a DNS search path, a pod may leave out the domain of its own namespace.
+    for (const namespace of new Set(this.api.all('pods').map(({ metadata }) => metadata.namespace))) {
+      const domain = `.${namespace}.svc`
+      const shortened = lines.filter((line) => line.endsWith(domain)).map((line) => line.slice(0, -domain.length))
+      this.writeHosts(this.hostsFile(namespace), [...lines, ...shortened])
+    }
+  }
+
+  /** Overwrites the file without truncating it, so that no pod finds it empty. */
+  private writeHosts(path: string, lines: readonly string[]): void {
+    const previous = this.hosts.get(path) ?? ''
+    const content = `${lines.join('\n')}\n`.padEnd(previous.length, '\n')
+    if (content === previous) return
+
+    const file = openSync(path, constants.O_WRONLY | constants.O_CREAT)
+    writeFileSync(file, content)
+    closeSync(file)
+    this.hosts.set(path, content)
   }
 
   private endpoints({ metadata, spec }: Service): Pod[] {

@@ -16,23 +16,27 @@ export interface Probe {
   readonly httpGet: { readonly path: string; readonly port: string }
 }
 
+export interface Variable {
+  readonly name: string
+  readonly value?: string
+  readonly valueFrom?: {
+    readonly fieldRef?: { readonly fieldPath: string }
+    readonly configMapKeyRef?: { readonly name: string; readonly key: string }
+    readonly secretKeyRef?: { readonly name: string; readonly key: string }
+  }
+}
+
 export interface Container {
   readonly name: string
   readonly image: string
   readonly command?: readonly string[]
   readonly args?: readonly string[]
-  readonly env?: readonly {
-    readonly name: string
-    readonly value?: string
-    readonly valueFrom?: {
-      readonly fieldRef?: { readonly fieldPath: string }
-      readonly configMapKeyRef?: { readonly name: string; readonly key: string }
-    }
-  }[]
+  readonly env?: readonly Variable[]
   readonly ports?: readonly { readonly name: string; readonly containerPort: number }[]
   readonly volumeMounts?: readonly { readonly name: string; readonly mountPath: string }[]
   readonly startupProbe?: Probe
   readonly readinessProbe?: Probe
+  readonly livenessProbe?: Probe
   readonly lifecycle?: { readonly preStop?: { readonly sleep?: { readonly seconds: number } } }
 }
 

@@ -8,7 +8,7 @@ import type { Api } from './api.ts'
 import type { Images, Mounts } from './images.ts'
 import type { Network } from './network.ts'
 import { pathOf, portOf } from './objects.ts'
-import type { Labels, Pod, Probe } from './objects.ts'
+import type { Labels, Pod, Probe, Variable } from './objects.ts'
 import { Volumes } from './volumes.ts'
 
 export interface Host {
@@ -24,7 +24,6 @@ export interface Host {
 /** The exit code of a process that SIGKILL has ended. */
 const killedExitCode = 137
 const tickMs = 1000
-const resolver = ['/etc/hosts', '/etc/nsswitch.conf'].map((path) => ({ source: path, target: path, readOnly: true }))
 
 /** Signals the process in a container, if there is one. */
 function signal(wrapper: Child | undefined, name: NodeJS.Signals): void {
@@ -126,17 +125,26 @@ export class PodWorker {
 
   /** Undefined if a variable's source is missing. */
   private environment(): Labels | undefined {
-    const { metadata, spec } = this.pod
     const env: Record<string, string> = {}
-    for (const { name, value = '', valueFrom } of spec.containers[0].env ?? []) {
-      const entry = valueFrom?.configMapKeyRef
-      const stored = entry && this.host.api.find('configmaps', metadata.namespace, entry.name)?.data?.[entry.key]
-      if (valueFrom === undefined) env[name] = value
-      else if (valueFrom.fieldRef?.fieldPath === 'metadata.name') env[name] = metadata.name
-      else if (stored === undefined) return undefined
-      else env[name] = stored
+    for (const variable of this.pod.spec.containers[0].env ?? []) {
+      const value = this.valueOfVariable(variable)
+      if (value === undefined) return undefined
+      env[variable.name] = value
     }
     return env
+  }
+
+  private valueOfVariable({ value = '', valueFrom }: Variable): string | undefined {
+    if (valueFrom === undefined) return value
+
+    const { api } = this.host
+    const { name, namespace } = this.pod.metadata
+    const { fieldRef, configMapKeyRef: setting, secretKeyRef: secret } = valueFrom
+    if (fieldRef?.fieldPath === 'metadata.name') return name
+    if (setting !== undefined) return api.find('configmaps', namespace, setting.name)?.data?.[setting.key]
+
+    const encoded = secret && api.find('secrets', namespace, secret.name)?.data?.[secret.key]
+    return encoded === undefined ? undefined : atob(encoded)
   }
 
   private spawn(command: readonly string[] | undefined, args: readonly string[] | undefined): Child | undefined {
@@ -146,6 +154,10 @@ export class PodWorker {
 
     const { runAsUser, runAsGroup = 0 } = spec.securityContext
     const user = runAsUser === undefined ? pulled.image.config.User : `${runAsUser}:${runAsGroup}`
+    const resolver = [
+      { source: this.host.network.hostsFile(metadata.namespace), target: '/etc/hosts', readOnly: true },
+      { source: '/etc/nsswitch.conf', target: '/etc/nsswitch.conf', readOnly: true },
+    ]
     const mounts = [...pulled.mounts, ...resolver, ...this.mounts]
     const container = { command, args, env: this.env, user, hostname: metadata.name, mounts }
 

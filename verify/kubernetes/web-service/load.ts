@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from '../site.ts'
+
+const writerCount = 4
+const pauseMs = 100
+/** Longer than a call's timeout, after which a pod that still runs responds with an error. */
+const requestTimeoutMs = 45_000
+
+/** The requests that were not acknowledged. */
+export interface Failures {
+  /** The error responses. They come from pods that are running. */
+  readonly errors: string[]
+  /** The requests that got no response, as when their pod is killed. */
+  readonly disconnects: string[]
+}
+
+/** Writes new notes through the Service, over connections that are kept alive. It never repeats a request. */
+export class Load {
+  /** The IDs of the notes whose writes were acknowledged. */
+  readonly acknowledged: string[] = []
+  private readonly url: string
+  private attempts = 0
+
+  constructor(url: string) {
+    this.url = url
+  }
+
+  /** Writes before, during and after `operation`. */
+  async during(operation: () => Promise<unknown>): Promise<Failures> {
+    const failures: Failures = { errors: [], disconnects: [] }
+    const stop = new AbortController()
+    const writers = Array.from({ length: writerCount }, async () => {
+      for (; !stop.signal.aborted; await sleep(pauseMs)) await this.write(failures)
+    })
+
+    try {
+      await this.moreAcknowledged()
+      await operation()
+      await this.moreAcknowledged()
+    } finally {
+      stop.abort()
+      await Promise.all(writers)
+    }
+    return failures
+  }
+
+  private async moreAcknowledged(): Promise<void> {
+    const goal = this.acknowledged.length + 2 * writerCount
+    await eventually(() => assert.ok(this.acknowledged.length >= goal, 'writes have stopped'))
+  }
+
+  private async write({ errors, disconnects }: Failures): Promise<void> {
+    const id = `note-${this.attempts++}`
+    const request = { method: 'PUT', body: id, signal: AbortSignal.timeout(requestTimeoutMs) }
+
+    try {
+      const response = await fetch(`${this.url}/notes/${id}`, request)
+      const body = await response.text()
+      if (response.ok) this.acknowledged.push(id)
+      else errors.push(`${id}: ${response.status} ${body}`)
+    } catch (error) {
+      disconnects.push(`${id}: ${String((error as Error).cause ?? error)}`)
+    }
+  }
+}
