@@ -7,8 +7,8 @@ import { freePorts } from '../free-ports.ts'
 import { workstation } from './steps.ts'
 
 const root = join(import.meta.dirname, '../..')
-/** The ports that the manual uses, from the first of each range: members, and replicas of `replicate()`. */
-const portRanges = [2379, 7001]
+/** The ports that the manual uses, from the first of each range: members, replicas of `replicate()`, and their HTTP ports. */
+const portRanges = [2379, 7001, 8001]
 const portsInRange = 20
 const systemPath = /(?<![\w./-])\/(etc|var|srv)\//g
 
@@ -53,7 +53,7 @@ export class Machines {
   translate(text: string, host: string): string {
     return text
       .replaceAll(/\b10\.0\.0\.(\d+)/g, '127.0.1.$1')
-      .replaceAll(/(?<=:|port )\d{4}\b/g, (port) => String(this.portFor(Number(port))))
+      .replaceAll(/(?<=:|port |PORT=)\d{4}\b/g, (port) => String(this.portFor(Number(port))))
       .replaceAll(systemPath, (path, _, at: number, all: string) =>
         // `scp FILE a:/etc/…` names a path on another machine.
         /\w:$/.test(all.slice(0, at)) ? path : join(this.folder, host, path),

@@ -8,9 +8,12 @@ import { stepsOf } from './steps.ts'
 // Goal: the commands in the manual work. Method: follow each page as a reader would, on imitated hosts (`Machines`).
 
 // The performance page's commands are benchmarks, which take too long.
-const pages = globSync(['docs/{start,operate}/*.md', 'docs/replicate/upgrades.md', 'docs/concepts/guarantees.md'], {
-  exclude: ['**/performance.md'],
-})
+const pages = globSync(
+  ['docs/{start,operate}/*.md', 'docs/replicate/{deploy,upgrades}.md', 'docs/concepts/guarantees.md'],
+  {
+    exclude: ['**/performance.md'],
+  },
+)
   .toSorted()
   .filter((page) => stepsOf(page, readFileSync(page, 'utf8')).length > 0)
 
