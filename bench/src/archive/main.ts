@@ -35,7 +35,7 @@ type Settings = ReturnType<typeof readSettings>
 interface Bench extends Settings {
   readonly folder: string
   /** Returns the URL of a new, empty archive. */
-  newArchive(): string
+  readonly newArchive: () => string
 }
 
 /** Returns the exit code. */

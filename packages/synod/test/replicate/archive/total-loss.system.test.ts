@@ -10,6 +10,7 @@ import { clusterOf, runScript } from '../../fixtures/libsql/members.ts'
 // Goal: a cluster that has lost all its disks comes back from S3, with every write up to some point and none after it.
 // Method: three processes number their own inserts. They are killed while they write, and restart without their data.
 
+const timeouts = { electionTimeout: 1000, timeout: 120_000 }
 const patiently = { timeout: 120_000, interval: 200 }
 
 const writeUntilKilled = `
@@ -50,9 +51,8 @@ test.runIf(hasGarage)(
     onTestFinished(() => void vi.unstubAllEnvs())
 
     const url = `s3://${garage.bucket}/shop`
-    const cluster = await clusterOf('a', 'b', 'c')
-    const configs = Object.values(cluster).map((config) => ({ ...config, electionTimeout: 1000, timeout: 120_000 }))
-    const writers = configs.map((config) => runScript({ ...config, archive: { url } }, writeUntilKilled))
+    const configs = Object.values(await clusterOf('a', 'b', 'c'))
+    const writers = configs.map((config) => runScript({ ...config, ...timeouts, archive: { url } }, writeUntilKilled))
 
     // The writes that must survive come after the first snapshot, so that the restore needs the log too.
     await Promise.all(writers.map(async (writer) => writer.said(/^1$/m)))
@@ -64,7 +64,9 @@ test.runIf(hasGarage)(
 
     await Promise.all(writers.map(async (writer) => writer.kill()))
     for (const { data } of configs) rmSync(data, { recursive: true })
-    const readers = configs.map((config) => runScript({ ...config, archive: { url, restore: true } }, printWrites))
+    const readers = configs.map((config) =>
+      runScript({ ...config, ...timeouts, archive: { url, restore: true } }, printWrites),
+    )
     const outputs = await Promise.all(readers.map(async (reader) => (await reader.said(/^\[.*]$/m))[0]))
 
     expect(new Set(outputs).size).toBe(1)
