@@ -1,5 +1,8 @@
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -14,11 +17,6 @@ import { FileStore } from '../replicate/archive/stores/file-store.ts'
 
 const entryPoint = pathToFileURL(join(import.meta.dirname, 'create-client.ts')).href
 
-/** Keeps a busy machine from reaching the time limit of the last upload, and leaves no other chance for an upload. */
-const slowTimers = `
-  const realSetTimeout = setTimeout
-  globalThis.setTimeout = (ring, delay, ...rest) => realSetTimeout(ring, delay > 999 && delay <= 5000 ? 600_000 : delay, ...rest)`
-
 function temporaryFolders(): { readonly data: string; readonly archive: string } {
   const root = mkdtempSync(join(tmpdir(), 'synod-archive-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
@@ -28,27 +26,48 @@ function temporaryFolders(): { readonly data: string; readonly archive: string }
   return { data: join(root, 'data'), archive }
 }
 
-/** Inserts a row, runs the code `ending`, and returns what the process has written to standard error. */
-async function runScript({ data, archive }: ReturnType<typeof temporaryFolders>, ending: string): Promise<string> {
-  const options = { data, archive: { url: pathToFileURL(archive).href } }
+interface Script {
+  readonly data: string
+  readonly url: string
+  /** The code that runs after the write. */
+  readonly ending?: string
+  /** Replaces the uploader's pauses and time limits. By default they never end, so no busy machine can reach them. */
+  readonly timerMs?: number
+  readonly env?: NodeJS.ProcessEnv
+}
+
+/** Runs a process that inserts a row, and returns what it has written to standard error. */
+async function runScript({ data, url, ending = '', timerMs = 600_000, env = {} }: Script): Promise<string> {
   const script = `
     import { createClient } from ${JSON.stringify(entryPoint)}
-    ${slowTimers}
-    const client = createClient(${JSON.stringify(options)})
+    const realSetTimeout = setTimeout
+    const client = createClient(${JSON.stringify({ data, archive: { url } })})
     await client.batch(['CREATE TABLE IF NOT EXISTS t (a)', 'INSERT INTO t VALUES (1)'], 'write')
+    globalThis.setTimeout = (ring, delay) => realSetTimeout(ring, delay >= 1000 && delay <= 5000 ? ${timerMs} : delay)
     ${ending}`
 
-  const { stderr } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script])
+  const { stderr } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script], { env })
   return stderr
 }
 
-test('scripts continue one archive without a gap, whether or not they close their client', async () => {
+/** Starts a server that accepts requests and never responds. Returns the variables that make it the S3 endpoint. */
+async function hangingServer(): Promise<NodeJS.ProcessEnv> {
+  const server = createServer(() => undefined)
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+
+  const { port } = server.address() as AddressInfo
+  const credentials = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' }
+  return { ...credentials, AWS_REGION: 'test', AWS_ENDPOINT_URL: `http://127.0.0.1:${port}` }
+}
+
+test('scripts continue one archive whether or not they close their client, and exit if the store hangs', async () => {
   const folders = temporaryFolders()
   const store = new FileStore(folders.archive)
   const reaches: number[] = []
 
   for (const ending of ['', 'await client.close()']) {
-    expect(await runScript(folders, ending)).toBe('')
+    expect(await runScript({ data: folders.data, url: pathToFileURL(folders.archive).href, ending })).toBe('')
 
     const [lineage = '', ...others] = await listLineages(store)
     const latest = await readLatest(store, lineage)
@@ -61,7 +80,7 @@ test('scripts continue one archive without a gap, whether or not they close thei
   expect(reaches[1]).toBeGreaterThan(reaches[0] ?? 0)
   expect(readdirSync(folders.data)).not.toContain('archive-aside')
 
-  // Without its store, a script still exits.
-  rmSync(folders.archive, { recursive: true })
-  expect(await runScript(folders, '')).toContain('the archive cannot upload')
+  // A store that hangs does not keep a script alive.
+  const warnings = await runScript({ data: folders.data, url: 's3://shop', timerMs: 200, env: await hangingServer() })
+  expect(warnings).toContain('has stopped before the archive had its last changes')
 })

@@ -381,7 +381,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   /**
    * Transfers leadership, waits up to 3 seconds for calls in flight, saves the state, and releases the directory and
    * the port. Except with PBFT, the next start runs none of the applied commands again. With `archive`, the
-   * leader also uploads the last changes, and waits up to 6 seconds for the store.
+   * leader also uploads the last changes, and waits up to 6 seconds for the store. A single member waits up to a minute
+   * for a large snapshot that is advancing.
    */
   async close(): Promise<void> {
     const { replica } = this

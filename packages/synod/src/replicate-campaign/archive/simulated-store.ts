@@ -35,6 +35,8 @@ const pageSize = 8
 export class SimulatedStore implements ArchiveStore {
   readonly url: string = 'simulated:'
   condition: StoreCondition = 'working'
+  /** How long each chunk of a streamed object takes. */
+  msPerChunk = 0
   /** The objects, without delays or faults. */
   readonly contents: MemoryStore = new MemoryStore()
   /** The number of calls so far, including those that have failed. */
@@ -58,7 +60,10 @@ export class SimulatedStore implements ArchiveStore {
 
   async put(key: string, body: ObjectBody, { signal }: StoreCallOptions = {}): Promise<void> {
     const chunks: Uint8Array[] = []
-    for await (const chunk of chunksOf(body)) chunks.push(chunk)
+    for await (const chunk of chunksOf(body)) {
+      chunks.push(chunk)
+      if (chunks.length > 1 && this.msPerChunk > 0) await this.world().sleep(this.msPerChunk)
+    }
 
     await this.change('put', key, signal, () => {
       this.contents.objects.set(key, Buffer.concat(chunks))

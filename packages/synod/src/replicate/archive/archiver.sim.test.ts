@@ -125,7 +125,23 @@ test('closing gives up on a store that hangs, and says so', async () => {
     await cluster.replicas.replica('a').close()
   })
 
-  expect(cluster.warnings).toEqual([expect.stringContaining('has closed before the archive had its last changes')])
+  expect(cluster.warnings).toEqual([expect.stringContaining('has stopped before the archive had its last changes')])
+})
+
+test('a single member that closes waits for a large snapshot as long as it advances', async () => {
+  const cluster = new ArchivedCluster({}, { members: ['a'] })
+  const { store, replicas } = cluster
+  const note = 'x'.repeat(1_200_000)
+
+  await cluster.play(async () => {
+    store.condition = 'down'
+    await cluster.add(note)
+    store.condition = 'working'
+    store.msPerChunk = 1200
+    await replicas.replica('a').close()
+  })
+
+  expect(cluster.survey.ranges).toHaveLength(1)
 })
 
 test('a leader that loses its quorum still uploads what it has committed', async () => {

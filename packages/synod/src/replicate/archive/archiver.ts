@@ -19,6 +19,10 @@ const quorumWaitMs = 500
 const pauseMs = { snapshot: 10_000, retention: 600_000 }
 /** How long `close` waits for the store while the member runs, and at least once it has stopped. */
 const closeWaitMs = { running: 5000, stopped: 1000 }
+/** A single member has no successor. It extends that wait by this many seconds at most, while its snapshot advances. */
+const extraSecondsMax = 55
+/** A snapshot counts as advancing for this long after its last chunk. */
+const advancingMs = 2500
 
 export interface ArchiveStatus {
   readonly url: string
@@ -55,6 +59,7 @@ export class Archiver {
   private nextRoundAt = -Infinity
   private nextSnapshotAt = -Infinity
   private nextRetentionAt = -Infinity
+  private snapshotAdvancedAt = -Infinity
   private hasHadLastRound = false
   /** From then on, only `finish` begins a round. */
   private isStopping = false
@@ -292,7 +297,11 @@ export class Archiver {
     this.nextSnapshotAt = this.nextTimeFor('snapshot')
     void this.snapshots.start(async (signal) => {
       const storeLogThrough = async (index: Index): Promise<void> => this.storeLogThrough(writer, index, signal)
-      writer.snapshotStored(await uploadSnapshot(parts, { lineage: writer.lineage, entries, storeLogThrough, signal }))
+      const advanced = (): void => {
+        this.snapshotAdvancedAt = parts.member.now()
+      }
+      const request = { lineage: writer.lineage, entries, storeLogThrough, advanced, signal }
+      writer.snapshotStored(await uploadSnapshot(parts, request))
     })
   }
 
@@ -369,10 +378,19 @@ export class Archiver {
         await Promise.all(this.tasks.map(async ({ running }) => running))
       }
     }
-    await this.waitAtClose(closeWaitMs.running, work())
+    const working = work()
+    await this.waitAtClose(closeWaitMs.running, working)
+    for (let seconds = 0; seconds < extraSecondsMax && this.isWorthWaiting; seconds++)
+      await this.waitAtClose(1000, working)
 
     isOver = true
     this.abortAll()
+  }
+
+  /** Without this, a large database that only short scripts open would never get its snapshot. */
+  private get isWorthWaiting(): boolean {
+    const isAdvancing = this.parts.member.now() - this.snapshotAdvancedAt < advancingMs
+    return this.isAlone && this.snapshots.running !== undefined && isAdvancing
   }
 
   /**
@@ -398,7 +416,7 @@ export class Archiver {
 
   /** Uploads even the bookkeeping, because a restarted member continues only from an archive that has all of it. */
   private async finish(deadline: number): Promise<void> {
-    const { member, log, store } = this.parts
+    const { member } = this.parts
     if (this.term === undefined) return
 
     let isOver = false
@@ -409,9 +427,14 @@ export class Archiver {
     await this.waitAtClose(Math.max(deadline - member.now(), closeWaitMs.stopped), work())
     isOver = true
     this.abortAll()
+    this.warnIfBehind()
+  }
 
+  /** Called when this member is about to go away. */
+  warnIfBehind(): void {
+    const { log, store } = this.parts
     if (this.writer?.isRestorable !== true || this.entries.lastChange > (this.writer.head?.index ?? 0))
-      log.warn('this member has closed before the archive had its last changes: the next leader uploads them', {
+      log.warn('this member has stopped before the archive had its last changes: the next leader uploads them', {
         url: store.url,
         problem: this.status.problem ?? 'the upload took too long',
       })

@@ -15,7 +15,7 @@ export async function openArchive({ url, keep }: ArchiveOptions, dataDirectory: 
     const { bavail: freeBlocks, bsize: blockBytes } = statfsSync(dataDirectory)
     return freeBlocks * blockBytes
   }
-  return { store: await openStore(url), keepMs: keepMsOf(keep), freeBytes, holdProcess }
+  return { store: await openStore(url, { isBackground: true }), keepMs: keepMsOf(keep), freeBytes, holdProcess }
 }
 
 function holdProcess(): () => void {
@@ -34,7 +34,7 @@ export function flushBeforeExit({ archiver, machine, closed }: Replica): void {
   const flush = (): void => {
     if (flushedCommands === machine.state.commands || !archiver.hasWork) return
     flushedCommands = machine.state.commands
-    void archiver.flush()
+    void archiver.flush().then(() => archiver.warnIfBehind())
   }
   process.on('beforeExit', flush)
   void closed.then(() => process.off('beforeExit', flush))

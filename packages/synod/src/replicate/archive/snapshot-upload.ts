@@ -21,6 +21,8 @@ interface SnapshotRequest {
   readonly entries: Pick<RecentEntries, 'linkAt' | 'latestTime'>
   /** Resolves once the store has the log, or a gap, up to this index. */
   readonly storeLogThrough: (index: Index) => Promise<void>
+  /** Is called for each chunk that is copied or uploaded. */
+  readonly advanced: () => void
   /** It must be aborted if the state is replaced or doubted, because a later comparison then says nothing about it. */
   readonly signal: AbortSignal
 }
@@ -34,7 +36,7 @@ interface OpenSnapshot {
 
 export async function uploadSnapshot(parts: ArchiveParts, request: SnapshotRequest): Promise<Listed<SnapshotName>> {
   const { signal } = request
-  const spool = new Spool(parts)
+  const spool = new Spool(parts, request.advanced)
   const { name, header, commands, source } = await openSnapshot(parts, request)
 
   try {

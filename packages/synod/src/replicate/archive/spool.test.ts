@@ -21,7 +21,7 @@ function spoolWith(freeBytes: number): { readonly spool: Spool; readonly file: U
   const host = { startTimer: (_delay: number, ring: () => void) => ring() }
 
   const parts = { disk, member, host, checksum: crc32, freeBytes: () => freeBytes } as ArchiveParts
-  return { spool: new Spool(parts), file }
+  return { spool: new Spool(parts, () => undefined), file }
 }
 
 function sourceOf(...lengths: number[]): SnapshotSource {

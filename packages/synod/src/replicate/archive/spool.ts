@@ -17,11 +17,14 @@ const spareBytes = 128 * 2 ** 20
  */
 export class Spool {
   private readonly parts: Pick<ArchiveParts, 'member' | 'disk' | 'checksum' | 'host' | 'freeBytes'>
+  private readonly advanced: () => void
   private length = 0
   private crc = 0
 
-  constructor(parts: Spool['parts']) {
+  /** `advanced` is called for each chunk that is written or read. */
+  constructor(parts: Spool['parts'], advanced: () => void) {
     this.parts = parts
+    this.advanced = advanced
   }
 
   /** Copies the whole source, and leaves it open. */
@@ -58,6 +61,7 @@ export class Spool {
         if (failure !== undefined) return failure
         this.length += chunk.length
         this.crc = this.parts.checksum(chunk, this.crc)
+        this.advanced()
       }
       return false
     } catch (error) {
@@ -80,6 +84,7 @@ export class Spool {
       const length = Math.min(stepBytes, this.length - offset)
       const chunk = await this.inMember<Uint8Array>((done) => this.parts.disk.read(fileName, offset, length, done))
       crc = this.parts.checksum(chunk, crc)
+      this.advanced()
       yield chunk
     }
     if (crc !== this.crc) throw new Error(`the file ${fileName} in the data directory does not match its checksum`)

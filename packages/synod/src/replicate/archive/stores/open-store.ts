@@ -5,10 +5,14 @@ import type { ArchiveStore } from './store.ts'
 
 /**
  * Opens the store at `url`, without contacting it. Throws a `StoreError` with the code `misconfigured` if the URL is
- * invalid, or if the store needs a package or an environment variable that is missing.
+ * invalid, or if the store needs a package or an environment variable that is missing. With
+ * `isBackground`, a server that does not respond cannot keep the process alive.
  */
-export async function openStore(url: string): Promise<ArchiveStore> {
+export async function openStore(
+  url: string,
+  { isBackground = false }: { readonly isBackground?: boolean } = {},
+): Promise<ArchiveStore> {
   const location = parseStoreUrl(url)
   if (location.kind === 'file') return new FileStore(location.directory)
-  return openS3Store(location, process.env)
+  return openS3Store(location, process.env, /* timing */ undefined, isBackground)
 }

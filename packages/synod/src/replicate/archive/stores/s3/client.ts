@@ -53,6 +53,8 @@ export interface S3ClientOptions {
   readonly environment: Environment
   readonly sign: Sign
   readonly timing: S3Timing
+  /** Whether the process may exit during a request. */
+  readonly isBackground: boolean
 }
 
 const maxAttempts = 4
@@ -92,7 +94,7 @@ export class S3Client {
         }
 
         const backoff = this.timing.firstBackoff * 2 ** (attempt - 1)
-        await sleep(Math.random() * backoff, undefined, { signal: request.signal })
+        await sleep(Math.random() * backoff, undefined, { signal: request.signal, ref: !this.options.isBackground })
       }
     } catch (error) {
       request.signal?.throwIfAborted()
@@ -122,7 +124,8 @@ export class S3Client {
 
     let response: HttpResponse
     try {
-      response = await sendHttp({ method, url, headers, body, signal, stallTimeout: this.timing.stallTimeout })
+      const { timing, isBackground } = this.options
+      response = await sendHttp({ method, url, headers, body, signal, stallTimeout: timing.stallTimeout, isBackground })
     } catch (error) {
       const reason = `the request to ${new URL(url).origin} failed: ${systemFailure(error).message}`
       return { reason, isTransient: true }

@@ -14,6 +14,8 @@ export interface HttpRequest {
   /** The request fails if no byte is sent or received for this many milliseconds. */
   readonly stallTimeout: number
   readonly signal: AbortSignal | undefined
+  /** Whether the process may exit while it waits for the response. */
+  readonly isBackground: boolean
 }
 
 export interface HttpResponse {
@@ -27,7 +29,9 @@ export interface HttpResponse {
 const maxResponseBytes = 32 * 1024 * 1024
 
 /** Throws if the connection fails or stalls before the response is complete. Redirects are not followed. */
-export function sendHttp({ method, url, headers, body, stallTimeout, signal }: HttpRequest): Promise<HttpResponse> {
+export function sendHttp(options: HttpRequest): Promise<HttpResponse> {
+  const { method, url, headers, body, stallTimeout, signal, isBackground } = options
+
   return new Promise((resolve, reject) => {
     const transport = url.startsWith('https:') ? https : http
     const allHeaders = { ...headers, 'content-length': body.length }
@@ -37,6 +41,7 @@ export function sendHttp({ method, url, headers, body, stallTimeout, signal }: H
       reject(error)
       request.destroy()
     }
+    if (isBackground) request.on('socket', (socket) => socket.unref())
     request.on('error', fail)
     request.on('timeout', () => fail(new Error(`the connection has stalled for ${stallTimeout / 1000} s`)))
 

@@ -24,9 +24,10 @@ export async function openS3Store(
   { bucket, prefix }: { readonly bucket: string; readonly prefix: string },
   environment: Environment,
   timing: S3Timing = defaultTiming,
+  isBackground = false,
 ): Promise<ArchiveStore> {
   const url = `s3://${bucket}/${prefix}`.slice(0, -1)
-  const client = new S3Client({ url, bucket, environment, timing, sign: await loadSigner() })
+  const client = new S3Client({ url, bucket, environment, timing, isBackground, sign: await loadSigner() })
   return new S3Store(url, prefix, client)
 }
 
