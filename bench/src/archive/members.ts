@@ -38,10 +38,12 @@ export async function startMembers(folder: string, count: number, options: Parti
   }
 }
 
+type ResultOf<Name extends keyof Methods> = Awaited<ReturnType<Methods[Name]>>
+
 export async function call<Name extends keyof Methods>(
   member: Subprocess,
   method: Name,
   ...args: Parameters<Methods[Name]>
-): Promise<Awaited<ReturnType<Methods[Name]>>> {
-  return member.ask({ method, args } satisfies Request)
+): Promise<ResultOf<Name>> {
+  return member.ask<ResultOf<Name>>({ method, args } satisfies Request)
 }
