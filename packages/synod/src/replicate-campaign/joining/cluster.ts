@@ -3,8 +3,7 @@ import { nameIn } from '../../replicate/base/names.ts'
 import { keepCalling } from '../callers.ts'
 import { LedgerHistory } from '../ledger-history.ts'
 import type { CallingTrial } from '../trial.ts'
-import type { Deployment } from './deployment.ts'
-import type { Handle, SimulatedProcess } from './process.ts'
+import type { Handle, Process, Surroundings } from './surroundings.ts'
 
 /**
  * What the campaign knows of one cluster, from its founding on. A cluster's ID does not identify it: if all members
@@ -28,10 +27,10 @@ export class Cluster {
   /** One for each name. */
   readonly callers: Promise<void>[] = []
   /** The latest process of each name. */
-  private readonly processes = new Map<string, SimulatedProcess>()
-  private readonly deployment: Deployment
+  private readonly processes = new Map<string, Process>()
+  private readonly deployment: Surroundings
 
-  constructor(deployment: Deployment, founders: readonly string[]) {
+  constructor(deployment: Surroundings, founders: readonly string[]) {
     this.founders = founders
     this.deployment = deployment
     this.history = new LedgerHistory(deployment.parts.checks)
@@ -57,7 +56,7 @@ export class Cluster {
   }
 
   /** Makes calls on this process from now on, until `signal` is aborted. */
-  callOn(process: SimulatedProcess, signal: AbortSignal): void {
+  callOn(process: Process, signal: AbortSignal): void {
     const { name } = process.computer
     const hasCaller = this.processes.has(name)
     this.processes.set(name, process)

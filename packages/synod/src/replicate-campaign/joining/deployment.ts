@@ -1,40 +1,12 @@
-import { choose, present, type Halt, type RandomState } from '../../core/index.ts'
-import { World } from '../../simulator/index.ts'
+import { choose, present, type RandomState } from '../../core/index.ts'
+import { World, type SimulatedNode } from '../../simulator/index.ts'
 import { Disturbances } from '../../testing/replicas/disturbances.ts'
 import { ScenarioClock } from '../../testing/replicas/scenario-clock.ts'
 import { microtasksPerEvent } from '../../testing/replicas/simulated-replicas.ts'
 import { slowLinksAndDisks } from '../../testing/replicas/simulated-timing.ts'
-import type { LedgerMachine } from '../ledger-machines.ts'
-import type { Timeline } from '../timeline.ts'
-import type { JoiningChecks } from './guarantees.ts'
-import type { JoiningPlan } from './plan.ts'
 import { SimulatedProcess } from './process.ts'
-import type { SimulatedTransport } from './transport.ts'
+import type { Computer, DeploymentParts, Process, Surroundings } from './surroundings.ts'
 import { Watch } from './watch.ts'
-
-/** A node of the simulated world, with one data directory. A name that loses its disk moves to a new computer. */
-export interface Computer {
-  /** The name with a serial number, such as `b2`. */
-  readonly id: string
-  /** The option `node` of its processes. */
-  readonly name: string
-  readonly createdAt: number
-  /** Its latest process, which may have ended. */
-  process: SimulatedProcess | undefined
-  /** Whether a supervisor keeps its process running. */
-  isInService: boolean
-  /** Set once its member has halted because the cluster no longer accepts this directory. */
-  halt: Halt | undefined
-  /** Whether an operator has removed its name, or has run another directory under it. Either may end its membership. */
-  mayBeExpelled: boolean
-}
-
-interface DeploymentParts {
-  readonly plan: JoiningPlan
-  readonly machine: LedgerMachine
-  readonly checks: JoiningChecks
-  readonly timeline: Timeline
-}
 
 const restartAfterHaltMs = 500
 const scenarioMsMax = 300_000
@@ -43,12 +15,12 @@ const scenarioMsMax = 300_000
  * The computers of a service, with their addresses, their configuration and a supervisor. It corresponds to
  * `SimulatedReplicas`, in which each member has one fixed computer and ID.
  */
-export class Deployment {
+export class Deployment implements Surroundings {
   readonly parts: DeploymentParts
-  readonly world: World<SimulatedTransport>
+  readonly world: World<SimulatedNode>
   readonly clock: ScenarioClock
   readonly watch: Watch
-  readonly disturbances: Disturbances<SimulatedTransport>
+  readonly disturbances: Disturbances<SimulatedNode>
   /** Describes an unexpected halt. */
   fault: string | undefined
   private readonly computers = new Map<string, Computer>()
@@ -62,14 +34,15 @@ export class Deployment {
 
   constructor(parts: DeploymentParts) {
     this.parts = parts
-    this.world = new World({
+    this.world = new World<SimulatedNode>({
       ...slowLinksAndDisks,
       seed: parts.plan.seed,
       nodes: [],
       member: (id, ports, diskId) => {
         const computer = this.computer(id)
-        computer.process = new SimulatedProcess(this, computer, ports, diskId)
-        return computer.process.transport
+        const process = new SimulatedProcess(this, computer, ports, diskId)
+        computer.process = process
+        return process.transport
       },
     })
     this.stream = this.world.draws.for('scenario')
@@ -132,12 +105,12 @@ export class Deployment {
   }
 
   /** The running process to which this name resolves. */
-  listenerAt(name: string): SimulatedProcess | undefined {
+  listenerAt(name: string): Process | undefined {
     const process = this.addresses.get(name)?.holder.process
     return process?.isAlive === true ? process : undefined
   }
 
-  processOn(computer: string): SimulatedProcess | undefined {
+  processOn(computer: string): Process | undefined {
     return this.computer(computer).process
   }
 

@@ -8,8 +8,8 @@ import { nameIn } from '../../replicate/base/names.ts'
 import { call } from '../callers.ts'
 import { ignoreFailure } from '../trial.ts'
 import { isQuorum, type Cluster } from './cluster.ts'
-import type { Computer } from './deployment.ts'
 import type { IncidentName } from './plan.ts'
+import type { Computer } from './surroundings.ts'
 import { currentCluster, oneOf, pause, until, type JoiningTrial } from './trial.ts'
 
 type Incident = (trial: JoiningTrial, name: string) => Promise<void>

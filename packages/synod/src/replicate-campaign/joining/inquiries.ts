@@ -5,21 +5,15 @@
  */
 import { answering } from '../../replicate/joining/inquiries.ts'
 import { decodeAnswer, encodeQuestion, type Answer, type Question } from '../../replicate/joining/messages.ts'
-import type { Deployment } from './deployment.ts'
+import type { Process, Surroundings } from './surroundings.ts'
 import { nameAt } from './urls.ts'
-import type { SimulatedProcess } from './process.ts'
 
 const timeoutMs = 600
 /** One message in this many is held up for a long time, so that decisions rest on stale answers. */
 const messagesPerLateOne = 12
 const latenessMsMax = 400
 
-export async function ask(
-  deployment: Deployment,
-  asker: SimulatedProcess,
-  url: string,
-  question: Question,
-): Promise<Answer> {
+export async function ask(deployment: Surroundings, asker: Process, url: string, question: Question): Promise<Answer> {
   return new Promise((resolve, reject) => {
     asker.startTimer(timeoutMs, () => reject(new Error('timed out')))
 
@@ -37,7 +31,7 @@ export async function ask(
 }
 
 /** Calls `arrive` when a message has reached `to`, unless a fault of the link loses it. */
-function carry(deployment: Deployment, from: SimulatedProcess, to: SimulatedProcess, arrive: () => void): void {
+function carry(deployment: Surroundings, from: Process, to: Process, arrive: () => void): void {
   const link = deployment.world.link(`${from.computer.id}>${to.computer.id}`)
   const isLost = link.isCut || (link.isImpaired && deployment.choose(3) === 0)
   if (isLost) return

@@ -13,19 +13,17 @@ import { Replicated } from '../../replicate/replicated.ts'
 import { identify } from '../../replicate/startup/identity.ts'
 import { smallMemberOptions } from '../../testing/member-world.ts'
 import { crashFaultTiming, quickRetries } from '../../testing/replicas/simulated-timing.ts'
-import { type Computer, type Deployment } from './deployment.ts'
+import type { Computer, Handle, Process, Surroundings } from './surroundings.ts'
 import { urlOf } from './urls.ts'
 import { ask } from './inquiries.ts'
 import { SimulatedTransport } from './transport.ts'
-
-export type Handle = Replicated<unknown, unknown, unknown>
 
 export const electionTimeout: number = crashFaultTiming.electionTimeoutMin
 /** How long a call or a membership change may take, in milliseconds. */
 export const callTimeout = 1000
 
 /** One run of a program with `join: 'auto'`. It takes the steps of `replicate`, on the ports of a simulated computer. */
-export class SimulatedProcess {
+export class SimulatedProcess implements Process {
   readonly computer: Computer
   readonly transport: SimulatedTransport
   /** The names in its option `members`. */
@@ -33,7 +31,7 @@ export class SimulatedProcess {
   /** These two are undefined until the process knows which member it is. */
   replica: Replica | undefined
   handle: Handle | undefined
-  private readonly deployment: Deployment
+  private readonly deployment: Surroundings
   private readonly ports: Ports
   private readonly life: number
   /** The ID that the directory gets if this process formats it. */
@@ -41,7 +39,7 @@ export class SimulatedProcess {
   /** Set while the process asks its peers. */
   private newcomer: Newcomer | undefined
 
-  constructor(deployment: Deployment, computer: Computer, ports: Ports, newDiskId: string) {
+  constructor(deployment: Surroundings, computer: Computer, ports: Ports, newDiskId: string) {
     this.deployment = deployment
     this.computer = computer
     this.list = deployment.listOf(computer.name)

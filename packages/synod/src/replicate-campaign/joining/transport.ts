@@ -4,9 +4,8 @@ import { writeContact } from '../../member/index.ts'
 import type { MachineMember } from '../../replicate/base/local-member.ts'
 import { nameIn } from '../../replicate/base/names.ts'
 import type { SimulatedNode } from '../../simulator/index.ts'
-import { type Deployment } from './deployment.ts'
+import type { Process, Surroundings } from './surroundings.ts'
 import { urlOf } from './urls.ts'
-import type { SimulatedProcess } from './process.ts'
 
 /** How often the addresses of unconnected peers are resolved again, in milliseconds. */
 const dialEveryMs = 40
@@ -21,17 +20,17 @@ const dialEveryMs = 40
 export class SimulatedTransport implements SimulatedNode {
   /** The member's port. */
   readonly links: Links
-  private readonly process: SimulatedProcess
-  private readonly deployment: Deployment
+  private readonly process: Process
+  private readonly deployment: Surroundings
   private readonly worldLinks: Links
   /** The IDs that the member wants to reach. */
   private wanted: readonly NodeId[] = []
   /** The process that was dialed for each ID. */
-  private readonly outgoing = new Map<NodeId, SimulatedProcess>()
+  private readonly outgoing = new Map<NodeId, Process>()
   /** The process whose connection was accepted for each ID. */
-  private readonly incoming = new Map<NodeId, SimulatedProcess>()
+  private readonly incoming = new Map<NodeId, Process>()
 
-  constructor(process: SimulatedProcess, deployment: Deployment, worldLinks: Links) {
+  constructor(process: Process, deployment: Surroundings, worldLinks: Links) {
     this.process = process
     this.deployment = deployment
     this.worldLinks = worldLinks
@@ -92,7 +91,7 @@ export class SimulatedTransport implements SimulatedNode {
   }
 
   /** A process with another ID would refuse the connection without any effect, so it is not dialed. */
-  private listenerFor(id: NodeId): SimulatedProcess | undefined {
+  private listenerFor(id: NodeId): Process | undefined {
     const listener = this.deployment.listenerAt(nameIn(id))
     return listener?.self === id ? listener : undefined
   }
@@ -124,7 +123,7 @@ export class SimulatedTransport implements SimulatedNode {
     })
   }
 
-  private accept(id: NodeId, sender: SimulatedProcess): void {
+  private accept(id: NodeId, sender: Process): void {
     if (this.incoming.get(id)?.computer !== sender.computer) this.closeIncoming(id)
     this.incoming.set(id, sender)
   }
@@ -180,9 +179,6 @@ export class SimulatedTransport implements SimulatedNode {
 }
 
 /** Returns the newest connection with this computer. */
-function entryOf(
-  connections: ReadonlyMap<NodeId, SimulatedProcess>,
-  computer: NodeId,
-): readonly [NodeId, SimulatedProcess] | undefined {
+function entryOf(connections: ReadonlyMap<NodeId, Process>, computer: NodeId): readonly [NodeId, Process] | undefined {
   return [...connections].findLast(([, peer]) => peer.computer.id === computer)
 }

@@ -1,12 +1,12 @@
-import { membersOf, present, type Membership, type NodeId } from '../../core/index.ts'
+import { membersOf, noWatermark, present, type Membership, type NodeId } from '../../core/index.ts'
 import type { MachineMember } from '../../replicate/base/local-member.ts'
 import { nameIn } from '../../replicate/base/names.ts'
 import { tokenIn } from '../../replicate/joining/removed-names.ts'
 import { Cluster, isQuorum } from './cluster.ts'
-import type { Deployment } from './deployment.ts'
 import type { JoiningChecks } from './guarantees.ts'
-import { callTimeout, electionTimeout, type SimulatedProcess } from './process.ts'
+import { callTimeout, electionTimeout } from './process.ts'
 import { Silences } from './silences.ts'
+import type { Process, Surroundings } from './surroundings.ts'
 
 /** The manual promises this time. It is not imported, so that a change of the product's value is noticed. */
 const missedMsMin = 10 * electionTimeout
@@ -23,9 +23,9 @@ export class Watch {
   readonly clusters: Cluster[] = []
   /** Aborting it stops the callers. */
   readonly load: AbortController = new AbortController()
-  private readonly deployment: Deployment
+  private readonly deployment: Surroundings
   private readonly checks: JoiningChecks
-  private readonly observed = new Map<SimulatedProcess, Observed>()
+  private readonly observed = new Map<Process, Observed>()
   /** By disk ID: the cluster to which the directory belongs, or whose founder it has accepted. */
   private readonly clusterOfDisk = new Map<string | undefined, Cluster>()
   /** The disk IDs of the directories whose engine has ever run. */
@@ -36,29 +36,27 @@ export class Watch {
   private readonly firstDisks = new Map<NodeId, string | undefined>()
   private readonly silences = new Silences(missedMsMin)
 
-  constructor(deployment: Deployment) {
+  constructor(deployment: Surroundings) {
     this.deployment = deployment
     this.checks = deployment.parts.checks
   }
 
   /** Returns the cluster in which this process's directory has taken part. */
-  clusterOf(process: SimulatedProcess | undefined): Cluster | undefined {
+  clusterOf(process: Process | undefined): Cluster | undefined {
     return this.usedDisks.has(process?.diskId) ? this.clusterOfDisk.get(process?.diskId) : undefined
   }
 
-  accepted({ diskId }: SimulatedProcess, by: SimulatedProcess): void {
+  accepted({ diskId }: Process, by: Process): void {
     const acceptors = this.acceptors.get(diskId) ?? new Set()
     this.acceptors.set(diskId, acceptors.add(by.diskId))
   }
 
-  received(receiver: SimulatedProcess, sender: SimulatedProcess): void {
+  received(receiver: Process, sender: Process): void {
     const cluster = this.clusterOf(receiver)
     const sendersCluster = this.clusterOf(sender)
     if (cluster === undefined || sendersCluster === undefined) return
 
-    // This is a documented limit: two clusters that were founded from the same list of several names have the same ID.
-    const size = cluster.founders.length
-    if (cluster !== sendersCluster && size > 1 && size === sendersCluster.founders.length)
+    if (cluster !== sendersCluster && cannotTellApart(receiver, sender, [cluster, sendersCluster]))
       return this.checks.count('messages between two clusters of the same list')
 
     const details = (): string => `${receiver.computer.id} receives a message from ${sender.computer.id}`
@@ -66,7 +64,7 @@ export class Watch {
     this.silences.received(receiver.self ?? '', sender.self ?? '', this.deployment.now)
   }
 
-  observe(process: SimulatedProcess): void {
+  observe(process: Process): void {
     const { replica } = process
     if (replica?.member.phase !== 'running') return
 
@@ -88,7 +86,7 @@ export class Watch {
   }
 
   /** Called when the engine of a process has started. */
-  private begin(process: SimulatedProcess): Observed {
+  private begin(process: Process): Observed {
     const { diskId, self = '', computer } = process
     const isFounder = self === computer.name
     const cluster =
@@ -102,7 +100,7 @@ export class Watch {
     return observed
   }
 
-  private clusterOfAdded({ self = '', diskId }: SimulatedProcess): Cluster {
+  private clusterOfAdded({ self = '', diskId }: Process): Cluster {
     if (this.firstDisks.has(self)) this.checks.count('IDs that two directories took')
     this.firstDisks.set(self, diskId)
 
@@ -111,7 +109,7 @@ export class Watch {
   }
 
   /** A founder is in one cluster with the peers that have accepted its disk. */
-  private clusterOfFounder(founder: SimulatedProcess): Cluster {
+  private clusterOfFounder(founder: Process): Cluster {
     const disks = [founder.diskId, ...(this.acceptors.get(founder.diskId) ?? [])]
     const known = disks.map((disk) => this.clusterOfDisk.get(disk)).find((cluster) => cluster !== undefined)
     const cluster = known ?? this.founded(founder)
@@ -120,7 +118,7 @@ export class Watch {
     return cluster
   }
 
-  private founded({ list, computer }: SimulatedProcess): Cluster {
+  private founded({ list, computer }: Process): Cluster {
     // A founder cannot know of a directory that was not at its listed address.
     const holder = list.find((name) => {
       const address = this.deployment.addressOf(name)
@@ -139,7 +137,7 @@ export class Watch {
   }
 
   /** Called when a member's newest membership has changed. */
-  private checkMembership(process: SimulatedProcess, member: MachineMember, observed: Observed): void {
+  private checkMembership(process: Process, member: MachineMember, observed: Observed): void {
     const { cluster, membership: before } = observed
     const { membership } = member.status
     const { voters, outgoing, learners } = membership
@@ -208,6 +206,16 @@ export class Watch {
     const details = (): string => `${self} is ready in ${textOf(status.committedMembership)}`
     this.checks.demand('a member is ready only as a voter, unless it was added as a non-voter', mayBeReady, details)
   }
+}
+
+/**
+ * This is a documented limit. Two clusters that were founded from the same list of several names have the same ID. A
+ * member then recognizes a sender of the other cluster only if that sender has seen its ID with another disk.
+ */
+function cannotTellApart(receiver: Process, sender: Process, [first, second]: readonly [Cluster, Cluster]): boolean {
+  const haveSameId = first.founders.length > 1 && first.founders.length === second.founders.length
+  const seenDisk = sender.replica?.member.lastSeen(receiver.self ?? '')?.diskId ?? noWatermark.diskId
+  return haveSameId && (seenDisk === noWatermark.diskId || seenDisk === receiver.diskId)
 }
 
 export function textOf({ voters, outgoing, learners }: Membership): string {
