@@ -21,6 +21,7 @@ const groups = [
   'endpoint',
   'snapshot',
   'replicate',
+  'replicate archive',
   'certificates',
   'chain',
   'chain attack',

@@ -110,7 +110,7 @@ Examples:
   synod simulate multi-paxos --seeds 500
   synod simulate server --hours 1                   # the server and its clients
   synod simulate replicate --hours 1                # replicate(), under faults
-  synod simulate joining --hours 1                  # join: 'auto', with lost disks
+  synod simulate joining --hours 1                  # join: 'auto', under faults
   synod simulate libsql --hours 1                   # transactions, under faults
   synod simulate failure-detectors --svg quality.svg
   synod simulate --seed-index 3 --seed-count 1000   # seeds 3001 to 4000
