@@ -98,8 +98,10 @@ export async function restore(url: string, file: string, options: RestoreOptions
 
   const { lineage } = survey
   const bytes = statSync(file).size
-  const text = `Restored ${file} (${size(bytes)}). Its last log entry is from ${archive.pointText(point)}, in lineage ${lineage}`
-  printResult(options, { file, bytes, lineage, ...pointJson(point) }, text)
+  const text = `Restored ${file} (${size(bytes)}) to ${archive.pointText(point)} of lineage ${lineage}`
+  const isEarlier = until !== undefined && 'time' in until && point.time < until.time
+  const remark = isEarlier ? `. Nothing was written from then until ${archive.timeText(until.time)}` : ''
+  printResult(options, { file, bytes, lineage, ...pointJson(point) }, text + remark)
   return exitCodes.ok
 }
 

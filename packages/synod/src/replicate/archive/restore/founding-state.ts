@@ -54,6 +54,8 @@ export interface Founder {
   readonly now: () => number
   /** Pauses while these members have not proposed an index. */
   readonly waitFor: (members: readonly string[]) => Promise<void>
+  /** Called when all members have proposed an index. */
+  readonly onAgreed?: () => void
 }
 
 /** Restores the state on which all initial members agree. */
@@ -67,14 +69,15 @@ export async function restoreTogether(
   const until = request.time === undefined ? undefined : { time: request.time }
   const own = await replayArchive(survey, until, options)
 
-  let isAgreed = false
+  let isOwnAgreed = false
   let index: Index
   try {
     index = await agreeOnIndex(survey, request, own.point.index, founder, options)
-    isAgreed = index === own.point.index
-    if (isAgreed) return own
+    founder.onAgreed?.()
+    isOwnAgreed = index === own.point.index
+    if (isOwnAgreed) return own
   } finally {
-    if (!isAgreed) await own.close()
+    if (!isOwnAgreed) await own.close()
   }
 
   // A new listing shows what another member has seen.

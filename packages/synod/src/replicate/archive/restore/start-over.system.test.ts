@@ -8,8 +8,10 @@ import { clusterOf, column, open, patiently } from '../../../../test/fixtures/li
 import { folder } from '../../../../test/fixtures/sqlite-store.ts'
 import { collections, replicate, table } from '../../../api/index.ts'
 import type { Client, Config } from '../../../api/libsql.ts'
+import { readConfig } from '../../../libsql/config.ts'
 import { libsqlMachine } from '../../../libsql/machine.ts'
 import { silent } from '../../options.ts'
+import { startOverArchive } from './start-over.ts'
 
 // Goal: after all disks are lost, a service comes back from its archive, and never starts empty by accident.
 // Method: real members, with an archive in a directory.
@@ -85,7 +87,7 @@ test('three members restore one state, and a member whose peers have a cluster j
   )
   const configs = await clusterOf('a', 'b', 'c')
   const start = async (node: 'a' | 'b' | 'c', members = configs[node].members ?? {}) => {
-    const options = { node, members, data: folder(), machine, electionTimeout: 100, log: silent }
+    const options = { node, members, data: folder(), machine, electionTimeout: 300, log: silent }
     const member = await replicate({ ...options, archive: { url, restore: true } })
     onTestFinished(async () => member.close())
     return member
@@ -103,4 +105,16 @@ test('three members restore one state, and a member whose peers have a cluster j
   await c.close()
   const healed = await start('c')
   expect(await healed.queries.all()).toEqual(['old', 'recent'])
+})
+
+test('a restore counts as work and not as a wait, so that calls do not time out during it', async () => {
+  const url = newArchive()
+  await writeAndClose(open({ data: folder(), archive: { url } }), url, 'CREATE TABLE t (v)')
+  const archive = { url, restore: true }
+  const { member } = readConfig({ data: folder(), archive })
+  const onWait = vi.fn<(reason: string | undefined) => void>()
+
+  expect(await startOverArchive(member, archive, { log: silent, onWait })).toBe(true)
+
+  expect(onWait).not.toHaveBeenCalled()
 })

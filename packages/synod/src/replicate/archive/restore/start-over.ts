@@ -47,7 +47,7 @@ export async function startOverArchive(options: Options, archive: ArchiveOptions
     await pauses.untilAvailable(async () => fillDirectory(restoration))
     return true
   } finally {
-    waits.onWait?.(undefined)
+    pauses.end()
   }
 }
 
@@ -73,9 +73,7 @@ async function fillDirectory(restoration: Restoration): Promise<void> {
 /** Writes a backup, and returns a text that is equal on the members that have restored the same state. */
 async function writeAgreedState(restoration: Restoration, file: string): Promise<string> {
   const { options, store, lineage, lineages, request, waits, pauses } = restoration
-  const { log, signal, onWait } = waits
-  log.info('restoring the archive', { archive: store.url, lineage })
-  onWait?.(`restoring the archive ${store.url}`)
+  const { log, signal } = waits
 
   const founder: Founder = {
     self: options.node,
@@ -83,6 +81,7 @@ async function writeAgreedState(restoration: Restoration, file: string): Promise
     lineages,
     now: Date.now,
     waitFor: async (absent) => pauses.pause(peersObstacle(absent)),
+    onAgreed: () => pauses.end(),
   }
   const replayOptions = {
     store,
@@ -93,9 +92,11 @@ async function writeAgreedState(restoration: Restoration, file: string): Promise
   }
 
   const survey = await surveyLineage(store, lineage, { signal })
+  pauses.end()
+  log.info('restoring the archive', { archive: store.url, lineage })
+
   const replayed = await restoreTogether(survey, request, founder, replayOptions)
   try {
-    onWait?.(`restoring the archive ${store.url}`)
     await writeBackup(file, async () => replayed.machine.backup(), signal)
   } finally {
     await replayed.close()
@@ -142,6 +143,12 @@ class Pauses {
   async pause(obstacle: Obstacle): Promise<void> {
     if (this.wait?.obstacle.reason !== obstacle.reason) this.wait = new Wait(obstacle, this.waits)
     await this.wait.pause()
+  }
+
+  /** Called when the work resumes. Calls time out during a wait, but not during work, however long it takes. */
+  end(): void {
+    if (this.wait !== undefined) this.waits.onWait?.(undefined)
+    this.wait = undefined
   }
 
   /** Repeats `work` for as long as the store is unavailable. An archive that cannot be listed may have data. */
