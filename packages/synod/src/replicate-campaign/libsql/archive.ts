@@ -59,13 +59,15 @@ export class ArchiveTrial {
 
   /** Changes the store's condition every few seconds, until `finish` is called. */
   async disturb(): Promise<void> {
-    const { replicas, noteFault } = this.trial()
-    const { skewMs } = this.plan
-    if (skewMs !== 0) replicas.skewClock(pick(this.stream, replicas.members), skewMs)
+    const { replicas, acknowledgedAt, noteFault } = this.trial()
+    const skewed = pick(this.stream, replicas.members)
 
     for (;;) {
       await replicas.sleep(500 + choose(this.stream, 4000))
       if (!this.hasFaults) return
+
+      // Before the first write, two members whose clocks differ have no way to tell which is right.
+      if (acknowledgedAt.size > 0) replicas.skewClock(skewed, this.plan.skewMs)
 
       this.copies.push({ store: this.store.copy(), isComplete: false })
       this.store.condition = pick(this.stream, conditions)

@@ -12,7 +12,8 @@ function freshPlan(faults: LibsqlPlan['faults'], timeLimit: number, hasArchive: 
   for (let seed = testSeed(); ; seed++) {
     const plan = libsqlPlanOf(seed)
     const isOfKind = plan.timeLimit === timeLimit && plan.members === 3 && plan.faults === faults
-    if (isOfKind && (plan.archive !== undefined) === hasArchive) return plan
+    const hasRightArchive = hasArchive ? plan.archive?.skewMs === 0 : plan.archive === undefined
+    if (isOfKind && hasRightArchive) return plan
   }
 }
 
