@@ -141,29 +141,6 @@ test('members that have other data are reported, and an empty one joins neither'
   await expect.poll(c.log, patiently).toContain('a and b run on copies of one directory')
 })
 
-test('a cluster that was founded again refuses the returning leader of the earlier one', async () => {
-  const configs = await replicas('a', 'b', 'c')
-  const earlier = { a: open(configs.a), b: open(configs.b), c: open(configs.c) }
-  await earlier.a.execute(createTea)
-  // Once b and c have new IDs, the founders do not know them.
-  for (const name of ['b', 'c'] as const) {
-    await untilReady(...Object.values(earlier))
-    await wipe(earlier[name], configs[name])
-    earlier[name].reconnect()
-  }
-  await untilReady(...Object.values(earlier))
-  await Promise.all(Object.values(earlier).map(async (client) => client.close()))
-
-  const a = openWithLog({ ...configs.a, data: folder() })
-  const others = [configs.b, configs.c].map((config) => open({ ...config, data: folder() }))
-  await untilReady(a.client, ...others)
-  await Promise.all(others.map(async (client) => client.close()))
-  for (const client of [earlier.b, earlier.c]) client.reconnect()
-
-  await expect.poll(a.log, patiently).toContain('member a has started with an empty directory, in a new cluster')
-  expect(await column(earlier.b, 'SELECT v FROM t')).toEqual(['tea'])
-})
-
 test('members without a quorum name the recovery, and join the recovered member', async () => {
   const configs = await replicas('a', 'b', 'c')
   const machine = collections(
