@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
-import type { Halt } from '../core/index.ts'
+import { messageOf, type Halt } from '../core/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 import { HaltedAtStart, StartFailed } from '../runtime/index.ts'
 import type { LaunchedMember, SigningKeys } from '../runtime/index.ts'
@@ -14,6 +14,7 @@ import { createService } from './clients/serving/service.ts'
 import { Witness } from './clients/vouched/witness.ts'
 import { refuseFrozenTimers } from './startup/fake-timers.ts'
 import type { JoiningMember } from './base/names.ts'
+import { adviseOnReplacement } from './joining/replacement-advice.ts'
 import { watchForStrangers } from './joining/strangers.ts'
 import type { ReplicateOptions } from './options.ts'
 import { checkOwnCertificate, expiryOf } from './startup/own-certificate.ts'
@@ -23,7 +24,7 @@ import { Replicated } from './replicated.ts'
 import { joiningMemberWithKey } from './startup/signing.ts'
 import { launchReplica, startWaits, type LaunchSettings } from './startup/launch-replica.ts'
 import { isLone } from './startup/lone-member.ts'
-import { parseOptions } from './startup/parsed-options.ts'
+import { parseOptions, type ParsedOptions } from './startup/parsed-options.ts'
 import { prepareDirectory } from './startup/prepare-directory.ts'
 import { supervise } from './startup/supervise.ts'
 
@@ -45,10 +46,11 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   const { clients, log, keys, credentials, tls } = parsed
   if (credentials !== undefined) checkOwnCertificate(credentials, options.node, log)
 
-  const decision = await prepareDirectory(options, parsed, settings).catch(throwWithCode)
+  const failStart = startFailureHandler(parsed)
+  const decision = await prepareDirectory(options, parsed, settings).catch(failStart)
 
   const halted = withResolvers<Halt>()
-  const running = await launchReplica(options, parsed, { ...settings, decision }, halted.resolve).catch(throwWithCode)
+  const running = await launchReplica(options, parsed, { ...settings, decision }, halted.resolve).catch(failStart)
   const { assembled: replica, identity } = running
 
   // The listener needs `replicated`, whose `stop` must in turn close the listener. So it is assigned further down, and
@@ -126,6 +128,13 @@ function newMemberDescriber(replica: Replica, keys: SigningKeys, urls: Addresses
 
   return (name: string, url: string, publicKey: string | undefined): JoiningMember =>
     joiningMemberWithKey(name, url, publicKey, replica.member.status.membership.contacts, initialKeys)
+}
+
+function startFailureHandler({ join, log }: ParsedOptions): (error: unknown) => never {
+  return (error) => {
+    if (join === 'auto') adviseOnReplacement(messageOf(error), log)
+    throwWithCode(error)
+  }
 }
 
 /** Rethrows an error of the startup. Callers look at `error.code`, so an error code that is nested is copied there. */

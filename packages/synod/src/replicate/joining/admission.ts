@@ -1,5 +1,5 @@
 import { isError, membersOf, type Logger, type MembershipChange, type NodeId } from '../../core/index.ts'
-import { readContact } from '../../member/index.ts'
+import { addressIn, readContact } from '../../member/index.ts'
 import type { LocalMember, MachineMember } from '../base/local-member.ts'
 import { isName, joiningMember, nameOf } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
@@ -62,12 +62,13 @@ export class Admission {
 
   /** Begins to add the asker if that is allowed now. Returns what the asker is waiting for. */
   private admit(question: Question): string {
-    const { name, token } = question
+    const { name, url, token } = question
     const { membership } = this.parts.member.status
     const beingAdded = 'the leader is adding this member'
 
     if (this.missed === undefined) return this.notAutomatic(name)
     if (!isName(name)) return 'its name is not valid'
+    if (addressIn(url) === undefined) return 'its address is not valid'
     if (removedNamesIn(membership).includes(name)) return removedByOperator(name)
 
     const former = membersOf(membership).find((id) => nameOf(id, membership) === name)

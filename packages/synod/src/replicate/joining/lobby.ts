@@ -6,7 +6,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isError, type DiskError, type Host, type Logger, type Ports } from '../../core/index.ts'
+import { isError, printable, type DiskError, type Host, type Logger, type Ports } from '../../core/index.ts'
 import type { Identity } from '../../member/index.ts'
 import type { DataDirectory } from '../../runtime/disk/data-directory.ts'
 import { GuardedHost } from '../../runtime/guarded-host.ts'
@@ -103,7 +103,8 @@ async function askUntilDecided(newcomer: Newcomer, { tls, waits }: LobbyOptions)
       sleep: async (duration) => sleep(duration, undefined, { signal }),
       waiting: (reason) => {
         signal?.throwIfAborted()
-        onWait?.(reason)
+        // The reason quotes the peers, and ends up in the errors of calls.
+        onWait?.(printable(reason))
         logReason(reason)
       },
     })

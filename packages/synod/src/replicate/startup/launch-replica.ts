@@ -118,7 +118,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         log,
         timeout,
         joinsAutomatically: join === 'auto',
-        settings: { ...parts.settings, ...memberSettings(options, settings, timeout) },
+        settings: { ...parts.settings, ...memberSettings(options, settings, timeout, join) },
         description: {
           name: node,
           clientUrls: clients === undefined ? [] : [clients.url],
@@ -138,12 +138,13 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
 function memberSettings(
   options: Pick<
     ReplicateOptions<unknown, unknown, unknown, unknown>,
-    'engine' | 'join' | 'leaderPriority' | 'acceptRevertedMajority' | 'snapshotEntries'
+    'engine' | 'leaderPriority' | 'acceptRevertedMajority' | 'snapshotEntries'
   >,
   { clusterMismatchAdvice }: LaunchSettings,
   timeout: number,
+  join: ParsedOptions['join'],
 ) {
-  const couldJoinAutomatically = options.join !== 'auto' && options.engine !== 'pbft'
+  const couldJoinAutomatically = join !== 'auto' && options.engine !== 'pbft'
 
   return {
     ...(couldJoinAutomatically && { lostDiskAdvice: "start all members with `join: 'auto'`" }),

@@ -1,5 +1,6 @@
 import type { Halt, Logger } from '../../core/index.ts'
 import { keepState } from '../agreement/kept-state.ts'
+import { adviseOnReplacement } from '../joining/replacement-advice.ts'
 import type { Replica } from '../replica.ts'
 
 /**
@@ -16,7 +17,10 @@ export async function supervise(
   const wasClosedByUser = reason === undefined
   if (wasClosedByUser) return
 
-  await keepDivergedState(replica, dataDirectory, replica.parts.log)
+  const { joinsAutomatically = false, log } = replica.parts
+  if (joinsAutomatically) adviseOnReplacement(reason.message, log)
+
+  await keepDivergedState(replica, dataDirectory, log)
   await close()
   replica.stopped(reason)
 }
