@@ -1,10 +1,10 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { checkDataPath } from './data-path.ts'
 
-test('a path with a tilde is accepted once its directory exists', () => {
+test('a path with a tilde is accepted only if its directory holds a member', () => {
   const original = process.cwd()
   const directory = mkdtempSync(join(tmpdir(), 'synod-data-path-'))
   process.chdir(directory)
@@ -12,9 +12,10 @@ test('a path with a tilde is accepted once its directory exists', () => {
     process.chdir(original)
     rmSync(directory, { recursive: true })
   })
+  mkdirSync('~/shop', { recursive: true })
   expect(() => checkDataPath('~/shop')).toThrow('expanded only by a shell')
 
-  mkdirSync('~/shop', { recursive: true })
+  writeFileSync('~/shop/identity', '')
 
   expect(() => checkDataPath('~/shop')).not.toThrow()
 })

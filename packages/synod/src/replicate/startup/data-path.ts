@@ -1,12 +1,12 @@
-import { existsSync } from 'node:fs'
+import { hasMember } from '../../runtime/index.ts'
 
 /**
  * Throws a `TypeError` if the option `data` has a meaning in SQLite or in a shell that it does not have here. Earlier
- * releases created a directory with that very name, so an existing one is accepted.
+ * releases created a directory with that very name, so one that holds a member is accepted.
  */
 export function checkDataPath(data: string): void {
   const problem = problemWith(data)
-  if (problem !== undefined && !existsSync(data)) throw new TypeError(`data: ${problem}`)
+  if (problem !== undefined && !hasMember(data)) throw new TypeError(`data: ${problem}`)
 }
 
 function problemWith(data: string): string | undefined {
