@@ -1,7 +1,7 @@
 import { printable, Rejected, Unknown } from '../../core/index.ts'
 import type { Failure, NodeId, Refusal } from '../../core/index.ts'
 import type { LocalMember } from './local-member.ts'
-import { nameIn } from './names.ts'
+import { nameOf } from './names.ts'
 
 /** This member's connection to a peer. */
 export interface PeerConnection {
@@ -10,7 +10,7 @@ export interface PeerConnection {
 }
 
 interface PeerFailuresParts {
-  readonly member: Pick<LocalMember, 'isJoining'>
+  readonly member: Pick<LocalMember, 'isJoining' | 'status'>
   readonly connections: (() => ReadonlyMap<NodeId, PeerConnection>) | undefined
   readonly isByzantine: boolean
 }
@@ -35,7 +35,7 @@ export class PeerFailures {
       if (failure === undefined) continue
 
       const { reason, refusal } = failure
-      const name = nameIn(peer)
+      const name = nameOf(peer, this.parts.member.status.membership)
       const sentence =
         refusal === undefined
           ? `No connection to member ${name}: ${reason}`
