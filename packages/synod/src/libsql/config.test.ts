@@ -61,7 +61,7 @@ test('undefined, empty and harmless options are accepted, and do not reach the m
 
   const { member, importedFile } = readConfig(config)
 
-  expect(Object.keys(member).toSorted()).toEqual(['data', 'log', 'machine', 'members', 'node'])
+  expect(Object.keys(member).toSorted()).toEqual(['data', 'join', 'log', 'machine', 'members', 'node'])
   expect(member.log).toBe(standardErrorLogger)
   expect(importedFile).toBeUndefined()
 })
