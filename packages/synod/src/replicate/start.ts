@@ -15,7 +15,7 @@ import { Witness } from './clients/vouched/witness.ts'
 import { refuseFrozenTimers } from './startup/fake-timers.ts'
 import type { JoiningMember } from './base/names.ts'
 import { adviseOnReplacement } from './joining/replacement-advice.ts'
-import { watchForStrangers } from './joining/strangers.ts'
+import { watchListedPeers } from './joining/peer-watch.ts'
 import type { ReplicateOptions } from './options.ts'
 import { checkOwnCertificate, expiryOf } from './startup/own-certificate.ts'
 import type { Replica } from './replica.ts'
@@ -109,7 +109,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     log.info('serving clients', { url: clients.url, cluster })
   }
 
-  if (parsed.join === 'auto') watchForStrangers(replica, parsed)
+  if (parsed.join === 'auto') watchListedPeers(replica, parsed)
   // From now on, reload the certificate when its files change.
   credentials?.watch()
   // If the member ever halts, `supervise` closes it and reports the reason.

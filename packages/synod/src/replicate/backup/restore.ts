@@ -10,7 +10,7 @@ import { MachineCode, ReplicatedMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../member/index.ts'
 import { snapshotName, SnapshotWriter } from '../../member/index.ts'
 import { createDirectory, lockDirectory, nativeChecksum, NodeDisk } from '../../runtime/index.ts'
-import { initialIdentity } from '../startup/identity.ts'
+import { initialIdentity, needsRandomId } from '../startup/identity.ts'
 import { restoredMarker } from '../base/lineage.ts'
 import { checkOptions } from '../startup/check-options.ts'
 import { checkDataPath } from '../startup/data-path.ts'
@@ -58,7 +58,8 @@ export async function writeRestoredMember<State, Command, Result, Piece, Effect>
 
   // The cluster ID includes the backup's origin. Members of the old cluster, and members that were restored from
   // another backup, thus have another ID, and are refused as peers.
-  const cluster = sha256(encodeUtf8(`${freshCluster.cluster} ${origin}`)).slice(0, 16)
+  const sharedId = sha256(encodeUtf8(`${freshCluster.cluster} ${origin}`)).slice(0, 16)
+  const cluster = needsRandomId(readJoin(options.join), urls) ? randomBytes(8).toString('hex') : sharedId
 
   // The backup becomes the snapshot at index 1 and term 1, as if the first log entry had produced it. Each consensus
   // engine has its own way to start from there, so `restored` returns the snapshot's final ID and the journal's first

@@ -5,6 +5,7 @@ import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { collections, replicate, restoreFromBackup, table } from '../../api/index.ts'
 import type { Config } from '../../libsql/config.ts'
 import type { Client } from '../../libsql/create-client.ts'
+import { memberIn } from '../backup/stopped-member.ts'
 import { silent } from '../options.ts'
 
 // Goal: replicas with the same options form, grow and heal a cluster. Method: real members, ports and directories.
@@ -139,6 +140,22 @@ test('members that have other data are reported, and an empty one joins neither'
 
   await expect.poll(a.log, patiently).toContain('b is listed in `members`, but belongs to another cluster')
   await expect.poll(c.log, patiently).toContain('a and b run on copies of one directory')
+})
+
+test('a list of one that restores the same backup twice gets two cluster IDs', async () => {
+  const machine = collections({ notes: table<string, string>() }, { commands: {} })
+  const { node = '', members = {} } = (await replicas('a')).a
+  const options = { node, members, machine, join: 'auto' } as const
+  const backup = `${folder()}/backup`
+  const original = await replicate({ ...options, data: folder() })
+  onTestFinished(async () => original.close())
+  await original.backup(backup)
+
+  const directories = [folder(), folder()]
+  for (const data of directories) await restoreFromBackup({ ...options, data }, backup)
+
+  const restored = await Promise.all(directories.map(memberIn))
+  expect(new Set(restored.map(({ cluster }) => cluster)).size).toBe(2)
 })
 
 test('members without a quorum name the recovery, and join the recovered member', async () => {

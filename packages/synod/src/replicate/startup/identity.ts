@@ -69,11 +69,16 @@ function identityIfUnused(options: IdentityOptions, ports: Ports): MemberIdentit
   if (decision?.type === 'join') return decision.identity
   if (join === true || decision?.type === 'resume') return undefined
 
-  // A list of one has nobody to ask, although others may have joined its former self. With the same cluster ID, it
-  // would accept their leader's entries into its new log.
   const identity = initialIdentity(options)
-  const isUnasked = join === 'auto' && Object.keys(urls).length === 1
-  return isUnasked ? { ...identity, cluster: randomClusterId(ports) } : identity
+  return needsRandomId(join, urls) ? { ...identity, cluster: randomClusterId(ports) } : identity
+}
+
+/**
+ * A list of one has nobody to ask, although others may have joined its former self. With the same cluster ID, it would
+ * accept their leader's entries into its new log.
+ */
+export function needsRandomId(join: IdentityOptions['join'], urls: IdentityOptions['urls']): boolean {
+  return join === 'auto' && Object.keys(urls).length === 1
 }
 
 function randomClusterId(ports: Ports): string {

@@ -21,7 +21,8 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
 
   const { node, data, archive, engine = defaultEngine } = options
   const waits = startWaits(options, settings)
-  await discardUnfinishedImport(data, waits)
+  const mayImport = settings.beforeFounding !== undefined || archive !== undefined
+  if (mayImport) await discardUnfinishedImport(data, waits)
 
   const beforeFounding = async (): Promise<void> => {
     if (hasMember(data)) return

@@ -9,7 +9,7 @@ import { askPeer } from './inquiries.ts'
 import type { Answer, Question } from './messages.ts'
 import { haltIfStranded } from './stranded-founder.ts'
 
-interface StrangersParts {
+interface PeerWatchParts {
   readonly urls: Readonly<Record<string, string>>
   readonly tls: PeerSecurity | undefined
   readonly log: Logger
@@ -19,12 +19,13 @@ interface StrangersParts {
 const pauseTimeouts = 10
 
 /**
- * Logs an error if a name in `members` is not a member, and its process has data of its own. No member connects to
- * such a process, so two clusters would otherwise serve side by side, and nothing would say so.
+ * Asks the listed peers from time to time, to find two problems that no handshake would show:
  *
- * Each check also halts this member if it is stranded.
+ * - This member is a stranded founder. It then halts.
+ * - A name in `members` is a _stranger_: it is not a member, and its process has data of its own. No member connects to
+ *   such a process, so two clusters would serve side by side. That is logged as an error.
  */
-export function watchForStrangers(replica: Replica, { urls, tls, log }: StrangersParts): void {
+export function watchListedPeers(replica: Replica, { urls, tls, log }: PeerWatchParts): void {
   const { name } = replica.parts.description
   const stopping = new AbortController()
   const ask = async (url: string, question: Question): Promise<Answer> =>
