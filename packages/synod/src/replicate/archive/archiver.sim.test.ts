@@ -128,6 +128,21 @@ test('closing gives up on a store that hangs, and says so', async () => {
   expect(cluster.warnings).toEqual([expect.stringContaining('has stopped before the archive had its last changes')])
 })
 
+test('a store that hangs is reported, although none of its calls fails', async () => {
+  const cluster = new ArchivedCluster({}, { members: ['a'] })
+
+  await cluster.play(async () => {
+    await cluster.caughtUp()
+    cluster.store.condition = 'hanging'
+    for (const note of numbered(5)) {
+      await cluster.add(note)
+      await cluster.replicas.sleep(10_000)
+    }
+  })
+
+  expect(cluster.warnings).toEqual(['the archive cannot upload the log: still waiting'])
+})
+
 test('a single member that closes waits for a large snapshot as long as it advances', async () => {
   const cluster = new ArchivedCluster({}, { members: ['a'] })
   const { store, replicas } = cluster

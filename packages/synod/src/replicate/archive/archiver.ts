@@ -30,7 +30,7 @@ export interface ArchiveStatus {
   readonly lineage: string | null
   /** For how long the oldest change has been waiting to become restorable, or 0. Null except on the leader. */
   readonly lagSeconds: number | null
-  /** Why the last attempt to upload or to delete has failed. */
+  /** Why the last attempt to upload or to delete has failed, or that an upload has stalled. */
   readonly problem: string | null
 }
 
@@ -78,6 +78,7 @@ export class Archiver {
     signals.ticked.on(() => {
       if ((member.status.snapshot?.index ?? 0) > member.applied) this.stateJumps()
     })
+    signals.ticked.on(() => this.rounds.reportIfStalled())
 
     signals.statusChanged.on(this.alarm.soon)
     state.changed.on(() => {

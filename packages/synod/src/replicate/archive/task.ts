@@ -5,6 +5,8 @@ import type { ArchiveParts } from './parts.ts'
 const retryMsMin = 250
 /** A failure that lasts is logged again after this long. */
 const warnEveryMs = 60_000
+/** `reportIfStalled` reports an attempt that has run for this long. */
+const stalledAfterMs = 30_000
 
 /**
  * One of the uploader's activities. It runs at most once at a time, turns a failure into a `problem`, and says when the
@@ -13,7 +15,7 @@ const warnEveryMs = 60_000
 export class Task {
   /** Resolves when the attempt in progress has ended. It never rejects. */
   running: Promise<void> | undefined
-  /** Why the last attempt has failed. */
+  /** Why the last attempt has failed, or that the current one has stalled. */
   problem: string | undefined
   failures = 0
   /** No attempt should begin before this time on the monotonic clock. */
@@ -24,6 +26,7 @@ export class Task {
   private readonly retryMsMax: number
   private readonly ended: () => void
   private controller: AbortController | undefined
+  private startedAt = 0
   private retryMs = retryMsMin
   private warnedAt = -Infinity
 
@@ -48,6 +51,14 @@ export class Task {
     this.controller?.abort()
   }
 
+  /** A call to a network mount that hangs never fails, so nothing else would report it. */
+  reportIfStalled(): void {
+    if (this.running === undefined || this.parts.host.now() - this.startedAt < stalledAfterMs) return
+
+    const reason = `an attempt has not ended after ${stalledAfterMs / 1000} s. Check that the store responds`
+    this.report(reason, 'still waiting')
+  }
+
   /** Forgets a failure, because its work is no longer this member's. */
   reset(): void {
     this.problem = undefined
@@ -57,7 +68,8 @@ export class Task {
   }
 
   private async attempt(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    const { log, store } = this.parts
+    const { host, log, store } = this.parts
+    this.startedAt = host.now()
     this.controller = new AbortController()
     const { signal } = this.controller
 
@@ -71,15 +83,19 @@ export class Task {
   }
 
   private failed(error: unknown): void {
+    this.failures++
+    this.retryAt = this.parts.host.now() + this.retryMs
+    this.retryMs = Math.min(2 * this.retryMs, this.retryMsMax)
+    this.report(messageOf(error), 'will retry')
+  }
+
+  private report(reason: string, nextStep: string): void {
     const { host, log, store } = this.parts
     const now = host.now()
-    this.problem = `cannot ${this.activity}: ${messageOf(error)}`
-    this.failures++
-    this.retryAt = now + this.retryMs
-    this.retryMs = Math.min(2 * this.retryMs, this.retryMsMax)
+    this.problem = `cannot ${this.activity}: ${reason}`
 
     if (now - this.warnedAt < warnEveryMs) return
     this.warnedAt = now
-    log.warn(`the archive cannot ${this.activity}: will retry`, { url: store.url, error: messageOf(error) })
+    log.warn(`the archive cannot ${this.activity}: ${nextStep}`, { url: store.url, error: reason })
   }
 }
