@@ -71,17 +71,18 @@ export async function restore(url: string, file: string, options: RestoreOptions
   requireSqlite('archive restore')
   const machineFor = onlyDatabases(await machineChooser(options))
 
-  const { survey, point } = await withStore(url, 'nothing was restored', async (store, operation) => {
+  const { lineage, point, warnings } = await withStore(url, 'nothing was restored', async (store, operation) => {
     const { signal, step } = operation
     step(`listing ${store.url}`)
     const lineages = await archive.lineagesWithData(store, { signal })
-    const lineage = archive.chooseLineage(store, lineages, options.lineage, '--lineage')
-    const listed = await archive.surveyLineage(store, lineage, { signal })
+    const chosen = archive.chooseLineage(store, lineages, options.lineage, '--lineage')
+    const survey = await archive.surveyLineage(store, chosen, { signal })
+    const passedOver = until === undefined ? await archive.passedOverLineages(store, chosen, { signal }) : []
 
     let restored: archive.Point | undefined
     const writeCopy = async (scratch: string): Promise<string> => {
       const replayOptions = replayOptionsFor(store, machineFor, scratch, operation)
-      const replayed = await archive.replayArchive(listed, until, replayOptions)
+      const replayed = await archive.replayArchive(survey, until, replayOptions)
       replayed.machine.close()
       restored = replayed.point
 
@@ -90,17 +91,18 @@ export async function restore(url: string, file: string, options: RestoreOptions
     }
 
     await createPlainFile(file, 'nothing was restored', writeCopy, signal)
-    return { survey: listed, point: present(restored, 'the archive was replayed') }
+    const reached = present(restored, 'the archive was replayed')
+    const lineageWarnings = archive.restoreWarnings(survey, until, reached)
+    return { lineage: chosen, point: reached, warnings: [...lineageWarnings, ...passedOver] }
   })
 
-  for (const { message } of survey.damaged) printWarning(`${message}. Other objects were used instead`)
-  if (until === undefined && survey.unreachableEnd !== undefined) printWarning(survey.unreachableEnd)
+  for (const warning of warnings) printWarning(warning)
 
-  const { lineage } = survey
   const bytes = statSync(file).size
   const text = `Restored ${file} (${size(bytes)}) to ${archive.pointText(point)} of lineage ${lineage}`
   const isEarlier = until !== undefined && 'time' in until && point.time < until.time
-  const remark = isEarlier ? `. Nothing was written from then until ${archive.timeText(until.time)}` : ''
+  const isCertain = warnings.length === 0
+  const remark = isEarlier && isCertain ? `. Nothing was written from then until ${archive.timeText(until.time)}` : ''
   printResult(options, { file, bytes, lineage, ...pointJson(point) }, text + remark)
   return exitCodes.ok
 }

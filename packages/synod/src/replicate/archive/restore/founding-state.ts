@@ -7,6 +7,7 @@
 import type { Index } from '../../../core/index.ts'
 import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
 import type { RestoreRequest } from './option.ts'
+import type { Point } from './points.ts'
 import { currentOf, Proposals, successorOf } from './proposals.ts'
 import { replayArchive, type Replayed, type ReplayOptions } from './replay.ts'
 import { chooseLineage, surveyLineage, type Survey } from './survey.ts'
@@ -58,13 +59,18 @@ export interface Founder {
   readonly onAgreed?: () => void
 }
 
+export interface AgreedState extends Replayed {
+  /** The point that this member would have restored alone. It is later if an upload arrived after the agreement. */
+  readonly ownPoint: Point
+}
+
 /** Restores the state on which all initial members agree. */
 export async function restoreTogether(
   survey: Survey,
   request: RestoreRequest,
   founder: Founder,
   options: ReplayOptions,
-): Promise<Replayed> {
+): Promise<AgreedState> {
   // The replay comes first, so that a member proposes only an index that can be reached.
   const until = request.time === undefined ? undefined : { time: request.time }
   const own = await replayArchive(survey, until, options)
@@ -75,14 +81,15 @@ export async function restoreTogether(
     index = await agreeOnIndex(survey, request, own.point.index, founder, options)
     founder.onAgreed?.()
     isOwnAgreed = index === own.point.index
-    if (isOwnAgreed) return own
+    if (isOwnAgreed) return { ...own, ownPoint: own.point }
   } finally {
     if (!isOwnAgreed) await own.close()
   }
 
   // A new listing shows what another member has seen.
   const newSurvey = await surveyLineage(options.store, survey.lineage, options)
-  return replayArchive(newSurvey, { index }, options)
+  const agreed = await replayArchive(newSurvey, { index }, options)
+  return { ...agreed, ownPoint: own.point }
 }
 
 async function agreeOnIndex(

@@ -11,3 +11,4 @@ export { parseZonedTime, pointText, timeText, type Point, type Target } from './
 export { progressText, replayArchive, type Progress, type ReplayMachine, type ReplayOptions } from './replay.ts'
 export { chooseLineage, lineagesWithData, surveyLineage, type Survey } from './survey.ts'
 export { verifyLineage } from './verify.ts'
+export { passedOverLineages, restoreWarnings } from './warnings.ts'

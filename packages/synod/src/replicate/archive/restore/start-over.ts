@@ -19,6 +19,7 @@ import { readRestoreOption, type RestoreRequest } from './option.ts'
 import { pointText } from './points.ts'
 import { progressText, type Progress, type ReplayMachine } from './replay.ts'
 import { lineagesWithData, surveyLineage } from './survey.ts'
+import { passedOverLineages, restoreWarnings } from './warnings.ts'
 
 type Options = Omit<ReplicateOptions<unknown, never, unknown, unknown, unknown>, 'perform'>
 
@@ -35,6 +36,10 @@ export async function startOverArchive(options: Options, archive: ArchiveOptions
   try {
     const lineages = await pauses.untilAvailable(async () => lineagesWithData(store, { signal }))
     const lineage = await pauses.untilAvailable(async () => lineageToRestore(store, lineages, request, { signal }))
+
+    const passedOver = await pauses.untilAvailable(async () => passedOverLineages(store, lineage, { signal }))
+    for (const warning of passedOver) log.warn(warning)
+
     if (lineage === undefined || request === undefined) {
       log.info('beginning a new cluster, because the archive is empty', { archive: store.url })
       return false
@@ -102,16 +107,15 @@ async function writeAgreedState(restoration: Restoration, file: string): Promise
     await replayed.close()
   }
 
-  for (const { message } of survey.damaged) log.warn(`${message}. Other objects were used instead`)
-  const { end } = survey
-  if (request.time === undefined && end !== undefined && end.index > replayed.point.index)
-    log.warn(
-      `the log up to ${pointText(end)} is left out: it lacks a snapshot, or arrived after the members had agreed`,
-    )
+  const { point, ownPoint } = replayed
+  const until = request.time === undefined ? undefined : { time: request.time }
+  for (const warning of restoreWarnings(survey, until, point)) log.warn(warning)
+  if (ownPoint.index > point.index)
+    log.warn(`the log up to ${pointText(ownPoint)} is left out, because it arrived after the members had agreed`)
 
   // This is a warning, so that the default logger shows how much was brought back.
-  log.warn(`restored lineage ${lineage} of the archive to ${pointText(replayed.point)}`)
-  return `archive ${lineage} ${replayed.point.index}`
+  log.warn(`restored lineage ${lineage} of the archive to ${pointText(point)}`)
+  return `archive ${lineage} ${point.index}`
 }
 
 function peersObstacle(absent: readonly string[]): Obstacle {

@@ -129,15 +129,16 @@ export async function surveyLineage(store: ArchiveStore, lineage: string, option
 
 /** Returns the lineages that hold a state or have held one, oldest first. One that awaits its first snapshot does not. */
 export async function lineagesWithData(store: ArchiveStore, options: StoreCallOptions): Promise<string[]> {
-  const hasData = async (lineage: string): Promise<boolean> => {
-    const prefixes = [folderOf(lineage, 'snapshot'), latestKeyOf(lineage)]
-    for (const prefix of prefixes) for await (const _ of store.list(prefix, options)) return true
-    return false
-  }
-
   const lineages: string[] = []
-  for (const lineage of await listLineages(store, options)) if (await hasData(lineage)) lineages.push(lineage)
+  for (const lineage of await listLineages(store, options))
+    if (await hasData(store, lineage, options)) lineages.push(lineage)
   return lineages
+}
+
+export async function hasData(store: ArchiveStore, lineage: string, options: StoreCallOptions): Promise<boolean> {
+  const prefixes = [folderOf(lineage, 'snapshot'), latestKeyOf(lineage)]
+  for (const prefix of prefixes) for await (const _ of store.list(prefix, options)) return true
+  return false
 }
 
 /**

@@ -1,0 +1,61 @@
+/**
+ * What a user must know about a restore that has succeeded, because it may hold less than expected.
+ *
+ * @module
+ */
+import { listLineages } from '../reading.ts'
+import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
+import { pointText, timeText, type Point, type Target } from './points.ts'
+import { hasData, surveyLineage, type Survey } from './survey.ts'
+
+/** The clocks of the store and of the members may differ by this much without a warning. */
+const clockMarginMs = 60_000
+
+/** The warnings for a restore that was asked for `until`, or for the newest state, and has reached `point`. */
+export function restoreWarnings(survey: Survey, until: Target | undefined, point: Point): string[] {
+  const damage = survey.damaged.map(({ message }) => `${message}. Other objects were used instead`)
+  const shortfall = until === undefined ? survey.unreachableEnd : clockDoubt(survey, until, point)
+  return shortfall === undefined ? damage : [...damage, shortfall]
+}
+
+/**
+ * The times in a lineage never decrease. If the members' clocks were once ahead, the entries since then are dated too
+ * late, and a restore to a time stops too early. The store's own times show that.
+ */
+function clockDoubt({ listing }: Survey, until: Target, point: Point): string | undefined {
+  if ('index' in until) return undefined
+
+  const storedBefore = listing.segments.findLast(
+    ({ index, time, modifiedAt = Infinity }) =>
+      index > point.index && time > until.time && modifiedAt < Math.min(until.time, time - clockMarginMs),
+  )
+  if (storedBefore === undefined) return undefined
+
+  return (
+    `writes from before ${timeText(until.time)} may be missing. By its own clock, the store had the log up to index ` +
+    `${storedBefore.index} by then, but the members have dated that log ${timeText(storedBefore.time)}. If their ` +
+    'clocks were ahead, restore to that index instead'
+  )
+}
+
+/**
+ * Describes the lineages after `restored` that have a log, but never got their first snapshot. Nothing can be restored
+ * from them, so they are passed over. If `restored` is undefined, all lineages count.
+ */
+export async function passedOverLineages(
+  store: ArchiveStore,
+  restored: string | undefined,
+  options: StoreCallOptions,
+): Promise<string[]> {
+  const warnings: string[] = []
+
+  for (const lineage of await listLineages(store, options)) {
+    const isNewer = restored === undefined || lineage > restored
+    if (!isNewer || (await hasData(store, lineage, options))) continue
+
+    const { end } = await surveyLineage(store, lineage, options)
+    if (end !== undefined)
+      warnings.push(`lineage ${lineage} reaches ${pointText(end)}, but it has no snapshot, so its writes are left out`)
+  }
+  return warnings
+}
