@@ -48,7 +48,7 @@ const indexDigits = 16
 const linkDigits = 16
 
 const snapshotPattern = /^snapshots\/(\d{16})-(\d{1,16})-([\da-f]{16})$/
-const segmentPattern = /^log\/(\d{16})-(\d{1,16})-([\da-f]{16})-(\d{1,16})(-code)?$/
+const segmentPattern = /^log\/\d{8}\/\d{4}\/(\d{16})-(\d{1,16})-([\da-f]{16})-(\d{1,16})(-code)?$/
 const gapPattern = /^gaps\/(\d{16})-(\d{1,16})$/
 const lineagePattern = /^\d{8}T\d{6}Z-[\da-f]{12}$/
 
@@ -76,7 +76,11 @@ export function folderOf(lineage: string, type: ObjectName['type']): string {
 
 /** A text that sorts directly before the keys with this index. */
 export function startOfIndex(lineage: string, type: ObjectName['type'], index: Index): string {
-  return folderOf(lineage, type) + String(index).padStart(indexDigits, '0')
+  const digits = String(index).padStart(indexDigits, '0')
+
+  // A month has over a million segments. In one directory, listing them would block the leader for seconds.
+  const subfolders = type === 'segment' ? `${digits.slice(0, 8)}/${digits.slice(8, 12)}/` : ''
+  return folderOf(lineage, type) + subfolders + digits
 }
 
 export function keyOf(lineage: string, name: ObjectName): string {

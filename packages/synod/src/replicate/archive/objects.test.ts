@@ -1,10 +1,11 @@
+import { dirname } from 'node:path/posix'
 import { describe, expect, test } from 'vitest'
 import { WrittenLineage } from '../../../test/fixtures/replicate/written-lineage.ts'
 import { DamagedObject, EnvelopeReader, seal, unseal } from './envelope.ts'
-import { linkOf } from './layout.ts'
+import { keyOf, linkOf } from './layout.ts'
 import { entriesAfter } from './objects.ts'
 import { rangesOf } from './ranges.ts'
-import { listLineages } from './reading.ts'
+import { collect, listLineages, listObjects } from './reading.ts'
 import { MemoryStore } from './stores/memory-store.ts'
 
 const key = 'lineage/log/1'
@@ -55,6 +56,25 @@ test('the list of lineages leaves out other files and folders', async () => {
   for (const other of ['1.txt', '1/a', 'other/b']) store.objects.set(other, new Uint8Array())
 
   expect(await listLineages(store)).toEqual(lineages.map(({ name }) => name))
+})
+
+test('a folder holds the segments of 10,000 indexes, and a listing continues across folders', async () => {
+  const store = new MemoryStore()
+  const indexes = [1, 9999, 10_000, 99_999_999, 100_000_000]
+  const segment = { type: 'segment', time: 0, link: linkOf(object), after: 0, needsCode: false } as const
+  const keys = indexes.map((index) => keyOf('lineage', { ...segment, index }))
+  for (const stored of keys) store.objects.set(stored, object)
+
+  const listed = await collect(listObjects(store, 'lineage', 'segment', { from: 9999 }))
+
+  expect(listed.map(({ index }) => index)).toEqual(indexes.slice(1))
+  expect(keys.map((stored) => dirname(stored))).toEqual([
+    'lineage/log/00000000/0000',
+    'lineage/log/00000000/0000',
+    'lineage/log/00000000/0001',
+    'lineage/log/00000000/9999',
+    'lineage/log/00000001/0000',
+  ])
 })
 
 test('a range reaches the latest time that either of two overlapping leaders has recorded', () => {
