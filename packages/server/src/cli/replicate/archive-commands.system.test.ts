@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
@@ -70,7 +70,14 @@ test('a DELETE is undone while the cluster runs, and damage is reported', async 
   expect(await archive('restore', url, other, '--time', '2000-01-01T00:00Z')).toMatchObject(failure(1, 'first point'))
   expect(await archive('delete', url, lineage)).toMatchObject(failure(1, 'it is the newest lineage'))
 
+  // By these times, the store had the DELETE long before the members say that it ran.
   await client.close()
+  const log = join(directory, lineage, 'log')
+  for (const path of readdirSync(log, { recursive: true, encoding: 'utf8' })) utimesSync(join(log, path), 0, 0)
+
+  const doubtful = await archive('restore', url, cluster.path('doubtful.db'), '--time', time)
+  expect(doubtful).toMatchObject({ code: 0, stderr: expect.stringContaining('may be missing') })
+
   const snapshots = join(directory, lineage, 'snapshots')
   for (const name of readdirSync(snapshots)) truncateSync(join(snapshots, name), 1000)
 

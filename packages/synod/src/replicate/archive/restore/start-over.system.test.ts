@@ -4,6 +4,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { archivedThrough } from '../../../../test/fixtures/replicate/archived.ts'
+import { WrittenLineage } from '../../../../test/fixtures/replicate/written-lineage.ts'
 import { clusterOf, column, open, patiently } from '../../../../test/fixtures/libsql/members.ts'
 import { folder } from '../../../../test/fixtures/sqlite-store.ts'
 import { collections, replicate, table } from '../../../api/index.ts'
@@ -11,6 +12,7 @@ import type { Client, Config } from '../../../api/libsql.ts'
 import { readConfig } from '../../../libsql/config.ts'
 import { libsqlMachine } from '../../../libsql/machine.ts'
 import { silent } from '../../options.ts'
+import { openStore } from '../stores/open-store.ts'
 import { startOverArchive } from './start-over.ts'
 
 // Goal: after all disks are lost, a service comes back from its archive, and never starts empty by accident.
@@ -117,4 +119,17 @@ test('a restore counts as work and not as a wait, so that calls do not time out 
   expect(await startOverArchive(member, archive, { log: silent, onWait })).toBe(true)
 
   expect(onWait).not.toHaveBeenCalled()
+})
+
+test('a cluster that begins over a log without a snapshot warns that its writes are left out', async () => {
+  const url = newArchive()
+  const lineage = new WrittenLineage()
+  const key = lineage.segment(2, 6)
+  await (await openStore(url)).put(key, lineage.store.get(key))
+  const { member } = readConfig({ data: folder(), archive: { url } })
+  const warn = vi.fn<(message: string) => void>()
+
+  expect(await startOverArchive(member, { url }, { log: { ...silent, warn } })).toBe(false)
+
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('(index 6), but it has no snapshot')]])
 })
