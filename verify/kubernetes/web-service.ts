@@ -12,6 +12,8 @@ import { ServiceSite } from './web-service/service-site.ts'
 // write. Method: kubectl operates its image and its manifest in the cluster that README.md describes, under load.
 
 const cluster = await Cluster.start(serviceImages())
+// A pod that stopped serving at SIGTERM would fail the requests of this period.
+cluster.host.network.routeLagMs = 3000
 
 const newSecret = (): string => randomBytes(32).toString('hex')
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream'
 import { run } from '../../deployment/programs.ts'
 import type { Api } from './api.ts'
-import { isReady, matches, portOf } from './objects.ts'
+import { matches, passesProbe, portOf } from './objects.ts'
 import type { Pod, Service } from './objects.ts'
 
 /** The address of every node. */
@@ -33,6 +33,8 @@ export function createBridge(folder: string): void {
 
 /** Stands in for the pod network, for DNS (with /etc/hosts) and for kube-proxy (with a TCP proxy). */
 export class Network {
+  /** For how long a terminating pod still gets new connections, as it does until every node has updated its routes. */
+  routeLagMs = 0
   private readonly api: Api
   private readonly apiPort: number
   private readonly folder: string
@@ -108,7 +110,16 @@ export class Network {
     return this.api
       .all('pods', metadata.namespace)
       .filter((pod) => pod.status.podIP !== undefined && matches(pod, spec.selector))
-      .filter((pod) => spec.publishNotReadyAddresses === true || isReady(pod))
+      .filter((pod) => spec.publishNotReadyAddresses === true || this.isRouted(pod))
+  }
+
+  private isRouted(pod: Pod): boolean {
+    const { deletionTimestamp, deletionGracePeriodSeconds = 0 } = pod.metadata
+    if (deletionTimestamp === undefined) return passesProbe(pod)
+
+    // The timestamp is the end of the grace period. A pod that is deleted by force has none, and gets no connections.
+    const deletedAt = Date.parse(deletionTimestamp) - 1000 * deletionGracePeriodSeconds
+    return passesProbe(pod) && deletionGracePeriodSeconds > 0 && Date.now() < deletedAt + this.routeLagMs
   }
 
   private proxy(address: string, port: number): void {

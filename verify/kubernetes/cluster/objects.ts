@@ -9,6 +9,7 @@ export interface ApiObject {
     readonly uid: string
     readonly labels?: Labels
     readonly deletionTimestamp?: string
+    readonly deletionGracePeriodSeconds?: number
   }
 }
 
@@ -97,9 +98,14 @@ export function matches({ metadata }: ApiObject, selector: Labels = {}): boolean
   return Object.entries(selector).every(([label, value]) => metadata.labels?.[label] === value)
 }
 
-export function isReady({ metadata, status: { conditions = [] } }: Pod): boolean {
-  const isTerminating = metadata.deletionTimestamp !== undefined
-  return !isTerminating && conditions.some(({ type, status }) => type === 'Ready' && status === 'True')
+/** Whether the pod's last readiness probe has succeeded. */
+export function passesProbe({ status: { conditions = [] } }: Pod): boolean {
+  return conditions.some(({ type, status }) => type === 'Ready' && status === 'True')
+}
+
+export function isReady(pod: Pod): boolean {
+  const isTerminating = pod.metadata.deletionTimestamp !== undefined
+  return !isTerminating && passesProbe(pod)
 }
 
 export function portOf({ spec }: Pod, port: string | number): number {

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { Agent, request, type IncomingMessage } from 'node:http'
+import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../site.ts'
 
@@ -15,7 +17,7 @@ export interface Failures {
   readonly disconnects: string[]
 }
 
-/** Writes new notes through the Service, over connections that are kept alive. It never repeats a request. */
+/** Writes new notes through the Service. Half of the writers keep their connections alive. It never repeats a request. */
 export class Load {
   /** The IDs of the notes whose writes were acknowledged. */
   readonly acknowledged: string[] = []
@@ -30,8 +32,10 @@ export class Load {
   async during(operation: () => Promise<unknown>): Promise<Failures> {
     const failures: Failures = { errors: [], disconnects: [] }
     const stop = new AbortController()
-    const writers = Array.from({ length: writerCount }, async () => {
-      for (; !stop.signal.aborted; await sleep(pauseMs)) await this.write(failures)
+    const writers = Array.from({ length: writerCount }, async (_, index) => {
+      const agent = new Agent({ keepAlive: index % 2 === 0 })
+      for (; !stop.signal.aborted; await sleep(pauseMs)) await this.write(agent, failures)
+      agent.destroy()
     })
 
     try {
@@ -50,17 +54,20 @@ export class Load {
     await eventually(() => assert.ok(this.acknowledged.length >= goal, 'writes have stopped'))
   }
 
-  private async write({ errors, disconnects }: Failures): Promise<void> {
+  private async write(agent: Agent, { errors, disconnects }: Failures): Promise<void> {
     const id = `note-${this.attempts++}`
-    const request = { method: 'PUT', body: id, signal: AbortSignal.timeout(requestTimeoutMs) }
+    const options = { method: 'PUT', agent, signal: AbortSignal.timeout(requestTimeoutMs) }
 
     try {
-      const response = await fetch(`${this.url}/notes/${id}`, request)
-      const body = await response.text()
-      if (response.ok) this.acknowledged.push(id)
-      else errors.push(`${id}: ${response.status} ${body}`)
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        request(`${this.url}/notes/${id}`, options, resolve).on('error', reject).end(id)
+      })
+      const body = await text(response)
+
+      if (response.statusCode === 204) this.acknowledged.push(id)
+      else errors.push(`${id}: ${response.statusCode} ${body}`)
     } catch (error) {
-      disconnects.push(`${id}: ${String((error as Error).cause ?? error)}`)
+      disconnects.push(`${id}: ${String(error)}`)
     }
   }
 }
