@@ -82,6 +82,15 @@ describe('joining', () => {
     expect(decisionOn(member('a', founders), member('b', founders))).toMatchObject({ type: 'wait', cluster })
   })
 
+  test('if no leader answers, the reason says that it may be another process with this name', () => {
+    const withoutC = simpleMembership(['a', 'b'], { a: contactOf('a'), b: contactOf('b') })
+
+    expect(decisionOn(member('a', founders), member('b', founders))).toEqual(waits('If another process runs as c'))
+    expect(decisionOn(member('a', withoutC), member('b', withoutC))).toMatchObject({
+      reason: "the cluster's leader has not answered yet",
+    })
+  })
+
   test.each([
     ['its own request', admitted],
     ['an operator', withLearner(contactOf('c'))],

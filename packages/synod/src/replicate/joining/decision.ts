@@ -10,7 +10,7 @@ import { membersOf, type Introduction, type NodeId } from '../../core/index.ts'
 import { diskIn, readContact, type Identity } from '../../member/index.ts'
 import { addedIdentity } from '../../runtime/resolve-identity.ts'
 import { reportOf } from '../../runtime/seeds.ts'
-import { nameIn } from '../base/names.ts'
+import { nameIn, nameOf } from '../base/names.ts'
 import { foundingList, type Answer, type EmptyPeer, type MemberPeer } from './messages.ts'
 import { tokenIn } from './removed-names.ts'
 
@@ -113,7 +113,7 @@ function decideToJoin(
   if (self !== undefined) return { type: 'join', identity: addedIdentity(self, introduction) }
 
   const obstacle = peers.find((peer) => peer.obstacle !== undefined)?.obstacle
-  return { type: 'wait', cluster, reason: obstacle ?? whyNoLeaderAnswers(introduction, peers, responses) }
+  return { type: 'wait', cluster, reason: obstacle ?? whyNoLeaderAnswers(newcomer, introduction, peers, responses) }
 }
 
 /** Returns the newest view of the cluster to join, or the reason why there is no clear choice. */
@@ -173,12 +173,25 @@ function vacantId(
   })
 }
 
-function whyNoLeaderAnswers({ membership }: Introduction, peers: readonly MemberPeer[], responses: Responses): string {
+function whyNoLeaderAnswers(
+  { node }: Newcomer,
+  { membership }: Introduction,
+  peers: readonly MemberPeer[],
+  responses: Responses,
+): string {
   const { voters } = membership
   const responding = voters.filter((id) => peers.some(({ self }) => self === id))
   const silences = silencesIn(responses)
   const details = silences === '' ? '' : `: ${silences}`
-  if (2 * responding.length > voters.length) return `the cluster's leader has not answered yet${details}`
+
+  if (2 * responding.length > voters.length) {
+    const reason = `the cluster's leader has not answered yet${details}`
+
+    // A newcomer does not ask its own name, so a leader with that name never answers.
+    const isNameTaken = voters.some((id) => nameOf(id, membership) === node)
+    if (!isNameTaken) return reason
+    return `${reason}. If another process runs as ${node}, it may be the leader: stop it, or give this process another name`
+  }
 
   const holders = peers.map(({ name }) => name).join(' and ')
   return (
