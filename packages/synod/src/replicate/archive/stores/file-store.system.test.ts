@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, renameSync, utimesSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, renameSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
@@ -23,6 +23,14 @@ async function fileHandlePrototype(): Promise<FileHandle> {
   await using handle = await open(import.meta.filename)
   return Object.getPrototypeOf(handle) as FileHandle
 }
+
+test.skipIf(process.platform === 'win32')('an object is private, like the data that it copies', async () => {
+  const directory = folder()
+
+  await new FileStore(directory).put('a/b', bytes)
+
+  expect(statSync(join(directory, 'a/b')).mode & 0o777).toBe(0o600)
+})
 
 test('a missing directory is not an empty archive, and is not created', async () => {
   const directory = join(folder(), 'shop')

@@ -62,7 +62,7 @@ export class FileStore implements ArchiveStore {
     // It is set inside the call, because an aborted caller no longer gets the call's result.
     let file: FileHandle | undefined
     try {
-      const opened = await run(async () => (file = await open(temporary, 'wx')))
+      const opened = await run(async () => (file = await open(temporary, 'wx', 0o600)))
       await writeDurably(opened, body, run)
       await run(() => opened.close())
       await run(() => this.moveIntoPlace(temporary, key))
