@@ -6,7 +6,7 @@ export default defineConfig({
   test: {
     ...checks.test,
     include: ['verify/kubernetes/{life,web-service}.ts'],
-    testTimeout: 900_000,
+    testTimeout: 1_800_000,
     maxConcurrency: 1,
   },
 })

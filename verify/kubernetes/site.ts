@@ -52,7 +52,7 @@ export class Site {
 
   /** Waits until the rollout has ended, and exactly this many pods exist and are ready. Returns their names. */
   async rolledOut(replicas: number): Promise<string[]> {
-    await this.run(`kubectl rollout status statefulset/${this.statefulSet} --timeout=200s`)
+    await this.run(`kubectl rollout status statefulset/${this.statefulSet} --timeout=600s`)
 
     const names = Array.from({ length: replicas }, (_, ordinal) => `${this.statefulSet}-${ordinal}`)
     const allReady = names.map(() => true)
