@@ -122,6 +122,17 @@ describe('joining', () => {
     expect(decisionOn(member('a', alone('a')), stranger)).toEqual(waits('belong to different clusters'))
     expect(decisionOn(member('a', admitted), member('b', admitted, { self: 'a' }))).toEqual(waits('copies of one'))
   })
+
+  test('a leftover of an earlier cluster with the same ID is ignored, although its log is longer', () => {
+    const added = withLearner(withToken(contactOf('c'), token))
+    const current = { ...added, voters: ['a'], contacts: { ...added.contacts, a: contactOf('a', 'new disk') } }
+    const earlier = simpleMembership(['a', 'b'], { a: contactOf('a', 'old disk'), b: contactOf('b') })
+    const introduction = { cluster, protocol: 'raft', decided: 1000, membership: earlier }
+
+    const decision = decisionOn(member('a', current), member('b', earlier, { introduction }))
+
+    expect(decision).toMatchObject({ type: 'join', identity: { self: addedId } })
+  })
 })
 
 describe('resuming', () => {

@@ -96,9 +96,12 @@ function obstacleToFounding(newcomer: Newcomer, peer: EmptyPeer): string | undef
 function decideToJoin(
   newcomer: Newcomer,
   token: string,
-  members: readonly MemberPeer[],
+  answering: readonly MemberPeer[],
   responses: Responses,
 ): Decision | Waiting {
+  const members = answering.filter((peer) => !isLeftover(peer, answering))
+  if (members.length === 0) return wait(`the listed members belong to different clusters with one ID. ${keepOneAdvice}`)
+
   const introduction = chooseCluster(newcomer, members)
   if (typeof introduction === 'string') return wait(introduction)
 
@@ -114,6 +117,19 @@ function decideToJoin(
 
   const obstacle = peers.find((peer) => peer.obstacle !== undefined)?.obstacle
   return { type: 'wait', cluster, reason: obstacle ?? whyNoLeaderAnswers(newcomer, introduction, peers, responses) }
+}
+
+/**
+ * Whether the peer is left over from an earlier cluster with the same ID. The sign is that one of its members now
+ * answers with another disk.
+ */
+function isLeftover({ introduction }: MemberPeer, answering: readonly MemberPeer[]): boolean {
+  return answering.some(({ self, introduction: own }) => {
+    const recordedDisk = diskIn(introduction.membership.contacts, self)
+    const actualDisk = diskIn(own.membership.contacts, self)
+    const areBothKnown = recordedDisk !== undefined && actualDisk !== undefined
+    return own.cluster === introduction.cluster && areBothKnown && recordedDisk !== actualDisk
+  })
 }
 
 /** Returns the newest view of the cluster to join, or the reason why there is no clear choice. */
