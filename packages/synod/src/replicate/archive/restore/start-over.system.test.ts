@@ -133,3 +133,16 @@ test('a cluster that begins over a log without a snapshot warns that its writes 
 
   expect(warn.mock.calls).toEqual([[expect.stringContaining('(index 6), but it has no snapshot')]])
 })
+
+test('an empty archive causes a warning if a restore was requested, and none otherwise', async () => {
+  const url = newArchive()
+  const { member } = readConfig({ data: folder(), archive: { url } })
+  const warn = vi.fn<(message: string) => void>()
+  const waits = { log: { ...silent, warn } }
+
+  expect(await startOverArchive(member, { url }, waits)).toBe(false)
+  expect(warn).not.toHaveBeenCalled()
+
+  expect(await startOverArchive(member, { url, restore: true }, waits)).toBe(false)
+  expect(warn.mock.calls).toEqual([[expect.stringContaining(`nothing was restored, because the archive ${url}`)]])
+})

@@ -41,6 +41,8 @@ export async function startOverArchive(options: Options, archive: ArchiveOptions
     for (const warning of passedOver) log.warn(warning)
 
     if (lineage === undefined || request === undefined) {
+      // A mistyped prefix looks like an empty archive, and the default logger shows only warnings.
+      if (request !== undefined) log.warn(nothingRestoredText(store))
       log.info('beginning a new cluster, because the archive is empty', { archive: store.url })
       return false
     }
@@ -54,6 +56,13 @@ export async function startOverArchive(options: Options, archive: ArchiveOptions
   } finally {
     pauses.end()
   }
+}
+
+function nothingRestoredText({ url }: ArchiveStore): string {
+  return (
+    `nothing was restored, because the archive ${url} is empty. If it should have data, stop all members, correct ` +
+    '`archive.url`, and start them with empty directories'
+  )
 }
 
 interface Restoration {
