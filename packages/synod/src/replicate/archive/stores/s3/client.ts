@@ -26,6 +26,8 @@ export interface S3Request {
   readonly expects?: 'ETag' | { readonly element: string }
   /** The error codes that are returned to the caller instead of thrown. */
   readonly tolerates?: readonly string[]
+  /** How often the request is sent, at most, while it fails for a transient reason. */
+  readonly attempts?: number
   readonly signal: AbortSignal | undefined
 }
 
@@ -57,7 +59,7 @@ export interface S3ClientOptions {
   readonly isBackground: boolean
 }
 
-const maxAttempts = 4
+const defaultAttempts = 4
 
 /** A refused request is signed again if the server's clock differs by more milliseconds than this. */
 const toleratedSkew = 60_000
@@ -89,7 +91,7 @@ export class S3Client {
         const outcome = await this.attempt(request, credentials)
         if (!('reason' in outcome)) return outcome
 
-        if (!outcome.isTransient || attempt === maxAttempts) {
+        if (!outcome.isTransient || attempt === (request.attempts ?? defaultAttempts)) {
           throw this.failure(request.action, printable(outcome.reason, credentials))
         }
 

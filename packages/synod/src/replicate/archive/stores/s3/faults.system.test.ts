@@ -114,6 +114,13 @@ describe('a multipart upload', () => {
 })
 
 describe('a download', () => {
+  test('outlasts an outage that would fail another request', async () => {
+    const outage = Array<Step>(8).fill(refuse(503, 'SlowDown'))
+    const { store } = await scriptedS3([range('ab', '0-1/4'), ...outage, range('cd', '2-3/4')])
+
+    expect(String(await readObject(store, 'a'))).toBe('abcd')
+  })
+
   test('repeats only the range that was cut off', async () => {
     const cutOff: Step = (response) => {
       response.writeHead(206, { etag: '"1"', 'content-length': 2 }).write('c', () => response.destroy())

@@ -17,6 +17,9 @@ import { elementsOf, textOf } from './xml.ts'
 /** An object is read in ranges of this size. A broken connection repeats only one, and a slow reader holds none open. */
 const rangeBytes = 4 * 1024 * 1024
 
+/** A failed read discards all of a restore's work, so it is repeated for about 25 seconds, and not just for one. */
+const readAttempts = 9
+
 const defaultTiming: S3Timing = { stallTimeout: 20_000, firstBackoff: 200, discardTimeout: 3000 }
 
 /** Opens a store without contacting it. `prefix` is empty, or ends with a slash. */
@@ -59,7 +62,7 @@ class S3Store implements ArchiveStore {
       // An empty object has no first byte, so S3 rejects any range of it.
       const tolerates = offset === 0 ? ['NoSuchKey', 'InvalidRange'] : ['NoSuchKey']
       const range = `bytes=${offset}-${offset + rangeBytes - 1}`
-      const response = await this.client.send({ ...request, headers: { range }, tolerates })
+      const response = await this.client.send({ ...request, headers: { range }, tolerates, attempts: readAttempts })
       if (response.errorCode === 'NoSuchKey') throw missingObject(this, key)
       if (response.errorCode === 'InvalidRange') return
 
