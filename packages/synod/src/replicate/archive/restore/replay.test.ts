@@ -42,6 +42,15 @@ function twoRanges() {
   return { lineage, keys, objects: lineage.store.objects }
 }
 
+/** Verifies the lineage from a listing that was made before `change`. */
+async function verifiedDuring({ store, name }: WrittenLineage, change: () => void) {
+  const survey = await surveyLineage(store, name, {})
+  change()
+
+  const problems = await verifyLineage(survey, { store, machineFor })
+  return { problems, ranges: survey.ranges.map(({ from, to }) => [from.index, to.index]) }
+}
+
 const damages = {
   truncated: (bytes: Uint8Array) => bytes.subarray(0, -1),
   altered: (bytes: Uint8Array) => bytes.map((byte, at) => (at === bytes.length - 40 ? byte ^ 1 : byte)),
@@ -194,4 +203,43 @@ test.each([
   ['2027-01-02T13:05+25:00', 'is not a valid'],
 ])('the time %s is refused', (text, message) => {
   expect(() => parseZonedTime(text, '--time')).toThrow(message)
+})
+
+test('verification leaves out what retention deletes meanwhile', async () => {
+  const { lineage, keys, objects } = twoRanges()
+
+  const result = await verifiedDuring(lineage, () => {
+    lineage.gap(0, 8)
+    objects.delete(keys.snapshot3)
+    objects.delete(keys.log6)
+  })
+
+  expect(result.problems).toEqual([])
+  expect(result.ranges).toEqual([
+    [8, 12],
+    [20, 23],
+  ])
+})
+
+test.each(['snapshot8', 'log12'] as const)('verification reports %s, which retention has kept', async (lost) => {
+  const { lineage, keys, objects } = twoRanges()
+
+  const { problems } = await verifiedDuring(lineage, () => {
+    lineage.gap(0, 8)
+    objects.delete(keys[lost])
+  })
+
+  expect(problems).toEqual([`the archive's object ${keys[lost]} is missing`])
+})
+
+test('verification fails if everything that it has listed expires', async () => {
+  const { lineage, objects } = twoRanges()
+
+  const { problems } = await verifiedDuring(lineage, () => {
+    objects.clear()
+    lineage.snapshot(30)
+    lineage.gap(0, 30)
+  })
+
+  expect(problems).toEqual([expect.stringContaining('expired during the verification')])
 })

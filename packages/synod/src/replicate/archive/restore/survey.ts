@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Index } from '../../../core/index.ts'
 import { DamagedObject } from '../envelope.ts'
 import { folderOf, latestKeyOf, type Position } from '../layout.ts'
 import { firstMissingIndex, rangesOf, type Listing, type Range } from '../ranges.ts'
@@ -30,7 +31,7 @@ export class Survey {
   listing: Listing
   ranges: readonly Range[]
   /** All objects, including the damaged ones. */
-  private readonly listed: Listing
+  private listed: Listing
   /** Set if objects are missing after the last range. */
   private readonly lostEnd: string | undefined
 
@@ -70,6 +71,20 @@ export class Survey {
 
     this.damaged.push(damage)
     this.listing = { snapshots: snapshots.filter(isIntact), segments: segments.filter(isIntact), gaps }
+    this.ranges = rangesOf(this.listing)
+  }
+
+  /** Forgets the objects before this index, which retention has deleted since the listing. */
+  expireBefore(first: Index): void {
+    const isKept = ({ index }: Position): boolean => index >= first
+    const trimmed = ({ snapshots, segments, gaps }: Listing): Listing => ({
+      snapshots: snapshots.filter(isKept),
+      segments: segments.filter(isKept),
+      gaps,
+    })
+
+    this.listed = trimmed(this.listed)
+    this.listing = trimmed(this.listing)
     this.ranges = rangesOf(this.listing)
   }
 

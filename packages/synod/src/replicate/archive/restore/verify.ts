@@ -1,14 +1,15 @@
+import type { Index } from '../../../core/index.ts'
 import { DamagedObject } from '../envelope.ts'
-import type { Listed, SnapshotName } from '../layout.ts'
+import { parseKey, type Listed, type SnapshotName } from '../layout.ts'
 import type { Range } from '../ranges.ts'
-import { readSegment } from '../reading.ts'
+import { collect, listObjects, readSegment } from '../reading.ts'
 import { planFrom, Unreachable } from './plan.ts'
 import { replayPlan, type Progress, type ReplayOptions } from './replay.ts'
 import type { Survey } from './survey.ts'
 
 /**
  * Restores every snapshot of a lineage, and replays the log from each to the next. Returns the problems. Afterward,
- * the survey's ranges leave out what is damaged.
+ * the survey's ranges leave out what is damaged, and what has expired meanwhile.
  */
 export async function verifyLineage(survey: Survey, options: ReplayOptions): Promise<string[]> {
   const { store, signal } = options
@@ -18,14 +19,24 @@ export async function verifyLineage(survey: Survey, options: ReplayOptions): Pro
     options.onProgress?.(progress)
   }
 
+  // The cluster may be running, and its retention deletes the objects that are read first.
+  let firstKept = 0
+  const hasExpired = (key: string): boolean => (parseKey(survey.lineage, key)?.index ?? Infinity) < firstKept
+  const noteDamage = async (damage: DamagedObject): Promise<void> => {
+    firstKept = await firstKeptIndex(survey.lineage, options)
+
+    const isKnown = survey.damaged.some(({ key }) => key === damage.key)
+    if (!isKnown && !hasExpired(damage.key)) survey.exclude(damage)
+  }
+
   const failures: string[] = []
   const attempt = async (work: () => Promise<unknown>): Promise<void> => {
     try {
       await work()
     } catch (error) {
       if (error instanceof Unreachable) failures.push(error.message)
-      else if (!(error instanceof DamagedObject)) throw error
-      else if (!survey.damaged.some(({ key }) => key === error.key)) survey.exclude(error)
+      else if (error instanceof DamagedObject) await noteDamage(error)
+      else throw error
     }
   }
 
@@ -34,9 +45,20 @@ export async function verifyLineage(survey: Survey, options: ReplayOptions): Pro
     for (const base of range.snapshots) await attempt(async () => replayToNext(range, base, { ...options, onProgress }))
 
   // These repeat other segments, or come after a damaged object.
-  for (const key of unread) await attempt(async () => readSegment(store, key, { signal }))
+  for (const key of unread) if (!hasExpired(key)) await attempt(async () => readSegment(store, key, { signal }))
+
+  const hadRanges = survey.ranges.length > 0
+  survey.expireBefore(firstKept)
+  if (hadRanges && survey.ranges.length === 0)
+    failures.push('all intact snapshots have expired during the verification: run it again, or raise `keep`')
 
   return [...survey.damage, ...failures]
+}
+
+/** Before retention deletes anything, it records a gap from the start of the lineage to the snapshot that it keeps. */
+async function firstKeptIndex(lineage: string, { store, signal }: ReplayOptions): Promise<Index> {
+  const gaps = await collect(listObjects(store, lineage, 'gap', { signal }))
+  return gaps.findLast(({ after }) => after === 0)?.index ?? 0
 }
 
 async function replayToNext(range: Range, base: Listed<SnapshotName>, options: ReplayOptions): Promise<void> {
