@@ -45,7 +45,7 @@ function readSecretFile(path: string): string {
     return readText(path, '--secret-file')
   } catch (error) {
     // Leave out the path, in case the secret itself was passed in its place.
-    throw new UsageError(messageOf(error).replace(` '${path}'`, ''))
+    throw new UsageError(messageOf(error).replace(`, open '${path}'`, '').replace(` '${path}'`, ''))
   }
 }
 

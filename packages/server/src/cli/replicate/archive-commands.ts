@@ -37,7 +37,11 @@ export async function list(url: string, options: ArchiveOptions): Promise<number
     return surveys.map((survey) => ({ survey, problems: survey.damage }))
   })
 
-  return printReports(options, reports, reports.length === 0 ? `The archive ${url} is empty` : undefined)
+  return printReports(
+    options,
+    reports,
+    reports.length === 0 ? `The archive ${url} is empty. If it should have data, check its URL` : undefined,
+  )
 }
 
 export async function verify(url: string, options: ArchiveOptions): Promise<number> {

@@ -90,7 +90,7 @@ function addClusterCommands(group: Command, done: Done): void {
 
   addSubcommand(group, {
     name: 'add',
-    description: 'Add a member. Then start it with `join: true`.',
+    description: "Add a member. Then start it with `join: true` or `join: 'auto'`.",
     help: pbftHelp,
     exampleArguments: ['d', '127.0.0.1:7004'],
     ownSettings: memberAddSettings,

@@ -54,5 +54,5 @@ test('`insecure` may be text, which means what it says', () => {
 })
 
 test('`join` must not be text that means neither true nor false', () => {
-  expect(() => checkOptions({ ...validOptions, join: 'never' as never })).toThrow('join must be true or false')
+  expect(() => checkOptions({ ...validOptions, join: 'never' as never })).toThrow("join must be true, false or 'auto'")
 })

@@ -15,7 +15,7 @@ function write(level: string, message: string, fields: object = {}): void {
     .map(([name, value]) => `${name}=${format(value)}`)
   const suffix = details.length === 0 ? '' : ` (${details.join(', ')})`
 
-  // Unlike `process.stderr.write`, the console does not end the process if the reader of its pipe has gone.
+  // oxlint-disable-next-line no-console -- unlike `process.stderr`, it does not end the process if its pipe is closed
   console.error(printable(`synod: ${level}: ${message}${suffix}`))
 }
 
