@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path'
 import { present, readSwitch, type SnapshotSource } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
 import { lockDirectory, NodeDisk } from '../../runtime/index.ts'
+import { requireMachine } from '../startup/check-options.ts'
 import { checkKind } from '../startup/kind-marker.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { writeBackup } from './backup-file.ts'
@@ -32,6 +33,7 @@ export async function recover<State, Command, Result, Piece, Effect>(
   options: DirectoryBackupOptions<State, Command, Result, Piece, Effect>,
   file: string,
 ): Promise<DirectoryBackup> {
+  requireMachine(options.machine)
   const skipDamaged = readSwitch('skipDamaged', options.skipDamaged)
   const member = await memberIn(options.data)
   const code = new MachineCode(options.machine)

@@ -85,6 +85,14 @@ export function checkOptions({ engine = defaultEngine, machine, ...options }: Op
   return checkAddresses(options, hasSecret ? 'given' : 'absent')
 }
 
+/** Throws if the options have no machine. `synod/libsql` has functions of the same names whose options need none. */
+export function requireMachine(machine: unknown): void {
+  if (machine === undefined)
+    throw new TypeError(
+      "machine must be an object. If these are the options of `createClient`, use the functions of 'synod/libsql'",
+    )
+}
+
 /** Checks the types at run time, because JavaScript callers can pass anything. */
 function checkTypes(options: Readonly<Record<string, unknown>>): void {
   const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value)
@@ -92,6 +100,7 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
   for (const name of ['node', 'data'])
     if (typeof options[name] !== 'string' || options[name] === '')
       throw new TypeError(`${name} must be a non-empty string`)
+  requireMachine(options['machine'])
   for (const name of ['members', 'machine'])
     if (!isObject(options[name])) throw new TypeError(`${name} must be an object`)
   if (typeof (options['holdUpgrade'] ?? false) !== 'boolean')

@@ -76,6 +76,14 @@ test('a wrong file or directory is refused, and nothing is created', async () =>
   await expect(restoreFromBackup(old, file)).rejects.toThrow('a restore needs an empty directory')
 })
 
+test('options without a machine are refused with a pointer to synod/libsql', async () => {
+  const { old, file } = await stoppedMemberWithBackup()
+  const withoutMachine = { ...old, machine: undefined as never }
+
+  await expect(backupFromDirectory(withoutMachine, file)).rejects.toThrow("use the functions of 'synod/libsql'")
+  await expect(restoreFromBackup(withoutMachine, file)).rejects.toThrow("use the functions of 'synod/libsql'")
+})
+
 test('a recovery that cannot load the snapshot leaves the existing backup as it is', async () => {
   const { old, file, snapshotFiles } = await stoppedMemberWithBackup()
   const good = readFileSync(file)
