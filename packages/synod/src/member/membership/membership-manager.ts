@@ -118,7 +118,7 @@ export class MembershipManager {
     } else if (code === 'cluster-mismatch' && this.isNew && clusterMismatchAdvice !== undefined) {
       core.halt({ code: 'incompatible', message: `member ${by} refuses member ${self}: ${clusterMismatchAdvice}` })
     } else if (code === 'running-elsewhere') {
-      const advice = 'stop one of them and delete its copy; to create another member, use `synod member add`'
+      const advice = 'stop one of them and delete its copy; another member needs its own name and an empty directory'
       core.halt({ code, message: `${message} (reported by member ${by}): ${advice}` })
     } else if (code === 'lost-disk') {
       const lost = `member ${self} has lost its disk (member ${by} knows it with a different disk)`
