@@ -67,7 +67,7 @@ test('`setup` may use the outer client, and may close its own', async () => {
 
 test('calls time out without a quorum, and succeed once it is there', async () => {
   const { a, b } = await clusterOf('a', 'b')
-  const client = open({ ...a, timeout: 300, setup: () => {} })
+  const client = open({ ...a, join: false, timeout: 300, setup: () => {} })
 
   const outcome = client.execute('SELECT 1').catch((error: unknown) => error)
   await expect

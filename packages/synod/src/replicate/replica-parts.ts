@@ -3,7 +3,7 @@ import type { EngineName } from '../assembly/names/index.ts'
 import type { Logger, NodeId } from '../core/index.ts'
 import type { MachineCode, MachineContext, SystemLimits, VerifyBatch } from '../machine/index.ts'
 import type { MemberDescription } from '../member/index.ts'
-import type { ArchiveSettings } from './archive/parts.ts'
+import type { BuildArchiver } from './archive/archiver.ts'
 import type { Perform } from './leader/effects.ts'
 import type { MemberHost } from './base/member-host.ts'
 import type { PeerConnection } from './base/peer-failures.ts'
@@ -43,7 +43,7 @@ export interface ReplicaParts extends Omit<
   /** Replaces the machine's built-in limits with lower ones, which a simulation can reach. */
   readonly limits?: SystemLimits | undefined
   /** Undefined without the option `archive`. */
-  readonly archive?: ArchiveSettings | undefined
+  readonly archive?: BuildArchiver | undefined
 
   // The remaining fields are the user's options of the same names.
 

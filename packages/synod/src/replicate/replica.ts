@@ -6,8 +6,7 @@ import { Comparison } from './agreement/comparison.ts'
 import { Hints } from './agreement/hints.ts'
 import type { Quarantine } from './agreement/quarantine.ts'
 import { Rejections } from './agreement/rejections.ts'
-import { Archiver } from './archive/archiver.ts'
-import { defaultLimits } from './archive/parts.ts'
+import type { Archiver } from './archive/archiver.ts'
 import { assembleMember } from './wiring/assemble-member.ts'
 import { KeyRetention } from './calls/key-retention.ts'
 import { Proposer } from './calls/proposer.ts'
@@ -227,7 +226,7 @@ function buildArchiver({ parts, local, machine, comparison, clock, state, signal
 
   const surroundings = { cluster: settings.cluster, host, log, disk: ports.disk, checksum: ports.checksum }
   const replicaParts = { member: local, machine, comparison, clock, state, signals }
-  return new Archiver({ limits: defaultLimits, ...archive, ...surroundings, ...replicaParts })
+  return archive({ ...surroundings, ...replicaParts })
 }
 
 /**

@@ -4,6 +4,7 @@ import { Backups } from '../backups.ts'
 import { Checks } from '../checks.ts'
 import { failureOf, memberNames, playToEnd, type Run } from '../run.ts'
 import { Timeline } from '../timeline.ts'
+import { archiverWith } from '../../replicate/archive/archiver.ts'
 import { ArchiveTrial } from './archive.ts'
 import type { LibsqlCoverageGoal, LibsqlGuarantee } from './guarantees.ts'
 import type { LibsqlChecks } from './history.ts'
@@ -29,7 +30,7 @@ export async function runLibsqlPlan(
       disturbances: plan.faults === 'random' || plan.faults === 'lone',
       keepsLog: plan.keepsLog,
       writeBackup: backups.write,
-      archive: archive?.settings,
+      archive: archive && archiverWith(archive.settings),
       observer: { disturbed: timeline.noteFault, warned: timeline.note },
     },
     plan.seed,

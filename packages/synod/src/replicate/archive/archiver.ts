@@ -4,7 +4,7 @@ import { withResolvers } from '../../platform/with-resolvers.ts'
 import type { Alarm } from '../base/alarm.ts'
 import { survey, type Cut, type LineageWriter } from './lineage-writer.ts'
 import { currentLineage, openLineage, submit } from './lineages.ts'
-import type { ArchiveParts } from './parts.ts'
+import { defaultLimits, type ArchiveParts, type ArchiveSettings } from './parts.ts'
 import { RecentEntries } from './recent-entries.ts'
 import { deleteExpired } from './retention.ts'
 import { uploadSnapshot } from './snapshot-upload.ts'
@@ -32,6 +32,13 @@ export interface ArchiveStatus {
   readonly lagSeconds: number | null
   /** Why the last attempt to upload or to delete has failed, or that an upload has stalled. */
   readonly problem: string | null
+}
+
+/** A replica is given this function, and does not import the archiver, because that would keep it out of browsers. */
+export type BuildArchiver = (parts: Omit<ArchiveParts, keyof ArchiveSettings>) => Archiver
+
+export function archiverWith(settings: ArchiveSettings): BuildArchiver {
+  return (parts) => new Archiver({ limits: defaultLimits, ...settings, ...parts })
 }
 
 /**

@@ -5,17 +5,19 @@
  */
 import { statfsSync } from 'node:fs'
 import type { Replica } from '../replica.ts'
+import { archiverWith, type BuildArchiver } from './archiver.ts'
 import { keepMsOf, type ArchiveOptions } from './options.ts'
-import type { ArchiveSettings } from './parts.ts'
 import { openStore } from './stores/open-store.ts'
 
 /** Opens the store without contacting it. Throws if it needs a package or a variable that is missing. */
-export async function openArchive({ url, keep }: ArchiveOptions, dataDirectory: string): Promise<ArchiveSettings> {
+export async function openArchive({ url, keep }: ArchiveOptions, dataDirectory: string): Promise<BuildArchiver> {
   const freeBytes = (): number => {
     const { bavail: freeBlocks, bsize: blockBytes } = statfsSync(dataDirectory)
     return freeBlocks * blockBytes
   }
-  return { store: await openStore(url, { isBackground: true }), keepMs: keepMsOf(keep), freeBytes, holdProcess }
+
+  const store = await openStore(url, { isBackground: true })
+  return archiverWith({ store, keepMs: keepMsOf(keep), freeBytes, holdProcess })
 }
 
 function holdProcess(): () => void {

@@ -1,6 +1,6 @@
 import type { EngineName } from '../../assembly/names/index.ts'
 import type { EffectOf, Machine, StorageMachine } from '../../machine/index.ts'
-import type { ArchiveSettings } from '../../replicate/archive/parts.ts'
+import type { BuildArchiver } from '../../replicate/archive/archiver.ts'
 import type { WriteBackup } from '../../replicate/backup/live-backup.ts'
 import type { Perform } from '../../replicate/leader/effects.ts'
 import type { SystemLimits } from '../../machine/index.ts'
@@ -36,8 +36,8 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly keepsLog?: boolean
   /** @internal Stores the backups that the scenario takes. */
   readonly writeBackup?: WriteBackup
-  /** @internal The store to which the leader archives. */
-  readonly archive?: ArchiveSettings | undefined
+  /** @internal Builds each member's archiver. */
+  readonly archive?: BuildArchiver | undefined
   /** @internal Is told of each random fault, and of each warning or error that a replica logs. */
   readonly observer?: {
     readonly disturbed: (member: string, fault: string) => void
