@@ -93,7 +93,8 @@ test('one pod grows to three and to five, and shrinks again', async () => {
 })
 
 test('pods are live while they wait for a member, and the secret can be rotated', async () => {
-  const [old, next] = [newSecret(), newSecret()]
+  const old = newSecret()
+  const next = newSecret()
   await using site = await namespace('rotation', old)
 
   await site.apply({ replicas: 2, members: 3 })

@@ -34,7 +34,9 @@ function builtImage(): Image {
   const sources = digestOf('examples/web-service/{Dockerfile,.dockerignore,**/*.*}', 'packages/synod/dist/**/*.js')
 
   const built = cached('web-service/image', [sources, process.version], (folder) => {
-    const [project, storage, node] = [join(folder, 'project'), join(folder, 'storage'), join(folder, 'node')]
+    const project = join(folder, 'project')
+    const storage = join(folder, 'storage')
+    const node = join(folder, 'node')
 
     // These are the steps in the example's README.
     cpSync(exampleFolder, project, { recursive: true })
