@@ -18,6 +18,7 @@ export { between, chance, Draws, pick, shuffled, within } from './plan/draws.ts'
 export type { Duration } from './plan/draws.ts'
 export {
   bottleneckText,
+  contestsText,
   counted,
   deviationText,
   durationText,
@@ -49,6 +50,7 @@ export { shrink, sizeOf } from './plan/shrink.ts'
 export type { Shrunk, ShrinkOptions } from './plan/shrink.ts'
 export { roundTripWithProgress } from './slow-links.ts'
 export { storyOf } from './story.ts'
+export type { ContestContext, Contests } from './phases/contests.ts'
 export type { RestoreChecks, RestoreContext } from './phases/restore.ts'
 export type { Service } from './phases/service.ts'
 export type { Answer, Figure, Situation, SubjectRun } from './subject-run.ts'

@@ -4,6 +4,7 @@ import { declareCheck, type Check, type CheckContext } from './check.ts'
 import { Clients, type ClientObserver } from './clients.ts'
 import { FaultInjector } from './fault-injector.ts'
 import { InvariantWatcher } from './invariant-watcher.ts'
+import { runContests } from './phases/contests.ts'
 import { checkProgress } from './phases/liveness.ts'
 import { declareOutageChecks, runOutage } from './phases/outage.ts'
 import type { Outcome, Violation } from './outcome.ts'
@@ -121,6 +122,8 @@ export class Run<Simulated extends SimulatedNode, Node> {
   /** Fails if a process stops by itself, and no injected fault explains that. */
   private readonly haltCheck: Check = declareCheck(this.checkContext, 'no halt without a cause')
   private readonly progressCheck: Check = declareCheck(this.checkContext, 'progress')
+  /** The coverage goals that the plan's contests have reached. */
+  private readonly contestGoals = new Set<string>()
   /** The single messages that random faults have lost, duplicated or corrupted so far. */
   private readonly deviations: Deviation[] = []
   /** Whether the final checks of the clients' history are skipped. */
@@ -177,6 +180,8 @@ export class Run<Simulated extends SimulatedNode, Node> {
       declareSlowdownChecks(this.checkContext)
     }
     if (subject.runRestore !== undefined) declareRestoreChecks(this.checkContext)
+    if (plan.contests !== undefined)
+      for (const name of subject.contests?.checks ?? []) declareCheck(this.checkContext, name)
     for (const { name } of this.subjectRun.invariants) declareCheck(this.checkContext, name)
     this.watcher = new InvariantWatcher({
       invariants: this.subjectRun.invariants.filter(({ name }) => this.isEnabled(name)),
@@ -191,7 +196,21 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.striker = this.createStriker(subject)
 
     this.connectToWorld()
-    this.begin()
+    this.checkContests()
+    if (!this.isOver) this.begin()
+  }
+
+  /** Runs the plan's contests, if it has any. */
+  private checkContests(): void {
+    const { subject, plan, isEnabled, beat } = this
+    const range = plan.contests
+    if (range === undefined) return
+
+    const contests = present(subject.contests, `${subject.name} has contests`)
+    const { log } = this.world.options
+    const host = { ...this.checkContext, isEnabled, beat, log, reachedGoals: this.contestGoals }
+    this.reportingExceptions(() => runContests(contests, range, host))
+    this.isOver = this.violation !== undefined
   }
 
   /** Subscribes to the world's events, and tells its links which single messages to lose, duplicate or corrupt. */
@@ -284,7 +303,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       simulated: world.now,
       answers: this.clients.outcomes,
       errands: this.administrator.outcomes,
-      reached: this.watcher.reachedGoals,
+      reached: [...this.watcher.reachedGoals, ...this.contestGoals],
       fired,
       silent: [...plannedTypes].filter((type) => !fired.has(type)),
       ...(faultsOverlapped !== undefined && { faultsOverlapped }),

@@ -2,6 +2,7 @@ import type { Milliseconds } from '../core/index.ts'
 import {
   adminOperationText,
   bottleneckText,
+  contestsText,
   deviationText,
   faultText,
   lastingFaultText,
@@ -48,6 +49,7 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
 
   // These parts of the plan have no time, so they are listed before the timeline.
   const conditions = [
+    ...(plan.contests === undefined ? [] : [`first, ${contestsText(plan.contests)}`]),
     ...(plan.bottlenecks ?? []).map(bottleneckText),
     ...plan.deviations.map(deviationText),
     ...(plan.outage ?? []).map((fault) => `in the final outage, ${lastingFaultText(fault)}`),

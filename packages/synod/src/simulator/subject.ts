@@ -11,10 +11,13 @@
 // 4. The final checks, such as linearizability.
 // 5. In some plans, a _restore_: a separate cluster recovers from a loss of records on most voters.
 //
+// Before all that, a plan may have _contests_: short runs of the protocol's bare engines.
+//
 // In the type parameters, `Simulated` is the process on a simulated machine, and `Node` is the view of that process
 // which invariants receive.
 
 import type { Milliseconds, NodeId, RandomState } from '../core/index.ts'
+import type { Contests } from './phases/contests.ts'
 import type { RestoreContext } from './phases/restore.ts'
 import type { Fault, FaultType } from './plan/faults.ts'
 import type { AdminOperation, Plan } from './plan/plan.ts'
@@ -72,6 +75,8 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   needsSlowdown?(plan: Pick<Plan, 'settings' | 'errands'>): boolean
   /** @internal Runs and checks a restore. Without it, no plan has one. */
   runRestore?(context: RestoreContext): void
+  /** @internal Short runs of the bare engines, with which the plans of `synod simulate` begin. */
+  readonly contests?: Contests
   /** @internal Whether some plans have strikes (scripted faults). If true, `SubjectRun.strikeTarget` is required. */
   readonly strikes?: boolean
   /** @internal Whether some plans have a partition that lasts for much of the run. Default: false. */

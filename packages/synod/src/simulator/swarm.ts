@@ -17,6 +17,7 @@ import { drawFinalPhase, drawRestore } from './plan/draw-final-phase.ts'
 import { delayUntilAFault, drawOperations } from './plan/draw-operations.ts'
 import { drawStrikes, strikesWithout, type DrawnStrikes } from './plan/draw-strikes.ts'
 import { between, chance, Draws, pick, roundUpToTenth, shuffled, type Duration } from './plan/draws.ts'
+import { contestsOf } from './phases/contests.ts'
 import type { FaultType } from './plan/faults.ts'
 import type { AdminOperation, Plan } from './plan/plan.ts'
 import { frailNodesOf } from './plan/strikes.ts'
@@ -38,6 +39,8 @@ export interface SwarmOptions {
    * Fault types to leave out. It may also list `errands` (admin operations), `bottlenecks` and `strikes`, or be `all`.
    */
   readonly without?: readonly (FaultType | 'errands' | 'bottlenecks' | 'strikes')[] | 'all'
+  /** @internal Whether the plan begins with contests, if the subject has any. Default: false. */
+  readonly withContests?: boolean
   /** @deprecated Members always fail over as in production. This affects only subjects with `withFastFailover`. */
   readonly fastFailover?: boolean
 }
@@ -117,6 +120,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const toleratedTypes = subject.faults ?? faultTypes
   // A bottleneck is a link, disk or state machine that is slow for the whole run.
   const hasBottlenecks = runsMembers && isWanted('bottlenecks')
+  const contests = options.withContests === true ? subject.contests : undefined
   const added = addedNodes.map(({ id }) => id)
   const plan: Plan = {
     protocol: subject.name,
@@ -139,6 +143,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     patience: subject.pace * 40,
     ...finalPhase,
     ...drawRestore(subject, draws, without),
+    ...(contests !== undefined && { contests: contestsOf(seed, contests) }),
   }
 
   return alignFaultsWithOperations(subject, draws, plan, without)

@@ -1,5 +1,6 @@
 import {
   bottleneckText,
+  contestsText,
   counted,
   durationText,
   grouped,
@@ -31,6 +32,7 @@ export function headingText(
     | 'outage'
     | 'slowdown'
     | 'restore'
+    | 'contests'
   >,
 ): string {
   const { nodes, duration, latency, syncTime, settings, seed, bottlenecks = [], outage = [], slowdown } = plan
@@ -40,6 +42,7 @@ export function headingText(
     ...bottleneckLines(bottlenecks),
   ]
   if (settings !== null) lines.push(`settings: ${valueText(settings)}`)
+  if (plan.contests !== undefined) lines.push(`first, ${contestsText(plan.contests)}`)
   for (const fault of outage) lines.push(`in the final outage, ${lastingFaultText(fault)}`)
   if (slowdown !== undefined) lines.push(`at the end, ${slowdownText(slowdown)}`)
   if (plan.restore !== undefined) lines.push(`afterwards, ${restoreText(plan.restore)}`)

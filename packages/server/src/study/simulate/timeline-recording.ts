@@ -31,6 +31,7 @@ export function instrumented<Simulated extends SimulatedNode, Node>(
       // the system under test, to which the simulator sends the requests of the plan.
       const system = subject.play(plan, stage)
       situations.push(...system.situations.map(({ name }) => name))
+      if (plan.contests !== undefined) situations.push(...(subject.contests?.goals ?? []))
       if (onEntry === undefined) return system
 
       // Wrap the three methods through which requests pass. First, a client sends an operation to the node `id`.

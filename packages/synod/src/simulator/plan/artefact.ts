@@ -4,7 +4,9 @@ import type { Plan } from './plan.ts'
 // Writes and reads replay files, which the API calls artefacts. Each is one JSON object with the plan of a failed run.
 
 /** The replay file format's version. Increase it whenever an older reader would misread a file. */
-export const artefactVersion = 5
+export const artefactVersion = 6
+
+const readableVersions: ReadonlySet<unknown> = new Set([2, 3, 4, 5, artefactVersion])
 
 /**
  * The contents of a replay file, which the API calls an artefact: the plan of a failed run, and the result that a
@@ -13,10 +15,10 @@ export const artefactVersion = 5
 export interface Artefact {
   readonly synod: 'artefact'
   /**
-   * Version 2 has no `outage` in its plan, version 3 has no `bottlenecks`, and version 4 has no `strikes` or
-   * `slowdown`.
+   * Version 2 has no `outage` in its plan, version 3 has no `bottlenecks`, version 4 has no `strikes` or
+   * `slowdown`, and version 5 has no `contests` or `restore`.
    */
-  readonly version: 2 | 3 | 4 | typeof artefactVersion
+  readonly version: 2 | 3 | 4 | 5 | typeof artefactVersion
   readonly plan: Plan
   /** The violation that the run ended with. */
   readonly violation: { readonly invariant: string; readonly message: string } | undefined
@@ -76,7 +78,7 @@ export function readArtefact(text: string): Artefact {
   if (found['synod'] !== 'artefact')
     throw new ArtefactUnreadable('not a replay file: it does not begin with {"synod":"artefact", …')
   const { version } = found
-  if (version !== artefactVersion && version !== 2 && version !== 3 && version !== 4) {
+  if (!readableVersions.has(version)) {
     throw new ArtefactUnreadable(
       `the file has format version ${JSON.stringify(version)}, but this release uses version ${artefactVersion}: ` +
         'replay it with the release that wrote it',

@@ -4,7 +4,7 @@
 import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
 import type { Fault, LastingFault, Restore, Slowdown } from './faults.ts'
-import type { AdminOperation, Plan } from './plan.ts'
+import type { ContestRange, AdminOperation, Plan } from './plan.ts'
 
 /** Describes a fault, without its time: `power cut at b, for 300 ms, after 4 disk operations`. */
 export function faultText(fault: Fault, nodes: Plan['nodes']): string {
@@ -85,6 +85,12 @@ export function lastingFaultText({ type, role }: LastingFault): string {
 /** Describes a slowdown: `all syncs take up to 1500 ms, and the leader crashes`. */
 export function slowdownText({ syncTime, crashesLeader }: Slowdown): string {
   return `all syncs take up to ${syncTime} ms${crashesLeader ? ', and the leader crashes' : ''}`
+}
+
+/** Describes a plan's contests: `contests 300 to 399 of the bare engines`. */
+export function contestsText({ first, count }: ContestRange): string {
+  const which = count === 1 ? `contest ${first}` : `contests ${first} to ${first + count - 1}`
+  return `${which} of the bare engines`
 }
 
 /** Describes a restore: `a new cluster removes a voter, and is restored from older copies`. */

@@ -31,6 +31,12 @@ export interface AdminOperation {
   readonly operation: unknown
 }
 
+/** The contests with `count` consecutive seeds. A contest is a short run of bare engines. */
+export interface ContestRange {
+  readonly first: number
+  readonly count: number
+}
+
 /**
  * A whole simulated run as JSON data. It lists all operations and faults, and everything else derives from `seed`, with
  * a separate random stream for each purpose. A run can therefore be replayed, or shrunk by editing its plan. `drawPlan`
@@ -78,6 +84,8 @@ export interface Plan {
   readonly slowdown?: Slowdown | undefined
   /** @internal A recovery from a loss of records on most voters, on a separate cluster after the final checks. */
   readonly restore?: Restore | undefined
+  /** @internal Short runs of the bare engines, before everything else. Default: none. */
+  readonly contests?: ContestRange | undefined
   /**
    * Set by `readArtefact` if the plan comes from a replay file of one of these older formats. The members then have the
    * default settings of the release that wrote the file, so that the run can be reproduced.

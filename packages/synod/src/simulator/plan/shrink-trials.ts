@@ -68,7 +68,8 @@ export class ShrinkTrials<Simulated extends SimulatedNode, Node> {
     // bug, so a change must not turn a survivable plan into one that is not.
     if (!this.isSurvivable(plan) && this.isSurvivable(this.best.plan)) return false
 
-    const seeds = seedsToTry(this.best.outcome.trace.count)
+    // Contests do not depend on the plan's seed.
+    const seeds = this.best.plan.contests === undefined ? seedsToTry(this.best.outcome.trace.count) : 1
     for (let attempt = 0; attempt < seeds; attempt++) {
       if (this.shouldStop()) return false
       const reseeded = attempt === 0 ? plan : { ...plan, seed: plan.seed + attempt * seedStride }

@@ -101,12 +101,35 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   }
 
   shrink(): void {
+    // The contests are independent of the rest of the plan, so only one of the two is to blame.
+    const failsWithoutContests = this.plan.contests === undefined || this.tryChange({ contests: undefined })
+    if (!failsWithoutContests) {
+      this.keepOneContest()
+      return
+    }
+
     this.removeAfterFailure()
     this.removeEvents()
     this.removeJitter()
     // Without jitter, more events may have become removable.
     this.removeEvents()
     this.roundEventTimes()
+  }
+
+  /** Removes everything but the contest that fails, which it finds by bisection. */
+  private keepOneContest(): void {
+    const noEvents = selectEvents(this.plan, () => false)
+    const noPhases = { outage: [], slowdown: undefined, restore: undefined }
+    this.tryChange({ ...noEvents, ...noPhases, bottlenecks: [], duration: 1, patience: 0 })
+
+    for (let range = this.plan.contests; range !== undefined && range.count > 1; range = this.plan.contests) {
+      const { first, count } = range
+      const half = Math.ceil(count / 2)
+      const isHalved =
+        this.tryChange({ contests: { first, count: half } }) ||
+        this.tryChange({ contests: { first: first + half, count: count - half } })
+      if (!isHalved) return
+    }
   }
 
   /** Repeats all kinds of removal until a whole round has removed nothing. */

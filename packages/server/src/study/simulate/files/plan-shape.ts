@@ -9,6 +9,9 @@ import { strikesOn } from './strike-shapes.ts'
 
 export const dayMs = 86_400_000
 
+/** Far more than a plan has, and few enough to end within an hour. */
+const contestsMax = 100_000
+
 const count = integer(0, Number.MAX_SAFE_INTEGER)
 const text = v.string('a string')
 // Node names are used as keys of plain objects, so a name that every object inherits, like `constructor`, is refused.
@@ -82,6 +85,8 @@ export function checkPlan(
     slowdown: v.optional(object({ syncTime: number(1, dayMs), crashesLeader: v.boolean('true or false') })),
     // A recovery from a loss of records on most voters, after the final checks.
     restore: v.optional(object({ loss: oneOf(restoreLosses), change: oneOf(restoreChanges) })),
+    // Short runs of the bare engines, before everything else.
+    contests: v.optional(object({ first: count, count: integer(1, contestsMax) })),
   })
   parse(where, shape, plan)
 }

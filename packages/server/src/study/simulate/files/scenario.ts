@@ -97,7 +97,8 @@ function checkSettings(where: string, settings: unknown, protocol: Protocol, nod
 /** The plan of a seed in this scenario. */
 export function planOf(protocol: Protocol, seed: number, scenario: Scenario): Plan {
   const { faults, settings } = scenario
-  const fixed = fixedOptions(scenario)
+  // Contests draw their own nodes and faults, so they would ignore a scenario.
+  const fixed = { ...fixedOptions(scenario), withContests: Object.keys(scenario).length === 0 }
   let plan = protocol.draw(seed, fixed)
 
   if (faults !== undefined) {
