@@ -18,17 +18,29 @@ export function overlay<Target extends object, Added extends object>(
   return view
 }
 
+/** The bound methods and the getters through which views forward. */
+const forwarders = new WeakSet<object>()
+
 /** Makes `view` forward to each property of `owner` that it does not have yet, including inherited ones. */
 function forward(view: object, owner: object): void {
   for (const level of prototypeChainOf(owner)) {
-    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(level))) {
+    for (const [name, original] of Object.entries(Object.getOwnPropertyDescriptors(level))) {
       if (name === 'constructor' || Object.hasOwn(view, name)) continue
 
-      const property =
-        typeof value === 'function' ? { value: value.bind(owner), writable: true } : liveField(owner, name)
+      const property = forwardingProperty(owner, name, original)
       Object.defineProperty(view, name, { ...property, enumerable: true, configurable: true })
     }
   }
+}
+
+function forwardingProperty(owner: object, name: string, original: PropertyDescriptor): PropertyDescriptor {
+  // If the owner is a view too, its property is reused. Otherwise each access would pass through every layer of views.
+  if (forwarders.has(original.get ?? original.value)) return original
+
+  const { value } = original
+  const property = typeof value === 'function' ? { value: value.bind(owner), writable: true } : liveField(owner, name)
+  forwarders.add(property.get ?? property.value)
+  return property
 }
 
 /** Returns the object and its prototypes, but not `Object.prototype`, which the view inherits from anyway. */

@@ -59,7 +59,8 @@ export class ReadChecks {
   private readonly context: ReadChecksContext
   private readonly indexCheck: Check
   private readonly quorumCheck: Check
-  private readonly open = new Set<OpenRead>()
+  /** The open reads that are not confirmed at their own member yet. Nothing more needs to be known about the others. */
+  private readonly unconfirmed = new Set<OpenRead>()
   /** The highest index that any honest member has ever decided. */
   private highestDecided: Index = 0
 
@@ -71,28 +72,31 @@ export class ReadChecks {
 
   /** Called when a member starts. It forgets the reads of the member's previous process. */
   started(id: NodeId): void {
-    for (const read of this.open) if (read.member === id) this.open.delete(read)
+    for (const read of this.unconfirmed) if (read.member === id) this.unconfirmed.delete(read)
   }
 
   /** Called when a client's read arrives at a member. Pass the result to `served` or `failed`. */
   arrived(id: NodeId): OpenRead {
     const witnesses = new ReadWitnesses(id, this.context.event())
     const read: OpenRead = { member: id, decided: this.highestDecided, witnesses, terms: new Map() }
-    this.open.add(read)
+    this.unconfirmed.add(read)
     this.observe(id)
     return read
   }
 
   failed(read: OpenRead): void {
-    this.open.delete(read)
+    this.unconfirmed.delete(read)
   }
 
   /** Called before `to` handles a frame (a network message) that `from` sent during the event number `sent`. */
   delivered(from: NodeId, to: NodeId, sent: number): void {
-    if (this.open.size === 0) return
+    if (this.unconfirmed.size === 0) return
 
     const now = this.context.event()
-    for (const { witnesses } of this.open) witnesses.delivered(from, to, sent, now)
+    for (const read of this.unconfirmed) {
+      read.witnesses.delivered(from, to, sent, now)
+      if (read.witnesses.knowsConfirmation(read.member)) this.unconfirmed.delete(read)
+    }
 
     // Observe the receiver before it handles the frame. The frame may confirm a read, and also end the receiver's
     // leadership or change its voters.
@@ -120,7 +124,7 @@ export class ReadChecks {
     if (status === undefined) return
     if (!this.context.liars.has(id)) this.highestDecided = Math.max(this.highestDecided, status.decided)
 
-    for (const read of this.open) {
+    for (const read of this.unconfirmed) {
       const { witnesses, terms } = read
       const isWitness = witnesses.hasHeard(id)
       if (!isWitness || witnesses.knowsConfirmation(id)) continue
@@ -134,7 +138,7 @@ export class ReadChecks {
   served(read: OpenRead, { readIndex, applied }: Serving): void {
     const { member, decided, witnesses } = read
     this.observe(member)
-    this.open.delete(read)
+    this.unconfirmed.delete(read)
 
     // Byzantine members are not checked. Neither is a process that a power cut has ended in the middle of this event,
     // because no client gets the rest of its responses.
