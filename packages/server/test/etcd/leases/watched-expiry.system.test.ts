@@ -66,3 +66,25 @@ test('a long lease costs an idle cluster few writes, and expires on time', async
   await node.runUntil(121_000)
   expect(node.leaseCount()).toBe(0)
 })
+
+test.each([1e12, Number.MAX_SAFE_INTEGER])('a false lease time of %d does not shorten later leases', async (time) => {
+  const node = startWatchingNode()
+  node.propose({ type: 'upgrade' })
+  node.replica.leader = node.replica.self
+  await node.runUntil(1000)
+  const { leases } = node.etcd.member.store
+
+  // A faulty backup advances the lease clock in the name of the leader, whose later checkpoints cover a new lease.
+  node.propose({ type: 'leaseCheckpoint', term: leases.term, time, grantedThrough: 0, renewed: [], renewableUntil: 0 })
+  await node.grant({ ttlSeconds: 30 })
+  await node.runUntil(5000)
+  expect(leases.get(1n)?.renewedBy).toBeDefined()
+
+  // A member that restarts knows only from the checkpoints how long the lease has been idle.
+  node.restart()
+  await node.runUntil(25_000)
+  expect(node.leaseCount()).toBe(1)
+
+  await node.runUntil(40_000)
+  expect(node.leaseCount()).toBe(0)
+})

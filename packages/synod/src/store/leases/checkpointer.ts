@@ -9,6 +9,11 @@ import type { LessorMember, LessorPorts } from './lessor-ports.ts'
  * so this is also the most that a leader change adds to a lease.
  */
 export const renewalWindowMs = 60_000
+/**
+ * The lease clock stops here, which leaves room to add a window. Only a faulty PBFT member can bring it this far, or
+ * set it to a higher number.
+ */
+export const leaseTimeMax: number = Number.MAX_SAFE_INTEGER - renewalWindowMs
 /** The longest interval between checkpoints while a lease is running out. */
 const intervalMaxMs = 60_000
 /** The maximum number of renewals in one checkpoint. Each takes eight bytes. */
@@ -61,7 +66,7 @@ export class Checkpointer {
   /** Called with the leases that a checkpoint has listed, once it is applied. */
   private readonly onApplied: (renewed: readonly bigint[]) => void
   private readonly localTimeAtTakeover: Milliseconds
-  private readonly leaseTimeAtTakeover: Milliseconds
+  private leaseTimeAtTakeover: Milliseconds
   /** The reading in the latest checkpoint that was proposed. That checkpoint may not be applied yet. */
   private reading: Reading
   /** The local time at which that reading was taken. */
@@ -103,13 +108,10 @@ export class Checkpointer {
     this.readAt = this.localTimeAtTakeover
   }
 
-  /**
-   * Converts a local time to the lease clock. A faulty PBFT member may have set that clock to the largest number that
-   * can be encoded, so the result is capped, with room to add a window.
-   */
+  /** Converts a local time to the lease clock. */
   private leaseTime(localTime: number): Milliseconds {
     const time = this.leaseTimeAtTakeover + Math.floor(localTime - this.localTimeAtTakeover)
-    return Math.min(time, Number.MAX_SAFE_INTEGER - renewalWindowMs)
+    return Math.min(time, leaseTimeMax)
   }
 
   /**
@@ -233,6 +235,11 @@ export class Checkpointer {
   }
 
   private readClock(): void {
+    // A faulty PBFT member can advance the lease clock during this term. Continue from there, or else every new lease
+    // would get an earlier time, and would seem to have been idle since.
+    const leadMs = Math.min(this.member.store.leases.time, leaseTimeMax) - this.leaseTime(this.ports.now())
+    if (leadMs > 0) this.leaseTimeAtTakeover += leadMs
+
     this.previousGrantedThrough = this.reading.grantedThrough
     // Despite its name, `leases.clock` is not the lease clock. It is the counter that numbers the grants.
     this.reading = { time: this.leaseTime(this.ports.now()), grantedThrough: this.member.store.leases.clock }

@@ -1,5 +1,5 @@
 import { Probe } from '../requests/probe.ts'
-import { renewalWindowMs } from './checkpointer.ts'
+import { leaseTimeMax, renewalWindowMs } from './checkpointer.ts'
 import type { Lease } from './leases.ts'
 import type { LessorMember, LessorPorts } from './lessor-ports.ts'
 import { endsPerTick, Lessor, lostLease } from './lessor.ts'
@@ -118,6 +118,9 @@ export class WatchedLessor extends Lessor {
 
     this.startupProbe = undefined
     const { leases } = this.member.store
+    // No correct leader's checkpoint reaches such a time, so even a new lease would seem idle.
+    if (leases.time > leaseTimeMax) return
+
     for (const lease of leases.values()) {
       const idleTime = leases.idleTime(lease)
       if (idleTime > 0) {
