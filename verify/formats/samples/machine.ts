@@ -282,6 +282,11 @@ export const formats: readonly Format[] = [
     founding: { lineage: '0123456789abcdef0123456789abcdef', time: 1_893_456_000_000, level: 3 },
     level: 3,
   }),
+  formatWithPages('agreed-time-machine-snapshot', 4, {
+    ...head,
+    agreedTime: { time: 7, reports: [{ voter: 'a', time: 9 }], isInherited: true },
+    level: 3,
+  }),
   {
     name: 'tables-snapshot',
     version: 1,

@@ -49,14 +49,20 @@ import { isRecordingStorage } from './runs/write-recorder.ts'
 import { SavedState } from './snapshots/saved-state.ts'
 import { deferringErrors } from './values/deferring-errors.ts'
 import { MachineSink, MachineSnapshot } from './snapshots/snapshot.ts'
-import type { Entry, StateParts } from './apply/state-parts.ts'
+import type { Entry, EntryOrigin, StateParts } from './apply/state-parts.ts'
 import { StorageFailure, type StorageFiles, type StorageProgress } from './contract/storage.ts'
 import { SystemState } from './system/system-state.ts'
 
+/** A log entry that may be applied. */
+export interface AdmittedEntry {
+  readonly operations: readonly Operation[]
+  readonly origin?: EntryOrigin | undefined
+}
+
 /** Checks the entries of a log that members may have forged. */
 export interface EntryFilter {
-  /** Returns the entry's operations, or undefined if it is skipped. The result must be the same on all members. */
-  admit(index: Index, entry: Uint8Array, state: MachineState): readonly Operation[] | undefined
+  /** Returns undefined if the entry is skipped. The result must be the same on all members. */
+  admit(index: Index, entry: Uint8Array, state: MachineState): AdmittedEntry | undefined
 }
 
 export interface MachineParts extends StateParts {
@@ -230,11 +236,13 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     }
 
     const { filter } = this.parts
-    const operations = filter === undefined ? readTrustedEntry(bytes) : filter.admit(index, bytes, this.state)
-    if (operations === undefined) return failAll(contexts, refusedError)
+    const admitted: AdmittedEntry | undefined =
+      filter === undefined ? { operations: readTrustedEntry(bytes) } : filter.admit(index, bytes, this.state)
+    if (admitted === undefined) return failAll(contexts, refusedError)
 
+    const { operations, origin } = admitted
     assert(contexts === undefined || contexts.length === operations.length, 'each operation has its own context')
-    this.stage = { type: 'inEntry', index, bytes, operations, contexts, done: 0, inputs: undefined }
+    this.stage = { type: 'inEntry', index, origin, bytes, operations, contexts, done: 0, inputs: undefined }
     return this.proceed(control)
   }
 
@@ -400,6 +408,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       digests: { next: this.state.commands + 1, reports: [] },
       // Only a machine with a version has a clock.
       ...(this.state.version > 0 && { clock: 0 }),
+      agreedTime: undefined,
       // The new cluster has a log of its own, in which it records where its commands run.
       onLeaderAfter: undefined,
       lockQueue: undefined,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { testSeed } from '../../../../scripts/seed.ts'
-import { planOf, type Plan } from './plan.ts'
+import { isTimePlan, planOf, type Plan } from './plan.ts'
 import { runPlan } from './run.ts'
 
 // Goal: `replicate()` keeps its guarantees through faults and deployments.
@@ -22,6 +22,7 @@ const kinds: readonly Partial<Plan>[] = [
 function freshPlan(kind: Partial<Plan>): Plan {
   for (let seed = testSeed(); ; seed++) {
     const plan = planOf(seed)
+    if (isTimePlan(plan)) continue
     if (Object.entries(kind).every(([field, value]) => plan[field as keyof Plan] === value)) return plan
   }
 }
@@ -44,4 +45,13 @@ test('a seed gives the same run again, although its stack overflows at other poi
 
   expect(first.failure, `npx synod simulate replicate --seed ${plan.seed}`).toBeUndefined()
   expect(second).toEqual(first)
+})
+
+test('members of PBFT that lie about the time violate no guarantee', async () => {
+  const plan = { seed: 1, engine: 'pbft', members: 4, skewMaxMs: 300, isVersioned: true } as const
+
+  const { failure, checks } = await runPlan(plan)
+
+  expect(failure).toBeUndefined()
+  expect(checks.inForce).toContain('the time lags by at most its bound')
 })

@@ -16,6 +16,9 @@ export const guarantees = [
   'a backup restores the state that it was taken from',
   'without faults, slow commands and timers are applied',
   'all members keep running, with the same state',
+  'the time never passes every correct clock',
+  'the time never goes back',
+  'the time lags by at most its bound',
 ] as const
 
 export type Guarantee = (typeof guarantees)[number]
@@ -30,6 +33,7 @@ export const coverageGoals = [
   'commands that a stack overflow rejected',
   'commands that went on after stack overflows',
   'deployments',
+  'false times that were proposed',
   'members that joined',
   'reads',
   'slow commands and timers that were applied',

@@ -1,8 +1,9 @@
 import { engineNames, faultModels, type EngineName } from '../assembly/names/index.ts'
 import { chance, Draws, pick } from '../simulator/index.ts'
 import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
+import { timePlanOf, timePlanText, type TimePlan } from './time/plan.ts'
 
-/** What one seed of the campaign does. The seed also determines the calls and the faults. */
+/** What a seed does that deploys code under load. The seed also determines the calls and the faults. */
 export interface Plan {
   readonly seed: number
   readonly engine: EngineName
@@ -28,8 +29,16 @@ const changeTexts: Readonly<Record<Plan['change'], string>> = {
   conversion: "an immutable state becomes collections with `execution: 'leader'`",
 }
 
+export function planOf(seed: number): Plan | TimePlan {
+  return timePlanOf(seed) ?? deploymentPlanOf(seed)
+}
+
+export function isTimePlan(plan: Plan | TimePlan): plan is TimePlan {
+  return 'skewMaxMs' in plan
+}
+
 /** On a Node.js that cannot run `sqlite()`, the seeds that would use it use collections. */
-export function planOf(seed: number): Plan {
+function deploymentPlanOf(seed: number): Plan {
   const stream = new Draws(seed).for('plan')
   const engine = pick(stream, engines)
   const change = pick(stream, ['code', 'code', 'option', 'adoption', 'conversion'] as const)
@@ -51,7 +60,9 @@ export function planOf(seed: number): Plan {
   }
 }
 
-export function planText(plan: Plan): string {
+export function planText(plan: Plan | TimePlan): string {
+  if (isTimePlan(plan)) return timePlanText(plan)
+
   const parts = [`${plan.storage} on ${plan.members} members of ${plan.engine}`, changeTexts[plan.change]]
   if (plan.keepsLog) parts.push('a long log')
   if (plan.hasJoin) parts.push('a member joins')

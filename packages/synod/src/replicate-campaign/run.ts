@@ -6,8 +6,11 @@ import { Checks } from './checks.ts'
 import { Violation, type CoverageGoal, type Guarantee } from './guarantees.ts'
 import type { Entry } from './ledger-commands.ts'
 import { LedgerHistory } from './ledger-history.ts'
-import type { Plan } from './plan.ts'
+import { isTimePlan, type Plan } from './plan.ts'
 import { playScenario } from './scenario.ts'
+import type { TimePlan } from './time/plan.ts'
+import { TimeScenario } from './time/scenario.ts'
+import { stampMachine, type TimeReplicas } from './time/stamps.ts'
 import { Timeline } from './timeline.ts'
 import type { Replicas } from './trial.ts'
 
@@ -29,10 +32,32 @@ export interface Failure {
   readonly details: string
 }
 
-export const memberNames: readonly string[] = ['a', 'b', 'c', 'd', 'e']
+export const memberNames: readonly string[] = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
 
 /** Runs a plan. It never yields to the event loop, so it calls `beat` now and then, to show that it does not hang. */
-export async function runPlan(plan: Plan, beat?: () => void): Promise<Run> {
+export async function runPlan(plan: Plan | TimePlan, beat?: () => void): Promise<Run> {
+  return isTimePlan(plan) ? runTimePlan(plan, beat) : runDeploymentPlan(plan, beat)
+}
+
+async function runTimePlan(plan: TimePlan, beat: (() => void) | undefined): Promise<Run> {
+  const checks = new Checks()
+  const timeline = new Timeline(() => replicas.now, beat)
+
+  const replicas: TimeReplicas = new SimulatedReplicas(
+    {
+      machine: stampMachine(plan.isVersioned),
+      engine: plan.engine,
+      members: memberNames.slice(0, plan.members),
+      observer: { disturbed: timeline.noteFault, warned: timeline.note },
+    },
+    plan.seed,
+  )
+  const scenario = new TimeScenario({ plan, replicas, checks, noteFault: timeline.noteFault })
+
+  return { ...(await playToEnd(replicas, timeline, async () => scenario.play())), checks }
+}
+
+async function runDeploymentPlan(plan: Plan, beat: (() => void) | undefined): Promise<Run> {
   const checks = new Checks()
   const history = new LedgerHistory(checks)
   const builds = new Builds(plan, checks, (milliseconds) => replicas.block(milliseconds))

@@ -25,6 +25,7 @@ import { LocalMember, type MachineMember } from './base/local-member.ts'
 import type { ReplicaParts } from './replica-parts.ts'
 import { Signals } from './base/signals.ts'
 import { ReplicaState } from './base/states.ts'
+import { TimeRefresher } from './base/time-refresher.ts'
 import { Changes } from './streams/changes.ts'
 import { Events } from './streams/events.ts'
 import { Subscriptions } from './streams/subscriptions.ts'
@@ -65,6 +66,7 @@ export class Replica {
   /** The interface through which the other parts use `member`. */
   readonly local: LocalMember
   readonly clock: ClusterClock
+  readonly timeRefresher: TimeRefresher
   readonly levelRaiser: LevelRaiser
   readonly versionSwitch: VersionSwitch
   readonly comparison: Comparison
@@ -107,8 +109,9 @@ export class Replica {
 
     // The parts for time and upgrades.
     const clock = new ClusterClock({ ...shared, host })
+    this.timeRefresher = new TimeRefresher({ ...shared, host })
     const keyRetention = keyRetentionOf(parts)
-    const { levelRaiser, versionSwitch } = buildUpgradeParts(parts, shared, clock)
+    const { levelRaiser, versionSwitch } = buildUpgradeParts(parts, shared, clock, this.timeRefresher)
     this.clock = clock
     this.levelRaiser = levelRaiser
     this.versionSwitch = versionSwitch
@@ -125,7 +128,7 @@ export class Replica {
 
     // The parts that serve the user, as far as `state` allows: commands, reads and streams.
     const peerFailures = new PeerFailures({ ...shared, connections: parts.connections, isByzantine })
-    const serving = { ...shared, state, transitions, peerFailures }
+    const serving = { ...shared, state, transitions, peerFailures, timeRefresher: this.timeRefresher }
     const handlers = handlersOf(code.machine)
     const onEveryMember = new OnEveryMember({ ...serving, clock })
     const mayRunOnLeader = handlers !== undefined && !isByzantine
@@ -203,6 +206,7 @@ function buildUpgradeParts(
   parts: ReplicaParts,
   shared: SharedParts,
   clock: ClusterClock,
+  timeRefresher: TimeRefresher,
 ): { levelRaiser: LevelRaiser; versionSwitch: VersionSwitch } {
   const { code, host, description, holdUpgrade = false } = parts
   const { isByzantine } = engines[parts.engine].faultModel
@@ -215,7 +219,7 @@ function buildUpgradeParts(
   const isUrgent = (): boolean => parts.isRestored === true && !shared.machine.rules.lineages
   const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, isByzantine, isUrgent })
 
-  const versionSwitch = new VersionSwitch({ ...shared, code, clock, advertisement, levelRaiser })
+  const versionSwitch = new VersionSwitch({ ...shared, code, clock, timeRefresher, advertisement, levelRaiser })
   new OldCodeWatch({ ...shared, code }).start()
   return { levelRaiser, versionSwitch }
 }

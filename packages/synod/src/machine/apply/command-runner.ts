@@ -51,8 +51,10 @@ export interface CommandHost extends TransactionHost {
   lastEffect: number
   /** The number of the latest command. */
   commands: number
-  /** The time of the latest command that was applied. */
+  /** The cluster's time. */
   clock: number
+  /** Whether `clock` follows the voters' reports. The times that proposers give are then ignored. */
+  readonly hasAgreedTime: boolean
   /**
    * A number that identifies the state after the last run. The next run's writes are valid only for the state on which
    * the leader recorded them, so any other change to the state must clear this.
@@ -152,7 +154,8 @@ export class CommandRunner {
   /** Prepares a command or a migration that runs at this version. `time` is its proposer's clock. */
   beginTransaction({ index }: Entry, version: number, time: number | undefined, isStrict = true): Transaction {
     // The time never goes backward, and a command without a time keeps the current one.
-    const now = Math.max(this.state.clock, Math.min(time ?? 0, clockMax))
+    const proposed = this.state.hasAgreedTime ? undefined : time
+    const now = Math.max(this.state.clock, Math.min(proposed ?? 0, clockMax))
     return new Transaction(this.state, index, version, now, isStrict)
   }
 
@@ -185,8 +188,9 @@ export class CommandRunner {
     // seed counts as the empty one. That gives the proposer no new power, since it could choose any seed.
     const seed = inputs?.seed ?? (this.parts.options.isByzantine ? '' : undefined)
 
-    // If the machine has a version, each command has a time of its own. Otherwise all share the time of their entry.
-    const usesCommandTime = version > 0 && seed !== undefined
+    // If the machine has a version, each command has a time of its own. Otherwise all share the time of their entry,
+    // unless its proposer is not trusted with the time.
+    const usesCommandTime = (version > 0 && seed !== undefined) || this.state.hasAgreedTime
     return { command: this.state.commands, time: usesCommandTime ? now : inputs?.time, seed }
   }
 

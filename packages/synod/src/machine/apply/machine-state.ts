@@ -11,6 +11,7 @@
  * @module
  */
 import type { Index } from '../../core/index.ts'
+import { AgreedTime } from './agreed-time.ts'
 import { CommandRunner } from './command-runner.ts'
 import { Deduplicator } from './deduplicator.ts'
 import { addReport, type DigestSchedule } from '../digests/digest-schedule.ts'
@@ -19,7 +20,8 @@ import { foundingFrom, type Founding } from './founding.ts'
 import type { Head } from '../log/head.ts'
 import { newestLevel, rulesAt, unknownLevelMessage, usualCommandRules } from '../log/levels.ts'
 import type { CommandRules, Rules } from '../log/levels.ts'
-import type { ArchiveLineage, CallIdentity, InputsOperation, Operation, WayOfExecution } from '../log/operations.ts'
+import type { ArchiveLineage, CallIdentity, CommandOperation, InputsOperation } from '../log/operations.ts'
+import type { Operation, WayOfExecution } from '../log/operations.ts'
 import type { MachineCode } from './machine-code.ts'
 import type { Outcome, Thrown } from '../values/outcome.ts'
 import { RunApplier } from '../runs/run-applier.ts'
@@ -51,7 +53,7 @@ export class MachineState {
   commands = 0
   /** The cluster's version of the user's machine. Before the first command, this code need not support it. */
   version = 0
-  /** The time of the latest command that was applied. */
+  /** The cluster's time: that of the latest command that was applied, unless `hasAgreedTime`. */
   clock = 0
   /** The cluster level, which selects `rules`. */
   level = 0
@@ -81,6 +83,7 @@ export class MachineState {
   /** The timers, idempotency keys, events and clients. */
   system: SystemState
   readonly writeLock: WriteLock = new WriteLock()
+  readonly agreedTime: AgreedTime = new AgreedTime()
   readonly deduplicator: Deduplicator
   readonly signedBatches: SignedBatches
   /** Makes this member's runs. It is not replicated. */
@@ -123,6 +126,16 @@ export class MachineState {
   /** The rules of the cluster level. */
   get rules(): Rules {
     return this.inForce.cluster
+  }
+
+  /** Whether each log entry reports its proposer's clock to `agreedTime`. */
+  get collectsTimeReports(): boolean {
+    return this.parts.options.isByzantine && this.rules.agreedTime
+  }
+
+  /** Whether `clock` follows those reports. The times in the operations are then ignored. */
+  get hasAgreedTime(): boolean {
+    return this.collectsTimeReports && !this.agreedTime.isInherited
   }
 
   /**
@@ -219,7 +232,7 @@ export class MachineState {
         return undefined
       case 'command':
         // A command may be in the log several times. `once` runs it the first time, and later repeats its outcome.
-        return this.deduplicator.once(entry.index, operation, operation.text, () =>
+        return this.deduplicator.once(entry.index, this.withTrustedKeyTime(operation), operation.text, () =>
           this.commandRunner.applyCommand(entry, operation),
         )
       case 'run':
@@ -283,13 +296,22 @@ export class MachineState {
     }
   }
 
+  /** Idempotency keys expire by the time in a call's key, which is its proposer's clock. */
+  private withTrustedKeyTime(command: CommandOperation): CallIdentity {
+    if (command.key === undefined || !this.hasAgreedTime) return command
+    return { ...command, key: { ...command.key, time: this.clock } }
+  }
+
   private keepRecords(operation: Bookkeeping): void {
     switch (operation.type) {
       case 'open':
         this.sessions.open(operation.member, operation.opening)
         break
       case 'retainKeys':
-        this.system.keys.retain(operation.retention, Math.max(this.clock, operation.time))
+        this.system.keys.retain(
+          operation.retention,
+          this.hasAgreedTime ? this.clock : Math.max(this.clock, operation.time),
+        )
         break
       case 'performed':
         this.effects.delete(operation.effect)
@@ -307,6 +329,9 @@ export class MachineState {
     // Inputs count only if they come first in the entry.
     if (entry.done === 0) entry.inputs = inputs
     if (inputs.lineage !== undefined) this.enterLineage(inputs.lineage, inputs.time)
+
+    if (this.collectsTimeReports && entry.origin !== undefined)
+      this.clock = this.agreedTime.report(entry.origin, inputs.time, this.clock)
   }
 
   private raiseLevel({ index, inputs }: Entry, level: number): void {
@@ -314,8 +339,10 @@ export class MachineState {
 
     this.countAsSuccessfulMigration(index)
 
+    const hadTimeReports = this.collectsTimeReports
     this.lastRun = undefined
     this.setLevel(level)
+    if (this.collectsTimeReports && !hadTimeReports) this.agreedTime.isInherited = !this.isUnused
     if (this.rules.foundings && this.commands === 0 && inputs !== undefined) this.beginHistory(inputs)
     this.parts.observer?.raised?.(level)
   }
@@ -402,6 +429,7 @@ export class MachineState {
       ...(onLeaderAfter !== undefined && { onLeaderAfter }),
       ...(this.writeLock.holder !== undefined && { lockQueue: this.writeLock.queue }),
       ...(this.archiveLineage !== undefined && { archiveLineage: this.archiveLineage }),
+      ...(this.collectsTimeReports && { agreedTime: this.agreedTime.write(clock) }),
       level,
     }
   }
@@ -411,7 +439,8 @@ export class MachineState {
     this.system = system
     system.keys.retention = head.keyRetention
     this.setVersion(head.version ?? 0)
-    this.clock = head.clock ?? 0
+    this.clock = head.agreedTime?.time ?? head.clock ?? 0
+    this.agreedTime.replace(head.agreedTime)
     this.setLevel(head.level)
     this.commands = head.commands
     this.sessions = Sessions.read(head.sessions, head.lastSession)

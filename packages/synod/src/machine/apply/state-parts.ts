@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { Index } from '../../core/index.ts'
+import type { Index, NodeId } from '../../core/index.ts'
 import type { Guard } from '../contract/guard.ts'
 import type { InputsOperation } from '../log/operations.ts'
 import type { MachineCode } from './machine-code.ts'
@@ -46,9 +46,18 @@ export interface StateParts {
   readonly withInputs?: (inputs: CommandInputs, change: () => unknown) => unknown
 }
 
+/** What a Byzantine engine has established about a log entry. */
+export interface EntryOrigin {
+  readonly proposer: NodeId
+  /** The voters at the entry's index. */
+  readonly voters: readonly NodeId[]
+}
+
 /** The log entry to which an operation belongs. */
 export interface Entry {
   readonly index: Index
+  /** Absent unless the engine is Byzantine. */
+  readonly origin?: EntryOrigin | undefined
   /** How many of its operations have been performed. */
   done: number
   /** The time and the random seed that the entry's first operation has given for its commands, if any. */

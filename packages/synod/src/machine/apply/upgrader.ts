@@ -102,7 +102,7 @@ export class Upgrader {
     if (code.isOlderThan(version)) throw code.unsupported(version)
 
     this.state.setVersion(version)
-    this.state.clock = Math.min(time, clockMax)
+    if (!this.state.hasAgreedTime) this.state.clock = Math.min(time, clockMax)
     // Code that has only version 3, for example, cannot create the state of version 2. It waits for the next upgrade.
     if (!this.state.isSupported) return
 

@@ -5,8 +5,8 @@ export interface ApplyContext<Effect = never> {
    * the command.
    *
    * The time never goes backward from one command to the next. A member with a wrong clock does no harm, because it
-   * uses the time of the majority instead. With `pbft`, however, a faulty member can propose a time in the future, and
-   * so advance the time for all later commands.
+   * uses the time of the majority instead. With `pbft`, it is a time that f + 1 voters have reported, so a faulty member
+   * cannot advance it. It may then be a second older than the call, or ten seconds for a client with `signing`.
    */
   readonly now: number
   /** Returns a number in [0, 1). The sequence is derived from the log, so do not use it for secrets. */

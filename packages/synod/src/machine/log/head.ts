@@ -14,12 +14,13 @@
  * | 1 | Level 0, without a version of the machine | |
  * | 2 | Level 0, with a version | `version`, `clock`, `kind` |
  * | 3 | Level 1 | `"finalized":true` |
- * | 4 | Level 2 and above | `level`, and possibly `founding`, `lineage`, `keyRetention`, `lastRun`, `onLeaderAfter`, `lockQueue` and `archiveLineage` |
+ * | 4 | Level 2 and above | `level`, and possibly `founding`, `lineage`, `keyRetention`, `lastRun`, `onLeaderAfter`, `lockQueue`, `archiveLineage` and `agreedTime` |
  *
  * @module
  */
 import { Malformed, type Index } from '../../core/index.ts'
 import type { DigestSchedule } from '../digests/digest-schedule.ts'
+import type { WrittenAgreedTime } from '../apply/agreed-time.ts'
 import type { Founding } from '../apply/founding.ts'
 import type { WrittenSessions } from '../apply/sessions.ts'
 import { StorageFailure } from '../contract/storage.ts'
@@ -67,6 +68,8 @@ export interface Head {
   readonly lockQueue?: readonly LockTicket[] | undefined
   /** Absent until the cluster has an archive. */
   readonly archiveLineage?: ArchiveLineage | undefined
+  /** Present under PBFT from the rule `agreedTime` on, except in a backup. */
+  readonly agreedTime?: WrittenAgreedTime | undefined
   /** Present if the head is followed by Synod's stored timers, idempotency keys, events or clients. */
   readonly hasPages?: true
 }
@@ -143,7 +146,8 @@ function isHead(head: unknown): head is Head {
   if (lineage !== undefined && typeof lineage !== 'string') return false
   if (keyRetention !== undefined && !hasFields(keyRetention, { duration: 'number', since: 'number' })) return false
 
-  const { founding, lockQueue, archiveLineage } = head
+  const { founding, lockQueue, archiveLineage, agreedTime } = head
+  if (agreedTime !== undefined && !isAgreedTime(agreedTime)) return false
   if (archiveLineage !== undefined && !hasFields(archiveLineage, { name: 'string', origin: 'string' })) return false
   if (lockQueue !== undefined && !isList(lockQueue, isTicket)) return false
   if (founding !== undefined && !hasFields(founding, { lineage: 'string', time: 'number', level: 'number' }))
@@ -159,6 +163,11 @@ function isSession(session: unknown): boolean {
     hasFields(session, { number: 'number', member: 'string', opening: 'number', lowest: 'number' }) &&
     isNumbered(session['outcomes'], (outcome) => hasFields(outcome, { type: 'string' }))
   )
+}
+
+function isAgreedTime(value: unknown): boolean {
+  const isTimeReport = (report: unknown): boolean => hasFields(report, { voter: 'string', time: 'number' })
+  return hasFields(value, { time: 'number' }) && isList(value['reports'], isTimeReport)
 }
 
 function isTicket(ticket: unknown): boolean {

@@ -49,6 +49,7 @@ const levels = [
     'slowCommands', // The leader may ask its followers to wait while it runs a command.
     'transactions', // Any member may make the run of an interactive transaction, and a write lock orders the members.
     'archiveLineages', // The log may name the folder in which the cluster's history is archived.
+    'agreedTime', // Under PBFT, a command's time comes from the clocks of f + 1 voters, and not from its proposer.
   ],
 ] as const
 

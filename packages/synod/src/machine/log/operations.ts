@@ -82,7 +82,7 @@ export interface UpgradeOperation {
 /** The source of `Date.now()`, `Math.random()` and their like in an entry's commands. It must come first. */
 export interface InputsOperation {
   readonly type: 'inputs'
-  /** The origin's wall clock, for commands that carry no time. */
+  /** The origin's wall clock, for commands that carry no time. Under PBFT, it is also a report for `AgreedTime`. */
   readonly time: number
   readonly seed: string
   /**

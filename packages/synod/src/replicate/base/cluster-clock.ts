@@ -13,7 +13,7 @@ interface ClockParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'electionTimeout' | 'peersRespondTo' | 'alarm' | 'submit'>
   readonly host: Pick<MemberHost, 'now' | 'wallClock' | 'random'>
   /** `clock` is the cluster's time, as the replicated state has it. */
-  readonly machine: { readonly clock: number }
+  readonly machine: { readonly clock: number; readonly collectsTimeReports: boolean }
   readonly signals: Signals
   readonly log: Logger
 }
@@ -40,6 +40,8 @@ interface CheckResult {
  * To learn that time, it runs a _check_: before its first command, when the last result has expired, and after its own
  * clock jumps. It puts a `clock` note (a message to the other members) into the log, and each voter responds with a
  * note that has its time. If the majority has a different time, this member corrects its own by the difference.
+ *
+ * Under PBFT, the rule `agreedTime` takes the choice away from the proposer. This class then only responds to requests.
  */
 export class ClusterClock {
   /** The time at the last successful call of `read`. */
@@ -65,7 +67,12 @@ export class ClusterClock {
 
   /** Stores the time in `reading`, and returns true. If a check is needed first, begins one and returns false. */
   read(): boolean {
-    const { host, member } = this.parts
+    const { host, member, machine } = this.parts
+    if (machine.collectsTimeReports) {
+      this.reading = machine.clock
+      return true
+    }
+
     const wall = host.wallClock()
     const now = host.now()
     const ownOffset = wall - now

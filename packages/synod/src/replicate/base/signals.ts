@@ -73,6 +73,6 @@ export class Signals {
    * send, or that a vote has been decided.
    */
   readonly votesChanged: Signal = new Signal()
-  /** A check of the voters' clocks has ended. */
+  /** A check of the voters' clocks has ended, or under PBFT, the cluster's time may have become recent. */
   readonly clockChecked: Signal = new Signal()
 }

@@ -1,5 +1,6 @@
 import { Malformed, type Index, type Membership, type NodeId } from '../../core/index.ts'
-import { readUntrustedEntry, type EntryFilter, type MachineState, type Operation } from '../../machine/index.ts'
+import { readUntrustedEntry } from '../../machine/index.ts'
+import type { AdmittedEntry, EntryFilter, MachineState, Operation } from '../../machine/index.ts'
 import { mayPropose, type Decided } from './permissions.ts'
 import { membersWithout } from '../base/release-features.ts'
 
@@ -37,8 +38,8 @@ export class ByzantineFilter implements EntryFilter {
     this.decidedEntries.set(index, { proposer, membership })
   }
 
-  /** Returns the entry's operations, or undefined if every member must skip it. */
-  admit(index: Index, entry: Uint8Array, state: MachineState): readonly Operation[] | undefined {
+  /** Returns undefined if every member must skip the entry. */
+  admit(index: Index, entry: Uint8Array, state: MachineState): AdmittedEntry | undefined {
     const decided = this.takeDecided(index)
     if (decided === undefined) return undefined
 
@@ -47,7 +48,10 @@ export class ByzantineFilter implements EntryFilter {
     if (operations.filter(isClientBatch).length > batchesPerEntryMax) return undefined
 
     const isAllowed = operations.every((operation) => mayPropose(operation, index, decided, state))
-    return isAllowed ? operations : undefined
+    if (!isAllowed) return undefined
+
+    const { proposer, membership } = decided
+    return { operations, origin: membership && { proposer, voters: membership.voters } }
   }
 
   /** Returns what `decided` has recorded for this index, and forgets everything up to it. */

@@ -72,8 +72,8 @@ export function mayPropose(
       // PBFT has no archive.
       return false
     case 'retainKeys':
-      // This sets how long idempotency keys are kept. Forbidding it would not help, because a faulty member can also
-      // make keys expire by proposing a wrong time. The other members set the retention back.
+      // This sets how long idempotency keys are kept. A faulty member can make keys expire with it, until the other
+      // members set the retention back. It could also use any key first, or fill their table.
       return true
     case 'inputs':
     case 'clock':
@@ -81,8 +81,8 @@ export function mayPropose(
     case 'votes':
     case 'content':
     case 'nothing':
-      // Any member may propose these. `inputs` supplies the time and the random seed for the commands of its own entry,
-      // and `nothing` is skipped. The other four are notes, which are messages from the proposer to its peers.
+      // Any member may propose these. `inputs` reports the proposer's own clock, and supplies the random seed for the
+      // commands of its entry. `nothing` is skipped. The other four are notes, which are messages to the peers.
       return true
   }
 }

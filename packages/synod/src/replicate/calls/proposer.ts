@@ -19,6 +19,7 @@ import type { ClusterClock } from '../base/cluster-clock.ts'
 import { asRejected, type LocalMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
+import { commandLagMaxMs, type TimeRefresher } from '../base/time-refresher.ts'
 import type { ExecutionChoice } from '../execution/choice.ts'
 import type { Execution, SentCommand } from '../execution/execution.ts'
 import { CallStats } from '../monitoring/call-stats.ts'
@@ -40,6 +41,7 @@ interface ProposerParts {
   readonly peerFailures: Pick<PeerFailures, 'explain'>
   readonly rejections: Pick<Rejections, 'isFinal'>
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
+  readonly timeRefresher: Pick<TimeRefresher, 'isRecent'>
   readonly isByzantine: boolean
   /** How long a call may take, in milliseconds. */
   readonly timeout: number
@@ -204,6 +206,12 @@ export class Proposer {
     return needsTime ? clock.read() : true
   }
 
+  /** Whether the next command must wait, because under PBFT the cluster's time is too far behind its call. */
+  private awaitsRecentTime(): boolean {
+    const next = this.unsent.first
+    return next !== undefined && !this.parts.timeRefresher.isRecent(next.began, commandLagMaxMs)
+  }
+
   /** A session is opened while the replica is still starting, so that its first command need not wait for that too. */
   private openIfPossible(): void {
     // Until the member has read its directory, a session would look like one of an earlier incarnation, and would
@@ -235,7 +243,7 @@ export class Proposer {
   }
 
   private sendUnsent(session: Session): void {
-    while (this.inFlight.hasCapacity) {
+    while (this.inFlight.hasCapacity && !this.awaitsRecentTime()) {
       const pending = this.unsent.shift()
       if (pending === undefined) return
       if (pending.isSettled) continue
@@ -421,7 +429,7 @@ export class Proposer {
 
     if (this.session === undefined)
       return this.openFailure ?? new Rejected('no quorum of the members responds', { code: 'no-leader' })
-    if (!this.readTimeIfNeeded())
+    if (!this.readTimeIfNeeded() || this.awaitsRecentTime())
       return new Rejected('no quorum of the members has confirmed the time', { code: 'no-leader' })
     return overloaded()
   }
@@ -453,6 +461,8 @@ const ownCallsWithSignal = {}
 class PendingCommand implements Caller {
   /** The encoded command. */
   readonly text: string
+  /** When the call was made. */
+  readonly began: number
   /** The command is not sent, or sent again, after this time. */
   readonly until: number
   /** The idempotency key (`name`), and a hash of the command, which reveals a reuse of the key for another command. */
@@ -467,7 +477,6 @@ class PendingCommand implements Caller {
   numbered: NumberedCommand | undefined
   /** Whether the caller's promise has been resolved or rejected. */
   isSettled = false
-  private readonly began: number
   private readonly now: () => number
   private readonly stats: CallStats
   private readonly resolvePromise: (result: unknown) => void

@@ -2,6 +2,7 @@ import { isError, messageOf, present, Rejected, type Logger } from '../../core/i
 import { handlersOf, type MachineCode, type MachineState, type WayOfExecution } from '../../machine/index.ts'
 import type { Alarm } from '../base/alarm.ts'
 import type { ClusterClock } from '../base/cluster-clock.ts'
+import { commandLagMaxMs, type TimeRefresher } from '../base/time-refresher.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ClusterEvent } from '../streams/event-types.ts'
@@ -40,6 +41,7 @@ interface VersionSwitchParts {
   >
   readonly signals: Signals
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
+  readonly timeRefresher: Pick<TimeRefresher, 'isRecent'>
   readonly advertisement: Pick<Advertisement, 'versions' | 'withdraw'>
   /** Raises the cluster level, which enables newer rules of Synod. A migration may depend on those rules. */
   readonly levelRaiser: Pick<LevelRaiser, 'isImminent'>
@@ -65,6 +67,8 @@ export class VersionSwitch {
   private isProposing = false
   /** The earliest time for the next proposal. */
   private nextAttempt = -Infinity
+  /** When the next proposal began to wait for the time. Undefined if it is not waiting. */
+  private awaitsTimeSince: number | undefined
 
   constructor(parts: VersionSwitchParts) {
     this.parts = parts
@@ -101,7 +105,10 @@ export class VersionSwitch {
       (candidate) =>
         candidate > machine.version && maySwitch(membership, candidate) && maySwitch(committedMembership, candidate),
     )
-    if (version === undefined) return
+    if (version === undefined) {
+      this.awaitsTimeSince = undefined
+      return
+    }
 
     if (member.now() >= this.nextAttempt) void this.propose(version)
     else this.alarm.at(this.nextAttempt)
@@ -120,7 +127,8 @@ export class VersionSwitch {
     const kind = present(code.kinds.get(version), 'each version has a kind')
     const isAllowed = !isError(read) && isStillWanted && this.conditions.allowSwitchTo(version, kind)
 
-    const awaitsClock = isAllowed && !clock.read()
+    const awaitsClock = isAllowed && !this.readTime()
+    if (!awaitsClock) this.awaitsTimeSince = undefined
     if (isAllowed && !awaitsClock) {
       const execution = this.executionAt(version)
       await member.submit({ type: 'upgrade', version, time: clock.reading, kind, execution })
@@ -131,6 +139,15 @@ export class VersionSwitch {
     if (awaitsClock) return
     this.nextAttempt = member.now() + retryMs
     this.alarm.at(this.nextAttempt)
+  }
+
+  /** Updates `clock.reading`. Returns false if the switch must wait for the voters' clocks. */
+  private readTime(): boolean {
+    const { member, machine, clock, timeRefresher } = this.parts
+    this.awaitsTimeSince ??= member.now()
+
+    // Before the first command, no migration runs that could see the time.
+    return clock.read() && (machine.commands === 0 || timeRefresher.isRecent(this.awaitsTimeSince, commandLagMaxMs))
   }
 
   /** Returns the way of execution that a switch to this version must record, or undefined if it need not record any. */

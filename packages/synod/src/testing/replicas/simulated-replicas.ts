@@ -17,7 +17,7 @@ import { MachineCode, type Machine, type StorageMachine } from '../../machine/in
 import { defaultMemberOptions, writeContact, type MemberOptions } from '../../member/index.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
 import { defaultTimeout } from '../../replicate/execution/abandonment.ts'
-import type { MachineMember } from '../../replicate/base/local-member.ts'
+import type { LocalMember, MachineMember } from '../../replicate/base/local-member.ts'
 import type { MemberHost } from '../../replicate/base/member-host.ts'
 import type { MachineApi } from '../../machine/index.ts'
 import { nameIn } from '../../replicate/base/names.ts'
@@ -321,6 +321,16 @@ export class SimulatedReplicas<
   /** @internal The time that a majority of the members' wall clocks has reached, in milliseconds since 1970. */
   get timeOfDay(): number {
     return this.wallClocks.majorityTime()
+  }
+
+  /** @internal What a wall clock without skew shows, in milliseconds since 1970. */
+  get trueTime(): number {
+    return this.wallClocks.trueTime
+  }
+
+  /** @internal Lets the scenario propose any operation in a member's name, as a faulty member can. */
+  localMember(member: NodeId): Pick<LocalMember, 'submit' | 'incarnation'> {
+    return present(this.replicas.get(member), `there is a member ${member}`).local
   }
 
   /** Returns a random integer below `alternatives`, determined by the seed. */

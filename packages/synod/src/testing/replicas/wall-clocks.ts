@@ -20,6 +20,11 @@ export class WallClocks {
     this.skews.set(member, milliseconds)
   }
 
+  /** What a clock without skew shows. */
+  get trueTime(): number {
+    return epoch + Math.floor(this.clock.now)
+  }
+
   timeAt(member: NodeId): number {
     return Math.max(0, epoch + Math.floor(this.clock.now + (this.skews.get(member) ?? 0)))
   }

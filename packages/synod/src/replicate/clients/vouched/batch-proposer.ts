@@ -1,6 +1,7 @@
 import { Queue, isError, type Failure } from '../../../core/index.ts'
 import { batchesPerEntryMax } from '../../byzantine/filter.ts'
 import { retryMs, type Alarm } from '../../base/alarm.ts'
+import { commandLagMaxMs } from '../../base/time-refresher.ts'
 import type { Replica } from '../../replica.ts'
 
 /** A batch that a client has asked this member to propose. */
@@ -8,6 +9,8 @@ export interface Proposable {
   readonly about: 'commands' | 'queries'
   /** The encoded batch, exactly as the client has sent it. */
   readonly text: string
+  /** When the member received the batch, on its monotonic clock. */
+  readonly receivedAt: number
   /** False once the batch's calls have their outcomes, or the client has stopped waiting for them. */
   isWanted(): boolean
   /** Called when the batch has been applied, or with the reason why its proposal has failed. */
@@ -35,6 +38,7 @@ export class BatchProposer {
   constructor(replica: Replica) {
     this.replica = replica
     this.alarm = replica.local.alarm(() => this.proposeWaiting())
+    replica.signals.clockChecked.on(this.alarm.soon)
   }
 
   add(batch: Proposable): void {
@@ -44,7 +48,7 @@ export class BatchProposer {
 
   /** Proposes the waiting batches in order, as far as the limits allow, and drops those that are no longer wanted. */
   private proposeWaiting(): void {
-    const { state, clock } = this.replica
+    const { state } = this.replica
 
     for (let batch = this.waiting.first; batch !== undefined; batch = this.waiting.first) {
       if (batch.isWanted()) {
@@ -52,13 +56,19 @@ export class BatchProposer {
         // finished proposal calls this method again.
         if (this.inFlight >= batchesPerEntryMax || this.lengthInFlight >= lengthInFlightMax) return
 
-        const isReady = state.allows.calls && (batch.about !== 'commands' || clock.read())
+        const isReady = state.allows.calls && (batch.about !== 'commands' || this.readTimeFor(batch))
         if (!isReady) return this.alarm.after(retryMs)
         void this.propose(batch)
       }
       // The batch has been proposed, or is no longer wanted.
       this.waiting.shift()
     }
+  }
+
+  /** Updates `clock.reading`. Returns false if the batch must wait for the voters' clocks. */
+  private readTimeFor({ receivedAt }: Proposable): boolean {
+    const { clock, timeRefresher } = this.replica
+    return clock.read() && timeRefresher.isRecent(receivedAt, commandLagMaxMs)
   }
 
   private async propose(batch: Proposable): Promise<void> {

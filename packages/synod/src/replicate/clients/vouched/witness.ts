@@ -14,6 +14,13 @@ import { OrderedQueries } from './ordered-queries.ts'
 import { RecentOutcomes } from './recent-outcomes.ts'
 import { digestOf, keyTextOf, questionOf, writeAnswer, type Question } from './statements.ts'
 
+/**
+ * A member answers only once the cluster's time is at most this far behind the arrival of the question. A client signs
+ * commands only within five seconds of an answer. So even a faulty proposer, which does not wait for a recent time,
+ * cannot give those commands a much older one.
+ */
+const answerLagMaxMs = 5000
+
 /** A request that waits for the outcomes of its batch. */
 interface Waiter {
   /** The hash of the batch's text, which identifies the batch. */
@@ -83,10 +90,23 @@ export class Witness {
     const fields =
       about === 'events'
         ? await waitForEvents(this.replica, text, signal)
-        : await this.waitForOutcomes(question, proposes, signal)
+        : await this.waitForOutcomesAndTime(question, proposes, signal)
 
     const { cluster } = this.replica.parts.settings
     return writeAnswer(question, { key: this.publicKey, cluster, fields }, this.privateKey)
+  }
+
+  private async waitForOutcomesAndTime(
+    question: Question,
+    proposes: boolean,
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    const [outcomes, isTimeRecent] = await Promise.all([
+      this.waitForOutcomes(question, proposes, signal),
+      this.replica.timeRefresher.untilRecent(answerLagMaxMs, signal),
+    ])
+    if (!isTimeRecent) throw cancelled()
+    return outcomes
   }
 
   private async waitForOutcomes(
@@ -110,6 +130,7 @@ export class Witness {
       this.proposer.add({
         about: commands === undefined ? 'queries' : 'commands',
         text,
+        receivedAt: this.replica.local.now(),
         isWanted: () => this.waiters.get(digest)?.has(waiter) === true,
         done: (failure) => this.onProposalEnded(waiter, failure),
       })
