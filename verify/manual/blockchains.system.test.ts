@@ -22,11 +22,11 @@ function startNode(...args: string[]): Subprocess {
   return node
 }
 
-test('three members make a payment, and a late joiner learns of it', { timeout: 400_000 }, async () => {
+test('four members make a payment, and a late joiner learns of it', { timeout: 400_000 }, async () => {
   // The page has two programs: one sets the chain up, and one runs a node. It uses ports from 7001 on.
   const page = readFileSync('docs/learn/blockchains.md', 'utf8')
   const [setup = '', run = ''] = Array.from(page.matchAll(/^```js\n([^]*?)^```/gm), ([, program]) => program)
-  const firstPort = await freePorts(4)
+  const firstPort = await freePorts(5)
   const withFreePorts = run.replaceAll(/localhost:700(\d)/g, (_, n) => `localhost:${firstPort + Number(n) - 1}`)
   writeFileSync(join(folder, 'setup.mjs'), setup)
   writeFileSync(join(folder, 'run.mjs'), withFreePorts)
@@ -42,11 +42,10 @@ test('three members make a payment, and a late joiner learns of it', { timeout: 
   const paid = /^[1-9]\d* blocks are irreversible, and bob has 4$/m
 
   await new Subprocess(process.execPath, ['setup.mjs'], { cwd: folder }).succeeded()
-  startNode('a')
-  startNode('b')
-  const member = startNode('c')
+  for (const name of ['a', 'b', 'c']) startNode(name)
+  const member = startNode('d')
   await expect.poll(() => member.output, { timeout: 180_000 }).toMatch(paid)
 
-  const joiner = startNode('d', `localhost:${firstPort + 3}`)
+  const joiner = startNode('e', `localhost:${firstPort + 4}`)
   await expect.poll(() => joiner.output, { timeout: 180_000 }).toMatch(paid)
 })

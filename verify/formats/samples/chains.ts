@@ -33,6 +33,12 @@ const staked = proofOfStakeBlocks.sign(
   signer,
 )
 const delegated = delegatedProofOfStakeBlocks.sign(chain, { ...slotted, confirmsFrom: 4, choices: [choice] }, signer)
+const readiness = { producer: 'e', head: id, signature }
+const electing = delegatedProofOfStakeBlocks.sign(
+  chain,
+  { ...slotted, confirmsFrom: 4, choices: [choice], readiness: [readiness] },
+  signer,
+)
 
 function records<Block>(block: Block): Kinds<BlockRecord<Block>> {
   return { block: [{ block }], decided: [{ id }] }
@@ -61,20 +67,28 @@ export const formats: readonly Format[] = [
     },
     { ...messages(staked), vote: [{ vote }] },
   ),
-  // Earlier releases drop the message `rules`.
-  // A journal gets the records `voted` and `rules` only in a new chain, or once its operators have chosen the new rules.
+  // Earlier releases drop the messages `rules`, `ready` and `readyRules`.
+  // A journal gets the records `voted`, `rules` and `readyRules`, and blocks with `readiness`, only in a new chain, or
+  // once its operators have chosen the new rules.
   {
     isExtensible: true,
     ...protocolFormat(
       delegatedProofOfStakeCodec,
       {
         ...records(delegated),
-        produced: [{ block: delegated }],
+        produced: [{ block: delegated }, { block: electing }],
         caught: [{ equivocation }],
         voted: [{ choice }],
         rules: [{ safeElectionsFrom: 500 }],
+        readyRules: [{ safeElectionsFrom: 500, readyProducersFrom: 900 }],
       },
-      { ...messages(delegated), choice: [{ choice }], rules: [{ safeElectionsFrom: 500 }] },
+      {
+        ...messages(delegated),
+        choice: [{ choice }],
+        rules: [{ safeElectionsFrom: 500 }],
+        ready: [{ readiness }],
+        readyRules: [{ readyProducersFrom: 900 }],
+      },
     ),
   },
 ]

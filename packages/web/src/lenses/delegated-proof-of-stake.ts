@@ -102,16 +102,17 @@ function progressText({ height }: ShownBlock, branch: Branch): string {
   return `${confirmers.length} of ${schedule.length}`
 }
 
-/** Whether a member is a producer. `soon` means that it is only in the schedule that has not started yet. */
-function isProducerText(id: NodeId, { schedule, next }: Branch): string {
+/** Whether a member is a producer. `soon` means that it has won the vote, but has not taken over yet. */
+function isProducerText(id: NodeId, { schedule, next, nominated }: Branch): string {
   if (schedule.includes(id)) return 'yes'
-  return next?.schedule.includes(id) === true ? 'soon' : 'no'
+  return (next?.schedule ?? nominated ?? []).includes(id) ? 'soon' : 'no'
 }
 
 /** Labels a message. Those that are not about the election exchange blocks and payments, as in every blockchain. */
 function meaningOf(frame: Uint8Array): Meaning {
   const message = delegatedProofOfStakeCodec.readMessage(openFrame(frame, crc32))
-  if (message.type === 'rules') return { kind: 'asks', text: 'the election rules' }
+  if (message.type === 'rules' || message.type === 'readyRules') return { kind: 'asks', text: 'the election rules' }
+  if (message.type === 'ready') return { kind: 'asks', text: `${message.readiness.producer} is ready to produce` }
   if (message.type !== 'choice') return meaningOfExchange(message)
 
   const { holder, producers } = message.choice

@@ -94,12 +94,17 @@ function Election(props: PictureProps): JSX.Element {
 
 /** The current producers, and those that are due to replace them, if any. */
 function Schedule(props: PictureProps): JSX.Element {
-  const { schedule = [], next } = chainAt<Block, Branch>(props).at(-1) ?? {}
+  const { schedule = [], nominated, next } = chainAt<Block, Branch>(props).at(-1) ?? {}
   return (
     <p class={`producer-schedule ${props.part('schedule')}`}>
       <span>
         <Words of={phrase`Producers now: ${schedule}`} />
       </span>
+      {nominated && (
+        <span>
+          <Words of={phrase`Once they are ready: ${nominated}`} />
+        </span>
+      )}
       {next && (
         <span>
           <Words of={phrase`Once block ${next.height} is irreversible: ${next.schedule}`} />

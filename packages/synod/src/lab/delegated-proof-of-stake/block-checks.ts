@@ -7,6 +7,7 @@ import type {
 import { entryIn, trackNewBlocks, type Node } from './added-blocks.ts'
 import { checkElection, isSameSet } from './election-checks.ts'
 import { blocksOfSchedule, checkFinality } from './finality-checks.ts'
+import { checkReadiness } from './readiness-checks.ts'
 
 // Checks each block in a simulated run of delegated proof of stake. The failure that matters, two conflicting branches
 // that are both irreversible, takes a long series of faults, which random runs rarely reach. So these checks find the
@@ -37,7 +38,8 @@ export function blocksFollowTheRules(options: DelegatedProofOfStakeOptions): Inv
             checkValidity(node.state, entry, parent) ??
             checkVotes(entry, parent, options) ??
             checkFinality(node.state, entry, parent) ??
-            checkElection(entry, options)
+            checkElection(entry, options) ??
+            checkReadiness(node.state, entry, parent)
           if (violation !== undefined) return `${node.id} has a block at height ${entry.height} that ${violation}`
         }
         return undefined
@@ -48,7 +50,7 @@ export function blocksFollowTheRules(options: DelegatedProofOfStakeOptions): Inv
 
 /** Checks the block's slot, its signatures, and its range of confirmations. */
 function checkValidity(state: DelegatedProofOfStakeState, entry: Entry, parent: Entry): string | undefined {
-  const { slot, producer, confirmsFrom, payments, choices, equivocations } = entry.block
+  const { slot, producer, confirmsFrom, payments, choices, equivocations, readiness = [] } = entry.block
 
   if (slot <= parent.block.slot) return 'is not later than its parent'
   // Only a Byzantine producer signs a slot that lies months after the end of a run.
@@ -56,7 +58,8 @@ function checkValidity(state: DelegatedProofOfStakeState, entry: Entry, parent: 
   if (parent.schedule[slot % parent.schedule.length] !== producer) return `${producer} has made out of turn`
 
   // In a simulation, a forged signature is an empty one.
-  const signedItems = [entry.block, ...payments, ...choices, ...equivocations.flatMap(({ blocks }) => blocks)]
+  const evidence = equivocations.flatMap(({ blocks }) => blocks)
+  const signedItems = [entry.block, ...payments, ...choices, ...readiness, ...evidence]
   if (signedItems.some(({ signature }) => signature.length === 0)) return 'has a forged signature'
 
   // A producer must not confirm a height twice. Each of its earlier blocks has confirmed its own height. So if it has a

@@ -34,6 +34,8 @@ export interface DelegatedProofOfStakeSettings extends LiarSettings {
    * so that no election makes the schedule smaller.
    */
   readonly fullSlates?: boolean
+  /** Names that votes may contain, although no node has them. Finality must continue if they win. Default: none. */
+  readonly absentNames?: readonly NodeId[]
 }
 
 /** A run has one of these numbers of nodes. */
@@ -47,7 +49,7 @@ export const delegatedProofOfStakeSubject: Subject<
   name: 'delegated-proof-of-stake',
   make: (env, nodes, options: DelegatedProofOfStakeOptions, settings) => {
     const Producer = liarsOf(settings).includes(env.self) ? LyingProducer : SimulatedProducer
-    return new Producer(env, nodes, options, settingsOf(settings).fullSlates)
+    return new Producer(env, nodes, options, settingsOf(settings))
   },
   codec: delegatedProofOfStakeCodec,
   sizes,
@@ -118,7 +120,9 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   const liarCount = chance(stream, 0.6) ? faultsTolerated(seated) : 0
   const liars = nodes.slice(0, liarCount)
   const fullSlates = liars.length > 0 || chance(stream, 0.7)
-  return { delegatedProofOfStake, stakes, seated, liars, fullSlates }
+
+  const absentNames = pick(stream, [[], [], [], ['absent-1'], ['absent-1', 'absent-2', 'absent-3']])
+  return { delegatedProofOfStake, stakes, seated, liars, fullSlates, absentNames }
 }
 
 /**

@@ -6,13 +6,14 @@ import type { DelegatedProofOfStakeOptions, Entry } from '../../protocols/delega
 //
 // An _entry_ is a block together with what the node has derived. Its `schedule` lists the current producers, `choices`
 // has each stakeholder's latest vote, and `barred` lists the producers that were caught cheating. If the votes elect a
-// different schedule, that schedule waits in `next` until the electing block is irreversible.
+// different schedule, that schedule waits in `nominated` until its producers have shown that they run, and then in
+// `next` until the electing block is irreversible.
 //
 // `checkElection` returns the end of the sentence "The node has a block that …", or undefined if all is well.
 
 /** Each block holds an election, unless the result of an earlier one is still waiting. This checks the winners. */
 export function checkElection(entry: Entry, { genesis, producers }: DelegatedProofOfStakeOptions): string | undefined {
-  const { schedule, next, choices, barred } = entry
+  const { schedule, next, nominated, choices, barred } = entry
   const isEarlierResultWaiting = next !== undefined && next.height < entry.height
   if (isEarlierResultWaiting) return undefined
 
@@ -49,7 +50,7 @@ export function checkElection(entry: Entry, { genesis, producers }: DelegatedPro
 
   // Without any winner, the schedule stays.
   const expected = winners.length > 0 ? winners : schedule
-  const found = next?.schedule ?? schedule
+  const found = next?.schedule ?? nominated ?? schedule
   return isSameSet(found, expected) ? undefined : `elects [${found.join()}] instead of [${expected.join()}]`
 }
 

@@ -9,9 +9,11 @@ import type { NodeId, Signs } from '../../core/index.ts'
 import {
   delegatedProofOfStakeBlocks,
   signChoice,
+  signReadiness,
   type Block,
   type Choice,
   type Entry,
+  type Readiness,
 } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { paymentOf } from '../chains/account-owner.ts'
 import type { SimulatedProducer } from './simulated-producer.ts'
@@ -59,6 +61,10 @@ export function forgedBlocks(liar: SimulatedProducer, head: Entry): readonly Blo
   // Includes an invalid vote.
   for (const choice of forgedVotes(liar, head)) broken.push({ ...ownBlock, choices: [choice] })
 
+  // Claims that the newcomers run.
+  const readiness = forgedReadiness(liar, head)
+  if (readiness.length > 0) broken.push({ ...ownBlock, readiness })
+
   // A block in the name of the slot's rightful producer.
   const impersonation = emptyBlock(liar, head.block.id, slotOwner, currentSlot)
   return [
@@ -84,6 +90,12 @@ export function forgedVotes(liar: SimulatedProducer, { choices }: Entry): readon
     // A vote that the chain already includes, if there is one.
     ...Object.values(choices).slice(0, 1),
   ]
+}
+
+/** Returns a proof in the name of each winner of the vote that has no seat yet. */
+function forgedReadiness({ state }: SimulatedProducer, { nominated = [], schedule, block }: Entry): Readiness[] {
+  const newcomers = nominated.filter((id) => !schedule.includes(id))
+  return newcomers.map((id) => signReadiness(state.ledger.chain, id, block.id, forger))
 }
 
 /** Returns the last node, which is honest because the Byzantine nodes are the first in the list. */

@@ -171,9 +171,13 @@ class Steps {
     const slot = tip.schedule.length + tip.schedule.indexOf(producer)
     const vote = { holder: 'holder', producers: this.elected, sequence: 1, signature: new Uint8Array() }
 
+    // Every block proves that the newcomers run, so the winners are elected as soon as enough of the producers that
+    // keep their seats have made blocks on this branch. The two branches may get there at different heights.
+    const readiness = this.elected.map((id) => ({ producer: id, head: genesis.id, signature: new Uint8Array() }))
+
     // A block's `choices` are the stakeholders' votes in it. `arrival` is the order in which a node has received a
     // block, which the model does not track.
-    const block = { ...genesis, producer, slot, confirmsFrom, choices: elects ? [vote] : [] }
+    const block = { ...genesis, producer, slot, confirmsFrom, choices: elects ? [vote] : [], readiness }
     const after = branchAfter({ ...tip, block: genesis, arrival: 0 }, block, options)
     return present(after, 'an honest producer makes valid blocks')
   }

@@ -21,6 +21,8 @@ const sampleSettings = {
   seated: 1,
   /** Whether every vote names a producer for each seat. */
   fullSlates: true,
+  /** Candidates that never run. */
+  absentNames: ['absent-1'],
   /** The Byzantine nodes. */
   liars: ['a'],
 }

@@ -1,5 +1,10 @@
 import type { Invariant, NodeId } from '../../core/index.ts'
-import type { Block, Choice, DelegatedProofOfStakeState } from '../../protocols/delegated-proof-of-stake/index.ts'
+import type {
+  Block,
+  Choice,
+  DelegatedProofOfStakeState,
+  Entry,
+} from '../../protocols/delegated-proof-of-stake/index.ts'
 import { ancestry, headOf, trackNewBlocks, type Node } from './added-blocks.ts'
 import { compareLexically, headIsTheBest, lockOf } from './head-checks.ts'
 import { producersKeepPromises } from './promise-checks.ts'
@@ -72,13 +77,16 @@ function remembersBlock(durable: DelegatedProofOfStakeState, block: Block): bool
 
 /**
  * Whether all of these nodes take part in the chain, as they must once the faults have ended. Each node's latest vote
- * must have taken effect, and each node that is in the schedule must have produced a block in the last round.
+ * must have taken effect, unless its winners are absent, and each node that is in the schedule must have produced a
+ * block in the last round.
  */
 export function haveAllTakenPart(nodes: readonly Node[]): boolean {
+  const running = nodes.map(({ id }) => id)
+
   return nodes.every(({ id, state }) => {
     const head = headOf(state)
     // `next` is a schedule that has been elected, but has not begun yet.
-    const isElectionPending = head.next !== undefined
+    const isElectionPending = head.next !== undefined || couldElectNominees(head, running)
     const isVoteInChain = head.choices[id]?.sequence === state.choices[id]?.sequence
 
     // The blocks from the head back, one for each producer in the schedule.
@@ -86,4 +94,12 @@ export function haveAllTakenPart(nodes: readonly Node[]): boolean {
     const hasProduced = lastRound.some(({ block }) => block.producer === id)
     return !isElectionPending && isVoteInChain && (hasProduced || !head.schedule.includes(id))
   })
+}
+
+/** Whether the vote has winners that are still waiting, although enough of them are running to take over. */
+function couldElectNominees({ nominated, schedule }: Entry, running: readonly NodeId[]): boolean {
+  if (nominated === undefined) return false
+
+  const absent = nominated.filter((id) => !running.includes(id))
+  return absent.every((id) => schedule.includes(id)) && 3 * absent.length < nominated.length
 }

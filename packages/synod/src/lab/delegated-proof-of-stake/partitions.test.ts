@@ -11,6 +11,8 @@ const four = ['a', 'b', 'c', 'd']
 test('a producer leaves its longer branch for one on which it was elected as the only producer', () => {
   // All four start as producers, but an election has only one winner. Everybody votes for c, which is then cut off.
   const world = new ProducerWorld(four, { rules: { producers: 1 } })
+  // c's block in the second turn shows that it runs.
+  world.pass(2)
   for (const id of four) world.ask(id, (node) => void node.elect(['c']))
   world.deliverAll()
   world.partition(['c'], ['a', 'b', 'd'])

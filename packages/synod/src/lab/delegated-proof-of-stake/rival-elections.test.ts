@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { expectOneChain, four, produce } from '../../../test/fixtures/delegated-proof-of-stake/rival-branches.ts'
 import { present } from '../../core/index.ts'
-import { defaultDelegatedProofOfStakeOptions } from '../../protocols/delegated-proof-of-stake/index.ts'
+import { defaultDelegatedProofOfStakeOptions, type Entry } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { ProducerWorld } from './producer-world.ts'
 
 // An election of new producers during a fork never makes two branches irreversible. A block is _proposed_ once three of
@@ -19,11 +19,14 @@ const elected = ['e', 'f', 'g', 'h']
  * election has taken effect, the old producers _hand over_ to the new ones.
  *
  * The safe election rules apply from the slot `safeElectionsFrom` on. Before that, the rules of earlier releases apply,
- * under which a handover can come before the election is irreversible.
+ * under which a handover can come before the election is irreversible. The candidates need not show that they run, so
+ * that the block with the vote is also the one that elects them.
  */
 function electionWorld({ safeElectionsFrom }: { safeElectionsFrom: number }): ProducerWorld {
   const genesis = { ...defaultDelegatedProofOfStakeOptions.genesis, stakes: { b: 1 }, schedule: four }
-  return new ProducerWorld([...four, ...elected], { rules: { genesis, producers: 4, safeElectionsFrom } })
+  return new ProducerWorld([...four, ...elected], {
+    rules: { genesis, producers: 4, safeElectionsFrom, readyProducersFrom: Infinity },
+  })
 }
 
 // `handoverTurns` lists the turns that complete the handover under those rules.
@@ -111,4 +114,27 @@ test('finality resumes if half of the producers have passed the election on anot
   produce(world, 'ad', 'dada')
 
   expectOneChain(world)
+})
+
+test('nominees are elected on one branch and replaced on another, and only one branch hands over', () => {
+  const genesis = { ...defaultDelegatedProofOfStakeOptions.genesis, stakes: { b: 1 }, schedule: four }
+  const world = new ProducerWorld([...four, ...elected], { rules: { genesis, producers: 4 } })
+  const headOf = (id: string): Entry => present(world.node(id).chain.tree.get(world.node(id).chain.head), 'the head')
+
+  // Block 1 nominates the candidates. b is then cut off, so their proofs never reach it, and it votes for itself.
+  world.ask('b', (node) => void node.elect(elected))
+  world.pass(1)
+  world.partition(['b'], ['a', 'c', 'd', ...elected])
+  world.ask('b', (node) => void node.elect(['b']))
+  world.pass(24)
+
+  // Each branch has held an election, but b cannot make its own irreversible.
+  expect(headOf('a').schedule).toEqual(elected)
+  expect(headOf('b')).toMatchObject({ schedule: four, next: { schedule: ['b'] }, irreversible: 0 })
+
+  // On the surviving branch, b is a newcomer. Its second vote takes effect there once it has shown that it runs.
+  const decidedByA = [...world.node('a').state.decided]
+  expectOneChain(world)
+  expect(world.node('b').state.decided.slice(0, decidedByA.length)).toEqual(decidedByA)
+  expect(headOf('a').schedule).toEqual(['b'])
 })

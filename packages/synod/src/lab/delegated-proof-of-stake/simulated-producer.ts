@@ -6,6 +6,14 @@ import {
 } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { paymentOf, type Give } from '../chains/account-owner.ts'
 
+/** Whom a simulated node votes for. */
+interface Voting {
+  /** Whether each vote names as many producers as are elected, which is `options.producers`. */
+  readonly fullSlates?: boolean
+  /** Candidates that belong to no node, and so never run. */
+  readonly absentNames?: readonly NodeId[]
+}
+
 /**
  * A node of delegated proof of stake for simulations. It is the production class with two more methods, which the
  * simulator calls with random arguments: `give` makes a payment, and `favor` votes for producers.
@@ -15,16 +23,17 @@ export class SimulatedProducer extends DelegatedProofOfStake {
    * How many producers each of this node's votes must name. It is never just one, because that one might be Byzantine.
    */
   private readonly namesPerVoteMin: number
+  private readonly absentNames: readonly NodeId[]
 
-  /** With `fillsAllSeats`, each vote names as many producers as are elected, which is `options.producers`. */
   constructor(
     env: DelegatedProofOfStakeEnvironment,
     nodes: readonly NodeId[],
     options: DelegatedProofOfStakeOptions,
-    fillsAllSeats: boolean = false,
+    { fullSlates = false, absentNames = [] }: Voting = {},
   ) {
     super(env, nodes, options)
-    this.namesPerVoteMin = fillsAllSeats ? options.producers : 2
+    this.namesPerVoteMin = fullSlates ? options.producers : 2
+    this.absentNames = absentNames
   }
 
   /** Pays from the node's own account. Returns whether the payment was accepted. */
@@ -32,14 +41,15 @@ export class SimulatedProducer extends DelegatedProofOfStake {
     return this.pay(paymentOf(this, this.env, order))
   }
 
-  /** Votes for the nodes at these positions in the list of nodes. A position beyond the end wraps around. */
+  /** Votes for these positions in the list of nodes and absent names. A position beyond the end wraps around. */
   favor(positions: readonly number[]): boolean {
     const { nodes, env, options } = this
-    const nameAt = (position: number): NodeId => nodes[position % nodes.length] ?? env.self
+    const candidates = [...nodes, ...this.absentNames]
+    const nameAt = (position: number): NodeId => candidates[position % candidates.length] ?? env.self
 
-    // If those are too few, add the nodes that follow the last position.
+    // If those are too few, add the candidates that follow the last position.
     const chosen = new Set(positions.map(nameAt))
-    const wanted = Math.min(this.namesPerVoteMin, nodes.length)
+    const wanted = Math.min(this.namesPerVoteMin, candidates.length)
     for (let position = positions.at(-1) ?? 0; chosen.size < wanted; position++) chosen.add(nameAt(position))
 
     return this.elect([...chosen].slice(0, options.producers))

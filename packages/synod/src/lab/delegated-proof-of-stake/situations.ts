@@ -1,6 +1,7 @@
 import type { DelegatedProofOfStakeState, Entry } from '../../protocols/delegated-proof-of-stake/index.ts'
 import type { Situation } from '../../simulator/index.ts'
 import { entryIn, trackNewBlocks, type Node } from './added-blocks.ts'
+import { isSameSet } from './election-checks.ts'
 
 // Situations are coverage goals: things that should happen in at least some simulated runs. Those here concern
 // delegated proof of stake, in which stakeholders elect a "schedule" of producers, who take turns, one time slot each.
@@ -40,6 +41,17 @@ function hasLeftGap({ block }: Entry, parent: Entry): boolean {
 export const electionSituations: readonly Situation<Node>[] = [
   // `electedAt` is the height of the block that elected the current producers. Above 0, they are not the initial ones.
   inSomeBlock('another schedule', (entry) => (entry.electedAt ?? 0) > 0),
+  // `nominated` holds the winners of the vote, until they have shown that they run.
+  inSomeBlock(
+    'finality continues while an absent name is nominated',
+    ({ nominated = [], irreversible }, parent) =>
+      irreversible > parent.irreversible && nominated.some((id) => id.startsWith('absent')),
+  ),
+  inSomeBlock(
+    'a later vote replaces the nominees',
+    ({ nominated }, parent) =>
+      nominated !== undefined && parent.nominated !== undefined && !isSameSet(nominated, parent.nominated),
+  ),
   // `next` holds newly elected producers, which wait until the block that elected them, at `next.height`, is final.
   inSomeBlock(
     'a producer comes from another branch during an election',

@@ -24,6 +24,11 @@ export interface Branch extends Agreement {
   readonly term?: number
   /** The next schedule, which begins once the block that elected it is irreversible. */
   readonly next: NextSchedule | undefined
+  /**
+   * The winners of the vote, while they have not shown that they run. A later vote can still replace them, which is no
+   * longer possible once they are in `next`.
+   */
+  readonly nominated?: readonly NodeId[]
   /** Each stakeholder's latest vote for producers. */
   readonly choices: Readonly<Record<NodeId, Choice>>
   /** Producers that signed two blocks for one slot. They can no longer be elected. */
@@ -40,4 +45,4 @@ export interface NextSchedule {
 }
 
 /** The part of a branch that says which producers are in office, and which blocks they have confirmed. */
-export type Office = Omit<Branch, 'choices' | 'barred'>
+export type Office = Omit<Branch, 'nominated' | 'choices' | 'barred'>

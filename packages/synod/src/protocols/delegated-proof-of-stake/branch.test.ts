@@ -19,7 +19,8 @@ import { genesisOf } from './state.ts'
 // 1 is normally proposed at block 3, and irreversible at block 5.
 
 const genesis = { time: 0, balances: {}, stakes: { x: 3, y: 2, z: 2 }, schedule: ['a', 'b', 'c', 'd'] }
-const options = { ...defaultDelegatedProofOfStakeOptions, genesis, producers: 4 }
+// Here the winners of a vote are elected at once. readiness.test.ts covers how they first show that they run.
+const options = { ...defaultDelegatedProofOfStakeOptions, genesis, producers: 4, readyProducersFrom: Infinity }
 const first = genesisOf(options)
 
 /** A block, with the state of the branch that it ends. */

@@ -13,12 +13,14 @@ import { isPossible, type Choice } from './choice.ts'
 import { earlierElection, earlierHandover } from './earlier-rules.ts'
 import { electedSchedule } from './election.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
+import { areNomineesReady } from './readiness.ts'
 
 // Derives the state of a branch block by block: who may produce, which blocks are irreversible, and whom the
 // stakeholders have elected. Time is divided into slots, in which the producers take turns. A `Branch` has these parts:
 //
 // - The "agreement" counts the producers' confirmations, and has the heights that are `proposed` and `irreversible`.
 // - The "office" is the agreement together with the current `schedule` of producers, and the `next` one, if any.
+// - `nominated` has the winners of the vote, until a block shows that they run (`readiness.ts`) and so elects them.
 // - `choices` has each stakeholder's latest vote for producers.
 // - `barred` lists the producers that have signed two blocks for one slot (an "equivocation"). They cannot be elected.
 //
@@ -26,12 +28,13 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 // and irreversible once as many have shown that they know this. An election yields the `next` schedule, which takes
 // over when the block that elected it is irreversible. That is a "handover". With four producers that miss no turn:
 //
-//   block 1   Its votes elect new producers, which wait in `next`.
+//   block 1   It elects new producers, which wait in `next`.
 //   block 3   Three producers have confirmed block 1, so it is proposed.
 //   block 5   Three producers have shown that they know this. Block 1 is irreversible, and the new producers take over.
 //
 // Stored chains may also have slots before `safeElectionsFrom`, which keep the election rules of earlier releases.
 // Their elections and handovers are in `earlier-rules.ts`. All later slots follow the "safe" rules in this file.
+// Before `readyProducersFrom`, the winners of a vote are elected at once, as in release 0.2.0.
 
 export function firstBranch({ genesis: { schedule } }: DelegatedProofOfStakeOptions): Branch {
   return { ...firstAgreement, schedule, next: undefined, choices: {}, barred: [] }
@@ -62,6 +65,7 @@ export function branchAfter(
   block: Block,
   options: DelegatedProofOfStakeOptions,
   safeElectionsFrom: number = options.safeElectionsFrom ?? 0,
+  readyProducersFrom: number = options.readyProducersFrom ?? 0,
 ): Branch | undefined {
   if (block.slot <= parent.block.slot || producerOf(block.slot, parent) !== block.producer) return undefined
 
@@ -78,25 +82,30 @@ export function branchAfter(
   if (office.next !== undefined) return branch
 
   if (block.slot < safeElectionsFrom) return { ...branch, next: earlierElection(parent, branch, options) }
-  return afterElection(parent, branch, options, safeElectionsFrom)
+
+  const winners = winnersOf(parent, branch, options, safeElectionsFrom)
+  if (winners === undefined) return branch
+
+  const waiting = { ...branch, nominated: winners }
+  const mustWait = block.slot >= readyProducersFrom && !areNomineesReady(waiting, block.readiness ?? [])
+  return mustWait ? waiting : { ...branch, next: { height: branch.height, schedule: winners } }
 }
 
-/** Holds an election under the safe rules. Returns `branch`, with a `next` schedule if the votes elect one. */
-function afterElection(
+/** Counts the votes under the safe rules. Returns the schedule that wins, or undefined if the current one does. */
+function winnersOf(
   parent: TreeEntry<Block, Branch>,
   branch: Branch,
   options: DelegatedProofOfStakeOptions,
   safeElectionsFrom: number,
-): Branch {
+): readonly NodeId[] | undefined {
   const { choices, barred } = branch
 
   // Counting visits every stakeholder. Skip it if the votes were counted for the parent without electing anyone, and
   // the new block changes nothing. `choicesAfter` and `barredAfter` return the parent's own objects in that case.
   const wasCounted = parent.next === undefined && parent.block.slot >= safeElectionsFrom
-  if (wasCounted && choices === parent.choices && barred === parent.barred) return branch
+  if (wasCounted && choices === parent.choices && barred === parent.barred) return parent.nominated
 
-  const schedule = electedSchedule(branch, options)
-  return schedule === undefined ? branch : { ...branch, next: { height: branch.height, schedule } }
+  return electedSchedule(branch, options)
 }
 
 /**

@@ -17,22 +17,28 @@ const choice = fc.record({
 })
 const seal = fc.record({ id, signature })
 const equivocation = fc.record({ producer: text, slot: fc.maxSafeNat(), blocks: fc.tuple(seal, seal) })
+const readiness = fc.record({ producer: text, head: id, signature })
 const block = fc
-  .record({
-    parent: id,
-    producer: text,
-    slot: fc.maxSafeNat(),
-    confirmsFrom: fc.maxSafeNat(),
-    payments: fc.constant([]),
-    equivocations: fc.array(equivocation, { maxLength: 2 }),
-    choices: fc.array(choice, { maxLength: 3 }),
-  })
+  .record(
+    {
+      parent: id,
+      producer: text,
+      slot: fc.maxSafeNat(),
+      confirmsFrom: fc.maxSafeNat(),
+      payments: fc.constant([]),
+      equivocations: fc.array(equivocation, { maxLength: 2 }),
+      choices: fc.array(choice, { maxLength: 3 }),
+      readiness: fc.array(readiness, { minLength: 1, maxLength: 2 }),
+    },
+    { requiredKeys: ['parent', 'producer', 'slot', 'confirmsFrom', 'payments', 'equivocations', 'choices'] },
+  )
   .chain((content) =>
     signature.map((bytes) => delegatedProofOfStakeBlocks.sign('00'.repeat(32), content, { sign: () => bytes })),
   )
 const message: fc.Arbitrary<Message> = fc.oneof(
   fc.record({ type: fc.constant('blocks' as const), blocks: fc.array(block, { maxLength: 2 }), wanted: id }),
   fc.record({ type: fc.constant('choice' as const), choice }),
+  fc.record({ type: fc.constant('ready' as const), readiness }),
 )
 const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constantFrom('block' as const, 'produced' as const), block }),
@@ -64,6 +70,6 @@ test('messages and records survive a round trip', () => {
 
 test('an unknown type code is malformed', () => {
   // A record begins with the number of its type. No type of record has one of these.
-  for (const number of [0, 7, 200])
+  for (const number of [0, 100, 200])
     expect(() => delegatedProofOfStakeCodec.readRecord(new Reader(Uint8Array.of(number)))).toThrow(Malformed)
 })

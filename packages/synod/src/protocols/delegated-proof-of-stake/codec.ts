@@ -3,6 +3,7 @@ import type { Codec } from '../../core/index.ts'
 import { delegatedProofOfStakeBlocks as blocks } from './block.ts'
 import { readChoice, writeChoice } from './choice.ts'
 import type { Durable, Message } from './messages.ts'
+import { readReadiness, writeReadiness } from './readiness.ts'
 
 /** Encodes and decodes the messages and journal records of `DelegatedProofOfStake`. */
 export const delegatedProofOfStakeCodec: Codec<Message, Durable> = chainCodec<Message, Durable>(
@@ -22,6 +23,18 @@ export const delegatedProofOfStakeCodec: Codec<Message, Durable> = chainCodec<Me
       number: 7,
       write: ({ safeElectionsFrom }, out) => out.u53(safeElectionsFrom),
       read: (input) => ({ type: 'rules', safeElectionsFrom: input.u53() }),
+    },
+    // A nominated newcomer's proof that it runs.
+    ready: {
+      number: 8,
+      write: ({ readiness }, out) => writeReadiness(readiness, out),
+      read: (input) => ({ type: 'ready', readiness: readReadiness(input) }),
+    },
+    // The time slot from which the sender elects only producers that run.
+    readyRules: {
+      number: 9,
+      write: ({ readyProducersFrom }, out) => out.u53(readyProducersFrom),
+      read: (input) => ({ type: 'readyRules', readyProducersFrom: input.u53() }),
     },
   },
   // The journal records, which are numbered separately. Here `blockForms` has the shared ones.
@@ -49,6 +62,14 @@ export const delegatedProofOfStakeCodec: Codec<Message, Durable> = chainCodec<Me
       number: 6,
       write: ({ safeElectionsFrom }, out) => out.u53(safeElectionsFrom),
       read: (input) => ({ type: 'rules', safeElectionsFrom: input.u53() }),
+    },
+    readyRules: {
+      number: 7,
+      write: ({ safeElectionsFrom, readyProducersFrom }, out) => {
+        out.u53(safeElectionsFrom)
+        out.u53(readyProducersFrom)
+      },
+      read: (input) => ({ type: 'readyRules', safeElectionsFrom: input.u53(), readyProducersFrom: input.u53() }),
     },
   },
 )

@@ -13,16 +13,18 @@ import {
   type Payment,
 } from '../../chain/index.ts'
 import type { Milliseconds, NodeId, Protocol, TimerName } from '../../core/index.ts'
-import { activate, checkActivationSlot, extendBranch } from './activation.ts'
-import { onRules, reportRules } from './rule-reports.ts'
+import { activate, checkActivationSlots, extendBranch } from './activation.ts'
+import { onReadyRules, onRules, reportRules } from './rule-reports.ts'
 import type { Block } from './block.ts'
 import type { Branch } from './branch-state.ts'
 import { isSigned } from './choice.ts'
 import { followAddedBlocks, followBestBranch } from './head.ts'
 import type { Durable, Message } from './messages.ts'
 import { entryOf, type DelegatedProofOfStakeEnvironment, type Entry } from './node.ts'
+import { announceReadiness, onReadiness } from './nominees.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 import { produce } from './producing.ts'
+import { isSignedReadiness } from './readiness.ts'
 import { restore } from './restore.ts'
 import { initialState, type DelegatedProofOfStakeState } from './state.ts'
 import { castVote, onChoice, onChoicesInBlocks, resendChoices } from './voting.ts'
@@ -48,7 +50,7 @@ export class DelegatedProofOfStake
 
   /** `nodes` lists this node's peers, and may include the node itself. */
   constructor(env: DelegatedProofOfStakeEnvironment, nodes: readonly NodeId[], options: DelegatedProofOfStakeOptions) {
-    checkActivationSlot(options)
+    checkActivationSlots(options)
     this.env = env
     this.nodes = nodes
     this.options = options
@@ -62,7 +64,7 @@ export class DelegatedProofOfStake
   }
 
   /** Whether the block's signatures are valid and it can still join the chain. The ledger checks its payments later. */
-  private isValid({ payments, choices, equivocations }: Block, parent: Entry): boolean {
+  private isValid({ payments, choices, equivocations, readiness = [] }: Block, parent: Entry): boolean {
     const { state, options, env } = this
     return (
       // A block that forks off below the last irreversible one can never be part of the chain.
@@ -71,6 +73,7 @@ export class DelegatedProofOfStake
       payments.every((payment) => isSound(payment, env)) &&
       // Signatures cover `ledger.chain`, the ID of the genesis block, so that they are valid only on this chain.
       choices.every((choice) => isSigned(state.ledger.chain, choice, env)) &&
+      readiness.every((proof) => isSignedReadiness(state.ledger.chain, proof, env)) &&
       // An equivocation is evidence that a producer has signed two blocks for one slot.
       equivocations.every((equivocation) => isEquivocation(state.ledger.chain, equivocation, env))
     )
@@ -81,8 +84,8 @@ export class DelegatedProofOfStake
   }
 
   start(): void {
-    // A chain that an earlier release has started switches to the safe election rules at an agreed slot. Determine
-    // that slot (`activation.ts`).
+    // A chain that an earlier release has started switches to the current election rules at agreed slots. Determine
+    // those slots (`activation.ts`).
     activate(this)
 
     // The host has forgotten the decisions from before a restart, so report them again. `followBestBranch` chooses the
@@ -110,8 +113,9 @@ export class DelegatedProofOfStake
    * in the chain. Returns false if the node has no stake, names more than `options.producers`, or already has 100 votes
    * that the chain lacks.
    *
-   * The chain cannot tell whether a name belongs to a running node. If an election gives a third of the seats to absent
-   * or misspelled names, no block becomes irreversible again, and no later election takes effect.
+   * The winners take over only after they have shown that they run. If one of the new names is absent or misspelled,
+   * the current producers stay until that node starts or the votes change. A chain that release 0.2.0 began has this
+   * protection only from the slot `readyProducersFrom`.
    */
   elect(producers: readonly NodeId[]): boolean {
     return castVote(this, producers)
@@ -135,7 +139,11 @@ export class DelegatedProofOfStake
     resendPayments(this)
     resendChoices(this)
 
-    if (!this.abstains) produce(this, slot)
+    // A node that abstains would miss its turns, so it does not claim to be ready for them.
+    if (!this.abstains) {
+      announceReadiness(this)
+      produce(this, slot)
+    }
 
     // A clock that shows a time before the genesis may be corrected at any moment, so no wait is longer than a slot.
     const untilNextSlot = this.startOf(slot + 1) - env.date()
@@ -151,7 +159,9 @@ export class DelegatedProofOfStake
 
   receive(message: Message, from: NodeId): void {
     if (message.type === 'choice') onChoice(this, message.choice, from)
+    else if (message.type === 'ready') onReadiness(this, message.readiness, from)
     else if (message.type === 'rules') onRules(this, message, from)
+    else if (message.type === 'readyRules') onReadyRules(this, message, from)
     else onExchange(this, message, from)
   }
 

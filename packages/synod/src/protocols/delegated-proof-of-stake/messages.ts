@@ -1,16 +1,23 @@
 import type { BlockRecord, Caught, ExchangeMessage } from '../../chain/index.ts'
 import type { Block } from './block.ts'
 import type { Choice } from './choice.ts'
+import type { Readiness } from './readiness.ts'
 
 // In delegated proof of stake, stakeholders elect a few _producers_, which take turns making blocks.
 
 /** A message between `DelegatedProofOfStake` nodes. An `ExchangeMessage` carries blocks or payments. */
-export type Message = ExchangeMessage<Block> | Chosen | Rules
+export type Message = ExchangeMessage<Block> | Chosen | Ready | Rules | ReadyRules
 
 /** Carries a stakeholder's signed vote for producers, its `Choice`. The holder sends it, or another node relays it. */
 export interface Chosen {
   readonly type: 'choice'
   readonly choice: Choice
+}
+
+/** Carries a nominated newcomer's proof that it runs. The newcomer sends it, or another node relays it. */
+export interface Ready {
+  readonly type: 'ready'
+  readonly readiness: Readiness
 }
 
 /**
@@ -28,6 +35,12 @@ export interface Rules {
   readonly safeElectionsFrom: number
 }
 
+/** Like `Rules`, for the slot from which the sender elects only producers that have shown that they run. */
+export interface ReadyRules {
+  readonly type: 'readyRules'
+  readonly readyProducersFrom: number
+}
+
 /** A journal record of `DelegatedProofOfStake`. */
 export type Durable =
   /** A block was added to this node's tree, or was decided. */
@@ -40,3 +53,5 @@ export type Durable =
   | { readonly type: 'voted'; readonly choice: Choice }
   /** The safe election rules apply from this slot. Without such a record, a journal follows the earlier rules. */
   | { readonly type: 'rules'; readonly safeElectionsFrom: number }
+  /** Replaces `rules` if `readyProducersFrom` changes. Without such a record, producers need not show that they run. */
+  | { readonly type: 'readyRules'; readonly safeElectionsFrom: number; readonly readyProducersFrom: number }

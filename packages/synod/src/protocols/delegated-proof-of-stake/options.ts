@@ -20,6 +20,15 @@ export interface DelegatedProofOfStakeOptions extends LedgerRules, ResponseLimit
    * with an empty disk needs `Infinity`. Default: the value in the node's journal, which is 0 for a new chain.
    */
   readonly safeElectionsFrom?: number
+  /**
+   * The slot from which producers are elected only after they have shown that they run. Only a chain that release 0.2.0
+   * or an earlier one began needs this option. Without the rule, an election of absent names can end finality.
+   *
+   * Upgrade all nodes, and then give them the same future slot. Until a slot is chosen, a node that joins the chain
+   * with an empty disk needs `Infinity`. Default: the value in the node's journal. For an empty journal that is 0, or
+   * `Infinity` if `safeElectionsFrom` is above 0.
+   */
+  readonly readyProducersFrom?: number
   /** Maximum number of payments in a block. Default: 1,000. */
   readonly paymentsMax: number
   /** Maximum number of blocks kept while their parents are missing. Default: 100. */

@@ -3,6 +3,7 @@ import { extendBranch } from './activation.ts'
 import { delegatedProofOfStakeBlocks, type Block } from './block.ts'
 import { producerOf } from './branch.ts'
 import { entryOf, type Entry, type Node } from './node.ts'
+import { readinessForNextBlock } from './nominees.ts'
 import type { DelegatedProofOfStakeState } from './state.ts'
 import { choicesForNextBlock } from './voting.ts'
 
@@ -42,6 +43,7 @@ export function produce(node: Node, slot: number): void {
     return
   }
 
+  const readiness = readinessForNextBlock(node, parent, slot)
   const content = {
     parent: chain.head,
     producer: env.self,
@@ -52,6 +54,7 @@ export function produce(node: Node, slot: number): void {
     choices: choicesForNextBlock(node),
     // The evidence against producers that signed two blocks for one slot, unless the branch has already barred them.
     equivocations: Object.values(state.equivocations).filter(({ producer }) => !parent.barred.includes(producer)),
+    ...(readiness.length > 0 && { readiness }),
   }
   const block = delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, ownSigner(env))
 

@@ -1,5 +1,5 @@
 import { present } from '../../core/index.ts'
-import { changeRules, extendBranch } from './activation.ts'
+import { changeRules, extendBranch, slotsInForce } from './activation.ts'
 import type { Block } from './block.ts'
 import type { Durable } from './messages.ts'
 import { entryOf, type Node } from './node.ts'
@@ -16,7 +16,10 @@ export function restore(node: Node, record: Durable): void {
   switch (record.type) {
     // The chain switches from the election rules of earlier releases to the current ("safe") ones at this slot.
     case 'rules':
-      changeRules(node, record.safeElectionsFrom)
+      changeRules(node, { ...slotsInForce(node), safeElectionsFrom: record.safeElectionsFrom })
+      break
+    case 'readyRules':
+      changeRules(node, record)
       break
     case 'block':
       restoreBlock(node, record.block)

@@ -1,45 +1,62 @@
 import { tellOthers } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
-import { noActivation } from './activation.ts'
-import type { Rules } from './messages.ts'
-import type { Node } from './node.ts'
+import { noActivation, slotsInForce, type SlotName } from './activation.ts'
+import type { ReadyRules, Rules } from './messages.ts'
+import { entryOf, type Node } from './node.ts'
 
-// Releases before 0.2.0 had unsafe rules for electing block producers. A chain that began with those rules switches to
-// the safe ones at its _activation slot_. That slot is 0 for a new chain, and `noActivation` if no switch is planned.
+// A chain that an earlier release began switches to newer election rules at its _activation slots_ (`activation.ts`).
+// Each is 0 for a new chain, and `noActivation` if no switch is planned.
 //
-// `options.safeElectionsFrom` is the slot that the operator has asked for, if any, and `state.safeElectionsFrom` is the
-// one in force. The blocks do not show that slot, so the nodes report it to each other.
+// `options` has the slots that the operator has asked for, if any, and `state` has those in force. The blocks do not
+// show these slots, so the nodes report them to each other.
 
-/**
- * Tells the peers our activation slot, unless it is 0. A peer with an empty journal assumes 0, which would be wrong.
- */
+/** Tells the peers our activation slots, unless they are 0, which a peer with an empty journal assumes anyway. */
 export function reportRules(node: Node): void {
-  const { safeElectionsFrom = 0 } = node.state
+  const { safeElectionsFrom, readyProducersFrom } = slotsInForce(node)
   if (safeElectionsFrom > 0) tellOthers(node, { type: 'rules', safeElectionsFrom })
+  if (safeElectionsFrom > 0 || readyProducersFrom > 0) tellOthers(node, { type: 'readyRules', readyProducersFrom })
 }
 
 /**
- * Handles a peer's report of its activation slot. A node that joins an old chain with an empty journal takes it for a
- * new chain, and would stop following it at some election. The reports reveal that mistake, and this then throws.
- *
- * More than a third of the initial producers must have reported it, because Byzantine ones could otherwise stop any
- * node. `state.dissenters` lists those that have.
+ * Handles a peer's report of its `safeElectionsFrom`. A node that joins an old chain with an empty journal takes it for
+ * a new chain, and would stop following it at some election. The reports reveal that mistake, and this then throws.
  */
-export function onRules({ state, options }: Node, { safeElectionsFrom }: Rules, from: NodeId): void {
-  // Only a report that contradicts this node's assumption of a new chain counts, and only from an initial producer.
+export function onRules(node: Node, { safeElectionsFrom }: Rules, from: NodeId): void {
+  if (!wronglyAssumesNewChain(node, 'safeElectionsFrom', safeElectionsFrom)) return
+  countDissenter(node, 'safeElectionsFrom', safeElectionsFrom, from)
+}
+
+/** Like `onRules`, for `readyProducersFrom`. It also reveals that the others have switched without this node. */
+export function onReadyRules(node: Node, { readyProducersFrom }: ReadyRules, from: NodeId): void {
+  // Before the reported slot, the nodes may differ, because they are restarted with the option one by one.
+  const hasBegun = readyProducersFrom <= entryOf(node, node.chain.head).block.slot
+  const hasMissedSwitch = hasBegun && node.state.readyProducersFrom === noActivation
+
+  if (!hasMissedSwitch && !wronglyAssumesNewChain(node, 'readyProducersFrom', readyProducersFrom)) return
+  countDissenter(node, 'readyProducersFrom', readyProducersFrom, from)
+}
+
+function wronglyAssumesNewChain({ state, options }: Node, name: SlotName, reported: number): boolean {
+  const usesDefault = options[name] === undefined && state[name] === 0
+  return usesDefault && reported > 0
+}
+
+/**
+ * Counts a peer whose report shows that this node has the wrong slot. Throws once more than a third of the initial
+ * producers have done so. If fewer were enough, Byzantine ones could stop any node.
+ */
+function countDissenter({ state, options }: Node, name: SlotName, reported: number, from: NodeId): void {
   const { schedule } = options.genesis
-  const usesDefault = options.safeElectionsFrom === undefined && state.safeElectionsFrom === 0
-  const peerAgrees = safeElectionsFrom === 0
-  const isInitialProducer = schedule.includes(from)
-  if (!usesDefault || peerAgrees || !isInitialProducer) return
+  if (!schedule.includes(from)) return
 
-  const reporters = new Set(state.dissenters).add(from)
-  state.dissenters = [...reporters]
-  if (3 * state.dissenters.length <= schedule.length) return
+  const field = name === 'safeElectionsFrom' ? 'dissenters' : 'readyDissenters'
+  const dissenters = [...new Set(state[field]).add(from)]
+  state[field] = dissenters
+  if (3 * dissenters.length <= schedule.length) return
 
-  const value = safeElectionsFrom === noActivation ? 'Infinity' : safeElectionsFrom
+  const value = reported === noActivation ? 'Infinity' : reported
   throw new Error(
-    `${state.dissenters.join(', ')} report that this chain began with the election rules of an earlier release. ` +
-      `Restart this node with the same safeElectionsFrom as the others (${from} has ${value}).`,
+    `${dissenters.join(', ')} report that this chain began with the election rules of an earlier release. ` +
+      `Restart this node with the same ${name} as the others (${from} has ${value}).`,
   )
 }

@@ -5,6 +5,7 @@ import type { Branch } from './branch-state.ts'
 import { firstBranch } from './branch.ts'
 import type { Choice } from './choice.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
+import type { Readiness } from './readiness.ts'
 
 /**
  * The state of a `DelegatedProofOfStake` node.
@@ -25,6 +26,8 @@ export interface DelegatedProofOfStakeState extends SignedChainState<Block, Bran
   irreversible: BlockId
   /** Each stakeholder's latest choice. */
   readonly choices: Record<NodeId, Choice>
+  /** Each nominated newcomer's latest proof that it runs. */
+  readiness?: readonly Readiness[]
   /** Each stakeholder's choices that are not irreversible yet, oldest first. */
   pendingChoices?: Record<NodeId, Choice[]>
   /** The last block that this node produced, and the greatest height of its blocks on any branch. */
@@ -45,6 +48,10 @@ export interface DelegatedProofOfStakeState extends SignedChainState<Block, Bran
    * third of the initial producers, because they cannot then all be Byzantine.
    */
   dissenters?: readonly NodeId[]
+  /** Like `safeElectionsFrom`, for the rule that producers are elected only after they have shown that they run. */
+  readyProducersFrom?: number
+  /** Like `dissenters`, for `readyProducersFrom`. */
+  readyDissenters?: readonly NodeId[]
 }
 
 interface Locked {

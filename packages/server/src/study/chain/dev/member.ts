@@ -20,6 +20,8 @@ export interface Reorganization {
 /** The producers under delegated proof of stake (DPoS), who take turns in making blocks. */
 export interface Schedule {
   readonly current: readonly NodeId[]
+  /** The winners of the vote, who are elected once they have shown that they run. */
+  readonly nominated: readonly NodeId[] | undefined
   /** Producers who have been elected, and who take over once that election is irreversible. */
   readonly next: readonly NodeId[] | undefined
 }
@@ -131,7 +133,7 @@ export class ChainMember {
     if (!(node instanceof DelegatedProofOfStake)) return undefined
 
     const branch = node.chain.tree.get(block ?? node.chain.head)
-    return branch && { current: branch.schedule, next: branch.next?.schedule }
+    return branch && { current: branch.schedule, nominated: branch.nominated, next: branch.next?.schedule }
   }
 
   /** Whether this node makes blocks itself. */

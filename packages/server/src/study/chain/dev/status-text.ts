@@ -27,9 +27,10 @@ export function producerLines(members: readonly ChainMember[]): string[] {
   return groupedLines(members, (member) => scheduleText(present(member.schedule(), 'all nodes run DPoS')))
 }
 
-function scheduleText({ current, next }: Schedule): string {
+function scheduleText({ current, nominated, next }: Schedule): string {
   const elected = next === undefined ? '' : ` (elected next: ${next.join(', ')})`
-  return `producers ${current.join(', ')}${elected}`
+  const waiting = nominated === undefined ? '' : ` (nominated, but not all ready: ${nominated.join(', ')})`
+  return `producers ${current.join(', ')}${elected}${waiting}`
 }
 
 /** Nodes share a line if they have the same description and the same result of `distinguish`, which is not shown. */
