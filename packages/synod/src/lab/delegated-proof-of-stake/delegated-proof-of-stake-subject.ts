@@ -49,7 +49,8 @@ export const delegatedProofOfStakeSubject: Subject<
   name: 'delegated-proof-of-stake',
   make: (env, nodes, options: DelegatedProofOfStakeOptions, settings) => {
     const Producer = liarsOf(settings).includes(env.self) ? LyingProducer : SimulatedProducer
-    return new Producer(env, nodes, options, settingsOf(settings))
+    const { fullSlates, absentNames } = settingsOf(settings)
+    return new Producer(env, nodes, options, fullSlates, absentNames)
   },
   codec: delegatedProofOfStakeCodec,
   sizes,

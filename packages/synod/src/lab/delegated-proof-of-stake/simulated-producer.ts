@@ -6,14 +6,6 @@ import {
 } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { paymentOf, type Give } from '../chains/account-owner.ts'
 
-/** Whom a simulated node votes for. */
-interface Voting {
-  /** Whether each vote names as many producers as are elected, which is `options.producers`. */
-  readonly fullSlates?: boolean
-  /** Candidates that belong to no node, and so never run. */
-  readonly absentNames?: readonly NodeId[]
-}
-
 /**
  * A node of delegated proof of stake for simulations. It is the production class with two more methods, which the
  * simulator calls with random arguments: `give` makes a payment, and `favor` votes for producers.
@@ -25,14 +17,19 @@ export class SimulatedProducer extends DelegatedProofOfStake {
   private readonly namesPerVoteMin: number
   private readonly absentNames: readonly NodeId[]
 
+  /**
+   * With `fillsAllSeats`, each vote names as many producers as are elected, which is `options.producers`. Votes may
+   * also contain the `absentNames`, which belong to no node.
+   */
   constructor(
     env: DelegatedProofOfStakeEnvironment,
     nodes: readonly NodeId[],
     options: DelegatedProofOfStakeOptions,
-    { fullSlates = false, absentNames = [] }: Voting = {},
+    fillsAllSeats: boolean = false,
+    absentNames: readonly NodeId[] = [],
   ) {
     super(env, nodes, options)
-    this.namesPerVoteMin = fullSlates ? options.producers : 2
+    this.namesPerVoteMin = fillsAllSeats ? options.producers : 2
     this.absentNames = absentNames
   }
 
