@@ -53,6 +53,7 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
     'history',
     'journal',
     'member',
+    'participant',
     'assembly',
     'simulator',
     'explorer',

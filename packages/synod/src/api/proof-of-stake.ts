@@ -10,9 +10,12 @@
  * import { ManualWorld } from 'synod/testing'
  *
  * const stakes = { a: 1000, b: 1000, c: 1000, d: 1000 }
- * const genesis = { ...defaultProofOfStakeOptions.genesis, stakes }
+ * // A new chain begins now. With an old `time`, its nodes would wait for a trusted checkpoint.
+ * const genesis = { time: Math.floor(Date.now() / 1000), balances: {}, stakes }
  * const options = { ...defaultProofOfStakeOptions, genesis, slotsPerEpoch: 4 }
- * const world = new ManualWorld(Object.keys(stakes), (env, ids) => new ProofOfStake(env, ids, options))
+ * const world = new ManualWorld(Object.keys(stakes), (env, ids) => new ProofOfStake(env, ids, options), {
+ *   startDate: genesis.time * 1000,
+ * })
  *
  * const epoch = options.slotsPerEpoch * options.blockInterval
  * const finality = () => `in epoch ${world.now / epoch}, epoch ${world.node('a').state.finalized.epoch} is final`

@@ -78,6 +78,8 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
   readonly pool: Pool
   /** @internal */
   readonly responseLimits: Required<ResponseLimits>
+  /** @internal The last block that arrived and was not kept. It only serves to explain a wait, so it is not state. */
+  lastDropped: Block | undefined
 
   constructor(currentState: () => ChainState<Block, Derived>, rules: ChainRules<Block, Derived>) {
     super(currentState)

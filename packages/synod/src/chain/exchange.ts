@@ -74,6 +74,10 @@ export function onBlocks<Block extends ChainBlock, Derived>(
 
   for (const block of message.blocks) node.take(block)
 
+  // The blocks after a dropped one may have been dropped only because of it, so the first one shows the reason.
+  const dropped = message.blocks.find(({ id }) => chain.tree.get(id) === undefined && !chain.tree.isOrphan(id))
+  if (dropped !== undefined) chain.lastDropped = dropped
+
   if (chain.head !== headBefore) {
     const { block } = present(chain.tree.get(chain.head), 'the head is in the tree')
     tellOthers(node, { type: 'blocks', blocks: [block], wanted: block.id }, from)

@@ -1,3 +1,4 @@
+import { assert } from '../core/index.ts'
 import { decideUpTo, reportAdopted, type ChainNode, type ChainNodeState } from './chain-node.ts'
 import type { BlockId, TreeEntry } from './block-tree.ts'
 import type { ChainBlock } from './chain.ts'
@@ -54,6 +55,9 @@ export function followBest<Block extends ChainBlock, Derived>(
 ): void {
   const { chain } = node
   for (let head = choose(); head !== undefined && head !== chain.head; head = choose()) {
+    // If the ledger has rejected a final block, that block has left the tree, and `choose` would return it forever.
+    assert(chain.tree.get(head) !== undefined, 'the final blocks are valid with this `reward` and `maturity`')
+
     const change = chain.moveTo(head)
     // Tell the host of the new blocks above `kept`, the height up to which the main chain is unchanged.
     if (change !== undefined) reportAdopted(node, change.kept)

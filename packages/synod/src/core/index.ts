@@ -142,3 +142,4 @@ export {
 } from './link-delays.ts'
 export { generationOf, isRecoveryTerm, recoveryTermAfter, unanimousResult } from './recovery.ts'
 export { isRestoreName, readConsent, restoreNameRule } from './restore-names.ts'
+export type { OptionValues, SharedRules, Wait } from './shared-rules.ts'

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { standardErrorLogger } from '../replicate/startup/standard-error-logger.ts'
+import { standardErrorLogger } from '../runtime/index.ts'
 import { readConfig, type Config } from './config.ts'
 
 const data = 'data'

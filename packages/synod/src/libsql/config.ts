@@ -7,7 +7,7 @@ import { checkOptions as checkReplicateOptions } from '../replicate/startup/chec
 import { checkDataPath } from '../replicate/startup/data-path.ts'
 import { readJoin } from '../replicate/startup/join-option.ts'
 import { loneMember } from '../replicate/startup/lone-member.ts'
-import { standardErrorLogger } from '../replicate/startup/standard-error-logger.ts'
+import { standardErrorLogger } from '../runtime/index.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
 import type { Client as SqlClient, IntMode } from './client/client-interface.ts'

@@ -208,6 +208,10 @@ export class DirectoryAdmission implements Admission {
 
     this.refusedBy.add(by)
     if (this.refusedBy.size < Object.keys(contacts).length) return undefined
+
+    // This refusal is about the protocol or its rules, and says itself what to change.
+    if (code === 'engine-mismatch')
+      return { code: 'incompatible', message: `every member refuses the joiner ${identity.self}: ${message}` }
     return {
       code: 'incompatible',
       message:

@@ -4,8 +4,8 @@ import { isContact, readContact } from '../member/membership/contact.ts'
 /** The dependencies of `Joiners`. */
 export interface JoinersParts {
   readonly ports: Pick<Ports, 'links' | 'log'>
-  /** The contacts of the members. A contact is the text in which a node publishes its name and address. */
-  readonly contacts: Readonly<Record<NodeId, string>>
+  /** Returns the members' contacts. A contact is the text in which a node publishes its name and address. */
+  readonly contacts: () => Readonly<Record<NodeId, string>>
   /** The protocol's list of nodes. A joiner is in it while it is connected. */
   readonly nodes: NodeId[]
   /** Maximum number of connected joiners. */
@@ -99,7 +99,7 @@ export class Joiners {
 
   /** Tells the transport to keep connections to the members and to the current joiners. */
   private reconfigure(): void {
-    const contacts = { ...this.parts.contacts }
+    const contacts = { ...this.parts.contacts() }
     for (const [id, { contact }] of this.connected) contacts[id] = contact
     this.parts.ports.links.reconfigure(contacts)
   }

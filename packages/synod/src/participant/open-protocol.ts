@@ -1,3 +1,5 @@
+import type { SharedRules, Wait } from '../core/index.ts'
+
 /** The optional properties by which a protocol lets nodes join that are not among its founding members. */
 export interface OpenProtocol {
   /**
@@ -12,4 +14,10 @@ export interface OpenProtocol {
    * signed.
    */
   abstain?(): void
+}
+
+/** The optional methods by which a blockchain describes its rules and its waits. */
+export interface ChainProtocol<Durable> {
+  sharedRules?(): SharedRules<Durable>
+  currentWaits?(): readonly Wait[]
 }

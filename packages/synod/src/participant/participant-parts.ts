@@ -69,6 +69,13 @@ export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>,
    * replay files depend on such messages being lost. Default: false.
    */
   readonly waitsForLinks?: boolean
+  /**
+   * @internal Whether a blockchain's rules are stored in the directory. The simulator's plans leave this off, because
+   * their stored replay files depend on the sequence of disk operations. Default: false.
+   */
+  readonly storesRules?: boolean
+  /** @internal Receives a sentence for the operator whenever a blockchain's node is refused, or has waited for too long. */
+  readonly onWait?: (message: string) => void
   /** For the simulator: returns false after a power loss, so that syncs no longer complete. Default: always true. */
   readonly alive?: () => boolean
   /** For the simulator: called in each iteration of a loop that could be endless. It throws to report a livelock. */

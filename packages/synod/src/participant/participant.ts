@@ -10,16 +10,22 @@ import type {
   Protocol,
   Refusal,
   Reorganizes,
+  SharedRules,
   TimerName,
+  Wait,
 } from '../core/index.ts'
 import { Journal } from '../journal/index.ts'
 import { EarlyArrivals, type Arrival } from './early-arrivals.ts'
 import { earlySendsTimer, MessageLinks } from './message-links.ts'
-import { diskHalt, runOpening } from '../member/disk/directory.ts'
+import { Directory, diskHalt, runOpening } from '../member/disk/directory.ts'
 import { Effects } from '../member/base/effects.ts'
+import type { Task } from '../member/base/task.ts'
 import { Timers } from '../member/base/timers.ts'
+import type { ChainProtocol } from './open-protocol.ts'
 import { readJournal, withOptionalRecords } from './participant-journal.ts'
 import type { ParticipantParts, Responds } from './participant-parts.ts'
+import { refusalForRules, restoreUnderRules, withRules } from './rules.ts'
+import { WaitReports } from './wait-reports.ts'
 
 // The participant has two timers of its own. `fullDiskTimer` retries a full disk, and `earlySendsTimer` retries the
 // messages that were sent before their link had opened. The names of the protocol's timers get a prefix, so that they
@@ -49,6 +55,12 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   /** The participant reads its disk while `opening`, and waits to be admitted while `joining`. */
   phase: 'opening' | 'joining' | 'running' | 'halted' = 'opening'
   readonly protocol: P
+  /** @internal The contacts for the transport. This participant's own one includes its rules, if it has any. */
+  readonly contacts: Readonly<Record<NodeId, string>>
+  /** The same object as `protocol`. It has these methods only if it is a blockchain. */
+  private readonly chain: ChainProtocol<Durable>
+  private readonly rules: SharedRules<Durable> | undefined
+  private readonly waitReports: WaitReports | undefined
   /**
    * Among these, `admission` decides when this participant may start and which peers may connect, and `observer` is
    * told what happens.
@@ -114,6 +126,12 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     // `effects` is most of the protocol's environment already, and gets the three methods that it lacks.
     const environment = Object.assign(this.effects, { now: () => ports.clock.now(), adopt, respond })
     this.protocol = parts.make(environment)
+
+    const { contacts, onWait } = parts
+    this.chain = this.protocol as ChainProtocol<Durable>
+    this.rules = this.chain.sharedRules?.()
+    this.contacts = this.rules ? { ...contacts, [id]: withRules(contacts[id] ?? '', this.rules.values) } : contacts
+    if (onWait !== undefined && this.chain.currentWaits !== undefined) this.waitReports = new WaitReports(onWait)
   }
 
   // Opening
@@ -121,13 +139,13 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   /**
    * Starts the participant, in three steps that each wait for the one before:
    *
-   * 1. Read the journal. If the disk is unusable, the participant halts, and `done` receives undefined.
+   * 1. Read the journal. If it is unusable or has other rules, the participant halts, and `done` receives undefined.
    * 2. Sync the journal, call `done`, and connect to the peers.
    * 3. Start the protocol, once the peers have admitted this participant.
    */
   open(done: (opened: this | undefined) => void): void {
-    const { ports, admission, contacts } = this.parts
-    runOpening(readJournal(ports.disk, this.journal, admission), (recordsOrHalt) => {
+    const { ports, admission } = this.parts
+    runOpening(this.restoreProtocol(), (recordsOrHalt) => {
       if ('code' in recordsOrHalt) {
         this.halt(recordsOrHalt)
         done(undefined)
@@ -135,7 +153,6 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
       }
 
       const records = recordsOrHalt
-      for (const record of records) this.protocol.restore(record)
 
       // After a crash, some of the records that were just read may exist only in the page cache, and peers must not
       // learn of them yet. `journal.begin` writes this run's checkpoint. Once that is synced, so are all earlier
@@ -144,12 +161,28 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
         this.phase = 'joining'
         this.diskId = admission.diskId
         done(this)
-        ports.links.reconfigure(contacts)
+        ports.links.reconfigure(this.contacts)
         admission.onceAdmitted(() => this.start(records))
       }
       // The journal's epoch is the number of this run.
       this.journal.begin(this.journal.epoch)
     })
+  }
+
+  /** Reads the journal into the protocol. Returns its records, or the reason to halt. */
+  private *restoreProtocol(): Task<Durable[] | Halt> {
+    const { ports, admission, storesRules = false } = this.parts
+    const records = yield* readJournal(ports.disk, this.journal, admission)
+    if ('code' in records) return records
+
+    if (this.rules !== undefined && storesRules) {
+      const directory = new Directory(ports.disk, ports.checksum)
+      const halt = yield* restoreUnderRules(directory, this.rules, this.protocol, records)
+      return halt ?? records
+    }
+
+    for (const record of records) this.protocol.restore(record)
+    return records
   }
 
   private start(records: readonly Durable[]): void {
@@ -166,8 +199,17 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   // Inputs
 
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    if (this.phase === 'joining' || this.phase === 'running') this.parts.admission.greeted(hello, answer)
-    else answer({ code: 'busy', message: `${this.parts.id} is not ready` })
+    if (this.phase !== 'joining' && this.phase !== 'running') {
+      answer({ code: 'busy', message: `${this.parts.id} is not ready` })
+      return
+    }
+
+    // The rules are compared first, because the admission remembers the disk of a peer that it accepts. It also has the
+    // better message for a peer that runs another protocol.
+    const isSameProtocol = hello.protocol === this.codec.protocol
+    const refusal = this.rules && isSameProtocol ? refusalForRules(hello, this.rules.values) : undefined
+    if (refusal === undefined) this.parts.admission.greeted(hello, answer)
+    else answer(refusal)
   }
 
   /**
@@ -181,6 +223,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     this.ports.log.info('a peer refused the handshake', { by, refusal })
     const reason = this.parts.admission.refused(by, refusal)
     if (reason !== undefined) this.halt(reason)
+    else if (Object.hasOwn(this.contacts, by)) this.waitReports?.refused(by, refusal)
   }
 
   /**
@@ -190,6 +233,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   connected(to: NodeId): void {
     if (this.phase === 'halted') return
     this.links.retryEarlySends()
+    if (Object.hasOwn(this.contacts, to)) this.waitReports?.accepted(to)
     this.parts.admission.welcomed(to)
   }
 
@@ -294,6 +338,19 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
     // Request a `flush`, which writes the records of all calls in this turn of the event loop together.
     ports.endOfTurn()
+  }
+
+  /** @internal Tells `onWait` of the waits that have become too long. Call it about once a second. */
+  reportWaits(): void {
+    const { waitReports, phase } = this
+    if (waitReports === undefined) return
+
+    const waits: Wait[] = []
+    const otherMembers = Object.keys(this.contacts).filter((id) => id !== this.parts.id)
+    if (phase === 'joining') waits.push(waitReports.admissionWait(otherMembers))
+    if (phase === 'running') waits.push(...(this.chain.currentWaits?.() ?? []))
+    if (this.isDiskFull) waits.push({ key: 'disk', reportAfter: 0, message: 'waits for free space on its disk' })
+    waitReports.update(waits, this.ports.clock.now())
   }
 
   /** Runs an action once everything persisted so far is durable. */

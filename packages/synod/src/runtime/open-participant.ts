@@ -35,13 +35,14 @@ export interface OpeningParticipant<
 
 /**
  * Builds the participant around the user's protocol, and starts to read its directory. `ports` are its clock, disk and
- * network. `search` does the mining, if the protocol uses proof of work.
+ * network. `search` does the mining, if the protocol uses proof of work. `onWait` is told why a blockchain waits.
  */
 export function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenProtocol, Message, Durable>(
   options: RunParticipantOptions<P, Message, Durable>,
   group: Group,
   ports: Ports,
   search: HashSearch,
+  onWait: (message: string) => void,
 ): OpeningParticipant<P, Message, Durable> {
   const { node: id, codec, observer = {}, segmentBytes = defaultSegmentBytes } = options
   // `role` is 'member', or for a joiner 'signer' if it may sign blocks and votes, and 'observer' if not. `contacts` has
@@ -54,12 +55,14 @@ export function openParticipant<P extends Protocol<unknown, Message, Durable> & 
   const nodes = [...group.members]
 
   const urlProblem = (url: string): string | undefined => joinerUrlProblem(url, options)
-  // `Joiners` calls `left` when a joiner has gone. This function and the next use `host`, which is created below,
-  // before either is called.
+  // `Joiners` calls `left` when a joiner has gone. The functions here use `host`, which is created below, before
+  // any of them is called.
   const left = (joiner: NodeId): void => host.forget(joiner)
   const admitsJoiners = (): boolean => host.protocol.admitsJoiners === true
   const joiners =
-    joinersMax === 0 ? undefined : new Joiners({ ports, contacts, nodes, max: joinersMax, urlProblem, left })
+    joinersMax === 0
+      ? undefined
+      : new Joiners({ ports, contacts: () => host.contacts, nodes, max: joinersMax, urlProblem, left })
 
   // The admission decides when this participant may start, and which peers may connect to it. The random disk ID is
   // used only if the directory is new.
@@ -91,6 +94,8 @@ export function openParticipant<P extends Protocol<unknown, Message, Durable> & 
     segmentBytes,
     // A message waits for the first connection to its receiver, instead of being lost.
     waitsForLinks: true,
+    storesRules: true,
+    onWait,
   })
 
   if (role !== 'member' && !admitsJoiners())

@@ -32,6 +32,7 @@ export interface RunParticipantOptions<
   readonly data: string
   /**
    * The name of the group. Participants of different groups refuse each other, so include any setting that must match.
+   * A blockchain compares its own options.
    */
   readonly group: string
   /**
@@ -67,6 +68,9 @@ export interface RunParticipantOptions<
   readonly hashRate?: number
   /** The size of a journal segment file in bytes. Each record must fit in one segment. Default: 16 MiB. */
   readonly segmentBytes?: number
-  /** Receives log messages. By default nothing is logged. */
+  /**
+   * Receives log messages. By default, only two things are written to standard error: why a blockchain's node waits,
+   * and why a participant without `onHalt` has halted.
+   */
   readonly log?: Logger
 }

@@ -1,4 +1,4 @@
-import { present, type NodeId, type Protocol, type TimerName } from '../core/index.ts'
+import { present, type Halt, type Logger, type NodeId, type Protocol, type TimerName } from '../core/index.ts'
 import { joinerTickInterval, type Joiners } from '../participant/index.ts'
 import { startInterval, startTimeout, withResolvers } from '../platform/index.ts'
 import { HashSearch } from './hash-search.ts'
@@ -8,6 +8,7 @@ import { OwnCredentials } from './tls/own-credentials.ts'
 import { peerTls } from './tls/peer-tls.ts'
 import { startMember, type RunningMember } from './start-member.ts'
 import { guardedLogger, silent } from './guarded-logger.ts'
+import { standardErrorLogger } from './standard-error-logger.ts'
 import { openParticipant, type OpeningParticipant } from './open-participant.ts'
 import type { RunParticipantOptions } from './participant-options.ts'
 
@@ -56,8 +57,9 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
 ): Promise<RunningParticipant<P>> {
   // `group` has the validated membership: the members' IDs, and the address on which this participant listens.
   const group = groupOf(options)
-  const { node, data, log = silent, onHalt = nothing, hashRate } = options
+  const { node, data, log = silent, hashRate } = options
   const guardedLog = guardedLogger(log)
+  const { onWait, onHalt } = operatorReports(options)
 
   // Both of these are undefined without TLS.
   const certificates = certificatesIn(options)
@@ -89,7 +91,7 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
         onHalt(reason)
       },
       open: (ports) => {
-        opened = openParticipant(options, group, ports, search)
+        opened = openParticipant(options, group, ports, search, onWait)
         return opened
       },
     })
@@ -101,9 +103,9 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
     onProofFound = (timer) => running.enter(() => participant.timeout(timer))
     search.begin()
 
-    // Start the periodic checks, for renewed certificate files and for silent joiners.
+    // Start the periodic checks, for renewed certificate files, silent joiners and long waits.
     credentials?.watch()
-    const ticker = joiners && watchJoiners(joiners, running)
+    const ticker = startTicker(participant, joiners, running)
 
     return {
       call: <Result>(input: (protocol: P) => Result) => {
@@ -135,10 +137,47 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
   }
 }
 
-/** Periodically tells `joiners` how many bytes each joiner has sent, so that it can remove those that are silent. */
-function watchJoiners(joiners: Joiners, running: RunningMember): NodeJS.Timeout {
+/**
+ * A participant that waits or has halted needs its operator. So if the program has no other way to hear of that, it is
+ * written to standard error.
+ */
+function operatorReports({
+  node,
+  log,
+  onHalt,
+}: {
+  readonly node: string
+  readonly log?: Logger
+  readonly onHalt?: (reason: Halt) => void
+}): {
+  onWait: (message: string) => void
+  onHalt: (reason: Halt) => void
+} {
+  const operatorLog = guardedLogger(log ?? standardErrorLogger)
+  const logHalt = ({ message }: Halt): void => operatorLog.error(`node ${node} has halted: ${message}`)
+
+  return {
+    onWait: (message) => operatorLog.warn(`node ${node} ${message}`),
+    // `startMember` writes each halt to `log` itself.
+    onHalt: onHalt ?? (log === undefined ? logHalt : nothing),
+  }
+}
+
+/**
+ * Periodically has the participant report its long waits, and tells `joiners` how many bytes each joiner has sent, so
+ * that it can remove those that are silent.
+ */
+function startTicker(
+  participant: { reportWaits(): void },
+  joiners: Joiners | undefined,
+  running: RunningMember,
+): NodeJS.Timeout {
   const receivedBytesFrom = (id: NodeId): number => running.peers.get(id)?.receivedBytes ?? 0
-  const ticker = startInterval(() => running.enter(() => joiners.tick(receivedBytesFrom)), joinerTickInterval)
+  const tick = (): void => {
+    joiners?.tick(receivedBytesFrom)
+    participant.reportWaits()
+  }
+  const ticker = startInterval(() => running.enter(tick), joinerTickInterval)
 
   // A participant that has halted must not keep its process alive.
   return ticker.unref()

@@ -31,7 +31,14 @@ class Members {
 
   private participant(id: NodeId, ports: Ports, diskId: string): Participant<Paxos, Message, Durable> {
     const ignore = (): undefined => undefined
-    const joiners = new Joiners({ ports, contacts, nodes: this.nodes, max: 1, urlProblem: ignore, left: ignore })
+    const joiners = new Joiners({
+      ports,
+      contacts: () => contacts,
+      nodes: this.nodes,
+      max: 1,
+      urlProblem: ignore,
+      left: ignore,
+    })
     if (id === 'a') this.joiners = joiners
 
     // The admission decides which handshakes to accept.

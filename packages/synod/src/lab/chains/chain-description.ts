@@ -53,6 +53,8 @@ export interface ChainDescription<
   readonly sizes: readonly number[]
   /** Returns a run's options: the simulation defaults, overridden by the plan's settings. */
   readonly options: (settings: Json, nodes: readonly NodeId[]) => Options
+  /** The numeric options that all nodes must share, besides those that every chain has. */
+  readonly ownRules: readonly (keyof Options & string)[]
   /** Draws a run's settings. They may override the `SharedSettings`, which are drawn for every chain. */
   readonly settings: (stream: RandomState, nodes: readonly NodeId[]) => Json
   readonly invariants: (options: Options, liars: readonly NodeId[]) => readonly Invariant<ParticipantNode<State>>[]

@@ -34,6 +34,7 @@ import {
 import { createProgressCheck, hasNoStuckPayments, statusOf } from './chain-progress.ts'
 import type { ChainEnvironment } from './chain-world.ts'
 import { accountsFollowTheRules } from './ledger-rules.ts'
+import { otherRulesContests } from './other-rules.ts'
 import { clockErrorOf, drawClocks } from './wall-clock.ts'
 import { watchedChecks, watchedNode, type Checks, type TypedMessage } from './watched-node.ts'
 
@@ -67,6 +68,7 @@ export function chainSubject<
   return {
     ...subjectFor(description, defaultOptions, placeholderRun),
     longPartitions: true,
+    contests: otherRulesContests(description),
     play(plan, stage) {
       const settings = plan.settings as Json
       const { responseLimits } = sharedSettingsOf(settings)

@@ -55,6 +55,7 @@ export const delegatedProofOfStakeSubject: Subject<
   codec: delegatedProofOfStakeCodec,
   sizes,
   options: producerOptions,
+  ownRules: ['producers'],
   settings: drawSettings,
   invariants: (options, liars) => [
     ...delegatedProofOfStakeInvariants(options, liars),

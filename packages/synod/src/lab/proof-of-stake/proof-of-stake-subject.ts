@@ -63,6 +63,7 @@ function validatorSubject({ addChecks, clockError }: HonestNodeHooks): StakeSubj
     // A run draws its number of nodes from this list, so a repeated number is more likely.
     sizes: [1, 2, 3, 3, 4, 4, 4, 4, 5, 5, 6],
     options: optionsOf,
+    ownRules: ['slotsPerEpoch', 'leakQuotient'],
     settings: drawSettings,
     invariants: proofOfStakeInvariants,
     situations,

@@ -54,6 +54,7 @@ const baseSubject: Subject<Miner, Node> = chainSubject({
   // Each run picks its number of miners from this list. A repeated value is more likely.
   sizes: [1, 2, 3, 4, 4, 5],
   options: optionsOf,
+  ownRules: ['period'],
   settings: drawSettings,
   invariants: (options, forgers) => [...minerChecks(options, forgers), ...proofOfWorkInvariants(options)],
   liars: liarsOf,

@@ -6,6 +6,7 @@
  * - `openings` counts how often the member has started.
  * - `watermarks` has how far this member and each of its peers have written their journals.
  * - `removed` is written when the member is removed from its cluster.
+ * - `rules` has the options of a blockchain that decide which blocks are valid. Only its nodes have this file.
  *
  * Each file is replaced atomically: it is written under a temporary name, synced and renamed, and then the directory is
  * synced. All files have the same layout:
@@ -28,6 +29,7 @@ import {
   type Disk,
   type Halt,
   type NodeId,
+  type OptionValues,
 } from '../../core/index.ts'
 import { publishFile, removeIfPresent, runTask, waitOrThrow, type Task } from '../base/task.ts'
 import { readStoredWatermarks, writeStoredWatermarks, type StoredWatermarks } from './watermark-file.ts'
@@ -96,6 +98,7 @@ const peersFile: MetadataFile = { name: 'peers', magic: 'SYNODPRS', version: dir
 const openingsFile: MetadataFile = { name: 'openings', magic: 'SYNODOPN', version: openingsVersion }
 const watermarksFile: MetadataFile = { name: 'watermarks', magic: 'SYNODWMK', version: directoryVersion }
 const removedFile: MetadataFile = { name: 'removed', magic: 'SYNODRMV', version: directoryVersion }
+const rulesFile: MetadataFile = { name: 'rules', magic: 'SYNODRUL', version: directoryVersion }
 
 const magicBytes = 8
 const versionOffset = 8
@@ -178,6 +181,18 @@ export class Directory {
     const out = new Writer()
     out.text(reason)
     this.replace(removedFile, out, done)
+  }
+
+  /** @internal */
+  readRules(done: (outcome: OptionValues | undefined | DirectoryUnusable | DiskError) => void): void {
+    this.read(rulesFile, readTexts, done)
+  }
+
+  /** @internal */
+  writeRules(values: OptionValues, done: (error: DiskError | undefined) => void): void {
+    const out = new Writer()
+    writeTexts(out, values)
+    this.replace(rulesFile, out, done)
   }
 
   writeIdentity(identity: Identity, done: (error: DiskError | undefined) => void): void {
@@ -316,7 +331,7 @@ function parsePeers(input: Reader): Peers {
   return { confirmed: input.flag(), disks: readTexts(input), removed: input.nodes(), introducers: readTexts(input) }
 }
 
-/** Writes a map from member IDs to strings: the number of entries, and then each ID with its string. */
+/** Writes a map from names, such as member IDs, to strings: the number of entries, and then each name with its string. */
 function writeTexts(out: Writer, texts: Readonly<Record<NodeId, string>>): void {
   const entries = Object.entries(texts)
   out.u32(entries.length)

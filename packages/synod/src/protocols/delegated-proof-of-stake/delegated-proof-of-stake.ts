@@ -8,11 +8,13 @@ import {
   placeBlock,
   reportDecided,
   resendPayments,
+  sharedRulesOf,
+  slotTimeProblem,
   tellOthers,
   type Exchanges,
   type Payment,
 } from '../../chain/index.ts'
-import type { Milliseconds, NodeId, Protocol, TimerName } from '../../core/index.ts'
+import type { Milliseconds, NodeId, Protocol, SharedRules, TimerName, Wait } from '../../core/index.ts'
 import { activate, checkActivationSlots, extendBranch } from './activation.ts'
 import { onReadyRules, onRules, reportRules } from './rule-reports.ts'
 import type { Block } from './block.ts'
@@ -28,6 +30,7 @@ import { isSignedReadiness } from './readiness.ts'
 import { restore } from './restore.ts'
 import { initialState, type DelegatedProofOfStakeState } from './state.ts'
 import { castVote, onChoice, onChoicesInBlocks, resendChoices } from './voting.ts'
+import { waitsOf } from './waits.ts'
 
 /**
  * A node of a delegated proof-of-stake blockchain. It produces blocks if the stakeholders elect its name.
@@ -101,6 +104,23 @@ export class DelegatedProofOfStake
   /** Makes this node follow the chain without signing blocks, even if it is elected. Call it before `start`. */
   abstain(): void {
     this.abstains = true
+  }
+
+  /** @internal The options that the host must store, and compare with those of its peers. */
+  sharedRules(): SharedRules<Durable> {
+    // The slots at which the chain switches to newer rules are left out, because a rolling restart changes them.
+    // `activation.ts` stores those, and `rule-reports.ts` compares them.
+    const { genesis, producers } = this.options
+    return sharedRulesOf(this, {
+      options: { 'genesis.stakes': genesis.stakes, 'genesis.schedule': genesis.schedule, producers },
+      readByRestore: '`producers`',
+      problem: () => slotTimeProblem(this),
+    })
+  }
+
+  /** @internal What the node is waiting for. The host logs a wait that lasts. */
+  currentWaits(): Wait[] {
+    return waitsOf(this, this.abstains)
   }
 
   /** Submits a payment. Returns false if it is a duplicate, is invalid, or cannot be added to the pool now. */

@@ -49,7 +49,10 @@ export interface ProofOfStakeOptions extends LedgerRules, ResponseLimits {
 
 /** The state in which a chain begins. */
 export interface Genesis {
-  /** When the first slot begins, in seconds since the Unix epoch. */
+  /**
+   * When the first slot begins, in seconds since the Unix epoch. Set it to the present for a new chain. The default is
+   * in 2023, where simulated clocks begin, so a real node with that default waits for a trusted checkpoint.
+   */
   readonly time: number
   /** The initial balance of each account. */
   readonly balances: Readonly<Record<NodeId, number>>

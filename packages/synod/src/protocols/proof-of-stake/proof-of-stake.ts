@@ -5,13 +5,15 @@ import {
   placeBlock,
   reportDecided,
   resendPayments,
+  sharedRulesOf,
+  slotTimeProblem,
   tellOthers,
   type Checkpoint,
   type Exchanges,
   type Payment,
   type TreeEntry,
 } from '../../chain/index.ts'
-import type { NodeId, Protocol, TimerName } from '../../core/index.ts'
+import type { NodeId, Protocol, SharedRules, TimerName, Wait } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { branchAfter, type Branch } from './branch.ts'
 import { narrowCandidates } from './candidates.ts'
@@ -28,6 +30,7 @@ import { isTrustworthy, resumeFromCheckpoint, wasAwayTooLong } from './trust.ts'
 import { isFromSlotLeader, isValidBlock } from './validation.ts'
 import { hasFinalizedBlock, type ProofOfStakeEnvironment, type Validator } from './validator.ts'
 import { vote } from './voting.ts'
+import { waitsOf } from './waits.ts'
 
 /**
  * A slot is divided into thirds. With slots of 12 seconds:
@@ -133,6 +136,21 @@ export class ProofOfStake
   /** Makes this node follow the chain without signing blocks or votes. Call it before `start`. */
   abstain(): void {
     this.abstains = true
+  }
+
+  /** @internal The options that the host must store, and compare with those of its peers. */
+  sharedRules(): SharedRules<Durable> {
+    const { genesis, slotsPerEpoch, leakQuotient } = this.options
+    return sharedRulesOf(this, {
+      options: { 'genesis.stakes': genesis.stakes, slotsPerEpoch, leakQuotient },
+      readByRestore: '`slotsPerEpoch` or `leakQuotient`',
+      problem: () => slotTimeProblem(this),
+    })
+  }
+
+  /** @internal What the node is waiting for. The host logs a wait that lasts. */
+  currentWaits(): Wait[] {
+    return waitsOf(this, this.abstains)
   }
 
   /** Submits a payment. Returns false if it is a duplicate, is invalid, or cannot be added to the pool now. */

@@ -7,11 +7,12 @@ import {
   reportAdopted,
   reportDecided,
   resendPayments,
+  sharedRulesOf,
   tellOthers,
   type Exchanges,
   type Payment,
 } from '../../chain/index.ts'
-import { isNodeId, type NodeId, type Protocol, type TimerName } from '../../core/index.ts'
+import { isNodeId, type NodeId, type Protocol, type SharedRules, type TimerName, type Wait } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { medianTime, nextBits } from './difficulty.ts'
 import type { Durable, Message } from './messages.ts'
@@ -28,6 +29,8 @@ import {
 import type { Branch } from './most-work.ts'
 import type { ProofOfWorkOptions } from './options.ts'
 import { branchAfter, initialState, type ProofOfWorkState } from './state.ts'
+import { storedTargetProblem } from './stored-targets.ts'
+import { waitsOf } from './waits.ts'
 
 /**
  * A node of a proof-of-work blockchain. It mines blocks, and follows the chain with the most work.
@@ -95,6 +98,21 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
 
     this.announcePeriodically()
     mine(this)
+  }
+
+  /** @internal The options that the host must store, and compare with those of its peers. */
+  sharedRules(): SharedRules<Durable> {
+    const { genesis, period, timedFrom } = this.options
+    return sharedRulesOf(this, {
+      options: { 'genesis.bits': genesis.bits, period, timedFrom },
+      readByRestore: '`reward` or `maturity`',
+      problem: () => storedTargetProblem(this),
+    })
+  }
+
+  /** @internal What the node is waiting for. The host logs a wait that lasts. */
+  currentWaits(): Wait[] {
+    return waitsOf(this)
   }
 
   /** Submits a payment. Returns false if it is a duplicate, is invalid, or cannot be added to the pool now. */

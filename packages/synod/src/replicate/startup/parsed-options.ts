@@ -12,7 +12,7 @@ import { peerKeys } from './member-secret.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
 import { readJoin } from './join-option.ts'
 import { readKeys } from './signing.ts'
-import { standardErrorLogger } from './standard-error-logger.ts'
+import { standardErrorLogger } from '../../runtime/index.ts'
 
 // The first step of `replicate`: turning the user's options into addresses, keys and certificates.
 

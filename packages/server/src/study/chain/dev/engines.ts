@@ -74,6 +74,11 @@ const hashRate = 10_000
 /** Proof of stake finalizes a block after about two epochs, so short epochs let the user see that happen. */
 const slotsPerEpoch = 4
 
+/** The user stalls these chains on purpose, and the console explains the result, so the nodes report no waits. */
+const noLog = { debug: ignore, info: ignore, warn: ignore, error: ignore }
+
+function ignore(): void {}
+
 // In all engines, producing a block earns no reward, so that only the user's payments change the balances.
 export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
   'proof-of-work': { verb: 'mine', start: startProofOfWork },
@@ -94,6 +99,7 @@ async function startProofOfWork(
 
   return runParticipant<ProofOfWork, Message, Durable>({
     ...nodeSettings,
+    log: noLog,
     ...joinOption(joinsAt, { joinerSigns: false }),
     hashRate,
     codec: proofOfWorkCodec,
@@ -113,6 +119,7 @@ async function startProofOfStake(
 
   return runParticipant<ProofOfStake, StakeMessage, StakeDurable>({
     ...nodeSettings,
+    log: noLog,
     ...joinOption(joinsAt, { joinerSigns: false }),
     codec: proofOfStakeCodec,
     make: (env, nodes) => new ProofOfStake(nodeEnvironment(env, reaches, signs), nodes, options),
@@ -136,6 +143,7 @@ async function startDelegatedProofOfStake(
 
   return runParticipant<DelegatedProofOfStake, DelegatedMessage, DelegatedDurable>({
     ...nodeSettings,
+    log: noLog,
     // Only in this protocol can a joiner be elected, and then it signs blocks.
     ...joinOption(joinsAt, { joinerSigns: true }),
     codec: delegatedProofOfStakeCodec,

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
-import { isError, printable, type Logger } from '../../core/index.ts'
-import { silent } from '../options.ts'
+import { isError, printable, type Logger } from '../core/index.ts'
+import { silent } from './guarded-logger.ts'
 
 /** Writes each warning and each error to standard error, on one line, and discards the other levels. */
 export const standardErrorLogger: Logger = {
