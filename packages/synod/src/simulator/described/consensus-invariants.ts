@@ -7,6 +7,11 @@ import type { Decision, ParticipantNode } from './participant-node.ts'
 
 type AnyNode = ParticipantNode<unknown>
 
+/** The precondition of all these invariants: until a node decides, they have nothing to check. */
+function hasDecided({ decided }: AnyNode): boolean {
+  return decided.length > 0
+}
+
 /**
  * Builds the function that an invariant's `watch` returns. It passes each new decision of the node to `check`, which
  * returns the message of a violation, or undefined.
@@ -33,6 +38,7 @@ function eachDecision(
  */
 export const agreement: Invariant<AnyNode> = {
   name: 'agreement',
+  precondition: hasDecided,
   watch: () => {
     const firstDecisions = new Map<Index, { readonly id: NodeId; readonly command: Command | undefined }>()
     return eachDecision(({ index, command }, { id }) => {
@@ -52,6 +58,7 @@ export const agreement: Invariant<AnyNode> = {
 /** Checks that a participant decides each index at most once between restarts, and never changes its decision. */
 export const integrity: Invariant<AnyNode> = {
   name: 'integrity',
+  precondition: hasDecided,
   watch: () => {
     const decisionsByNode = new Map<NodeId, Map<Index, Decision>>()
     return eachDecision((decision, { id }) => {
@@ -73,6 +80,7 @@ export const integrity: Invariant<AnyNode> = {
 /** Checks that every decided value was the argument of an input, at any node. */
 export const validity: Invariant<AnyNode> = {
   name: 'validity',
+  precondition: hasDecided,
   watch: () => {
     // The JSON texts of all inputs so far.
     const proposals = new Set<string>()

@@ -15,12 +15,15 @@ interface LogProgressParts {
   readonly core: readonly Node[]
   /** Submits a new request to a node. `served` is called if it succeeds. */
   readonly submitRequest: (id: NodeId, served: () => void) => void
+  /** Whether the core must also decide a request. A protocol that keeps no log, such as a register, need not. */
+  readonly mustDecide: () => boolean
 }
 
 /**
  * The liveness condition of a replicated log: a request that is made from now on succeeds, and every node of the core
  * decides such a request. Creating this object begins the check, and starts sending requests. They are repeated,
- * because a correct log may reject or lose them while it has no leader.
+ * because a correct log may reject or lose them while it has no leader. If the protocol serves requests without deciding
+ * anything, it is enough that one succeeds.
  *
  * Each node records the `inputs` that clients gave it and what it has `decided`. Both lists only grow, so this class
  * remembers how far it has examined them.
@@ -52,7 +55,7 @@ export class LogProgress {
   update(): boolean {
     this.examineNewInputs()
     this.examineNewDecisions()
-    return this.isServed && this.lagging.size === 0
+    return this.isServed && (this.lagging.size === 0 || !this.parts.mustDecide())
   }
 
   /** A new request may by chance equal an old one. Deciding it is progress, so it must no longer count as old. */
@@ -72,6 +75,7 @@ export class LogProgress {
 
   /** Describes what the node has yet to do. */
   status(node: Node): string {
+    if (!this.parts.mustDecide()) return 'has responded to no new request'
     if (!this.lagging.has(node)) return `has decided a new request${this.isServed ? '' : ' but responded to none'}`
 
     const last = node.decided.at(-1)

@@ -30,6 +30,7 @@ const stateTextLengthMax = 300
  * When a run's faults have ended, the liveness check chooses a quorum of nodes, the _core_, which must make progress:
  *
  * - If the protocol is a _log_, which makes a sequence of decisions, the core must decide a new request.
+ * - If it has `requests` but never decides anything, as a register does, a client must get the result of a new request.
  * - Otherwise each core node gets one more input, and must then decide. The user can replace that condition with a
  *   function of their own, `description.settled`.
  */
@@ -46,7 +47,10 @@ export class ParticipantProgress<P extends Protocol<unknown, Message, Durable>, 
     this.parts = parts
   }
 
-  /** Whether the liveness check treats the protocol as a log. It never does if the user has defined progress. */
+  /**
+   * Whether the liveness check keeps sending requests, as it does to a log. It never does if the user has defined
+   * progress.
+   */
   isLog(): boolean {
     const { settled, decidesOnce, requests } = this.parts.description
     if (settled !== undefined) return false
@@ -63,12 +67,19 @@ export class ParticipantProgress<P extends Protocol<unknown, Message, Durable>, 
     return decidedIndexes(honestNodes()).size > 1 || decidesRepeatedlyInTrial()
   }
 
+  /** Whether the protocol reports decisions: it is declared to, or has done so in this run or in a trial run. */
+  private makesDecisions(): boolean {
+    const { description, honestNodes, decidesRepeatedlyInTrial } = this.parts
+    if (description.decidesOnce !== undefined) return true
+    return honestNodes().some(({ decided }) => decided.length > 0) || decidesRepeatedlyInTrial()
+  }
+
   /**
    * The extra time that the core gets. A simple log repairs only one entry per heartbeat. So for each of the run's
    * `acceptedInputs` that the slowest node may lack, this allows one `pace`, which is the protocol's time scale.
    */
   catchUpTime(core: readonly NodeId[], acceptedInputs: number): Milliseconds {
-    if (!this.isLog()) return 0
+    if (!this.isLog() || !this.makesDecisions()) return 0
 
     const { description, node } = this.parts
     const fewestDecided = Math.min(...core.map((id) => decidedIndexes([node(id)]).size))
@@ -94,6 +105,7 @@ export class ParticipantProgress<P extends Protocol<unknown, Message, Durable>, 
       pace: paceOf(description),
       nodes: honestNodes(),
       core: core.map((id) => node(id)),
+      mustDecide: () => this.makesDecisions(),
       submitRequest: (id, served) => {
         const { requests } = description
         const operation = requests ? { request: requests.operation(stream) } : drawInput(description, stream)

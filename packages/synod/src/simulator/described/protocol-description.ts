@@ -63,7 +63,7 @@ export interface ProtocolDescription<P extends Protocol<unknown, Message, Durabl
   /**
    * True if the protocol makes a single decision: the first input then comes close to the start of a fault, instead of
    * long before it. False if it is a log, which must keep deciding. By default, a protocol counts as a log if it has
-   * `requests`, or if it has `inputs` and decides more than one index.
+   * `requests` and decides anything, or if it has `inputs` and decides more than one index.
    */
   readonly decidesOnce?: boolean
   /** Generates random settings for a run. They are stored in the plan, and passed to `make`. Default: null. */
@@ -91,7 +91,8 @@ export interface ProtocolDescription<P extends Protocol<unknown, Message, Durabl
   readonly liars?: (settings: Json) => readonly NodeId[]
   /**
    * Returns whether the core has made progress, after each of its nodes got one more input. By default, every node of
-   * the core must decide. In a log, it must decide a request that was made after the faults ended.
+   * the core must decide. In a log, it must decide a request that was made after the faults ended. A protocol with
+   * `requests` that never decides, such as a register, must only respond to such a request.
    */
   readonly settled?: (core: readonly ParticipantNode<P['state']>[]) => boolean
   /**

@@ -1,6 +1,7 @@
 import { assert, expect, test } from 'vitest'
 import { check, keyValue, Recorder } from '../../history/index.ts'
 import { describeProtocol } from './describe-protocol.ts'
+import type { AnyDescription } from './protocol-description.ts'
 import { shrink } from '../plan/shrink.ts'
 import { anomalyText, type ClientRequest, type Requests } from './requests.ts'
 import { simulate } from '../run.ts'
@@ -34,6 +35,48 @@ test('a wrong first result is reported with the result that the model expects', 
 
 test('shrinking removes the idle time after a wrong result', () => {
   expect(shrink(returnsNull, plan, 'linearizability')?.plan.duration).toBeLessThan(1000)
+})
+
+/** Runs one node that decides nothing. It responds to its first `served` reads with the value of an unwritten key. */
+function runWithoutLog(served: number, options: Pick<AnyDescription, 'decidesOnce'> = {}): ReturnType<typeof simulate> {
+  const subject = describeProtocol({
+    name: 'register',
+    make: (env) => {
+      const request = ({ id }: ClientRequest<unknown>): void => {
+        if (id <= served) env.respond(id, '')
+      }
+      return { state: {}, request, restore() {}, start() {}, timeout() {}, receive() {} }
+    },
+    sizes: [1],
+    requests: { model, operation: () => get },
+    ...options,
+  })
+  return simulate(subject, { ...drawPlan(subject, 1, { without: 'all', duration: 200 }), operations: plan.operations })
+}
+
+test('a protocol that keeps no log passes, and only the checks of its results are in force', () => {
+  const { violation, checks = new Map() } = runWithoutLog(Infinity)
+
+  expect(violation).toBeUndefined()
+  expect(Object.fromEntries(checks)).toMatchObject({
+    progress: true,
+    linearizability: true,
+    agreement: false,
+    integrity: false,
+    validity: false,
+  })
+})
+
+test('a protocol that keeps no log must still respond after the faults have ended', () => {
+  expect(runWithoutLog(1).violation?.message).toContain('a has responded to no new request')
+})
+
+test('linearizability is not in force if no client gets a result', () => {
+  expect(runWithoutLog(0).checks?.get('linearizability')).toBe(false)
+})
+
+test('a protocol that is declared to be a log must decide', () => {
+  expect(runWithoutLog(Infinity, { decidesOnce: false }).violation?.message).toContain('a has decided no new request')
 })
 
 test('a report tells earlier requests from concurrent ones', () => {

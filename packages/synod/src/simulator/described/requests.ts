@@ -1,5 +1,6 @@
 import { assert, type NodeId, type RandomState } from '../../core/index.ts'
 import { check, Recorder, type Call, type History, type Model, type Verdict } from '../../history/index.ts'
+import { declareCheck, type Check } from '../check.ts'
 import { LostRequests } from './lost-requests.ts'
 import type { ParticipantNode } from './participant-node.ts'
 import type { Json } from '../plan/plan.ts'
@@ -36,6 +37,7 @@ const callsShown = 4
 export class RequestHistory<Simulated extends SimulatedNode> {
   private readonly model: Requests['model']
   private readonly context: RunContext<Simulated>
+  private readonly linearizability: Check
   /** Records the history: when each request began and ended, and its result. */
   private readonly recorder: Recorder<unknown, unknown>
   /** The clients that wait, by request ID. A client is removed when its request has an outcome, or when it gives up. */
@@ -47,6 +49,7 @@ export class RequestHistory<Simulated extends SimulatedNode> {
   constructor(model: Requests['model'], context: RunContext<Simulated>) {
     this.model = model
     this.context = context
+    this.linearizability = declareCheck(context, 'linearizability')
     this.recorder = new Recorder(model.name)
   }
 
@@ -104,6 +107,9 @@ export class RequestHistory<Simulated extends SimulatedNode> {
    */
   judge(nodes: readonly ParticipantNode<unknown>[]): void {
     const whole = this.recorder.history()
+    const hasResult = whole.events.some(({ type }) => type === 'ok')
+    if (hasResult) this.linearizability.markInForce()
+
     const lost = this.lostRequests.find(nodes)
     // In the history, an event's `client` is the ID of its request.
     const events = whole.events.filter((event) => !('client' in event && lost.has(Number(event.client))))
@@ -115,7 +121,7 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     if (lost.size > 0 && this.search(whole, stepsMax / 100).outcome === 'linearizable') return
 
     if (verdict.outcome === 'not-linearizable') {
-      this.context.violation('linearizability', anomalyText(verdict, this.model))
+      this.linearizability.fail(anomalyText(verdict, this.model))
       return
     }
     this.context.violation(
