@@ -28,6 +28,15 @@ test('a replay file survives a round trip', () => {
   expect(readExploration(writeExploration(exploration))).toEqual(exploration)
 })
 
+test('a file with an input list has a version that older releases refuse', () => {
+  const withInputs = { ...exploration, inputList: [{ propose: 1 }] }
+
+  const text = writeExploration(withInputs)
+
+  expect(text).toContain('"version":3')
+  expect(readExploration(text)).toEqual(withInputs)
+})
+
 test('events that differ only in their numbers share a template', () => {
   const path = Array.from({ length: 1000 }, (_, i) => ({ event: `a receives {"round":${i}} from b`, alternative: 0 }))
 
@@ -48,7 +57,8 @@ describe('an invalid file is rejected', () => {
       file: '{"format": "synod exploration 1"}',
       error: 'it has format version 1, but this release uses version 2',
     },
-    { what: 'a newer version', file: text.replace('"version":2', '"version":3'), error: 'it has format version 3' },
+    { what: 'a newer version', file: text.replace('"version":2', '"version":4'), error: 'it has format version 4' },
+    { what: 'a malformed input list', file: text.replace('"model"', '"inputList":1,"model"'), error: 'not an array' },
     { what: 'a truncated file', file: text.slice(0, 100), error: 'not JSON' },
     { what: 'a missing path', file: text.replace('"path"', '"way"'), error: 'are missing' },
     { what: 'an unknown template', file: text.replace('[0,0,1]', '[99,0,1]'), error: 'event 1 does not match' },

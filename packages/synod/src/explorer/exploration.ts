@@ -3,11 +3,15 @@ import type { Step } from './search/path.ts'
 
 /** The replay file format's version. Increase it whenever an older reader would misread a file. */
 export const explorationVersion = 2
+/** The version of a file with `inputList`. A reader that ignored the list would report the violation as fixed. */
+const versionWithInputList = 3
 
 /** The contents of a model checker replay file: a counterexample, with the model and bounds needed to replay it. */
 export interface Exploration {
   readonly model: string
   readonly bounds: Readonly<Record<string, number>>
+  /** The inputs of a user's protocol, if the user has chosen them. */
+  readonly inputList?: readonly unknown[]
   readonly property: string
   /** Describes the violation. */
   readonly text: string
@@ -42,7 +46,7 @@ type WrittenEvent = readonly [form: number, alternative: number, ...numbers: num
 /** The JSON document in the file. */
 interface Written extends Omit<Exploration, 'path'> {
   readonly synod: 'exploration'
-  readonly version: typeof explorationVersion
+  readonly version: typeof explorationVersion | typeof versionWithInputList
   readonly forms: readonly Form[]
   readonly path: readonly WrittenEvent[]
 }
@@ -64,8 +68,9 @@ export function writeExploration({ path, ...rest }: Exploration): string {
     return [formIndex, alternative, ...values]
   })
 
+  const version = rest.inputList === undefined ? explorationVersion : versionWithInputList
   // The document is assembled by hand, to control its line breaks. `slice` removes the braces around the first fields.
-  const headerFields = JSON.stringify({ synod: 'exploration', version: explorationVersion, ...rest }).slice(1, -1)
+  const headerFields = JSON.stringify({ synod: 'exploration', version, ...rest }).slice(1, -1)
   const lines = (items: readonly string[]): string => (items.length === 0 ? '[]' : `[\n  ${items.join(',\n  ')}\n ]`)
   const formLines = lines([...forms.keys()])
   const pathLines = lines(events.map((event) => JSON.stringify(event)))
@@ -83,9 +88,9 @@ export function readExploration(text: string): Exploration {
 
   // A file of version 1 has no `version` field.
   const { version, forms, path, ...rest } = parseJson(text)
-  if (version !== explorationVersion)
+  if (version !== explorationVersion && version !== versionWithInputList)
     throw new ExplorationUnreadable(
-      `it has format version ${JSON.stringify(version ?? 1)}, but this release uses version ${explorationVersion}: explore again, or replay it with the release that wrote it`,
+      `it has format version ${JSON.stringify(version ?? 1)}, but this release uses version ${explorationVersion} or ${versionWithInputList}: explore again, or replay it with the release that wrote it`,
     )
 
   // The file may hold anything, so check the type of each field.
@@ -96,7 +101,11 @@ export function readExploration(text: string): Exploration {
   if (!hasTexts || !hasBounds || !hasRun)
     throw new ExplorationUnreadable('model, bounds, property, text, start, forms or path are missing')
 
-  return { model, bounds, property, text: violation, start, path: path.map((event, i) => readEvent(event, forms, i)) }
+  const { inputList } = rest
+  if (inputList !== undefined && !Array.isArray(inputList)) throw new ExplorationUnreadable('inputList is not an array')
+
+  const events = path.map((event, i) => readEvent(event, forms, i))
+  return { model, bounds, ...(inputList && { inputList }), property, text: violation, start, path: events }
 }
 
 function parseJson(text: string): Partial<Written> {

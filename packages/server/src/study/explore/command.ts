@@ -11,7 +11,7 @@ import { checkOutputPath, writeExplorationFile } from './artefact.ts'
 import { exploreFlp } from './flp.ts'
 import { modelListText } from './help.ts'
 import { boundsFromOptions, modelNamed, spaceOf } from './models.ts'
-import { withDescription } from './own-protocol.ts'
+import { inputListOf, withDescription } from './own-protocol.ts'
 import { recordPath } from './record-path.ts'
 import { replayExploration } from './replay.ts'
 import { printReport, reportJson, type SearchResult } from './report.ts'
@@ -36,6 +36,10 @@ const fallbackWalks = { walks: 10_000, steps: 100 }
  * Without a name, the command replays a counterexample or lists the models.
  */
 export async function explore(name: string | undefined, options: ExploreOptions): Promise<number> {
+  const isUserProtocol = name !== undefined && isFile(name)
+  if (options.inputList !== undefined && !isUserProtocol)
+    throw new UsageError('--input-list is for a search of your own protocol: synod explore FILE --input-list JSON')
+
   if (name === undefined && options.artefact !== undefined) return replayExploration(options.artefact, options)
   if (options.protocol !== undefined)
     throw new UsageError(
@@ -49,7 +53,7 @@ export async function explore(name: string | undefined, options: ExploreOptions)
 
   if (name.endsWith('.json'))
     throw new UsageError(`${name} is not a module. To replay it, run: synod explore --artefact ${quoted(name)}`)
-  if (isFile(name)) return withDescription(name, (description) => exploreUserProtocol(name, description, options))
+  if (isUserProtocol) return withDescription(name, (description) => exploreUserProtocol(name, description, options))
 
   const model = modelNamed(name)
   if (model !== explorableFlp) return reportResult(await searchModel(model, options), options)
@@ -75,7 +79,8 @@ async function exploreUserProtocol(
 ): Promise<number> {
   // Random walks end by themselves. A systematic search gets a limit, unless the user has given one.
   const limitedOptions = options.order === 'random' ? options : { maxStates: userProtocolStatesMax, ...options }
-  const mainSearch = await searchModel(describedModel(description, skipped), limitedOptions)
+  const model = describedModel(description, { skipped, inputList: inputListOf(options) })
+  const mainSearch = await searchModel(model, limitedOptions)
 
   // A user who has chosen an order or a limit gets exactly that search.
   const hasDefaultLimits = options.order === undefined && options.maxStates === undefined
@@ -137,7 +142,8 @@ async function searchModel(model: Explorable, options: ExploreOptions): Promise<
 function reportResult(result: SearchResult, options: ExploreOptions, protocolFile?: string): number {
   const { model, chosen, space, report, violation, artefact } = result
   if (violation !== undefined) {
-    const exploration = explorationOf(model.name, chosen, violation)
+    const inputList = inputListOf(options)
+    const exploration = { ...explorationOf(model.name, chosen, violation), ...(inputList && { inputList }) }
     // For a user's protocol, the replay file also records each step, so that the playground can show it without the
     // code.
     const text = space instanceof DescribedSpace ? recordPath(space, exploration) : writeExploration(exploration)

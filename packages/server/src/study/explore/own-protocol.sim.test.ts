@@ -20,8 +20,8 @@ const artefact = join(folder, 'found.json')
 
 let copies = 0
 /** Writes a copy of the example with one replacement. Each copy has a new path, because modules are cached. */
-function exampleWithReplacement(old: string, replacement: string): string {
-  const text = readFileSync(example, 'utf8')
+function exampleWithReplacement(old: string, replacement: string, original = example): string {
+  const text = readFileSync(original, 'utf8')
   expect(text).toContain(old)
   const file = join(folder, `${copies++}.ts`)
   writeFileSync(file, text.replace(old, replacement))
@@ -113,6 +113,47 @@ test('a log that never responds makes no progress', async () => {
   const returnsBeforeResponding = exampleWithReplacement('const value =', 'return; const value =')
 
   expect(await firstSimulatedViolation(returnsBeforeResponding)).toBe('progress')
+})
+
+test('a log that responds, but stops deciding, makes no progress', async () => {
+  const decidesOnlyOnce = exampleWithReplacement('env.decide(', 'if (state.commitIndex === 1) env.decide(')
+
+  expect(await firstSimulatedViolation(decidesOnlyOnce)).toBe('progress')
+})
+
+const register = join(root, 'packages/server/test/fixtures/study/quorum-register.ts')
+const put = { request: { type: 'put', key: 'x', value: '1' } }
+const get = { request: { type: 'get', key: 'x' } }
+
+test('a correct register passes, although it keeps no log', async () => {
+  expect(await firstSimulatedViolation(register)).toBeUndefined()
+})
+
+test('one put and two gets show that a read must write back, and the replay file keeps these inputs', async () => {
+  const isDone = "const isDone = phase === 'store'"
+  const file = exampleWithReplacement(isDone, `${isDone} || call.operation.type === 'get'`, register)
+  // These seeded walks find the bug much sooner than a complete search.
+  const search = ['--nodes', '3', '--timeouts', '0', '--order', 'random', '--walks', '10000']
+
+  const found = await explore(file, ...search, '--input-list', JSON.stringify([put, get, get]))
+  const replayed = await runCommandInProcess(['explore', '--artefact', artefact, '--protocol', file])
+
+  expect(found.stdout).toMatch(/Violated: linearizability\n.*\(get "x" → ""\) after .*\(get "x" → "1"\)/)
+  expect(replayed).toMatchObject({ code: 1, stdout: expect.stringContaining('Violated: linearizability') })
+})
+
+test.each([
+  { list: 'put', error: '--input-list must be a JSON array' },
+  { list: JSON.stringify(put), error: '--input-list must be a JSON array' },
+  { list: JSON.stringify([put.request]), error: 'must name one method: request. A valid one is {"request":' },
+  { list: '[{"request":{"type":"pot","key":"x"}}]', error: 'is not an operation of key-value' },
+  { list: JSON.stringify(Array.from({ length: 9 }, () => get)), error: '9 inputs are listed: the limit is 8' },
+  { list: '[]', flags: ['--inputs', '3'], error: 'omit --inputs' },
+  { list: '[]', model: 'raft', error: '--input-list is for a search of your own protocol' },
+])('an input list is refused: $error', async ({ list, flags = [], model = register, error }) => {
+  const { code, stderr } = await explore(model, '--input-list', list, ...flags)
+
+  expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(error) })
 })
 
 const exit = { passes: 0, violation: 1, cannotExplore: 2 }

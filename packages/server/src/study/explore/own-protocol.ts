@@ -5,6 +5,7 @@ import { descriptionOf, type AnyDescription } from 'synod/internal/simulator'
 import { CommandError, messageOf, UsageError } from '../../base/exit.ts'
 import { forbidNondeterminism } from '../nondeterminism.ts'
 import { subjectOfFile } from '../simulate/protocol-file.ts'
+import type { ExploreOptions } from './settings.ts'
 
 // Lets `synod explore` and `synod play` run a protocol from a user's file. The user passes a description of the
 // protocol to `describeProtocol`, and exports the result as `subject`. The model checker builds its model from that
@@ -37,6 +38,22 @@ export async function withDescription<Result>(
   }
 }
 
+/** Parses `--input-list`, if it is given. Throws `UsageError`. The model checks the items against the protocol. */
+export function inputListOf({ inputList: text, inputs: count }: ExploreOptions): readonly unknown[] | undefined {
+  if (text === undefined) return undefined
+  if (count !== undefined) throw new UsageError('--input-list sets the number of inputs, so omit --inputs')
+
+  const expectation = `--input-list must be a JSON array, such as '[{"propose":1},{"propose":2}]'`
+  let list: unknown
+  try {
+    list = JSON.parse(text)
+  } catch (cause) {
+    throw new UsageError(`${expectation}: ${messageOf(cause)}`, { cause })
+  }
+  if (!Array.isArray(list)) throw new UsageError(expectation)
+  return list
+}
+
 /**
  * Runs part of a search, during which `Math.random`, `Date.now` and real timers throw. A handler that used them would
  * have outcomes that the search never sees.
@@ -56,7 +73,7 @@ export function deterministically<Result>(run: () => Result): Result {
  */
 export function modelForReplay(
   file: string,
-  { model: name, bounds }: Exploration,
+  { model: name, bounds, inputList }: Exploration,
   description: AnyDescription,
 ): Explorable {
   // `synod exercise` saves its scripted runs in the same format, but without bounds.
@@ -65,7 +82,7 @@ export function modelForReplay(
   if (name !== description.name)
     throw new UsageError(`${file} is a replay file for ${name}, not for ${description.name}`)
 
-  const model = describedModel(description)
+  const model = describedModel(description, { inputList })
   for (const { name: bound, least, most } of model.parameters) {
     const value = bounds[bound]
     if (value === undefined) throw new UsageError(`${file} is a replay file for a built-in model: omit --protocol`)

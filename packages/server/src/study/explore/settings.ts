@@ -11,6 +11,8 @@ export interface ExploreOptions {
   readonly sleepSets?: boolean
   readonly artefact?: string
   readonly protocol?: string
+  /** JSON text. */
+  readonly inputList?: string
   readonly json?: boolean
   /** The bounds of the model, such as `--crashes`. */
   readonly [parameter: string]: unknown
@@ -58,6 +60,11 @@ export const exploreSettings: readonly Setting[] = [
     argument: 'file',
     description:
       'Where to save a counterexample (default: ./synod-explore-<model>.json). Without a model, the file to replay',
+  },
+  {
+    flag: '--input-list',
+    argument: 'json',
+    description: `Inputs to try on your own protocol, such as '[{"propose":1},{"propose":2}]' (default: generated)`,
   },
   { flag: '--protocol', argument: 'file', description: 'Module of your own protocol, to replay its --artefact' },
   { flag: '--json', description: 'Print the result as one JSON object' },

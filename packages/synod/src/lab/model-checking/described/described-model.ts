@@ -3,7 +3,7 @@ import type { Explorable, Finding } from '../../../explorer/index.ts'
 import { Draws, invariantsOf, valueText, VirtualSignatures, type AnyDescription } from '../../../simulator/index.ts'
 import { nodeNames } from '../../simulation/node-names.ts'
 import { choicesMax, HostedProtocol, type HostEnvironment } from './hosted-protocol.ts'
-import { pickInputs } from './inputs.ts'
+import { inputsMax, pickInputs, readInputs } from './inputs.ts'
 import { participantsOf, pastOf, type ExploredNode, type Past } from './past.ts'
 import { propertiesOf, violationIn } from './properties.ts'
 
@@ -22,8 +22,15 @@ interface DescribedBounds {
 
 const nodesMax = 7
 
-/** Returns the model for `synod explore FILE`. `skipped` names the user's invariants that are not to be checked. */
-export function describedModel(description: AnyDescription, skipped: readonly string[] = []): Explorable {
+interface DescribedOptions {
+  /** The names of the user's invariants that are not to be checked. */
+  readonly skipped?: readonly string[]
+  /** The inputs to try, each as `{ methodName: argument }`. By default, they come from the description's generators. */
+  readonly inputList?: readonly unknown[] | undefined
+}
+
+/** Returns the model for `synod explore FILE`. */
+export function describedModel(description: AnyDescription, options: DescribedOptions = {}): Explorable {
   const { name, byzantine, sizes = [byzantine === undefined ? 3 : 4], faults = ['crash'] } = description
 
   // `sizes` are the cluster sizes that the protocol supports. A search is cheapest with few nodes, so the default is
@@ -33,19 +40,21 @@ export function describedModel(description: AnyDescription, skipped: readonly st
   const defaultSize = Math.min(nodesMax, largestSize, ...sizesFromThree)
 
   const mayCrash = faults.some((type) => ['crash', 'powerCut', 'blackout'].includes(type))
+  // A list that is too long is refused with its own message, when the space is built.
+  const inputCount = Math.min(options.inputList?.length ?? 2, inputsMax)
 
   return describeModel<DescribedBounds>({
     name,
     description: 'Your own protocol, from the file that `synod simulate` runs',
     bounds: {
       nodes: integer('Number of nodes', defaultSize, 1, nodesMax),
-      inputs: integer('Number of client inputs or requests, each made once at any node', 2, 0, 8),
+      inputs: integer('Number of client inputs or requests, each made once at any node', inputCount, 0, inputsMax),
       timeouts: integer('Total number of timeouts, of all timers and nodes', 2, 0, 99),
       crashes: integer('Total number of crashes', mayCrash ? 1 : 0, 0, 9),
       duplicates: integer('Number of messages that are delivered twice', 0, 0, 9),
       lateDisk: toggle('1 makes each disk sync a separate event, so that a crash can lose records'),
     },
-    space: (bounds) => new DescribedSpace(description, bounds, skipped),
+    space: (bounds) => new DescribedSpace(description, bounds, options),
   })
 }
 
@@ -59,7 +68,7 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
   /** What the search does not cover, for its report. */
   private readonly omissions: ReadonlySet<string>
 
-  constructor(description: AnyDescription, bounds: DescribedBounds, skipped: readonly string[]) {
+  constructor(description: AnyDescription, bounds: DescribedBounds, { skipped = [], inputList }: DescribedOptions) {
     const { timeouts, crashes, duplicates } = bounds
     const nodes = nodeNames(bounds.nodes)
     // The simulator draws new settings for each run. The search needs a single set, and takes the one of seed 1.
@@ -67,7 +76,8 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
     // Simulated signatures, for a protocol that signs its messages. `port(id)` signs as that node.
     const signatures = new VirtualSignatures()
     // The client inputs, such as proposals. The search may give each to any node, at any time.
-    const inputs = pickInputs(description, bounds.inputs).map((input) => ({
+    const chosen = inputList === undefined ? pickInputs(description, bounds.inputs) : readInputs(description, inputList)
+    const inputs = chosen.map((input) => ({
       name: `${input.method} ${valueText(input.argument)}`,
       call: (node: HostedProtocol) => node.ask(input),
     }))

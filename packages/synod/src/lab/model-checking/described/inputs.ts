@@ -1,4 +1,9 @@
+import { isPlainObject } from '../../../core/index.ts'
 import { drawInput, Draws, type AnyDescription, type Input, type Json } from '../../../simulator/index.ts'
+import { NotExplorable } from './plain-state.ts'
+
+/** The largest number of inputs in a search. */
+export const inputsMax = 8
 
 /** The number of inputs that are drawn to pick from. */
 const samples = 200
@@ -13,7 +18,6 @@ const samples = 200
  */
 export function pickInputs(description: AnyDescription, count: number): readonly Input[] {
   const inputsByKind = sampleInputs(description)
-  const hasRequests = description.requests?.model !== undefined
 
   const picked: Input[] = []
   for (let i = 0; i < count; i++) {
@@ -22,13 +26,62 @@ export function pickInputs(description: AnyDescription, count: number): readonly
     const turn = Math.floor(i / inputsByKind.length)
     const input = ofKind[turn % ofKind.length]
     if (input === undefined) break
-
-    // A request also needs an ID, by which the protocol's response refers to it.
-    const { method, argument } = input
-    if (hasRequests && method === 'request') picked.push({ method, argument: { id: i + 1, operation: argument } })
-    else picked.push(input)
+    picked.push(input)
   }
-  return picked
+  return withRequestIds(description, picked)
+}
+
+/**
+ * Reads the inputs that a user has chosen. Each has the form `{ methodName: argument }`, as in a simulator's plan.
+ * Throws `NotExplorable` for one that the protocol does not take.
+ */
+export function readInputs(description: AnyDescription, listed: readonly unknown[]): readonly Input[] {
+  if (listed.length > inputsMax)
+    throw new NotExplorable(`${listed.length} inputs are listed: the limit is ${inputsMax}`)
+
+  const inputs = listed.map((item) => readInput(description, item))
+  return withRequestIds(description, inputs)
+}
+
+function readInput(description: AnyDescription, item: unknown): Input {
+  const drawn = sampleInputs(description).flat()
+  const [example] = drawn
+  if (example === undefined) throw new NotExplorable('inputs are listed, but the protocol takes none')
+
+  const { inputs = {}, requests } = description
+  const methods = [...Object.keys(inputs), ...(requests === undefined ? [] : ['request'])]
+  const hint = `A valid one is ${JSON.stringify({ [example.method]: example.argument })}`
+  const calls = isPlainObject(item) ? Object.entries(item) : []
+  const [method = '', argument] = calls[0] ?? []
+  if (calls.length !== 1 || !methods.includes(method))
+    throw new NotExplorable(`the input ${JSON.stringify(item)} must name one method: ${methods.join(' or ')}. ${hint}`)
+
+  if (method === 'request' && requests !== undefined && isUnknownOperation(requests, argument, drawn))
+    throw new NotExplorable(`the input ${JSON.stringify(item)} is not an operation of ${requests.model.name}. ${hint}`)
+
+  return { method, argument: argument as Json }
+}
+
+/**
+ * Detects a mistyped operation, which would be reported as a violation of linearizability: the model cannot perform it
+ * in its initial state. That proves nothing if the same holds for a `drawn` one, such as the release of a lock.
+ */
+function isUnknownOperation(
+  { model }: NonNullable<AnyDescription['requests']>,
+  operation: unknown,
+  drawn: readonly Input[],
+): boolean {
+  const isPossible = (candidate: unknown): boolean => model.step(model.initial, candidate, undefined) !== undefined
+  const drawnRequests = drawn.filter(({ method }) => method === 'request')
+  return !isPossible(operation) && drawnRequests.every(({ argument }) => isPossible(argument))
+}
+
+/** Gives each request an ID, by which the protocol's response refers to it. */
+function withRequestIds({ requests }: AnyDescription, inputs: readonly Input[]): readonly Input[] {
+  return inputs.map(({ method, argument }, i) => {
+    const isRequest = requests !== undefined && method === 'request'
+    return { method, argument: isRequest ? { id: i + 1, operation: argument } : argument }
+  })
 }
 
 /**
