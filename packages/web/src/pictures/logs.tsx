@@ -7,6 +7,7 @@ import { Disks } from './logs/disks.tsx'
 import { Legend, shows } from './logs/features.tsx'
 import { MessageFields } from './logs/message-fields.tsx'
 import type { PictureProps } from './picture.ts'
+import { Roles } from './logs/roles.tsx'
 import { Log } from './logs/row.tsx'
 import './logs/panels.css'
 
@@ -27,7 +28,7 @@ const fullSizeRowsMax = 5
  * of entries before them.
  *
  * A lesson introduces the picture's features one by one, and `shows` says whether to draw one. `LogMark` and `LogPanel`
- * in session/lesson.ts list them all. The panel `disk` replaces the logs, and `copy-on-write` replaces the ring.
+ * in session/lesson.ts list them all. The panels `disk` and `roles` replace the logs, and `copy-on-write` replaces the ring.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at } = props
@@ -45,7 +46,7 @@ export function Picture(props: PictureProps): JSX.Element {
       ) : (
         <Ring {...props} {...(shows(props, 'timer') && { timerSpan: timerSpan(record) })} below={logsHeight} />
       )}
-      {shows(props, 'disk') ? <Disks {...props} /> : <Logs {...props} looks={looks} indexes={indexes} />}
+      <BesideRing {...props} looks={looks} indexes={indexes} />
     </div>
   )
 }
@@ -67,6 +68,12 @@ interface LogsProps extends PictureProps {
   /** In the order of the members. */
   readonly looks: readonly (LogLook | undefined)[]
   readonly indexes: readonly number[]
+}
+
+function BesideRing(props: LogsProps): JSX.Element {
+  if (shows(props, 'disk')) return <Disks {...props} />
+  if (shows(props, 'roles')) return <Roles {...props} />
+  return <Logs {...props} />
 }
 
 /** The table of logs: a row of indexes, a row for each member, and a legend. */

@@ -79,6 +79,7 @@ export type LogPanel =
   | 'machine' // Each member's state machine.
   | 'fields' // The fields of a highlighted message.
   | 'disk' // Each member's memory and disk.
+  | 'roles' // Raft's roles, with the latest transition between them.
   | 'copy-on-write' // The leader's store and its snapshot.
 
 /** A group of members that the picture outlines. */
