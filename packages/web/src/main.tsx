@@ -3,6 +3,7 @@
 import { render } from 'preact'
 import { Session, type Work } from './session/session.ts'
 import { App } from './view/app.tsx'
+import { tolerateTranslation } from './view/page-translation.ts'
 // Several pictures use these style sheets. Each of the others is loaded with its own picture.
 import './view/comparison.css'
 import './pictures/logs.css'
@@ -21,6 +22,7 @@ async function fetchServedRun(): Promise<string> {
 // survive a reload and the Back button.
 const session = new Session((work) => history.replaceState(work, ''))
 const pageElement = document.querySelector('#page')
+if (pageElement !== null) tolerateTranslation(pageElement)
 
 /**
  * Opens the lesson or run that the URL names. The page is drawn twice: while that is loading, and afterwards. While

@@ -63,7 +63,7 @@ export function Picture(props: PictureProps): JSX.Element {
           </span>
         </div>
       ))}
-      <p class="key">
+      <p class="key" translate>
         <span>large: own vote</span>
         <span>small: votes counted</span>
         <span>?: saw no majority</span>

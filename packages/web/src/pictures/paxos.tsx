@@ -55,7 +55,7 @@ export function Picture(props: PictureProps): JSX.Element {
         <Ballot {...props} ballot={ballot} />
       ))}
       {ballots.length > 0 && (
-        <p class="key">
+        <p class="key" translate>
           <span>
             <i class="chip" /> promise counted
           </span>

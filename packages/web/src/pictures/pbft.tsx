@@ -74,7 +74,7 @@ export function Picture(props: PictureProps): JSX.Element {
           <Replica {...props} id={id} progress={progress} />
         ))}
       </div>
-      <p class="key">
+      <p class="key" translate>
         <span>
           <i class="signature-key" /> signature ({progress.quorum} make a certificate)
         </span>

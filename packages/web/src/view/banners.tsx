@@ -82,7 +82,7 @@ function RuleOff({ text, line }: ShownRule): JSX.Element {
       >
         Source
       </a>
-      <code>
+      <code translate={false}>
         <span>{before}</span>
         {onlyAppends ? (
           <>

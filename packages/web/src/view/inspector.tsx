@@ -7,6 +7,7 @@ import { memberEdit } from '../session/moves.ts'
 import type { FreePlayProps } from './change.ts'
 import { EditButton } from './edit-button.tsx'
 import { statusText } from './status-text.ts'
+import { Words } from './words.tsx'
 
 // The panels of free play that show a member's state, with the buttons that act on that member.
 //
@@ -23,7 +24,7 @@ export function MemberActions(props: FreePlayProps): JSX.Element {
 
   return (
     <section class="inspector actions">
-      <div class="buttons members" role="group" aria-label="Member to inspect">
+      <div class="buttons members" role="group" aria-label="Member to inspect" translate={false}>
         {record.members.map((member) => (
           <button
             type="button"
@@ -67,11 +68,14 @@ export function isEditable(record: Recorded): boolean {
 export function MemberInspector({ session: { selected: id }, player: { record, at } }: FreePlayProps): JSX.Element {
   // A look is a member's visible state.
   const look = lastLookAt(record, id, at)
-  const heading = [`Member ${id}`, statusText(record, id, at)].filter((part) => part !== '').join(': ')
+  const status = statusText(record, id, at)
 
   return (
     <section class="inspector">
-      <h2>{heading}</h2>
+      <h2>
+        Member <var translate={false}>{id}</var>
+        {status !== '' && <Words of={[`: ${status}`]} />}
+      </h2>
       {look !== undefined && <FieldList fields={look.fields ?? fieldsFromCells(record, look)} />}
     </section>
   )
@@ -97,7 +101,7 @@ function fieldsFromCells(record: Recorded, { cells, firstCell }: Look): Fields {
 
 export function FieldList({ fields }: { readonly fields: Fields }): JSX.Element {
   return (
-    <dl class="fields">
+    <dl class="fields" translate={false}>
       {Object.entries(fields).map(([name, value]) => (
         <div>
           <dt>{name}</dt>

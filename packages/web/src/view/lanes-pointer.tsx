@@ -50,7 +50,8 @@ function Tooltip({ message, pointer: [x, y], lanes }: TooltipProps): JSX.Element
   const side = x > width / 2 ? { right: width - x + 12 } : { left: x + 12 }
   return (
     <p class="hint" aria-hidden="true" style={{ top: y + 12, ...side }}>
-      <b>{from === to ? from : `${from} → ${to}`}</b> {text === '' ? 'heartbeat' : text}
+      <b translate={false}>{from === to ? from : `${from} → ${to}`}</b>{' '}
+      <var translate={false}>{text === '' ? 'heartbeat' : text}</var>
       <small>{transitText(record, message)}</small>
     </p>
   )

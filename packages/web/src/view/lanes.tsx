@@ -109,7 +109,7 @@ function LaneName({ player: { record, at }, id }: { readonly player: Player; rea
   return (
     <div class={`name ${look?.role ?? 'down'}`} style={style}>
       <div>
-        <b>{id}</b> {look?.number}
+        <b translate={false}>{id}</b> {look?.number}
       </div>
       <span>{status}</span>
     </div>

@@ -106,7 +106,7 @@ function Source({ of }: { readonly of: string }): JSX.Element {
   return (
     <>
       Source:{' '}
-      <a href={sourceLink(of)} target="_blank" rel="noreferrer">
+      <a href={sourceLink(of)} target="_blank" rel="noreferrer" translate={false}>
         {of.replace('../', '').replace('#', ', ')}
       </a>
     </>

@@ -26,6 +26,7 @@ export function MessageList({ session, player, change }: FreePlayProps): JSX.Ele
       key={`${message.from} ${message.to} ${message.number ?? i}`}
       type="button"
       class="listed-message"
+      translate={false}
       aria-pressed={message === session.opened}
       onClick={() => change(() => void (session.opened = message))}
     >
@@ -40,7 +41,7 @@ export function MessageList({ session, player, change }: FreePlayProps): JSX.Ele
     return (
       <details key={text}>
         <summary>
-          {text} ({items.length} messages)
+          <var translate={false}>{text}</var> ({items.length} messages)
         </summary>
         {items}
       </details>
@@ -85,7 +86,7 @@ export function MessageInspector(props: FreePlayProps & { readonly message: Mess
 
   return (
     <section ref={panel} class="opened-message" aria-label="Message" tabIndex={-1}>
-      <h2>{titleOf(message)}</h2>
+      <h2 translate={false}>{titleOf(message)}</h2>
       <p role="status">
         Sent at {momentText(record, sent)}, {fateText(record, message, at)}
       </p>

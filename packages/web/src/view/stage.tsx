@@ -18,6 +18,9 @@ const frameInset = 16
 /**
  * The frame around the picture of a protocol. It measures the space that the picture may use, and keeps the highlighted
  * parts in view. Above the picture, banners report a rule that is off and a violated invariant.
+ *
+ * A browser's translation leaves the picture alone, because its labels consist mostly of names, and are placed by their
+ * English lengths. A legend without names can allow translation again.
  */
 export function Stage({ picture: Drawing, omitted, focus, ...pictureProps }: StageProps): JSX.Element {
   const { record, at } = pictureProps
@@ -66,6 +69,7 @@ export function Stage({ picture: Drawing, omitted, focus, ...pictureProps }: Sta
         role="group"
         aria-label={record.lens.title}
         tabIndex={0}
+        translate={false}
         style={{ '--height': `${size.height}px` }}
       >
         {size.width > 0 && <Drawing {...pictureProps} {...size} part={part} />}

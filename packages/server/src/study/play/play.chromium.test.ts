@@ -4,12 +4,13 @@ import { gzipSync } from 'node:zlib'
 import { chromium, type Browser, type Page } from 'playwright'
 import { readArtefact, simulate, type Plan } from 'synod/internal/simulator'
 import { raftSubject } from 'synod/internal/lab/raft'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { chromiumOptions } from '../../../../../scripts/programs.ts'
 import { refreshPages } from '../../../test/fixtures/built-pages.ts'
 import { classicMistakes } from '../../../test/fixtures/exercises/raft-variants.ts'
 import { firstFailure, solutionOf } from '../../../test/fixtures/exercises/variants.ts'
 import { runCommandInProcess, synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
+import { pageTranslator } from '../../../test/fixtures/study/page-translator.ts'
 import { checksOf } from '../exercise/checks.ts'
 import { raft } from '../exercise/raft/stages.ts'
 import { writeArtefactFile } from '../simulate/files/artefact-file.ts'
@@ -242,6 +243,80 @@ test.each(['figure-8&step=10', 'joint-consensus&step=5', 'raft-and-multi-paxos&s
     await expect.poll(smallestVisibleShare).toBeGreaterThan(0.5)
   },
 )
+
+test('on a laptop, the DPoS lesson shows the number of the block that its text names', async () => {
+  const page = await open('#s=delegated-proof-of-stake&step=8', { ...largeScreen, width: 1366, height: 768 })
+  await page.locator('.block.lit').waitFor()
+
+  const picture = await page.locator('.picture').boundingBox()
+  const number = await page.locator('.block-height').last().boundingBox()
+
+  expect(number?.y).toBeGreaterThanOrEqual(picture?.y ?? Infinity)
+})
+
+// A browser's translation
+
+/** Translates the page, and returns its text. */
+const translatePage = `translatedText(document.querySelector('#page'))`
+/** Returns the text that a translation should have. It translates a copy, so the page itself stays in English. */
+const translateCopy = `translatedText(document.querySelector('#page').cloneNode(true))`
+
+/** A script that presses a button of the pager until the lesson ends, and returns the result of `read` on each page. */
+const readPages = (button: string, read: string): string => `(async () => {
+  const texts = [${read}]
+  for (let button; (button = document.querySelector('.pager button${button}:enabled')); ) {
+    button.click()
+    await new Promise((done) => setTimeout(done))
+    texts.push(${read})
+  }
+  return texts
+})()`
+
+test.each(['a-leader-is-lost', 'three-phases'])('each page of %s is right under translation', async (name) => {
+  const page = await open(`#s=${name}&step=99`)
+  await page.evaluate(pageTranslator)
+  const backwards = await page.evaluate<string[]>(readPages(':not(.primary)', translateCopy))
+
+  const translated = await page.evaluate<string[]>(readPages('.primary', translatePage))
+
+  expect(translated).toEqual(backwards.toReversed())
+  expect(translated.at(-1)).toContain('YOUR TURN')
+})
+
+test('free play is right under translation, which stays on text that has not changed', async () => {
+  const english = await open('#s=a-leader-is-lost&t=800')
+  const page = await open('#s=a-leader-is-lost&t=800')
+  for (const each of [english, page]) await each.evaluate(pageTranslator)
+  await page.evaluate(translatePage)
+
+  // Select the third member, cut it off, and undo that.
+  for (const [keys, headline] of [
+    [['3', 'x'], /^The network is cut/],
+    [['z'], /^a leads/],
+  ] as const) {
+    for (const key of keys) for (const each of [english, page]) await each.keyboard.press(key)
+    await expect.poll(() => heading(english)).toMatch(headline)
+
+    expect(await page.locator('.story h2').textContent()).toBe('WHAT HAPPENED')
+    await vi.waitFor(
+      async () => expect(await page.evaluate(translatePage)).toBe(await english.evaluate(translateCopy)),
+      {
+        timeout: 60_000,
+      },
+    )
+  }
+})
+
+test('a translation leaves the names of members and messages alone', async () => {
+  const page = await open('#s=a-leader-is-lost&step=4')
+  await page.locator('.message-label').first().waitFor()
+  await page.evaluate(pageTranslator)
+
+  await page.evaluate(translatePage)
+
+  expect(await heading(page)).toBe('RequestVote SENDS a')
+  expect(await page.evaluate(`document.querySelector('.ring').parentElement.translate`)).toBe(false)
+})
 
 // Lessons and free play
 

@@ -102,8 +102,10 @@ function fitToScreen(tree: Tree, { record, width, height }: PictureProps, hasPan
 
   const stepCount = blockHeights.length
   const laneCount = Math.max(0, ...placed.map(({ lane }) => lane + 1))
+  // A tall screen keeps a lane free for a fork, so that the picture does not jump. A panel needs that space itself.
+  const lanesMin = isTall && !hasPanel ? 2 : 1
   const geometry = isWide
-    ? across(width, stepCount, laneCount, isTall)
+    ? across(width, stepCount, Math.max(laneCount, lanesMin), isTall)
     : down(width, phoneTreeHeight, stepCount, laneCount)
 
   return { isWide, isTall, blockHeights, placed, geometry }
@@ -198,12 +200,15 @@ function Legend(props: PictureProps & { readonly placed: readonly Placed[]; read
   ]
 
   return (
-    <p class="key">
+    <p class="key" translate>
       {entries.map(
         ({ style, text, isUsed }) =>
           isUsed && (
             <span>
-              <i class={style}>{letters[style]}</i> {text}
+              <i class={style} translate={false}>
+                {letters[style]}
+              </i>{' '}
+              {text}
             </span>
           ),
       )}

@@ -47,11 +47,10 @@ export function across(width: number, steps: number, lanes: number, isTall: bool
   // Below each block is space for the names of the members whose chains end there.
   const namesHeight = isTall ? 44 : 28
   const laneHeight = block.height + namesHeight
-  const lanesMin = isTall ? 2 : 1
 
   return {
     width,
-    height: axis.across + laneHeight * Math.max(lanes, lanesMin),
+    height: axis.across + laneHeight * lanes,
     block,
     corner: (step, lane) => ({ x: margin.left + step * columnWidth, y: axis.across + margin.top + lane * laneHeight }),
     // From the child's left edge into the gap, up or down to the ancestor's lane, and on to its right edge. In an SVG

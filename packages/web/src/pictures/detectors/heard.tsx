@@ -62,7 +62,7 @@ export function Heard({ record, at, part }: PictureProps): JSX.Element {
           </span>
         </div>
       ))}
-      <p class="key">
+      <p class="key" translate>
         <span>
           <i class="arrival" /> heartbeat arrives
         </span>

@@ -39,7 +39,7 @@ export function History(props: PictureProps): JSX.Element {
       {props.record.members.map((id) => (
         <About {...props} id={id} />
       ))}
-      <p class="key">
+      <p class="key" translate>
         <span>
           <i class="trusting" /> trusts it
         </span>

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact'
 import type { LogLook } from '../../lenses/parts/log-look.ts'
 import type { LogMark, LogPanel } from '../../session/lesson.ts'
+import { Prose } from '../../view/words.tsx'
 import type { PictureProps } from '../picture.ts'
 
 // A lesson introduces the features of the picture of logs one by one, such as the terms and the commit index. This file
@@ -51,12 +52,12 @@ export function Legend(props: LegendProps): JSX.Element {
   ]
 
   return (
-    <p class="key">
+    <p class="key" translate>
       {items
         .filter(({ feature, isInPicture }) => isInPicture && shows(props, feature))
         .map(({ text, icon }) => (
           <span>
-            {icon !== undefined && <i class={icon} />} {text}
+            {icon !== undefined && <i class={icon} />} <Prose text={text} />
           </span>
         ))}
     </p>
