@@ -64,7 +64,7 @@ export const exploreSettings: readonly Setting[] = [
   {
     flag: '--input-list',
     argument: 'json',
-    description: `Inputs to try on your own protocol, such as '[{"propose":1},{"propose":2}]' (default: generated)`,
+    description: 'Inputs to try on your own protocol, as a JSON array (default: generated)',
   },
   { flag: '--protocol', argument: 'file', description: 'Module of your own protocol, to replay its --artefact' },
   { flag: '--json', description: 'Print the result as one JSON object' },
