@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { at, entries, head } from '../../../test/fixtures/raft/journal-records.ts'
-import { restore } from './durable.ts'
+import { at, entries, hardState, head } from '../../../test/fixtures/raft/journal-records.ts'
+import { present } from '../../core/index.ts'
+import { loseRecords, restore } from './durable.ts'
 import type { Durable } from './messages.ts'
 import { initialState } from './state.ts'
 
@@ -76,4 +77,18 @@ test("entries of the head's own term that do not attach are reported as damage",
   const records = [head({ inTerm: 3, last: at(58, 3) }), entries({ inTerm: 3, after: at(60, 3), terms: [3] })]
 
   expect(() => replay(...records)).toThrow('entries after 60 attach to the log')
+})
+
+// A repair may end at any entry of a term after `repair.term`. The member has acknowledged such entries since its first
+// repair, so the second one must not end there.
+test('a repair that new damage has undone does not keep its old term', () => {
+  const state = initialState()
+  restore(state, head({ inTerm: 1, last: at(0, 0) }))
+  loseRecords(state)
+  const firstRepair = { ...present(state.repair, 'the loss begins a repair'), term: 1, noted: true }
+
+  restore(state, { type: 'repairing', ...hardState(1), repair: firstRepair })
+  restore(state, { type: 'repaired', ...hardState(2), last: at(3, 2), snapshot: undefined })
+
+  expect(state.repair).toMatchObject({ through: 3, term: undefined })
 })

@@ -285,7 +285,7 @@ function restoreRepairing(state: RaftState, recorded: Repair): void {
 /**
  * A `repaired` record says that a repair has ended, with a complete log up to `last`. Applying it clears
  * `state.repair`. If the readable entries no longer reach `last`, they were lost afterwards, and a new repair must
- * recover them.
+ * recover them. That repair must not inherit the old one's `term`, because the member has acknowledged entries since.
  */
 function restoreRepaired(state: RaftState, record: Durable & { type: 'repaired' }): void {
   const { repair } = state
@@ -293,7 +293,7 @@ function restoreRepaired(state: RaftState, record: Durable & { type: 'repaired' 
   const isComplete = attaches(state, last.index, last.term)
   applyRecord(state, record)
   if (!isComplete && repair !== undefined)
-    state.repair = { ...withKnownLength(repair, last.index), noted: false, bounded: true }
+    state.repair = { ...withKnownLength(repair, last.index), noted: false, bounded: true, term: undefined }
 }
 
 /**
