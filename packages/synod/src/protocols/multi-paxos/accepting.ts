@@ -1,7 +1,7 @@
 import { assert, Forked, generationOf, type Index, type NodeId } from '../../core/index.ts'
-import { isLower, isSame } from './ballot.ts'
+import { isLower, isSame, startOfRound } from './ballot.ts'
 import { hardState } from './durable.ts'
-import { recognizeLeader } from './following.ts'
+import { awaitElection, recognizeLeader } from './following.ts'
 import { decideThrough, isChanging, learnFrom, reportDecided } from './learning.ts'
 import { acceptedAt, isSameValue } from './log.ts'
 import type { Accept, Ballot, Placed } from './messages.ts'
@@ -28,6 +28,8 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
   // is to ask its peers again what it has promised, and to fetch the values that are already decided.
   if (!mayAccept(paxos)) {
     if (isHeartbeat(message)) askAgainIfUnheard(paxos, from)
+    // An election timeout would end the backoff of its requests, and fill a slow link with copies of the values.
+    awaitElection(paxos)
     if (decided > state.decided) learnFrom(paxos, from)
     return
   }
@@ -36,6 +38,11 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
   if (isLower(ballot, state.promised)) {
     state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
     env.send(from, { type: 'refused', promised: state.promised })
+    return
+  }
+
+  if (isSecondLeaderOfRound(paxos, ballot)) {
+    env.send(from, { type: 'refused', promised: startOfRound(ballot.round + 1) })
     return
   }
 
@@ -61,6 +68,21 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
   // follower when the old voters are no longer needed.
   state.stable = Math.max(state.stable, message.stable)
   if (isHeartbeat(message)) catchUp(paxos, decided, from)
+}
+
+/**
+ * Whether this member knows that another ballot has won the same round. That can happen if former voters, which have
+ * missed a membership change, elect the sender. The sender must then win a later round, because a round is a term, and
+ * the values of a term must come from one leader.
+ */
+function isSecondLeaderOfRound({ state }: MultiPaxosContext, ballot: Ballot): boolean {
+  const { promised, leader, log, decidedTerm } = state
+  // A ballot with an empty ID belongs to no candidate.
+  const hasPromisedRival = promised.round === ballot.round && promised.id !== ballot.id && promised.id !== ''
+  if (!hasPromisedRival) return false
+
+  const hasAcceptedFromRival = log.some((accepted) => accepted !== undefined && isSame(accepted.ballot, promised))
+  return leader === promised.id || hasAcceptedFromRival || decidedTerm === ballot.round
 }
 
 function isHeartbeat({ proposals }: Accept): boolean {

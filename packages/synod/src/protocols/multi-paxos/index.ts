@@ -4,11 +4,12 @@
  * @module
  */
 export { multiPaxosCodec } from './codec.ts'
-export { electorateAt, electorsOf, openElectorates } from './configuration.ts'
+export { electorateAt, electorsOf, noOpsThrough, openElectorates } from './configuration.ts'
 export { isIrrelevant } from './irrelevant-messages.ts'
 export { durablePart, restore } from './durable.ts'
 export { multiPaxosInvariants } from './invariants.ts'
 export type { MultiPaxosNode } from './invariants.ts'
+export { roundStepMax } from './ballot.ts'
 export { acceptedAt } from './log.ts'
 export type { Accepted, Ballot, Durable, Message, Placed, Value } from './messages.ts'
 export { MultiPaxos } from './multi-paxos.ts'

@@ -1,6 +1,6 @@
 import type { Electorate, Index, Invariant, NodeId, Term } from '../../core/index.ts'
 import { compare, isLower, isSame } from './ballot.ts'
-import { electorateAt, openElectorates } from './configuration.ts'
+import { electorateAt, isSameElectorate, openElectorates } from './configuration.ts'
 import { acceptedAt, isSameValue, lastIndex } from './log.ts'
 import type { Accepted, Ballot, Value } from './messages.ts'
 import type { MultiPaxosState } from './state.ts'
@@ -372,19 +372,35 @@ function checkQuorumOfPromises(
   return `${leader} leads ${ballotText(state.promised)} with promises from ${promisers.join(', ')}, which is not a quorum of ${withoutQuorum.voters.join(', ')}`
 }
 
-/** Members use the round as the leader's term, so two ballots of one round must not both win (README, "Terms"). */
+/**
+ * Members use the round as the leader's term, so one set of voters must not elect two ballots of a round (README,
+ * "Terms"). Former voters may elect a second one, but then only one of the two may decide a value of its own.
+ */
 export const oneLeaderARound: Invariant<MultiPaxosNode> = {
   name: 'one leader a round',
   watch: () => {
-    const leaders = new Map<Term, NodeId>()
+    /** The winners of each round, each with the voters of its first undecided slot at its election. */
+    const winners = new Map<Term, Map<NodeId, Electorate>>()
+    /** The leader that has decided the first value of each round. */
+    const established = new Map<Term, NodeId>()
 
-    return ({ id, state }) => {
+    return ({ id, state, alpha }) => {
       if (state.role !== 'leader') return undefined
 
       const { round } = state.promised
-      const leader = leaders.get(round) ?? id
-      leaders.set(round, leader)
-      return leader === id ? undefined : `${leader} and ${id} both lead round ${round}`
+      const ofRound = winners.get(round) ?? new Map<NodeId, Electorate>()
+      winners.set(round, ofRound)
+      if (!ofRound.has(id)) {
+        const electorate = electorateAt(state, state.decided + 1, alpha)
+        const [rival] = [...ofRound].find(([, other]) => isSameElectorate(other, electorate)) ?? []
+        if (rival !== undefined) return `${rival} and ${id} both lead round ${round}`
+        ofRound.set(id, electorate)
+      }
+
+      if (state.termStart === 0 || state.decided < state.termStart) return undefined
+      const first = established.get(round) ?? id
+      established.set(round, first)
+      return first === id ? undefined : `${first} and ${id} both decide values of their own in round ${round}`
     }
   },
 }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { simpleMembership } from '../../core/index.ts'
+import { electorateAt } from './configuration.ts'
 import { initialState } from './state.ts'
 import { digestOf, fold, loseRecords, restore } from './durable.ts'
 import type { Durable } from './messages.ts'
@@ -74,6 +75,34 @@ test('a log that was rebuilt after the loss of its snapshot is restored without 
   for (const record of [...beforeLoss, ...sinceLoss, repaired]) restore(state, record)
 
   expect(state).toMatchObject({ repair: undefined, snapshot: { index: 2 }, compacted: 2, claimed: 6 })
+})
+
+test('a lost snapshot is not needed again, even if no segment has begun since its loss', () => {
+  const beforeLoss = [emptyHead, acceptedIn(1, 2, 3), snapshotAt(3)]
+  // The member has started without its snapshot, and so with nothing decided.
+  const sinceLoss = [{ type: 'repairing', ...hardState, repair: repairThrough6 } as const, acceptedIn(1, 2, 3, 4, 5, 6)]
+  const running = initialState()
+  for (const record of [emptyHead, ...sinceLoss]) fold(running, record)
+  const repaired = { type: 'repaired', ...hardState, decided: 6, digest: digestOf(running) } as const
+
+  const state = initialState()
+  for (const record of [...beforeLoss, ...sinceLoss, repaired]) restore(state, record)
+
+  expect(state).toMatchObject({ repair: undefined, snapshot: undefined, compacted: 0, claimed: 6 })
+})
+
+test('a member that has lost its snapshot learns where the membership of that snapshot was chosen', () => {
+  const member = new OneMember()
+  const changed = simpleMembership(['a', 'b', 'd'])
+  // Slot 3 has changed the voters. The lost snapshot has left them listed under its own slot, 12.
+  member.state.memberships = [{ index: 12, membership: changed }]
+  const values = Array.from({ length: 10 }, (_, i) => (i === 0 ? { term: 1, membership: changed } : { term: 0 }))
+
+  member.receive('b', { type: 'installSnapshot', snapshot: { index: 2, term: 1, membership } })
+  const chosen = values.map((value) => ({ ballot: hardState.promised, value }))
+  member.receive('b', { type: 'chosen', first: 3, values: chosen, decided: 12 })
+
+  expect(electorateAt(member.state, 13, member.options.alpha).voters).toEqual(['a', 'b', 'd'])
 })
 
 // A member under repair has discarded a log of six slots, and only its segment's head still says so. An unreadable

@@ -60,3 +60,19 @@ test('an election does not wait for the backoff', () => {
   expect(member.take('learn')).toMatchObject([{ to: 'c' }])
   expect(timeoutOf(member)).toBe(0.5)
 })
+
+test('a member under repair backs off too, although it follows no leader', () => {
+  const member = new OneMember()
+  member.prepare('b', 1)
+  const lostRecords = 1
+  member.restart(lostRecords)
+
+  heartbeat(member, { decided: 1 })
+  member.timeout('learn')
+  member.timers.delete('election')
+  heartbeat(member, { decided: 1 })
+
+  expect(timeoutOf(member)).toBe(1)
+  // The heartbeat has restarted the election timer, which would end the backoff.
+  expect(member.timers.has('election')).toBe(true)
+})

@@ -65,12 +65,15 @@ function recordMembership(paxos: MultiPaxosContext, slot: Index): void {
   const { membership } = chosenAt(state, slot).value
   const newest = state.memberships.at(-1)
   // After a restart, slots are decided again, so the membership may be known already.
-  if (membership === undefined || slot <= (newest?.index ?? -1)) return
+  if (membership === undefined || state.memberships.some(({ index }) => index === slot)) return
   // Slot 1 repeats the initial membership. Only a member that joins later needs it, because it starts with a
   // placeholder that has no voters. A member that knows voters already skips it.
   if (slot === 1 && newest !== undefined && newest.membership.voters.length > 0) return
 
-  state.memberships.push({ index: slot, membership })
+  // A member that has lost its snapshot still lists that snapshot's membership, under a slot that it has yet to decide
+  // again. It would take that membership into force too late if it did not learn where it was really chosen.
+  const position = state.memberships.findLastIndex(({ index }) => index < slot) + 1
+  state.memberships.splice(position, 0, { index: slot, membership })
   refreshMembership(paxos)
 }
 
@@ -165,7 +168,9 @@ function checkDecided(state: MultiPaxosState, slot: Index, value: Value): void {
  */
 export function onLearnTimeout({ state }: MultiPaxosContext): void {
   state.learning = false
-  if (state.role === 'follower' && state.heardFromLeader)
+  // A member under repair follows no leader until it knows its promise, but its election timeout ends the backoff too.
+  const mayHearLeader = state.heardFromLeader || state.repair?.known === false
+  if (state.role === 'follower' && mayHearLeader)
     state.learnBackoff = Math.min((state.learnBackoff ?? 0) + 1, learnBackoffMax)
 }
 

@@ -44,3 +44,26 @@ describe('a removed member', () => {
     expect(member.take('promise')).toEqual([])
   })
 })
+
+// Former voters that have missed a change can elect c in a round that b has won among the current voters.
+describe('a second leader of a round', () => {
+  test('is told to campaign in a later round, even after a restart', () => {
+    const member = new OneMember()
+    member.accept('b', 5, { 1: { term: 5 } })
+    member.restart()
+
+    member.accept('c', 5, {})
+
+    expect(member.take('refused')).toMatchObject([{ to: 'c', promised: { round: 6 } }])
+    expect(member.state.promised).toEqual(ballotOf(5, 'b'))
+  })
+
+  test('is followed if its rival is not known to have won', () => {
+    const member = new OneMember()
+    member.prepare('b', 5)
+
+    member.accept('c', 5, {})
+
+    expect(member.state.leader).toBe('c')
+  })
+})
