@@ -12,6 +12,7 @@ export type { AnyDescription, ProtocolDescription } from './described/protocol-d
 export { raftInvariants } from './described/raft-invariants.ts'
 export { anomalyText, checkRequestId, type ClientRequest } from './described/requests.ts'
 export type { OutcomeCounts } from './clients.ts'
+export { InvariantWatcher } from './invariant-watcher.ts'
 export { bottlenecksAmong, drawBottlenecks } from './plan/bottlenecks.ts'
 export type { Bottleneck } from './plan/bottlenecks.ts'
 export { between, chance, Draws, pick, shuffled, within } from './plan/draws.ts'

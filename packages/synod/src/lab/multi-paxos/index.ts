@@ -5,6 +5,7 @@ import { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-loc
 import { logEngineDetails } from '../log-engine/subject-details.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { explorableMultiPaxos } from './multi-paxos-model.ts'
+import { multiPaxosContests } from './multi-paxos-contests.ts'
 import { drawSettings, multiPaxosJudgedBy, optionsOf } from './multi-paxos-subject.ts'
 
 export { multiPaxosJudgedBy } from './multi-paxos-subject.ts'
@@ -15,6 +16,7 @@ export { multiPaxosJudgedBy } from './multi-paxos-subject.ts'
  */
 export const multiPaxosSubject: ReturnType<typeof multiPaxosJudgedBy> = {
   ...multiPaxosJudgedBy(judgeHistory, WatchesAndLocks),
+  contests: multiPaxosContests,
   runRestore: (context) =>
     runRestore(
       { drawSettings, codec: multiPaxosCodec, create: (env, settings) => new MultiPaxos(env, optionsOf(settings)) },

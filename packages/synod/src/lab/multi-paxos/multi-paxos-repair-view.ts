@@ -26,6 +26,7 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
   term: ({ promised }) => promised.round,
   decided: ({ decided }) => decided,
   compacted: ({ compacted }) => compacted,
+  lastIndex: ({ compacted, log }) => compacted + log.length,
   // The slot up to which the log is known to be complete.
   recovered: ({ decided }) => decided,
   // A text that identifies the value in a slot.

@@ -29,7 +29,7 @@ export interface MultiPaxosSettings extends StoreSettings {
 }
 
 /** The engine with its invariants, and with its coverage goals (`situations`), which some run must reach. */
-const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
+export const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
   engine: multiPaxosEngine,
   invariants: [
     ...multiPaxosInvariants,

@@ -5,6 +5,7 @@ import { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-loc
 import { logEngineDetails } from '../log-engine/subject-details.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { explorableRaft } from './explorable-raft.ts'
+import { raftContests } from './raft-contests.ts'
 import { drawSettings, optionsOf, raftJudgedBy } from './raft-subject.ts'
 
 export { explorableRaft } from './explorable-raft.ts'
@@ -13,6 +14,7 @@ export { raftJudgedBy } from './raft-subject.ts'
 /** Raft for the simulator, with the linearizability checker, all clients and restores. */
 export const raftSubject: ReturnType<typeof raftJudgedBy> = {
   ...raftJudgedBy(judgeHistory, WatchesAndLocks),
+  contests: raftContests,
   runRestore: (context) =>
     runRestore(
       { drawSettings, codec: raftCodec, create: (env, settings) => new Raft(env, optionsOf(settings)) },

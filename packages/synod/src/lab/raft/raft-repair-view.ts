@@ -21,6 +21,7 @@ export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }
   term: ({ currentTerm }) => currentTerm,
   decided: ({ commitIndex }) => commitIndex,
   compacted: ({ compacted }) => compacted.index,
+  lastIndex: (state) => lastPosition(state).index,
   // The index up to which the log is known to be complete.
   recovered: ({ verified }) => verified,
   // A text that identifies the entry at an index. In Raft, the entry's term is enough.

@@ -30,7 +30,7 @@ export interface RaftSettings extends StoreSettings {
 }
 
 /** The engine with its invariants, and with its coverage goals (`situations`), which some run must reach. */
-const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
+export const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
   engine: raftEngine,
   invariants: [
     ...raftInvariants,

@@ -29,6 +29,8 @@ export interface RepairView<State, Node> {
   decided(state: State): Index
   /** The entries up to this index have been replaced by a snapshot. */
   compacted(state: State): Index
+  /** The last index in the log. */
+  lastIndex(state: State): Index
   /** The log is known to be complete up to here. */
   recovered(state: State): Index
   /** Identifies the entry at an index. Returns undefined if there is none, or if it is compacted. */

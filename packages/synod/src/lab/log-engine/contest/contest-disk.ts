@@ -1,0 +1,109 @@
+import { choose, type Index, type LogEngine, type RandomState } from '../../../core/index.ts'
+import { within } from '../../../simulator/index.ts'
+
+/** One record in the journal. */
+interface Item<Durable> {
+  readonly record: Durable
+  /** Set if the record begins a segment: the last index of the log at that time. */
+  readonly headAt?: Index
+  isUnreadable?: boolean
+}
+
+type Engine<Durable> = Pick<LogEngine<unknown, never, Durable>, 'checkpoint' | 'restore' | 'lost' | 'status'>
+
+/**
+ * A member's disk in a contest. It holds records instead of bytes, but keeps what the real journal does to them: a
+ * segment begins with a head that overtakes the queued records, old segments are deleted, and any part can be lost.
+ */
+export class ContestDisk<Durable> {
+  /** The records that this process has persisted, and that are not durable yet. */
+  queued: Durable[] = []
+  /** The number of this process's records that are durable. */
+  durableCount = 0
+  /** The indexes of the snapshots whose files exist. */
+  readonly snapshots: Set<Index> = new Set()
+  hasDeletedSegments = false
+  private items: Item<Durable>[]
+
+  constructor(bootstrap: Durable) {
+    this.items = [{ record: bootstrap, headAt: 0 }]
+  }
+
+  get appendedCount(): number {
+    return this.durableCount + this.queued.length
+  }
+
+  /** Makes the oldest `count` queued records durable. */
+  sync(count: number): void {
+    for (const record of this.queued.splice(0, count)) {
+      this.items.push({ record })
+      this.durableCount++
+    }
+  }
+
+  /** Begins a segment. Its head shows the engine's memory, and so is newer than the queued records that follow it. */
+  roll(engine: Engine<Durable>): void {
+    this.items.push({ record: engine.checkpoint(), headAt: engine.status.lastIndex })
+  }
+
+  /** Writes the record with which an idle journal marks its end. */
+  mark(engine: Engine<Durable>): void {
+    if (this.queued.length === 0) this.items.push({ record: engine.checkpoint() })
+  }
+
+  /** Deletes the segments that a log compacted up to `compacted` does not need. */
+  cut(compacted: Index): void {
+    const firstNeeded = this.items.findLastIndex(({ headAt }) => headAt !== undefined && headAt <= compacted)
+    if (firstNeeded <= 0) return
+
+    this.items = this.items.slice(firstNeeded)
+    this.hasDeletedSegments = true
+  }
+
+  /** Takes over everything that is durable on another disk. */
+  copyFrom(other: ContestDisk<Durable>): void {
+    this.items = other.items.map((item) => ({ ...item }))
+    for (const index of other.snapshots) this.snapshots.add(index)
+  }
+
+  cutPower(): void {
+    this.queued = []
+  }
+
+  /** Makes a range of records unreadable. Recent ones matter most, so half of the ranges reach the journal's end. */
+  loseRecords(stream: RandomState): string {
+    const { items } = this
+    const last = choose(stream, 2) === 0 ? items.length - 1 : choose(stream, items.length)
+    const length = within(stream, 1, choose(stream, 3) === 0 ? items.length : 4)
+    const lost = items.slice(Math.max(0, last + 1 - length), last + 1)
+
+    // A head is stored twice, and a journal without any is refused as a whole.
+    const sparesHeads = choose(stream, 3) > 0
+    for (const item of lost) {
+      const isSpared = item.headAt !== undefined && (sparesHeads || this.isOnlyReadableHead(item))
+      if (!isSpared) item.isUnreadable = true
+    }
+    return `loses ${lost.length} records up to number ${last + 1} of ${items.length}`
+  }
+
+  private isOnlyReadableHead(head: Item<Durable>): boolean {
+    return this.items.every((item) => item === head || item.headAt === undefined || item.isUnreadable === true)
+  }
+
+  /** Gives the journal to a new engine, and tells it what is lost, as a member's startup does. */
+  replay(engine: Engine<Durable>): void {
+    this.durableCount = 0
+
+    let isInGap = false
+    for (const { record, isUnreadable = false } of this.items) {
+      if (!isUnreadable) engine.restore(record)
+      else if (!isInGap) engine.lost('records')
+      isInGap = isUnreadable
+    }
+
+    const { snapshot, compacted } = engine.status
+    const snapshotIndex = snapshot?.index ?? 0
+    const isFileMissing = snapshotIndex > 0 && !this.snapshots.has(snapshotIndex)
+    if (compacted > snapshotIndex || isFileMissing) engine.lost('snapshot')
+  }
+}

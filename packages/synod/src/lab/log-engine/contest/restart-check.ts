@@ -1,0 +1,130 @@
+import { choose, membersOf, simpleMembership, type Index, type NodeId, type RandomState } from '../../../core/index.ts'
+import { declareCheck, type Check, type ContestContext } from '../../../simulator/index.ts'
+import type { DecidedMembership } from '../store/decided-membership.ts'
+import { contestChecks } from './check-names.ts'
+import { Contestant, type Reports, type Surroundings } from './contestant.ts'
+import type { ContestedEngine, ContestNode } from './contested-engine.ts'
+import type { DecidedLog } from './decided-log.ts'
+
+/** What the check needs from its contest. */
+interface Parts<Message, Durable, State, Node extends ContestNode<State>> {
+  readonly engine: ContestedEngine<Message, Durable, State, Node>
+  readonly settings: unknown
+  readonly stream: RandomState
+  readonly log: DecidedLog
+  readonly memberships: DecidedMembership
+}
+
+/**
+ * Starts a _double_ of a running member from a copy of its disk, and compares it with what is durable at the original.
+ * That tries a restart at far more moments than the scheduler could afford, because the contest goes on undisturbed.
+ *
+ * From an intact copy, nothing may be missing, and no repair may begin or end. From a damaged one, the double must
+ * either still have everything, or know that it needs a repair.
+ */
+export class RestartCheck<Message, Durable, State, Node extends ContestNode<State>> {
+  private readonly parts: Parts<Message, Durable, State, Node>
+  private readonly context: ContestContext
+  private readonly check: Check
+  /** The decided index that each member was asked to record, once that record is durable. */
+  private readonly recordedDecided = new Map<NodeId, Index>()
+
+  constructor(parts: Parts<Message, Durable, State, Node>, context: ContestContext) {
+    this.parts = parts
+    this.context = context
+    this.check = declareCheck(context, contestChecks.restart)
+  }
+
+  decidedIsDurable(id: NodeId, index: Index): void {
+    this.recordedDecided.set(id, index)
+  }
+
+  damaged(id: NodeId): void {
+    this.recordedDecided.delete(id)
+  }
+
+  tryRestart(original: Contestant<Message, Durable, Node>): void {
+    const { engine, settings, stream, log, memberships } = this.parts
+    const { id } = original
+    const double = new Contestant(id, engine.tested.observe(id, settings), simpleMembership([]), this.surroundings())
+    double.disk.copyFrom(original.disk)
+
+    const isDamaged = choose(stream, 3) === 0
+    const loss = isDamaged ? double.disk.loseRecords(stream) : 'loses nothing'
+    this.context.log?.(id, `is copied, and the copy ${loss}`)
+    double.recover()
+    if (choose(stream, 8) === 0) return this.checkSalvage(original.observer.node, double, isDamaged)
+
+    const { committedMembership } = double.status
+    double.engine.start()
+    log.checkMembership(double)
+
+    this.check.markInForce()
+    // A member connects to its peers before it starts its engine, and would take those that then vanish for removed.
+    const remaining = membersOf(double.status.committedMembership)
+    const actual = membersOf(memberships.newest ?? simpleMembership([]))
+    const vanished = membersOf(committedMembership).find((peer) => !remaining.includes(peer) && actual.includes(peer))
+    if (vanished !== undefined && !double.status.repairing)
+      this.check.fail(`if ${id} restarts and ${loss}, it takes ${vanished} for removed`)
+
+    // The proof that an earlier repair is complete may have been in a segment that is deleted.
+    const mayLackProof = original.hasNeededRepair && original.disk.hasDeletedSegments
+    const violation = this.compare(original.observer.node, double.observer.node.state, isDamaged || mayLackProof)
+    if (violation !== undefined) this.check.fail(`if ${id} restarts and ${loss}, it ${violation}`)
+  }
+
+  /** A disaster recovery takes the entries from one disk. They must continue its snapshot without a gap. */
+  private checkSalvage({ id, durable }: Node, double: Contestant<Message, Durable, Node>, isDamaged: boolean): void {
+    const { view } = this.parts.engine
+    const salvaged = double.engine.salvage?.()
+    if (salvaged === undefined || isDamaged || view.stage(durable) !== 'intact') return
+
+    const base = double.status.snapshot?.index ?? 0
+    for (let index = Math.max(base, view.compacted(durable)) + 1; index <= base + salvaged.commands.length; index++) {
+      if (view.entry(durable, index) === undefined) this.check.fail(`a salvage of ${id} goes past the gap at ${index}`)
+    }
+  }
+
+  private compare({ id, durable: before }: Node, after: State, isDamaged: boolean): string | undefined {
+    const { view } = this.parts.engine
+    const wasIntact = view.stage(before) === 'intact'
+    if (view.stage(after) !== 'intact') return wasIntact && !isDamaged ? 'needs a repair' : undefined
+    if (!wasIntact) return 'forgets that it is under repair'
+
+    if (view.term(after) < view.term(before)) return `starts in term ${view.term(after)}, after ${view.term(before)}`
+
+    const recorded = isDamaged ? 0 : (this.recordedDecided.get(id) ?? 0)
+    if (view.decided(after) < recorded) return `has decided ${view.decided(after)}, although it recorded ${recorded}`
+
+    const first = Math.max(view.compacted(before), view.compacted(after)) + 1
+    for (let index = first; index <= view.lastIndex(before); index++) {
+      const entry = view.entry(before, index)
+      if (entry !== undefined && entry !== view.entry(after, index)) return `lacks its durable entry ${index}`
+    }
+    return undefined
+  }
+
+  /** Nothing that a double does has an effect. Its decisions must only agree with those of the real members. */
+  private surroundings(): Surroundings<Message> {
+    const { stream, log } = this.parts
+    const ignore = (): void => undefined
+    const reports: Reports<Message> = {
+      decided: (id, index, term, command) => log.confirm(id, index, term, command),
+      said: ignore,
+      installed: ignore,
+      readable: ignore,
+      unreadable: ignore,
+    }
+    const nothing = (): number => 0
+    return {
+      stream,
+      now: 0,
+      reports,
+      isSyncAlwaysSlow: false,
+      transmit: ignore,
+      lifeOf: nothing,
+      roundTrip: nothing,
+      backlog: nothing,
+    }
+  }
+}

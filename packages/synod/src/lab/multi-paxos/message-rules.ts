@@ -1,0 +1,131 @@
+import { isRecoveryTerm, voteResult, type NodeId, type Term } from '../../core/index.ts'
+import {
+  acceptedAt,
+  electorsOf,
+  noOpsThrough,
+  openElectorates,
+  roundStepMax,
+  type Message,
+  type MultiPaxosNode,
+  type MultiPaxosState,
+} from '../../protocols/multi-paxos/index.ts'
+import type { Departure, MessageRules, Utterance } from '../log-engine/contest/contested-engine.ts'
+
+type Of<Type extends Message['type']> = Extract<Message, { type: Type }>
+
+/**
+ * What a Multi-Paxos member may say, from "Paxos Made Simple" and the engine's README. A message that breaks a rule does
+ * harm only if further faults follow, so the rules judge the message itself.
+ */
+export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosNode> {
+  /** The candidate to which each member has sent its promise. The key is "member round". */
+  private readonly promises = new Map<string, NodeId>()
+  /** The member that is handling a message, as it was when the message arrived. */
+  private before = { round: 0, hasLiveLeader: false }
+
+  arriving({ state }: MultiPaxosNode): void {
+    const hasLiveLeader = state.role === 'leader' || (state.leader !== undefined && state.heardFromLeader)
+    this.before = { round: state.promised.round, hasLiveLeader }
+  }
+
+  allowed({ message, from, to, cause }: Utterance<Message, MultiPaxosNode>): string | undefined {
+    const { state } = from
+
+    if (message.type === 'canvass' && state.ineligible === true) return 'campaigns, although it is ineligible'
+    if (message.type === 'prepare' && cause?.type === 'support') return stepTooLarge(message.ballot.round, cause.round)
+    if (message.type === 'promise') return this.whyNoPromise(from, message, to, cause) ?? omittedValue(state, message)
+    if (message.type === 'accepted' && cause?.type === 'accept') return whyNoAcceptance(state, message, cause)
+    if (message.type === 'refused' && cause === undefined) return whyNoDemand(state)
+    return undefined
+  }
+
+  private whyNoPromise(
+    node: MultiPaxosNode,
+    { ballot }: Of<'promise'>,
+    candidate: NodeId,
+    cause: Message | undefined,
+  ): string | undefined {
+    const { id, state, alpha } = node
+    if (state.repair !== undefined && !isRecoveryTerm(ballot.round)) return `promises to ${candidate} during its repair`
+
+    // A ballot that has won already may have any member's promise.
+    if (cause?.type !== 'prepare' || state.leader === candidate) return undefined
+
+    const earlier = this.promises.get(`${id} ${ballot.round}`)
+    if (earlier === candidate) return undefined
+    if (earlier !== undefined) return `promises round ${ballot.round} to ${candidate}, after promising it to ${earlier}`
+
+    const isNew = ballot.round > this.before.round
+    if (!isNew) return state.promisedRound === ballot.round ? undefined : `repeats a promise that it has only adopted`
+    if (this.before.hasLiveLeader && !cause.transfer) return `promises to ${candidate}, although it has a live leader`
+
+    const isFormerVoter = cause.from <= state.decided && !electorsOf(openElectorates(state, alpha)).includes(candidate)
+    return isFormerVoter ? `promises to ${candidate}, which has missed its own removal` : undefined
+  }
+
+  durable({ message, from, to }: Departure<Message, MultiPaxosNode>): string | undefined {
+    const promisedRound = from.durable.promised.round
+
+    if (message.type === 'accepted') return unstoredAcceptance(from, message)
+    if (message.type === 'support' && message.granted && to !== from.id)
+      return stepTooLarge(message.round, promisedRound)
+    if (message.type !== 'prepare' && message.type !== 'promise') return undefined
+
+    const { round } = message.ballot
+    if (message.type === 'promise' && to !== from.id) this.promises.set(`${from.id} ${round}`, to)
+    return promisedRound < round ? `sends ${message.type} before round ${round} is on disk` : undefined
+  }
+}
+
+/** A repair can bound its forgotten promises only because no round is far beyond what a quorum has on disk. */
+function stepTooLarge(round: Term, known: Term): string | undefined {
+  const isTooLarge = round > known + roundStepMax && !isRecoveryTerm(round)
+  return isTooLarge ? `goes from round ${known} to ${round} in one step` : undefined
+}
+
+/** A promise reports every accepted value in its range of slots that its sender has not decided. */
+function omittedValue(state: MultiPaxosState, { from, through, accepted }: Of<'promise'>): string | undefined {
+  const last = through ?? state.compacted + state.log.length
+  for (let slot = Math.max(from, state.decided + 1); slot <= last; slot++) {
+    const isReported = accepted.some((placed) => placed.slot === slot)
+    if (!isReported && acceptedAt(state, slot) !== undefined) return `omits its value in slot ${slot} from a promise`
+  }
+  return undefined
+}
+
+function whyNoAcceptance(
+  state: MultiPaxosState,
+  { ballot, slots }: Of<'accepted'>,
+  request: Of<'accept'>,
+): string | undefined {
+  if (ballot.round !== request.ballot.round) return `responds to round ${request.ballot.round} in the name of another`
+
+  const mayHaveForgotten = state.repair?.known === false && !isRecoveryTerm(ballot.round)
+  return slots.length > 0 && mayHaveForgotten ? 'accepts values, although it may have forgotten a promise' : undefined
+}
+
+/** A member under repair may demand a round beyond its forgotten promises only on the word of a quorum. */
+function whyNoDemand(state: MultiPaxosState): string | undefined {
+  const reporters = Object.fromEntries(Object.keys(state.reports ?? {}).map((id) => [id, true]))
+  const hasQuorum = state.memberships.some(
+    ({ membership }) => voteResult({ ...membership, outgoing: [] }, reporters) === 'won',
+  )
+  return hasQuorum ? undefined : 'bounds its forgotten promises without the reports of a quorum'
+}
+
+function unstoredAcceptance(
+  { state, durable, alpha }: MultiPaxosNode,
+  { ballot, slots, decided }: Of<'accepted'>,
+): string | undefined {
+  const isStored = (slot: number): boolean =>
+    slot <= Math.max(durable.compacted, state.decided) ||
+    (acceptedAt(durable, slot)?.ballot.round ?? -1) >= ballot.round
+  const missing = slots.find((slot) => !isStored(slot))
+  if (missing !== undefined) return `acknowledges slot ${missing}, which is not on disk`
+
+  // The leader releases the old voters once enough of the new ones have reported such a decision.
+  const change = state.memberships.at(-1)?.index ?? 0
+  const endsChange = decided >= change && state.stable < noOpsThrough(state, alpha)
+  const storedDecided = Math.max(durable.claimed, durable.snapshot?.index ?? 0)
+  return endsChange && decided > storedDecided ? `reports slot ${decided} as decided, which is not on disk` : undefined
+}

@@ -1,0 +1,26 @@
+import { raftCodec, type Durable, type Message, type RaftState } from '../../protocols/raft/index.ts'
+import { pick, type Contests } from '../../simulator/index.ts'
+import { electionTimeout } from '../log-engine/contest/contested-engine.ts'
+import { contestsOf } from '../log-engine/contest/contests.ts'
+import { raftMessageRules } from './message-rules.ts'
+import type { ObservedRaft } from './observed-raft.ts'
+import { raftRepairView } from './raft-repair-view.ts'
+import { testedRaft, type RaftSettings } from './raft-subject.ts'
+
+/** Short runs of Raft's bare engines. */
+export const raftContests: Contests = contestsOf<Message, Durable, RaftState, ObservedRaft>({
+  tested: testedRaft,
+  codec: raftCodec,
+  view: raftRepairView,
+  invariants: [],
+  messageRules: () => raftMessageRules,
+  drawSettings: (stream): Pick<RaftSettings, 'raft'> => ({
+    raft: {
+      electionTimeoutMin: electionTimeout,
+      heartbeatInterval: electionTimeout / 5,
+      // A message always has room for one entry.
+      maxMessageBytes: pick(stream, [1, 100, 1024 * 1024]),
+      maxInflightMessages: pick(stream, [1, 2, 256]),
+    },
+  }),
+})
