@@ -56,3 +56,20 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm run mutants:campaigns -- --campaign ${{ matrix.campaign }} --seed ${{ github.run_number }}00000
+
+  share:
+    name: share of the mutants of ${{ matrix.engine }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        engine: [raft, multi-paxos, pbft]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npm run mutants:campaigns -- --share --campaign ${{ matrix.engine }} --seed ${{ github.run_number }}00000

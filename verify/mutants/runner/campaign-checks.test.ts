@@ -40,7 +40,7 @@ function checksOf(campaign: string): readonly string[] {
   const protocol = protocolNamed(campaign)
   const plan = protocol.draw(seed, { duration: 1, without: 'all' })
   const { checks = new Map<string, boolean>() } = protocol.run({ ...plan, patience: 0 })
-  return [...checks.keys()]
+  return [...new Set([...checks.keys(), ...protocol.contestChecks])]
 }
 
 function hasMutant(campaign: string, check: string): boolean {

@@ -86,8 +86,12 @@ async function loadProtocol(): Promise<Play> {
   const protocol = protocolNamed(job.campaign)
   const isCheckEnabled = (name: string): boolean => job.check === undefined || name === job.check
 
+  // The bug may end a contest with an exception, and the rest of the plan would then never run.
+  const skipsContests = job.check !== undefined && !protocol.contestChecks.includes(job.check)
+
   return async (seed) => {
-    const { violation } = protocol.run(planOf(protocol, seed, {}), { isCheckEnabled })
+    const plan = planOf(protocol, seed, {})
+    const { violation } = protocol.run(skipsContests ? { ...plan, contests: undefined } : plan, { isCheckEnabled })
     return violation && { check: violation.invariant, message: violation.message }
   }
 }

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, dirname, extname, resolve } from 'node:path'
 import type { Search } from './campaign-search.ts'
+import { countedMutants, enginesOf } from './campaign-share.ts'
 import { UsageError } from './command.ts'
 import { ofNames } from './mutant-selection.ts'
 import { campaigns, parseEntries, readEntries, whyStale } from './mutant.ts'
@@ -22,6 +23,15 @@ export function selectSearches(words: readonly string[], wanted: Wanted): Search
     words.length === 0 ? declaredSearches(readEntries(), wanted) : words.flatMap((word) => searchesOf(word, wanted))
   if (searches.length === 0) throw new UsageError('no selected mutant has a matching "campaign:" line')
   return searches
+}
+
+/** The searches for all mutants of the engines that affect safety or progress. Throws `UsageError`. */
+export function selectShare(words: readonly string[], { campaign, check }: Wanted): Search[] {
+  if (words.length > 0 || check !== '') throw new UsageError('--share takes no mutants and no --check')
+
+  return enginesOf(campaign).flatMap((engine) =>
+    countedMutants(engine).map((entry) => searchFor(entry, { campaign: engine })),
+  )
 }
 
 function searchesOf(word: string, wanted: Wanted): Search[] {

@@ -5,8 +5,8 @@ export class UsageError extends Error {
   override readonly name = 'UsageError'
 }
 
-/** Runs a command whose options are positive integers or strings, like their defaults, and sets the exit code. */
-export async function runCommand<Options extends Record<string, number | string>>(
+/** Runs a command whose options are positive integers, strings or switches, like their defaults, and sets the exit code. */
+export async function runCommand<Options extends Record<string, number | string | boolean>>(
   usage: string,
   defaults: Options,
   run: (options: Options, names: readonly string[]) => Promise<number>,
@@ -14,10 +14,12 @@ export async function runCommand<Options extends Record<string, number | string>
   if (process.argv.includes('--help')) return console.log(usage)
 
   try {
-    const options = Object.fromEntries(Object.keys(defaults).map((name) => [name, { type: 'string' } as const]))
+    const typeOf = (name: string) => (typeof defaults[name] === 'boolean' ? 'boolean' : 'string')
+    const options = Object.fromEntries(Object.keys(defaults).map((name) => [name, { type: typeOf(name) } as const]))
     const { values, positionals } = parseArgs({ allowPositionals: true, options })
     const parsed = Object.entries(values).map(
-      ([name, text = '']) => [name, typeof defaults[name] === 'number' ? positiveInteger(name, text) : text] as const,
+      ([name, text = '']) =>
+        [name, typeof defaults[name] === 'number' ? positiveInteger(name, `${text}`) : text] as const,
     )
     process.exitCode = await run({ ...defaults, ...Object.fromEntries(parsed) }, positionals)
   } catch (error) {

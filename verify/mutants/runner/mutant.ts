@@ -50,6 +50,8 @@ export interface MutantEntry extends Mutation {
   readonly test?: string | undefined
   /** Part of the failing test's title. Without it, the whole test file runs. */
   readonly case?: string | undefined
+  /** Set for an engine's mutant that affects neither safety nor progress, so that no campaign has to find it. */
+  readonly affectsOnly?: string | undefined
   readonly campaigns: readonly Expectation[]
 }
 
@@ -75,7 +77,7 @@ export function mutantNamed(name: string): MutantEntry {
 }
 
 const entryPattern =
-  /^## (\S+)\n(.+)\nmodule: (.+)\n(?:test: (.+)\n(?:case: (.+)\n)?)?((?:campaign: .+\n)*)--- old\n([^]+?)\n--- new(?:\n([^]*?))?\n*$/
+  /^## (\S+)\n(.+)\nmodule: (.+)\n(?:test: (.+)\n(?:case: (.+)\n)?)?(?:affects only: (speed|resources|formats|tools)\n)?((?:campaign: .+\n)*)--- old\n([^]+?)\n--- new(?:\n([^]*?))?\n*$/
 
 export function parseEntries(file: string, text: string): MutantEntry[] {
   return text.split(/^(?=## )/m).map((entry) => {
@@ -84,7 +86,18 @@ export function parseEntries(file: string, text: string): MutantEntry[] {
     if (match === null || entry.split('\n--- old\n').length > 2)
       throw new Error(`${file}: the entry "${entry.split('\n')[0]}" is malformed: see verify/mutants/README.md`)
 
-    const [, name = '', description = '', module = '', test, title, lines = '', old = '', replacement = ''] = match
+    const [
+      ,
+      name = '',
+      description = '',
+      module = '',
+      test,
+      title,
+      affectsOnly,
+      lines = '',
+      old = '',
+      replacement = '',
+    ] = match
     return {
       name,
       file,
@@ -92,6 +105,7 @@ export function parseEntries(file: string, text: string): MutantEntry[] {
       module,
       test,
       case: title,
+      affectsOnly,
       campaigns: parseCampaigns(file, lines),
       old,
       new: replacement,

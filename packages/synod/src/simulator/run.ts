@@ -207,7 +207,8 @@ export class Run<Simulated extends SimulatedNode, Node> {
     if (range === undefined) return
 
     const contests = present(subject.contests, `${subject.name} has contests`)
-    const { log } = this.world.options
+    // The events of hundreds of contests would bury the timeline, so they are logged only once the plan is shrunk.
+    const log = range.count === 1 ? this.world.options.log : undefined
     const host = { ...this.checkContext, isEnabled, beat, log, reachedGoals: this.contestGoals }
     this.reportingExceptions(() => runContests(contests, range, host))
     this.isOver = this.violation !== undefined

@@ -94,7 +94,8 @@ export async function beginArtefact(text: string): Promise<StartedRun> {
   }
 
   const { plan, trace, recording: tape }: Artefact & { readonly recording?: Tape } = readArtefact(text)
-  const run = await (tape === undefined ? beginPlan(plan) : beginTape(text, plan, tape))
+  // The page does not load the contests with which a plan may begin. They have no effect on the rest of its run.
+  const run = await (tape === undefined ? beginPlan({ ...plan, contests: undefined }) : beginTape(text, plan, tape))
 
   // The link to a simulated run holds only its plan. Its trace hash is empty, so there is nothing to compare with.
   return trace === '' ? run : { ...run, trace }

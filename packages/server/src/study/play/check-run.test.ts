@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeArtefact, type Plan } from 'synod/internal/simulator'
 import { expect, test } from 'vitest'
-import { protocols } from '../simulate/protocols.ts'
+import { protocolNamed, protocols } from '../simulate/protocols.ts'
 import { checkRun } from './check-run.ts'
 
 // Goal: `checkRun`, which validates a replay file for `synod play`, is not so strict that it rejects Synod's own runs.
@@ -34,4 +34,12 @@ test.each(protocols)('the sample settings of $name are accepted', (protocol) => 
   const plan = { ...drawn, settings: protocol.settings ?? drawn.settings }
 
   expect(() => checkRun('run.json', writeArtefact({ plan, violation: undefined, trace: '' }))).not.toThrow()
+})
+
+test('a run that consists of a contest is refused, with the command that lists its events', () => {
+  const drawn = protocolNamed('raft').draw(1, { duration: 1, without: 'all' })
+  const plan = { ...drawn, contests: { first: 7, count: 1 } }
+  const text = writeArtefact({ plan, violation: undefined, trace: '' })
+
+  expect(() => checkRun('run.json', text)).toThrow('npx synod simulate --artefact run.json')
 })

@@ -1,5 +1,12 @@
 import { ownSubjects } from 'synod/internal/lab'
-import { ArtefactUnreadable, readArtefact, valueText, type Artefact, type Plan } from 'synod/internal/simulator'
+import {
+  ArtefactUnreadable,
+  hasOnlyContests,
+  readArtefact,
+  valueText,
+  type Artefact,
+  type Plan,
+} from 'synod/internal/simulator'
 import { quoted } from '../../base/shell.ts'
 import { UsageError } from '../../base/exit.ts'
 import { checkPlan } from '../simulate/files/plan-shape.ts'
@@ -18,6 +25,13 @@ export function checkRun(file: string, text: string): void {
   // A file that the playground has saved may have an extra field, `without`, which names the protocol's rules that the
   // user switched off. Only the page knows the valid names, so the field is left out of the validation here.
   const { without: _, ...plan } = fullPlan
+
+  if (hasOnlyContests(plan)) {
+    const replay = `npx synod simulate --artefact ${quoted(file)}`
+    throw new UsageError(
+      `${file} holds a contest of bare engines, which the playground cannot draw. List its events: ${replay}`,
+    )
+  }
 
   const command = `npx synod play ${quoted(file)} --protocol ./protocol.ts`
   if (recording === null)

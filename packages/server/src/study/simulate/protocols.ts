@@ -36,6 +36,8 @@ export interface Protocol {
   readonly argument: string
   /** All settings that a scenario may fix, each with a sample value. Undefined if they are not known. */
   readonly settings: unknown
+  /** The checks that only the contests at the start of a plan have. */
+  readonly contestChecks: readonly string[]
   /** Generates the plan of a seed, which describes a whole run. */
   draw(seed: number, options: SwarmOptions): Plan
   run(plan: Plan, options?: ProtocolRunOptions): Played
@@ -96,6 +98,7 @@ export function protocolOf<Simulated extends SimulatedNode, Node>(
   return {
     ...details,
     name: subject.name,
+    contestChecks: subject.contests?.checks ?? [],
     describeAdminOperation: (operation) => subject.administration?.describe(operation) ?? valueText(operation),
     draw: (seed, options) => drawPlan(subject, seed, options),
     run(plan, { onEntry, ...options } = {}) {

@@ -4,6 +4,7 @@ import {
   counted,
   durationText,
   grouped,
+  hasOnlyContests,
   lastingFaultText,
   restoreText,
   slowdownText,
@@ -35,6 +36,8 @@ export function headingText(
     | 'contests'
   >,
 ): string {
+  if (plan.contests !== undefined && hasOnlyContests(plan)) return indented([contestsText(plan.contests)])
+
   const { nodes, duration, latency, syncTime, settings, seed, bottlenecks = [], outage = [], slowdown } = plan
   const lines = [
     `${counted(nodes.length, 'node')} ${nodes.join(', ')}, ${grouped(duration)} ms, seed ${seed}`,

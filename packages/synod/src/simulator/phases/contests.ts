@@ -1,6 +1,6 @@
 import type { NodeId } from '../../core/index.ts'
 import type { CheckContext } from '../check.ts'
-import type { ContestRange } from '../plan/plan.ts'
+import type { ContestRange, Plan } from '../plan/plan.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { WorldOptions } from '../world.ts'
 
@@ -42,6 +42,11 @@ class ContestEnded extends Error {}
 /** The seeds of a plan's contests. No two plans share one. */
 export function contestsOf(seed: number, { perPlan }: Contests): ContestRange {
   return { first: seed * perPlan, count: perPlan }
+}
+
+/** Whether the plan has been shrunk to its contests, so that its own nodes do nothing. */
+export function hasOnlyContests({ contests, duration }: Pick<Plan, 'contests' | 'duration'>): boolean {
+  return contests !== undefined && duration <= 1
 }
 
 /** Runs contests until one fails. An exception in an engine is passed on. */

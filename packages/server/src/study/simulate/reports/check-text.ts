@@ -44,7 +44,8 @@ export const checkMeanings: ReadonlyMap<string, string> = new Map(
     // Paxos and Multi-Paxos
     P2c: 'once a value is chosen, higher ballots propose no other',
     'one value a slot': 'no two members decide different values for a log position',
-    'one leader a round': 'two ballots with the same round number never both win',
+    'one leader a round': 'the same voters never elect two ballots with the same round number',
+    'a slot is left to its own voters': 'a membership takes effect exactly α slots after it was chosen',
     'promises are kept': 'an acceptor never returns to a lower ballot',
     'ballots are new': 'a proposer never reuses a ballot, even after a restart',
 

@@ -1,4 +1,4 @@
-import { counted } from 'synod/internal/simulator'
+import { counted, hasOnlyContests } from 'synod/internal/simulator'
 import { printableLines, printJson, printLine } from '../../../terminal/output.ts'
 import { quoted } from '../../../base/shell.ts'
 import type { Finding } from '../campaign.ts'
@@ -81,7 +81,7 @@ function reportSaved(protocol: Protocol, saved: SavedFailure): void {
 
   // `place` says where the replay file was written, if anywhere.
   const { place } = saved
-  if (place.file === undefined) return
+  if (place.file === undefined || hasOnlyContests(saved.plan)) return
 
   // If a run of a user's protocol was too long to record, the playground needs the protocol's code to show it.
   const protocolFlag = place.needsModule ? ` --protocol ${quoted(protocol.argument)}` : ''

@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest'
+import { countedMutants, judgeShares } from './campaign-share.ts'
+
+const searchesOf = (campaign: string, count: number) => Array.from({ length: count }, () => ({ campaign }))
+
+test('a mutant counts unless it is marked as affecting neither safety nor progress', () => {
+  const names = countedMutants('raft').map(({ name }) => name)
+
+  expect(names).toContain('a2-vote-not-persisted')
+  expect(names).not.toContain('no-early-retry')
+})
+
+test('one engine below its floor fails the measure, however well the others do', () => {
+  const searches = [...searchesOf('raft', 10), ...searchesOf('pbft', 10)]
+  const found = [...searchesOf('raft', 10), ...searchesOf('pbft', 5)]
+
+  const { lines, isEnough } = judgeShares(searches, found)
+
+  expect(lines).toEqual([
+    'raft: 10 of 10 found (100 %)',
+    expect.stringMatching(/^pbft: 5 of 10 found \(50 %\), which is below/),
+  ])
+  expect(isEnough).toBe(false)
+})
+
+test('the measure passes although some mutants survive', () => {
+  expect(judgeShares(searchesOf('raft', 20), searchesOf('raft', 19)).isEnough).toBe(true)
+})
