@@ -14,7 +14,8 @@ export interface SimulateClusterOptions extends SpeedOptions {
   /** The number of members. Use 0 if the scenario runs only `replicate()`. Default: 3. */
   readonly members?: number
   /**
-   * The members' consensus engine: `raft` or `multi-paxos`. PBFT needs TLS, which is not simulated. Default: `raft`.
+   * The members' consensus engine: `raft` or `multi-paxos`. For PBFT, run `replicate()` in processes that are named
+   * after loopback addresses, because TLS is not simulated. Default: `raft`.
    */
   readonly engine?: EngineName
   /** The number of consecutive seeds to run. Default: 20, or 1 if `seed` is given. */

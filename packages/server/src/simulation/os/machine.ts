@@ -69,6 +69,7 @@ export class Machine implements Host {
   readonly address: string
   readonly clock: VirtualClock
   readonly storage: Storage
+  readonly cpuBytesPerMs: number
   /** The number of power failures in effect. */
   powerFailures = 0
   /** The number of faults in effect that make the process read slowly from its sockets. */
@@ -104,6 +105,7 @@ export class Machine implements Host {
     // Timers here are events in the schedule, so the clock's own alarm is never set, and needs no callback.
     this.clock = new VirtualClock(site.loop.schedule, /* skew */ 0, () => undefined)
     this.storage = new Storage(site.draws.for(`disk of ${name}`), site.speeds.ofDisk(name))
+    this.cpuBytesPerMs = site.speeds.ofCpu(name)
     this.program = program
     this.process = this.start()
   }

@@ -13,6 +13,8 @@ export interface Host {
   readonly clock: VirtualClock
   /** The speed of `clock` relative to world time, the simulation's true time. It is 1 unless the clock drifts. */
   readonly rate: number
+  /** How many bytes its CPU handles in a millisecond. It is Infinity if computation takes no time. */
+  readonly cpuBytesPerMs: number
   /** While this is above zero, the machine has no power. */
   powerFailures: number
   /** While this is above zero, the machine's processes read slowly from their sockets. */
@@ -158,6 +160,11 @@ export class Process {
     const busyUntil = clock.worldTime
     const resume = this.pause()
     this.loop.schedule.at(busyUntil, resume)
+  }
+
+  /** Lets the current callback take as long as the machine's CPU needs for this many bytes. */
+  spendOnBytes(bytes: number): void {
+    this.spend(bytes / this.host.cpuBytesPerMs)
   }
 
   /** Runs the deferred callbacks, one per event. It stops when none is left, or the process is paused again or ends. */

@@ -5,8 +5,8 @@ import { expect, test } from 'vitest'
 import { simulateCluster } from '../simulate-cluster.ts'
 import type { SpeedOptions } from './speeds.ts'
 
-// The options `latency`, `bandwidth` (in Mbit/s) and `syncTime` of `simulateCluster` determine when data arrives. All
-// times are simulated milliseconds.
+// The options `latency`, `bandwidth` (in Mbit/s), `syncTime` and `cpuSpeed` (in MB/s) of `simulateCluster` determine
+// when data arrives. All times are simulated milliseconds.
 
 /** One seed, without random faults. */
 const calm = { seeds: 1, faults: [] } as const
@@ -75,6 +75,26 @@ test('one connection fills a long link, and each direction has its own speed', a
   expect(await arrivals(speeds, [5_000_000])).toEqual([{ first: 150, last: 650 }])
 })
 
+test('connections share the CPU of the process that reads them', async () => {
+  // At 2 MB/s, the two megabytes take a second.
+  const times = await arrivals({ latency: 0, cpuSpeed: 2 }, [1_000_000, 1_000_000])
+
+  expect(Math.max(...times.map(({ last }) => last))).toBe(1000)
+})
+
+test('a member needs CPU time to read a value, and again to store it', async () => {
+  await simulateCluster({ ...calm, members: 1, latency: 0, syncTime: 0, cpuSpeed: 1 }, async (world) => {
+    const client = world.connect()
+    await client.put('key', '')
+
+    const began = performance.now()
+    await client.put('key', 'x'.repeat(10_000))
+
+    // At 1 MB/s, each of the two steps takes 10 ms.
+    expect(performance.now() - began).toBeCloseTo(20, -1)
+  })
+})
+
 test('a write from the scenario to the leader takes one round trip and one sync', async () => {
   await simulateCluster({ ...calm, latency: 30, syncTime: () => 20 }, async (world) => {
     const client = world.connect()
@@ -94,6 +114,7 @@ test('a write from the scenario to the leader takes one round trip and one sync'
 test.each<[SpeedOptions, string]>([
   [{ latency: -1 }, '`latency` must be a finite number of milliseconds, 0 or greater, or a function, but got -1'],
   [{ bandwidth: 0 }, '`bandwidth` must be a number greater than 0'],
+  [{ cpuSpeed: 0 }, '`cpuSpeed` must be a number greater than 0'],
   [{ syncTime: Infinity }, '`syncTime` must be a finite number'],
   [{ latency: () => NaN }, 'the result of latency("m1", "m2") must be a finite number'],
   [{ syncTime: 1e6 }, 'their links or disks are too slow'],

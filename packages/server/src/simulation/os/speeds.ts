@@ -6,7 +6,9 @@ import type { Bottleneck } from 'synod/internal/simulator'
 /** The name of the machine that runs the scenario, the test's main function. Random faults and slow links spare it. */
 export const scenarioHost = 'test'
 
-/** The speeds of links and disks. Each is one number for all, or a function of the names of members and processes. */
+/**
+ * The speeds of links, disks and CPUs. Each is one number for all, or a function of the names of members and processes.
+ */
 export interface SpeedOptions {
   /**
    * The one-way delay between two members or processes, in milliseconds. It varies by 1%. Calls from the scenario
@@ -19,6 +21,11 @@ export interface SpeedOptions {
   readonly bandwidth?: number | ((from: string, to: string) => number)
   /** The duration of a disk sync, in milliseconds. Default: random, up to 3. */
   readonly syncTime?: number | ((name: string) => number)
+  /**
+   * The megabytes per second that a member or process can handle. It is busy for a corresponding time, and runs no
+   * other callback, whenever it reads from the network or writes to its data directory. Default: `Infinity`.
+   */
+  readonly cpuSpeed?: number | ((name: string) => number)
 }
 
 /** One direction of the link between two machines. */
@@ -37,7 +44,12 @@ const aTime: Rule = {
   accepts: (value) => Number.isFinite(value) && Number(value) >= 0,
 }
 /** The rules for a plain number, which also apply to what an option's function returns. */
-const valueRules: Rules<SpeedOptions> = { latency: aTime, bandwidth: aPositiveNumber, syncTime: aTime }
+const valueRules: Rules<SpeedOptions> = {
+  latency: aTime,
+  bandwidth: aPositiveNumber,
+  syncTime: aTime,
+  cpuSpeed: aPositiveNumber,
+}
 
 function orFunction({ expected, accepts }: Rule): Rule {
   return { expected: `${expected}, or a function`, accepts: (value) => typeof value === 'function' || accepts(value) }
@@ -48,19 +60,22 @@ export const speedRules: Rules<SpeedOptions> = {
   latency: orFunction(valueRules.latency),
   bandwidth: orFunction(valueRules.bandwidth),
   syncTime: orFunction(valueRules.syncTime),
+  cpuSpeed: orFunction(valueRules.cpuSpeed),
 }
 
 /** Even if the test asks for no latency, a packet takes this long. Otherwise a loop of calls would stop the clock. */
 const latencyMin = 0.005
 /** One megabit per second, in bytes per millisecond. */
 const bytesPerMsPerMegabit = 125
+/** One megabyte per second, in bytes per millisecond. */
+const bytesPerMsPerMegabyte = 1000
 
 /**
- * Decides the speeds of the links and disks of one run. Each value comes from the first of these that has one:
+ * Decides the speeds of the links, disks and CPUs of one run. Each value comes from the first of these that has one:
  *
  * 1. The options that the test has passed to `simulateCluster`.
  * 2. The bottlenecks, which are the slow links and disks that `synod simulate server` picks at random for a run.
- * 3. The default, which is a fast link or disk.
+ * 3. The default, which is a fast link or disk, and a CPU that needs no time.
  */
 export class Speeds {
   private readonly options: SpeedOptions
@@ -96,6 +111,12 @@ export class Speeds {
       if (bottleneck.type === 'sync' && bottleneck.node === name) bottleneckMs += bottleneck.time
 
     return (random) => exactMs ?? between(random, 0.2, 3) + bottleneckMs
+  }
+
+  /** Returns how many bytes this machine's CPU handles in a millisecond. */
+  ofCpu(name: string): number {
+    const megabytes = name === scenarioHost ? undefined : this.option('cpuSpeed', name)
+    return bytesPerMsPerMegabyte * (megabytes ?? Infinity)
   }
 
   /**

@@ -80,8 +80,9 @@ export class Storage {
         }
         this.perform(operation, process, () => enter(complete))
       },
-      // The disk reports its operations and faults through these two. This simulation does not record them.
-      happened: () => undefined,
+      // The CPU time of a write stands for the work that goes with it, such as encoding, copying and checksums.
+      happened: (_operation, written) => process.spendOnBytes(written?.length ?? 0),
+      // This simulation does not record the disk's faults.
       fault: () => undefined,
     }
 

@@ -276,6 +276,7 @@ export class Socket extends ReferencedDuplex implements Handle {
   }
 
   private readData(data: Buffer): void {
+    this.process.spendOnBytes(data.length)
     this.bytesRead += data.length
     this.idleTimer?.refresh()
 
