@@ -296,6 +296,13 @@ export interface ByzantineEngine<State, Message, Durable> extends LogEngine<Stat
    * the same member that is still undecided will never be decided.
    */
   canPipeline?(bytes: number): boolean
+  /**
+   * Returns the commands of all members that the engine holds, and that are undecided or come after the index
+   * `applied`. The member uses them to avoid proposing what another member has already proposed.
+   *
+   * @internal
+   */
+  unappliedCommands?(applied: Index): readonly Command[]
 }
 
 /** Whether the engine tolerates Byzantine faults. */
@@ -511,6 +518,8 @@ export interface LinkDelays {
    * overtake bulk messages. So a response to a later heartbeat does not prove that earlier entries were lost.
    */
   backlog?(to: NodeId): Milliseconds
+  /** @internal The full size of a bulk message from the peer that has begun to arrive, or 0 if there is none. */
+  arrivingBytes?(from: NodeId): number
 }
 
 /**

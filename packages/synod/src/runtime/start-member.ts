@@ -176,6 +176,7 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
       version: (to, channel) => transport.version(to, channel),
       roundTrip: (to) => transport.roundTrip(to),
       backlog: (to) => transport.backlog(to),
+      arrivingBytes: (from) => transport.arrivingBytes(from),
       reconfigure: (contacts) => transport.reconfigure(contacts),
       requireHandshake: (peer) => transport.requireHandshake(peer),
       // `estrange` is the deprecated name of `requireHandshake`.

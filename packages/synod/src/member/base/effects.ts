@@ -129,6 +129,11 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     return this.dependencies.links?.backlog?.(to) ?? 0
   }
 
+  /** @internal */
+  arrivingBytes(from: NodeId): number {
+    return this.dependencies.links?.arrivingBytes?.(from) ?? 0
+  }
+
   mayPromote(learner: NodeId): boolean {
     return this.dependencies.mayPromote?.(learner) ?? true
   }

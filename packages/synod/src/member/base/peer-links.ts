@@ -57,6 +57,11 @@ export class PeerLinks<Message> {
     return this.ports.links.backlog?.(to) ?? 0
   }
 
+  /** @internal The full size of a bulk message from the peer that has begun to arrive, or 0 if there is none. */
+  arrivingBytes(from: NodeId): number {
+    return this.ports.links.arrivingBytes?.(from) ?? 0
+  }
+
   /** Returns false if the message was dropped. */
   transmit(to: NodeId, message: PeerMessage<Message>): boolean {
     const { ports } = this

@@ -50,6 +50,9 @@ const bytesPerRetry = 4 * 1024 * 1024
 /** A Byzantine engine decides a batch in this many steps, each with a message delay and a sync. */
 const byzantinePhases = 3
 
+/** With a Byzantine engine, a batch times out one millisecond later for this many of its bytes. */
+const byzantineBytesPerMs = 625
+
 /** During congestion, the bytes in flight are split into this many times as many batches as usual. */
 const congestedSplit = 3
 
@@ -511,7 +514,7 @@ export class Proposals<Context> implements RequestTracker {
     const { term, leading } = this.core.status
     for (const pending of this.pending.values()) {
       // A batch that times out stays pending, because it may still be decided.
-      const hasTimedOut = pending.departure.at + this.limits.patience <= expired
+      const hasTimedOut = pending.departure.at + this.timeoutOf(pending) <= expired
       if (hasTimedOut && pending.draft !== undefined) {
         this.fail(
           pending,
@@ -526,6 +529,15 @@ export class Proposals<Context> implements RequestTracker {
     this.queue.dropOverdue(now)
     this.queue.rejectDropped(now)
     return this.queue.count > 0 || this.pending.size > 0
+  }
+
+  /**
+   * A caller usually repeats an operation that has timed out. A Byzantine engine keeps trying to decide the first copy,
+   * so a large batch gets more time, in which a second copy would only add to the load.
+   */
+  private timeoutOf({ command }: Pending<Context>): Milliseconds {
+    const timeForSize = this.core.faultModel.isByzantine ? Math.floor(command.bytes.length / byzantineBytesPerMs) : 0
+    return this.limits.patience + timeForSize
   }
 
   /** Fails all operations, because the member has halted. */

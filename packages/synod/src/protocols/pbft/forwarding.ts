@@ -28,6 +28,8 @@ import type { Waiting } from './state.ts'
 //                  forwarded   late   overdue
 //     idle link    2           4      4
 //     busy link    4           4      6
+//
+// A larger request of any member postpones step 3, until `ageAtPrimary` exceeds `state.sizeAllowance` too.
 
 /**
  * No step is taken for a request that is younger than this. A request may arrive just before an interval ends, so an
@@ -109,8 +111,9 @@ function isLate(pbft: PbftContext, { age, request }: Waiting): boolean {
   return age >= ageMin + graceIntervals(pbft, request)
 }
 
-/** Whether the request is late, and the primary has had it for longer than the grace period too. */
+/** Whether the request is late, and the primary has had it for longer than its grace period and the size allowance. */
 export function isOverdue(pbft: PbftContext, waiting: Waiting): boolean {
   const { ageAtPrimary = 0, request } = waiting
-  return isLate(pbft, waiting) && ageAtPrimary > graceIntervals(pbft, request)
+  const isBehindLargeRequest = ageAtPrimary <= (pbft.state.sizeAllowance ?? 0)
+  return isLate(pbft, waiting) && ageAtPrimary > graceIntervals(pbft, request) && !isBehindLargeRequest
 }

@@ -6,6 +6,7 @@ import { queueOf } from './pipelining.ts'
 import { primaryOf, quorumOf } from './quorums.ts'
 import { hasRoomFor } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
+import { isHuge } from './slow-links.ts'
 import { decidedOf, entryAt, slotAt, type PbftState, type Slot } from './state.ts'
 import { isPhaseSignedBy, nullRequest, signedPhase } from './statements.ts'
 
@@ -105,10 +106,11 @@ function assignSequence(pbft: PbftContext, digest: Digest, request: Request | un
   state.lastOrdered = sequence
   record(pbft, { type: 'prePrepared', prePrepare, request })
 
-  // Other members send their requests to all replicas themselves. Our own request travels with its pre-prepare:
-  // `sendTogether` bundles its messages.
+  // Other members send their requests to all replicas themselves. Our own request travels with its pre-prepare,
+  // unless it is huge and has left already. `sendTogether` bundles its messages.
   const ownRequests: Request[] = []
-  if (request?.command.origin === env.self) ownRequests.push(after === undefined ? request : { ...request, after })
+  if (request?.command.origin === env.self && !isHuge(request))
+    ownRequests.push(after === undefined ? request : { ...request, after })
   for (const id of state.replicas) {
     if (id !== env.self) sendTogether(pbft, id, [...ownRequests, prePrepare])
   }

@@ -55,6 +55,17 @@ test('pitfall I21: a primary that is no slower than its predecessors is kept', (
   expect(views(world)).toEqual([1, 1, 1, 1])
 })
 
+test('large requests excuse a slow primary for only two measurements', () => {
+  const world = pbftWorld('abcd')
+  for (const id of world.ids) world.node(id).env.arrivingBytes = () => 1_000_000
+
+  decide(world, { requests: 16, intervals: 5 })
+  expect(views(world)).toEqual([0, 0, 0, 0])
+
+  decide(world, { requests: 8, intervals: 5 })
+  expect(views(world)).toEqual([1, 1, 1, 1])
+})
+
 test('a faulty member that keeps replacing its request at the backups does not make the primary appear slow', () => {
   const world = pbftWorld('abcd')
   const honest = ['a', 'b', 'c']

@@ -19,6 +19,11 @@ const decisionsPerSample = 8
 const slowdownMax = 4
 /** Additional tolerance, in status intervals, because network and disk latencies vary. */
 const toleranceIntervals = 3
+/**
+ * A large request makes the measurements around it slow, so this many are ignored. The limit keeps a faulty primary
+ * from excusing its slowness forever with large requests of its own.
+ */
+const excusedSamplesMax = 2
 
 /**
  * Called each status interval, with the number of requests that were decided in it. Returns whether the primary should
@@ -27,6 +32,8 @@ const toleranceIntervals = 3
 export function isPrimarySlow(pbft: PbftContext, newDecisions: number): boolean {
   const { state } = pbft
   const { pace } = state
+
+  if (state.sizeAllowance === undefined) delete state.excusedSamples
 
   // Every request that is waiting now has waited for one more interval.
   pace.waited += countWaitingForPrimary(pbft)
@@ -38,10 +45,21 @@ export function isPrimarySlow(pbft: PbftContext, newDecisions: number): boolean 
   forgetPace(state)
 
   const primary = primaryOf(state, state.view)
-  state.waits[primary] = wait
-
   const median = medianWaitOfOthers(state, primary)
-  return wait > slowdownMax * median + toleranceIntervals
+  const isSlow = wait > slowdownMax * median + toleranceIntervals
+  if (isSlow && tryExcuseSample(state)) return false
+
+  state.waits[primary] = wait
+  return isSlow
+}
+
+/** Returns whether a recent large request excuses a slow measurement, and counts the excuse. */
+function tryExcuseSample(state: PbftState): boolean {
+  const excused = state.excusedSamples ?? 0
+  if (state.sizeAllowance === undefined || excused >= excusedSamplesMax) return false
+
+  state.excusedSamples = excused + 1
+  return true
 }
 
 /** Counts the waiting requests whose delay can be blamed on the primary. */

@@ -32,14 +32,14 @@ import { primaryOf, weakQuorumOf } from './quorums.ts'
 import { answerReads, onAskCommitted, onTellCommitted, read } from './reads.ts'
 import { changeProblem } from './reconfiguration.ts'
 import { beginRepair, endRepair, segmentHeadOf } from './repair.ts'
-import { isGathering, onRequest, request } from './requests.ts'
-import { fetchMore, onFetch, onFetchRequest, onStatus, onStatusTimer } from './retransmission.ts'
+import { isGathering, onRequest, request, unappliedCommands } from './requests.ts'
+import { fetchMore, onFetch, onFetchRequest, onStatus, onStatusTimer, onViewChangeTimer } from './retransmission.ts'
 import { salvage } from './salvage.ts'
 import { adoptSnapshot, compact, expectsSnapshot, abandonSnapshot, onOffer, takeSnapshotIfDue } from './snapshots.ts'
 import { decidedOf, entryAt, initialState, type PbftState } from './state.ts'
 import { PbftStatus } from './status.ts'
 import { noteMessageFrom, suspectPrimary } from './suspicion.ts'
-import { askForView, onViewChange, onViewChangeTimeout } from './view-change.ts'
+import { askForView, onViewChange } from './view-change.ts'
 import { onVouch } from './vouchers.ts'
 
 /** Messages that only voters exchange. */
@@ -188,6 +188,11 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     return canPipeline(this, bytes)
   }
 
+  /** @internal The members' commands that this replica holds, and that are undecided or come after `applied`. */
+  unappliedCommands(applied: Index): readonly Command[] {
+    return unappliedCommands(this.state, applied)
+  }
+
   /** Proposes new metadata for this member, as its request number `sequence`. Returns false if it cannot yet. */
   publishContact(contact: string, sequence: number): boolean {
     const bytes = encodeUtf8(contact)
@@ -278,7 +283,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   timeout(timer: TimerName): void {
     this.runHandler(() => {
       if (timer === 'status') onStatusTimer(this)
-      else if (timer === 'viewChange') onViewChangeTimeout(this)
+      else if (timer === 'viewChange') onViewChangeTimer(this)
       // This timer limits how long the replica holds back its commit messages.
       else if (timer === 'commits') sendHeldBack(this)
       else assert(false, `PBFT sets no timer named ${timer}`)

@@ -4,6 +4,7 @@ import type { Content, Request, Sequence } from './messages.ts'
 import { isPrimary, sendAheadToOthers, type PbftContext } from './pbft-context.ts'
 import { advanceQueue, canPipeline, canQueue, enqueue, pausePipeline, queueOf } from './pipelining.ts'
 import { hasRoomFor, requestBytesMax } from './request-bytes.ts'
+import { allowForSize, isHuge } from './slow-links.ts'
 import { decidedOf, entryAt, isExecuted, type PbftState } from './state.ts'
 import { digestOf, requestStatement } from './statements.ts'
 
@@ -80,6 +81,7 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   const signature = env.sign(requestStatement(options.instance, digest))
   const signed: Request = { type: 'request', command, content, signature }
 
+  allowForSize(pbft, command.bytes.length)
   if (after === undefined) {
     // The ages count the status intervals for which the request has waited: since it got here (`age`), including any
     // time in our queue (`ageOfOrigin`), and since the primary was sent a copy (`ageAtPrimary`).
@@ -95,8 +97,9 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   for (const pending of state.reads) pending.request ??= command.sequence
 
   // The primary sends its own request later, together with the pre-prepare (§4.2). But while it is `changing` to a new
-  // view, it sends no pre-prepares, and so sends the request now, like any other member.
-  if (state.changing !== undefined || !isPrimary(pbft)) {
+  // view, it sends no pre-prepares, and so sends the request now, like any other member. A huge request also leaves
+  // now, so that the backups see it coming.
+  if (state.changing !== undefined || !isPrimary(pbft) || isHuge(signed)) {
     sendAheadToOthers(pbft, after === undefined ? signed : { ...signed, after })
   }
   return true
@@ -148,6 +151,7 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
     isFromFormerMember || env.verify(origin, requestStatement(options.instance, digest), message.signature)
   if (!isAuthentic) return []
 
+  allowForSize(pbft, command.bytes.length)
   if (isNew) keepUntilExecuted(pbft, message, digest, after)
   for (const sequence of blockedSequences) {
     const slot = state.slots[sequence]
@@ -230,6 +234,18 @@ function isAwaiting(state: PbftState): boolean {
 function isNeededFor({ slots }: PbftState, sequence: Sequence, digest: Digest): boolean {
   const slot = slots[sequence]
   return slot?.proposed?.digest === digest || slot?.committed?.digest === digest
+}
+
+/** The commands that wait to be ordered, and those that were decided after the sequence number `applied`. */
+export function unappliedCommands(state: PbftState, applied: Sequence): Command[] {
+  const queued = Object.values(state.queues ?? {}).flat()
+  const requests = [...Object.values(state.waiting), ...queued].map(({ request: held }) => held)
+
+  for (let sequence = Math.max(applied, state.compacted) + 1; sequence <= decidedOf(state); sequence++) {
+    const decided = entryAt(state, sequence)?.request
+    if (decided !== undefined) requests.push(decided)
+  }
+  return requests.map(({ command }) => command)
 }
 
 /** Looks up the request with this digest, wherever the replica stores it. */

@@ -13,11 +13,17 @@ import { repeatReads } from './reads.ts'
 import { hasConfigurationEnded } from './reconfiguration.ts'
 import { tryChargeResponse } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
-import { ageResponses, isResponseInTransit, rememberLargeResponse, resendRequest } from './slow-links.ts'
+import {
+  ageResponses,
+  ageSizeAllowance,
+  isResponseInTransit,
+  rememberLargeResponse,
+  resendRequest,
+} from './slow-links.ts'
 import { offerSnapshot } from './snapshots.ts'
 import { decidedOf, entryAt, type Awaited, type PbftState } from './state.ts'
 import { noteWantedView, sendStatus, watchSilence } from './suspicion.ts'
-import { askForView, startTimer } from './view-change.ts'
+import { askForView, onViewChangeTimeout, startTimer } from './view-change.ts'
 import { repeatVouchers } from './vouchers.ts'
 
 // Recovers from lost messages, and helps replicas catch up after downtime (§5.2 of Castro's thesis on PBFT).
@@ -85,6 +91,7 @@ export function onStatusTimer(pbft: PbftContext): void {
   repeatReads(pbft)
 
   // The primary is suspected if it leaves work undone, is too slow, or (with `fastFailover`) sends nothing at all.
+  ageSizeAllowance(pbft)
   watchPrimary(pbft)
   watchPace(pbft, decided - state.decidedBefore)
   watchSilence(pbft)
@@ -181,6 +188,20 @@ function watchPrimary(pbft: PbftContext): void {
 
   state.awaited = nextDutyOfPrimary(pbft)
   if (state.awaited !== undefined) startTimer(pbft)
+}
+
+/**
+ * Requests the next view, unless a large request has arrived since the timer was started, and explains the delay. The
+ * awaited request keeps its age, so it is timed again once it has outlasted that allowance.
+ */
+export function onViewChangeTimer(pbft: PbftContext): void {
+  const { state } = pbft
+  const { awaited, sizeAllowance } = state
+  const waiting = typeof awaited === 'object' && 'origin' in awaited ? state.waiting[awaited.origin] : undefined
+
+  const isExplained = sizeAllowance !== undefined && waiting !== undefined && !isOverdue(pbft, waiting)
+  if (isExplained) state.awaited = undefined
+  else onViewChangeTimeout(pbft)
 }
 
 /** What the primary must achieve before the view-change timer expires, or undefined if it owes nothing. */

@@ -1,14 +1,15 @@
 import { isInTransit, type NodeId } from '../../core/index.ts'
 import type { Request, Sequence } from './messages.ts'
 import type { PbftContext } from './pbft-context.ts'
-import { faultsOf } from './quorums.ts'
-import { smallResponseBytes } from './request-bytes.ts'
+import { faultsOf, primaryOf } from './quorums.ts'
+import { requestBytesMax, smallResponseBytes } from './request-bytes.ts'
 
 // On a slow network, a request can be late although nothing has failed. Sending it again would only add to the load,
 // and replacing the primary would not help. This file estimates how much delay the network explains, which the PBFT
 // paper does not consider. The estimates are in status intervals, the period of the timer that resends messages.
 //
-// A delay has two causes: the distance between the replicas, and the time to transfer many bytes over a narrow link.
+// A delay has two causes: the distance between the replicas, and the size of a request. A narrow link needs time to
+// transfer many bytes, and a busy machine needs time to hash, store and apply them.
 // `env.roundTrip` reports the distance in milliseconds, and reports 0 for a nearby replica.
 //
 // For example, these are the estimates with the default status interval of 100 ms:
@@ -21,6 +22,9 @@ import { smallResponseBytes } from './request-bytes.ts'
 
 /** The narrowest supported link, 10 Mbit/s. */
 const bytesPerMillisecond = 1250
+
+/** A member's batches of ordinary operations stay below this size, so only a large operation exceeds it. */
+const hugeRequestBytes = 2 * 1024 * 1024
 
 /**
  * The delay to expect for a request if the replicas are distant: two round trips for the request and its three phases
@@ -38,11 +42,51 @@ export function distanceIntervals({ state, env, options }: PbftContext, { comman
 
 /**
  * The delay to allow for a request's size, even between nearby replicas: twice the time that the narrowest link needs
- * for the request. However large the request is, the result is at most two view-change timeouts.
+ * for the request. That is 25 seconds for the largest request (`requestBytesMax`).
  */
-export function transferIntervals({ options }: PbftContext, { command }: Request): number {
-  const transferTime = Math.min(command.bytes.length / bytesPerMillisecond, options.viewChangeTimeout)
+export function transferIntervals(pbft: PbftContext, { command }: Request): number {
+  return intervalsForBytes(pbft, command.bytes.length)
+}
+
+function intervalsForBytes({ options }: PbftContext, bytes: number): number {
+  const transferTime = Math.min(bytes, requestBytesMax) / bytesPerMillisecond
   return Math.round((2 * transferTime) / options.statusInterval)
+}
+
+/**
+ * Whether the primary sends this request of its own before it has stored it, instead of with the pre-prepare. Storing a
+ * huge request may keep the primary silent for a whole timeout, so the backups must see it coming.
+ */
+export function isHuge({ command }: Request): boolean {
+  return command.bytes.length > hugeRequestBytes
+}
+
+/**
+ * Makes `state.sizeAllowance` cover a request of this size. A large request delays all others too, because they share
+ * its links and CPUs, and are executed in order. It may also keep the primary from sending anything.
+ *
+ * The allowance is that of the largest request, and not a sum, so a faulty replica cannot raise it with more requests.
+ */
+export function allowForSize(pbft: PbftContext, bytes: number): void {
+  const { state } = pbft
+  const intervals = intervalsForBytes(pbft, bytes)
+  if (intervals > (state.sizeAllowance ?? 0)) state.sizeAllowance = intervals
+}
+
+/**
+ * Called each status interval. Once a large request is executed, its allowance runs out gradually, because the replicas
+ * still have to apply the request, and to work off those that have waited behind it.
+ */
+export function ageSizeAllowance(pbft: PbftContext): void {
+  const { state, env } = pbft
+  if (state.sizeAllowance !== undefined) state.sizeAllowance--
+  if (state.sizeAllowance === 0) delete state.sizeAllowance
+
+  for (const { request } of Object.values(state.waiting)) allowForSize(pbft, request.command.bytes.length)
+
+  // The primary may order its own request long before that has arrived here. A replica that knows no voters yet has no
+  // primary.
+  if (state.replicas.length > 0) allowForSize(pbft, env.arrivingBytes?.(primaryOf(state, state.view)) ?? 0)
 }
 
 /**

@@ -281,6 +281,10 @@ export interface PbftState {
   suspectsPrimary?: true | undefined
   /** The number of status intervals since the primary's last message. */
   silentIntervals?: number | undefined
+  /** The delay that recent large requests explain, in status intervals. Absent if there is none. */
+  sizeAllowance?: number
+  /** The number of slow measurements that were ignored since `sizeAllowance` was last absent (`pace.ts`). */
+  excusedSamples?: number
   /** The later view that each peer named in its last status message. */
   wantedViews?: Record<NodeId, View> | undefined
   /** The current measurement of the primary's speed. */

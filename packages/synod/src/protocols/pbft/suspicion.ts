@@ -71,14 +71,16 @@ export function suspectPrimary(pbft: PbftContext): void {
 
 /**
  * Called each time that the status timer fires. Suspects a primary that has been silent for the view-change timeout.
- * Even in an idle cluster, a working primary sends its own status in every interval.
+ * Even in an idle cluster, a working primary sends its own status in every interval, unless a large request keeps it
+ * busy.
  */
 export function watchSilence(pbft: PbftContext): void {
   const { state, options } = pbft
   if (options.fastFailover !== true) return
 
   state.silentIntervals = (state.silentIntervals ?? 0) + 1
-  if (state.silentIntervals * options.statusInterval >= currentTimeout(pbft)) suspectPrimary(pbft)
+  const unexplainedIntervals = state.silentIntervals - (state.sizeAllowance ?? 0)
+  if (unexplainedIntervals * options.statusInterval >= currentTimeout(pbft)) suspectPrimary(pbft)
 }
 
 /** Any message from the primary ends the suspicion. */

@@ -1,5 +1,5 @@
-import { membersOf, Rejected, Unknown } from '../../core/index.ts'
-import type { EngineStatus, Failure, Halt, Index, MembershipChange, NodeId } from '../../core/index.ts'
+import { isByzantineEngine, membersOf, Rejected, Unknown } from '../../core/index.ts'
+import type { Command, EngineStatus, Failure, Halt, Index, MembershipChange, NodeId } from '../../core/index.ts'
 import type { MachineContext, MachineState, Operation, Outcome } from '../../machine/index.ts'
 import { isHealthy } from '../../member/index.ts'
 import type { Member, MemberDescription, MembershipChanged } from '../../member/index.ts'
@@ -95,6 +95,12 @@ export class LocalMember {
 
   get applied(): Index {
     return this.member.applied
+  }
+
+  /** Under PBFT, the log entries that any member has proposed, and that this one has received but not yet applied. */
+  unappliedEntries(): readonly Command[] {
+    const { engine, applied } = this.member
+    return isByzantineEngine(engine) ? (engine.unappliedCommands?.(applied) ?? []) : []
   }
 
   /** Counts the member's starts: 1 in its first incarnation, and 0 before it has read its directory. */

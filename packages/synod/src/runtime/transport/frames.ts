@@ -32,6 +32,11 @@ export class FrameReader {
   /** How many empty frames have arrived. */
   probes = 0
 
+  /** The full length of the body that has arrived only in part, or 0 if there is none. */
+  get arrivingBytes(): number {
+    return this.body?.length ?? 0
+  }
+
   /** Delivers each frame that this chunk completes. Throws `Malformed` if one is too large, which ends the stream. */
   push(chunk: Uint8Array, deliver: (frame: Uint8Array) => void): void {
     let at = this.continueBody(chunk, deliver)

@@ -74,7 +74,7 @@ export class IncomingConnection {
   private readonly socket: Socket
   private readonly context: TransportContext
   private readonly events: IncomingEvents
-  private readonly frames = new FrameReader()
+  readonly frames: FrameReader = new FrameReader()
   private state: State = 'greeting'
   /** Closes the connection if the handshake takes too long, or if a refused peer does not close it. */
   private timer: NodeJS.Timeout | undefined

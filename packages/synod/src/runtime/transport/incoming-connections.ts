@@ -72,6 +72,10 @@ export class IncomingConnections {
     this.duplicateProcesses.tick()
   }
 
+  arrivingBytes(from: NodeId): number {
+    return this.accepted.get(connectionKey({ channel: 'bulk', from }))?.frames.arrivingBytes ?? 0
+  }
+
   destroyAcceptedFrom(peer: NodeId): void {
     for (const incoming of this.accepted.values()) if (incoming.from === peer) incoming.destroy()
   }

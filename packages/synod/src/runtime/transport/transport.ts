@@ -224,6 +224,11 @@ export class Transport implements Links {
     return this.outgoing.get(to)?.bulk.probes.backlog ?? 0
   }
 
+  /** The full size of a bulk frame from the peer that has begun to arrive, or 0 if there is none. */
+  arrivingBytes(from: NodeId): number {
+    return this.incoming.arrivingBytes(from)
+  }
+
   /** Connects to exactly these members. Before `start`, it only stores them. */
   reconfigure(contacts: Readonly<Record<NodeId, string>>): void {
     this.contacts = contacts

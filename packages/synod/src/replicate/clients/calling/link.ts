@@ -21,6 +21,8 @@ export interface Responses {
   failed(failure: Failure): void
   /** The member has fallen silent. It may be dead, or only busy, so a response may still follow. */
   overdue?(): void
+  /** How long the request may keep the member busy, in milliseconds. The member may be silent for that much longer. */
+  readonly busyMs?: number
 }
 
 /** Why a connection has ended. */
@@ -224,6 +226,13 @@ export class Link {
     this.options.welcomed(this)
   }
 
+  /** The longest time for which one of the calls in flight may keep the member busy. */
+  private get busyMs(): number {
+    let longest = 0
+    for (const { busyMs = 0 } of this.calls.values()) longest = Math.max(longest, busyMs)
+    return longest
+  }
+
   /** Measures the member's silence, and sends pings. */
   private tick(): void {
     const { channel } = this
@@ -234,7 +243,7 @@ export class Link {
     } else if (this.silence.awaitsResponse || !this.isIdle) {
       // The member owes a response, to the hello, a ping or a call.
       this.silence.countSilentTick()
-      if (this.silence.isTooLong) return this.fallSilent()
+      if (this.silence.isTooLong(this.busyMs)) return this.fallSilent()
     }
 
     if (this.isWelcomed && this.silence.takePing(this.isIdle)) channel.send({ type: 'ping' })

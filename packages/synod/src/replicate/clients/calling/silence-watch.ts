@@ -38,8 +38,9 @@ export class SilenceWatch {
     return this.silentTicks * tickMs
   }
 
-  get isTooLong(): boolean {
-    return this.silentMs >= this.toleratedMs
+  /** `busyMs` is the time that the member may need for the calls in flight. */
+  isTooLong(busyMs: number): boolean {
+    return this.silentMs >= this.toleratedMs + busyMs
   }
 
   countSilentTick(): void {

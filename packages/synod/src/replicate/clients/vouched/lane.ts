@@ -29,10 +29,18 @@ interface Batch {
   readonly calls: readonly PendingCall[]
   /** Sends the batch to the members, and collects their signed answers. */
   readonly poll: Poll
+  /** The size of the encoded batch. */
+  readonly bytes: number
   readonly sentAt: number
-  /** The one member that is asked to propose the batch. Undefined once the batch is late, and all members are asked. */
-  proposer: Link | undefined
+  /** The members that are asked to propose the batch. */
+  proposers: Proposers
 }
+
+/** At first, one member is asked to propose a batch. If that takes too long, f + 1 are asked, and finally all. */
+type Proposers =
+  | { readonly type: 'one'; readonly link: Link }
+  | { readonly type: 'some'; readonly addresses: ReadonlySet<string>; readonly since: number }
+  | { readonly type: 'all' }
 
 /** Limits the length of the batches in flight. The panel disconnects a member that has far more than this to read. */
 const lengthInFlightMax = 8 * 2 ** 20
@@ -41,14 +49,16 @@ const lengthInFlightMax = 8 * 2 ** 20
  * after this many.
  */
 const splitsMax = 3
+/** Once f + 1 members are asked to propose a batch, they get this many times as long as the first one got. */
+const backoffFactor = 2
 
 /**
  * Sends the calls of a `VouchedClient` in batches. That client trusts no single member, because up to f of them may be
  * faulty. It has one lane for commands, and one for queries.
  *
  * Each batch goes to all members, and one of them is asked to propose it to the cluster. If the batch takes too long,
- * it is _late_, and all members are asked to propose it. Each member signs an answer with the outcomes of the calls. An
- * outcome is proven once f + 1 members report it, because one of them must be correct.
+ * it is _late_, and more members are asked to propose it. Each member signs an answer with the outcomes of the calls.
+ * An outcome is proven once f + 1 members report it, because one of them must be correct.
  *
  * A query without a proven outcome goes into another batch. A command never does, because it could be applied twice:
  *
@@ -123,7 +133,10 @@ export class Lane {
       const texts = calls.map(({ text }) => text)
       // The callback refers to `batch` below. It runs only when an answer arrives, which is after `ask`.
       const poll = new Poll(write(texts, sequence, lowestInFlight), panel, () => this.onAnswer(batch))
-      const batch: Batch = { sequence, calls, poll, sentAt: now, proposer: proposers.choose(links, panel.voters, now) }
+      const bytes = Buffer.byteLength(poll.question.text)
+      const link = proposers.choose(links, panel.voters, now)
+      const first: Proposers = link === undefined ? { type: 'all' } : { type: 'one', link }
+      const batch: Batch = { sequence, calls, poll, bytes, sentAt: now, proposers: first }
 
       this.batches.add(batch)
       this.lengthInFlight += poll.question.text.length
@@ -167,9 +180,9 @@ export class Lane {
     return calls
   }
 
-  /** Asks the members for their answers. The proposer is also asked to propose the batch, or all are if it is late. */
-  private ask({ poll, proposer }: Batch, links: readonly Link[], now: number): void {
-    poll.ask(links, (link) => proposer === undefined || link === proposer, now)
+  /** Asks the members for their answers. The batch's proposers are also asked to propose it. */
+  private ask({ poll, proposers }: Batch, links: readonly Link[], now: number): void {
+    poll.ask(links, (link) => isAmong(proposers, link), now)
   }
 
   /** Called periodically. Asks again where a batch has failed, and fails the calls whose deadline (`until`) is past. */
@@ -182,15 +195,11 @@ export class Lane {
   }
 
   private reviewBatch(batch: Batch, links: readonly Link[], now: number, timedOut: () => Failure): void {
-    const { poll, proposer, calls } = batch
-    const isLate = now >= batch.sentAt + batchTimeoutMs(links, poll.question.text.length)
+    const { poll, calls } = batch
+    const timeoutMs = batchTimeoutMs(links, batch.bytes)
+    const isLate = now >= batch.sentAt + timeoutMs
 
-    // If the chosen member has not got the batch through, ask all members to propose it from now on.
-    if (proposer !== undefined && (isLate || poll.hasFailedAt(proposer))) {
-      this.parts.proposers.wasLate(proposer, now)
-      this.lateAt = now
-      batch.proposer = undefined
-    }
+    this.addProposersIfDue(batch, links, now, timeoutMs)
 
     for (const call of calls) if (now >= call.until) call.fail(timedOut())
 
@@ -200,6 +209,26 @@ export class Lane {
     const isStuck = this.parts.about === 'queries' && isLate && poll.hasHeardEnough
     if (isStuck || calls.every(({ isSettled }) => isSettled)) this.finish(batch)
     else this.ask(batch, links, now)
+  }
+
+  /** Asks more members to propose the batch if those so far have failed, or have not got it through in time. */
+  private addProposersIfDue(batch: Batch, links: readonly Link[], now: number, timeoutMs: number): void {
+    const { panel, proposers: choice } = this.parts
+    const { poll, proposers } = batch
+
+    if (proposers.type === 'one') {
+      const { link } = proposers
+      if (now < batch.sentAt + timeoutMs && !poll.hasFailedAt(link)) return
+
+      choice.wasLate(link, now)
+      this.lateAt = now
+      const addresses = choice.chooseMore(link.address, links, panel.voters, now)
+      batch.proposers = { type: 'some', addresses, since: now }
+    } else if (proposers.type === 'some') {
+      // One of them is correct, but it may be cut off or catching up.
+      const haveAllFailed = links.every((link) => !isAmong(proposers, link) || poll.hasFailedAt(link))
+      if (haveAllFailed || now >= proposers.since + backoffFactor * timeoutMs) batch.proposers = { type: 'all' }
+    }
   }
 
   // Answers
@@ -275,6 +304,11 @@ export class Lane {
     for (const call of this.queriesToRepeat.splice(0)) call.fail(failure)
     for (let call = this.waiting.shift(); call !== undefined; call = this.waiting.shift()) call.fail(failure)
   }
+}
+
+function isAmong(proposers: Proposers, link: Link): boolean {
+  if (proposers.type === 'one') return link === proposers.link
+  return proposers.type === 'all' || proposers.addresses.has(link.address)
 }
 
 function forgotten(): Unknown {

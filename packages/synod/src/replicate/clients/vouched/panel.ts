@@ -12,6 +12,7 @@ import { Link } from '../calling/link.ts'
 import type { RouterOptions } from '../calling/router.ts'
 import { newEndpoint, problemText, recordEndedConnection, toleratedSilenceMs, type Endpoint } from './endpoint.ts'
 import type { Overview } from './overview.ts'
+import { sizeAllowanceMs } from './proposer-choice.ts'
 import { readAnswer, type Answer, type Question } from './statements.ts'
 import { answersNeededFrom, type Voters } from './tally.ts'
 
@@ -158,6 +159,8 @@ export class Panel {
     return link.request({ type: 'vouch', about: question.about, proposes }, question.text, {
       failed: onFailure,
       text: onResponse,
+      // A connection that was closed too early would cost the member yet another copy of the question.
+      busyMs: sizeAllowanceMs(question.text.length),
     })
   }
 

@@ -37,6 +37,13 @@ test('a primary that keeps being late is avoided for longer, until it has been p
   expect(muchLater).toBe(1)
 })
 
+test('a late batch gets f + 1 proposers, including the late one', () => {
+  const choice = new ProposerChoice()
+  choice.wasLate(primary, 0)
+
+  expect(choice.chooseMore('b', links, voters, 0)).toEqual(new Set(['b', 'a']))
+})
+
 test('a proposer that answers first has not failed, but one that responds with an error has', () => {
   // A `Poll` asks every member for the outcome of a batch. It sends each question through a `Panel`, together with an
   // `Asker` that takes the response. This panel only collects the askers, so that the test can respond.

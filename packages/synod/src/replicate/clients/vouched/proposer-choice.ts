@@ -19,7 +19,7 @@ interface Lateness {
 
 /**
  * A PBFT client that trusts no single member sends each batch of calls to all members, and asks one of them to propose
- * it. This class chooses that member. A bad choice only costs time, because all members are asked once a batch is late.
+ * it. This class chooses that member. A bad choice only costs time, because others are asked once a batch is late.
  * It is therefore safe to rely on what the members say about themselves.
  */
 export class ProposerChoice {
@@ -37,6 +37,22 @@ export class ProposerChoice {
 
     const ready = links.filter((link) => link.status.problem === undefined && !this.isAvoided(link, now))
     return ready.find(isPrimary) ?? ready[0] ?? this.longestSinceLate(links)
+  }
+
+  /**
+   * Chooses the proposers of a late batch, by address: the `first` one and f others, so that one of them is correct. If
+   * too few others are connected, it returns those that are.
+   */
+  chooseMore(first: string, links: readonly Link[], voters: Voters, now: number): Set<string> {
+    const chosen = new Set([first])
+
+    while (chosen.size < answersNeededFrom(voters)) {
+      const others = links.filter(({ address }) => !chosen.has(address))
+      const next = this.choose(others, voters, now)
+      if (next === undefined) break
+      chosen.add(next.address)
+    }
+    return chosen
   }
 
   private isAvoided({ address }: Link, now: number): boolean {
@@ -64,8 +80,11 @@ export class ProposerChoice {
   }
 }
 
-/** A long batch gets one more millisecond for this many characters. */
-const lengthPerMs = 4000
+/**
+ * A long batch gets one more millisecond for this many bytes. That lets it cross the narrowest supported link, of
+ * 10 Mbit/s, so that the other members have received it from its proposer before they are asked to propose it too.
+ */
+const bytesPerMs = 1000
 /** A batch may take as long as this many handshakes, on top of `batchTimeoutMinMs`. */
 const handshakesPerBatch = 3
 const batchTimeoutMinMs = 300
@@ -74,8 +93,13 @@ const batchTimeoutMinMs = 300
  * How long a batch may take before it is late. The duration of a connection's handshake serves as a measure of the
  * network's delay. The median of the members is used, so that a faulty one cannot stretch the timeout.
  */
-export function batchTimeoutMs(links: readonly Link[], batchLength: number): number {
+export function batchTimeoutMs(links: readonly Link[], batchBytes: number): number {
   const handshakes = links.map(({ handshakeMs }) => handshakeMs).toSorted((a, b) => a - b)
   const median = handshakes[Math.floor((handshakes.length - 1) / 2)] ?? 0
-  return batchTimeoutMinMs + handshakesPerBatch * median + batchLength / lengthPerMs
+  return batchTimeoutMinMs + handshakesPerBatch * median + sizeAllowanceMs(batchBytes)
+}
+
+/** The time that the members may need for a batch because of its size. */
+export function sizeAllowanceMs(batchBytes: number): number {
+  return batchBytes / bytesPerMs
 }
