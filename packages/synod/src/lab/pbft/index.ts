@@ -4,6 +4,7 @@ import { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-loc
 import { logEngineDetails } from '../log-engine/subject-details.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { nodeNames } from '../simulation/node-names.ts'
+import { pbftContests } from './contest/contests.ts'
 import { explorablePbft } from './pbft-model.ts'
 import { pbftJudgedBy } from './pbft-subject.ts'
 
@@ -22,7 +23,10 @@ const liars = Object.fromEntries(nodeNames(26).map((id) => [id, 'equivocate']))
  * The _subject_, or system under test, that the simulator runs: the replicated store over PBFT. `judgeHistory` checks
  * its clients' history for linearizability, and `WatchesAndLocks` adds clients that watch keys and take locks.
  */
-export const pbftSubject: ReturnType<typeof pbftJudgedBy> = pbftJudgedBy(judgeHistory, WatchesAndLocks)
+export const pbftSubject: ReturnType<typeof pbftJudgedBy> = {
+  ...pbftJudgedBy(judgeHistory, WatchesAndLocks),
+  contests: pbftContests,
+}
 
 /** PBFT's entry in the registry, from which `synod simulate` and `synod explore` take their protocols. */
 export const pbftEntry: ProtocolEntry = {

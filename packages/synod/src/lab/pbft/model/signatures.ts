@@ -1,16 +1,11 @@
-import { crc32, encodeUtf8, type Digest, type NodeId, type Signature } from '../../../core/index.ts'
+import { crc32, type Digest, type NodeId } from '../../../core/index.ts'
 import { defaultPbftOptions, type PbftEnvironment, type PbftOptions } from '../../../protocols/pbft/index.ts'
+import { checksumSignatures } from '../checksum-signatures.ts'
 import { replicas } from './explored-replica.ts'
 
 // Cheap, deterministic signatures and digests for the PBFT model, and an environment that provides them.
 
 export const options: PbftOptions = { ...defaultPbftOptions, instance: 'explored' }
-
-/** A deterministic stand-in for a signature. The model itself rules out forgeries. */
-function signatureOf(signer: NodeId, statement: Uint8Array): Signature {
-  const checksum = crc32(statement, crc32(encodeUtf8(signer)))
-  return Uint8Array.of(checksum >>> 24, checksum >>> 16, checksum >>> 8, checksum)
-}
 
 const nothing = (): void => undefined
 
@@ -37,8 +32,7 @@ export function environment(self: NodeId): PbftEnvironment {
     install: nothing,
     takeSnapshot: nothing,
     digest: digestOfBytes,
-    sign: (statement) => signatureOf(self, statement),
-    verify: (signer, statement, signature) => String(signature) === String(signatureOf(signer, statement)),
+    ...checksumSignatures(self),
   }
 }
 

@@ -1,0 +1,137 @@
+import { decidedOf, type PbftState } from '../../../protocols/pbft/index.ts'
+import type { Sequence } from '../../../protocols/pbft/messages.ts'
+import { chance, shuffled } from '../../../simulator/index.ts'
+import type { Arena, Packet } from './arena.ts'
+import type { Clients } from './clients.ts'
+import type { Flaw } from './evidence.ts'
+import type { Network, Weather } from './network.ts'
+import type { Replica } from './replica.ts'
+import { passStatusInterval } from './time.ts'
+
+/** The time limit of each stage, in status intervals. It allows for a dozen view changes with the longest timeout. */
+const intervalsMax = 150
+
+/** The deliveries and syncs in one status interval. Without a limit, the forger could keep time from passing. */
+const stepsPerIntervalMax = 5000
+
+/**
+ * The healed phase of a contest. The network and the disks work again, and the faulty replicas either fall silent or
+ * go on attacking. The honest members must first finish all that is in progress without new requests, because an idle
+ * cluster must recover too. Then two of them must each get one more request executed.
+ */
+export class Aftermath {
+  private readonly arena: Arena
+  private readonly network: Network
+  private readonly clients: Clients
+  private readonly skippedSnapshots: ReadonlySet<Sequence>
+  private readonly weather: Weather
+
+  constructor(arena: Arena, network: Network, clients: Clients, skippedSnapshots: ReadonlySet<Sequence>) {
+    this.arena = arena
+    this.network = network
+    this.clients = clients
+    this.skippedSnapshots = skippedSnapshots
+
+    const { faulty, forging } = arena.conditions
+    const areSilent = chance(arena.random, 0.5)
+    const passes = ({ from, to }: Packet): boolean => !areSilent || !(faulty.includes(from) || faulty.includes(to))
+    this.weather = { passes, stalled: [], isShuffled: false, forging: areSilent ? 0 : forging / 4 }
+    arena.context.log?.('contest', `the faults end, and the faulty replicas ${areSilent ? 'fall silent' : 'go on'}`)
+  }
+
+  run(): void {
+    const hasSettled = this.runStage(new Set())
+    const writers = shuffled(this.arena.random, this.honestMembers()).slice(0, 2)
+    if (hasSettled) this.runStage(new Set(writers))
+  }
+
+  private honestMembers(): Replica[] {
+    const { arena } = this
+    return arena.running().filter(({ id, isFaulty }) => !isFaulty && arena.history.isMember(id))
+  }
+
+  /** Runs until each of the `writers` has made a request, and nothing is left to do. Returns false on timeout. */
+  private runStage(writers: Set<Replica>): boolean {
+    const { arena, clients } = this
+    // A faulty member may keep the log growing, so a replica needs to reach only what is decided by now.
+    const target = arena.history.decisions.length
+
+    let unfinished: Flaw
+    for (let interval = 0; interval < intervalsMax; interval++) {
+      clients.administer()
+      for (const replica of this.honestMembers()) {
+        const hasWritten = (writers.has(replica) || this.needsOwnRequest(replica)) && clients.write(replica)
+        if (hasWritten) writers.delete(replica)
+      }
+      this.runUntilQuiet()
+
+      const flaws = this.honestMembers().flatMap((replica) => {
+        const flaw = writers.has(replica) ? 'takes no request' : this.unfinishedWork(replica, target)
+        return flaw === undefined ? [] : [`${replica.id} ${flaw}`]
+      })
+      unfinished = flaws[0]
+      if (unfinished === undefined) break
+      passStatusInterval(arena, this.isViewWorkable() ? 'no view-change timer' : 'all timers')
+    }
+
+    const { progress } = arena.checks
+    progress.markInForce()
+    if (unfinished !== undefined) progress.fail(`${intervalsMax} status intervals after the faults, ${unfinished}`)
+    return unfinished === undefined
+  }
+
+  /**
+   * Whether an honest primary and a quorum of honest replicas can vote in one view. They must then make progress in
+   * that view. A view change would also get them there, but would hide the bugs that make it necessary.
+   */
+  private isViewWorkable(): boolean {
+    const { history } = this.arena
+    const { current } = history
+    const voters = this.honestMembers().filter(({ id, state }) => current.voters.includes(id) && canVoteInView(state))
+
+    return voters.some(({ id, state }) => {
+      const isPrimary = history.configurationOf(state.view) === current && current.primaryOf(state.view) === id
+      // The view may have inherited a request that only a faulty replica has.
+      const lacksRequest = Object.values(state.slots).some(({ proposed }) => proposed !== undefined)
+      const inView = voters.filter((other) => other.state.view === state.view)
+      return isPrimary && !lacksRequest && inView.length >= current.quorum
+    })
+  }
+
+  /** A member makes requests of its own to end a repair, to become a voter, and to complete a read that is stuck. */
+  private needsOwnRequest({ id, engine, state, reads }: Replica): boolean {
+    const isJoining = this.arena.history.learners.get(id) === true
+    return state.waiting[id] === undefined && (engine.status.repairing || isJoining || reads.size > 0)
+  }
+
+  private runUntilQuiet(): void {
+    const { arena, network, weather } = this
+    for (const replica of arena.running()) while (replica.snapshotsDue.length > 0) arena.writeSnapshot(replica, 0)
+
+    let steps = 0
+    while (steps < stepsPerIntervalMax && network.step(weather)) steps++
+    network.release(0)
+  }
+
+  private unfinishedWork({ id, state, engine, reads, awaitedRequest }: Replica, target: Sequence): Flaw {
+    const { history } = this.arena
+    if (decidedOf(state) < target) return `has decided only ${decidedOf(state)} of ${target} requests`
+    if ((state.lastExecuted[id] ?? 0) < awaitedRequest) return `still waits for its request ${awaitedRequest}`
+    if (reads.size > 0) return 'has not completed a read'
+    if (engine.status.repairing) return 'is still under repair'
+    if (history.learners.get(id) === true) return 'has not become a voter'
+    if (state.next !== undefined || state.former !== undefined) return 'has not completed a change of the voters'
+
+    // A snapshot that some replica has skipped may never get enough attestations.
+    const due = state.due?.id.index ?? 0
+    const isAwaited = due <= target && !this.skippedSnapshots.has(due)
+    return isAwaited && due > (state.snapshot?.id.index ?? 0) ? `has not compacted its log up to ${due}` : undefined
+  }
+}
+
+/** After a restart, a replica abstains in the range in which it may have forgotten prepares. */
+function canVoteInView(state: PbftState): boolean {
+  const { view, changing, repair, forgotten } = state
+  const abstains = forgotten?.view === view && forgotten.through > decidedOf(state)
+  return changing === undefined && repair === undefined && !abstains
+}
