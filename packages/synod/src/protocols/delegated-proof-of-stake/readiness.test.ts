@@ -55,6 +55,19 @@ test('the nominees take over once the last newcomer starts', () => {
   expect(scheduleOf(world.node('b'))).toBe('abcdxy')
 })
 
+test('a node says which nominee it is waiting for', () => {
+  const world = chainWithVacantSeats()
+  world.start('x')
+
+  vote(world, 'a', 'abcdxy')
+  world.runFor(4 * turn)
+
+  for (const id of 'bx') {
+    const wait = world.node(id).currentWaits().at(-1)
+    expect(wait?.message).toMatch(/^waits to elect a, b, c, d, x, y, .* no sign that y can produce/)
+  }
+})
+
 test('a later vote replaces nominees that are waiting', () => {
   const world = chainWithVacantSeats()
   world.start('x')
