@@ -20,6 +20,8 @@ type Of<Type extends Message['type']> = Extract<Message, { type: Type }>
 export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosNode> {
   /** The candidate to which each member has sent its promise. The key is "member round". */
   private readonly promises = new Map<string, NodeId>()
+  /** The ballots that have won, each as "member round". */
+  private readonly winners = new Set<string>()
   /** The member that is handling a message, as it was when the message arrived. */
   private before = { round: 0, hasLiveLeader: false }
 
@@ -29,7 +31,8 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
   }
 
   allowed({ message, from, to, cause }: Utterance<Message, MultiPaxosNode>): string | undefined {
-    const { state } = from
+    const { id, state } = from
+    if (message.type === 'accept') this.winners.add(`${id} ${message.ballot.round}`)
 
     if (message.type === 'canvass' && state.ineligible === true) return 'campaigns, although it is ineligible'
     if (message.type === 'prepare' && cause?.type === 'support') return stepTooLarge(message.ballot.round, cause.round)
@@ -49,7 +52,7 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
     if (state.repair !== undefined && !isRecoveryTerm(ballot.round)) return `promises to ${candidate} during its repair`
 
     // A ballot that has won already may have any member's promise.
-    if (cause?.type !== 'prepare' || state.leader === candidate) return undefined
+    if (cause?.type !== 'prepare' || this.winners.has(`${candidate} ${ballot.round}`)) return undefined
 
     const earlier = this.promises.get(`${id} ${ballot.round}`)
     if (earlier === candidate) return undefined

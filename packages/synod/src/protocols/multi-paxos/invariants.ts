@@ -148,8 +148,17 @@ export const p2c: Invariant<MultiPaxosNode> = {
       compacted,
       decided: claimed,
     }))
-    return (node, nodes) =>
-      visitNew(node, (slot, { ballot, value }) => {
+    // Only a ballot's leader counts its votes. If that leader loses its own vote, no member can ever count it.
+    const forgetOwnVotes = (id: NodeId): void => {
+      for (const { ballots } of slots.values()) {
+        for (const { ballot, by } of ballots.values()) if (ballot.id === id) by.delete(id)
+      }
+    }
+
+    return (node, nodes) => {
+      if (node.state.repair !== undefined) forgetOwnVotes(node.id)
+
+      return visitNew(node, (slot, { ballot, value }) => {
         let known = slots.get(slot)
         if (known === undefined) {
           known = { ballots: new Map(), chosen: undefined }
@@ -182,6 +191,7 @@ export const p2c: Invariant<MultiPaxosNode> = {
         }
         return undefined
       })
+    }
   },
 }
 

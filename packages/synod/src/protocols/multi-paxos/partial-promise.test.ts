@@ -31,3 +31,15 @@ test('the rest of a partial promise is requested from the first undecided slot',
   member.receive('c', { type: 'promise', ballot, from: 3, through: undefined, accepted: [], decided: 0 })
   expect(member.state.promises['c']).toMatchObject({ complete: true })
 })
+
+test('a member supports no other candidate between the parts of its promise, however small they are', () => {
+  const member = new OneMember(['a', 'b', 'c'], { maxMessageBytes: 1 })
+  member.accept('b', 1, { 1: commandOf('x'), 2: commandOf('y') })
+  member.timeout('lease')
+  member.prepare('c', 2)
+  expect(member.take('promise')).toMatchObject([{ to: 'c', through: 1 }])
+
+  member.receive('b', { type: 'canvass', round: 3, decided: 0 })
+
+  expect(member.take('support')).toEqual([])
+})

@@ -54,6 +54,8 @@ export function isLarge({ accepted }: Promise): boolean {
 export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index): void {
   const { state, env } = paxos
   const message = promiseOf(paxos, first)
+  // Many small parts take as long as a large one, because each needs a round trip.
+  if (message.through !== undefined) state.isSendingPromise = true
   if (!isLarge(message)) return env.send(to, message)
 
   if (!isInTransit(env, to)) {

@@ -162,7 +162,7 @@ export interface MultiPaxosState {
   learning: boolean
   /** How often the timeout for such requests has been doubled since this member was last up to date. */
   learnBackoff?: number | undefined
-  /** Set while this member is sending a large promise to a candidate. It supports no other candidate meanwhile. */
+  /** Set while this member is sending a large promise, or one in parts. It supports no other candidate meanwhile. */
   isSendingPromise?: true | undefined
   /** The ballot round and first slot of the last large promise that was sent, to recognize a repeated request. */
   largePromise?: { readonly round: Term; readonly first: Index }
