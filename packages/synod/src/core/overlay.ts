@@ -35,12 +35,17 @@ function forward(view: object, owner: object): void {
 
 function forwardingProperty(owner: object, name: string, original: PropertyDescriptor): PropertyDescriptor {
   // If the owner is a view too, its property is reused. Otherwise each access would pass through every layer of views.
-  if (forwarders.has(original.get ?? original.value)) return original
+  if (forwarders.has(accessorOf(original))) return original
 
   const { value } = original
   const property = typeof value === 'function' ? { value: value.bind(owner), writable: true } : liveField(owner, name)
-  forwarders.add(property.get ?? property.value)
+  forwarders.add(accessorOf(property))
   return property
+}
+
+/** Returns a property's getter, or its value if it has none. */
+function accessorOf({ get, value }: { readonly get?: object; readonly value?: object }): object {
+  return get ?? value ?? {}
 }
 
 /** Returns the object and its prototypes, but not `Object.prototype`, which the view inherits from anyway. */

@@ -77,6 +77,11 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   runRestore?(context: RestoreContext): void
   /** @internal Short runs of the bare engines, with which the plans of `synod simulate` begin. */
   readonly contests?: Contests
+  /**
+   * @internal Returns a short, dense plan that `synod simulate` runs for this seed in place of the ordinary one, or
+   * undefined if the seed keeps its ordinary plan.
+   */
+  drawDrill?(seed: number): Plan | undefined
   /** @internal Whether some plans have strikes (scripted faults). If true, `SubjectRun.strikeTarget` is required. */
   readonly strikes?: boolean
   /** @internal Whether some plans have a partition that lasts for much of the run. Default: false. */

@@ -39,7 +39,10 @@ export interface SwarmOptions {
    * Fault types to leave out. It may also list `errands` (admin operations), `bottlenecks` and `strikes`, or be `all`.
    */
   readonly without?: readonly (FaultType | 'errands' | 'bottlenecks' | 'strikes')[] | 'all'
-  /** @internal Whether the plan begins with contests, if the subject has any. Default: false. */
+  /**
+   * @internal Whether the plan begins with contests and may be a drill, if the subject has any. A drill ignores the
+   * other options. Default: false.
+   */
   readonly withContests?: boolean
   /** @deprecated Members always fail over as in production. This affects only subjects with `withFastFailover`. */
   readonly fastFailover?: boolean
@@ -75,6 +78,17 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   seed: number,
   options: SwarmOptions = {},
+): Plan {
+  if (options.withContests !== true) return drawOrdinaryPlan(subject, seed, options)
+
+  const plan = subject.drawDrill?.(seed) ?? drawOrdinaryPlan(subject, seed, options)
+  return subject.contests === undefined ? plan : { ...plan, contests: contestsOf(seed, subject.contests) }
+}
+
+function drawOrdinaryPlan<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  seed: number,
+  options: SwarmOptions,
 ): Plan {
   const draws = new Draws(seed)
   const { without = [] } = options
@@ -120,7 +134,6 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const toleratedTypes = subject.faults ?? faultTypes
   // A bottleneck is a link, disk or state machine that is slow for the whole run.
   const hasBottlenecks = runsMembers && isWanted('bottlenecks')
-  const contests = options.withContests === true ? subject.contests : undefined
   const added = addedNodes.map(({ id }) => id)
   const plan: Plan = {
     protocol: subject.name,
@@ -143,7 +156,6 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     patience: subject.pace * 40,
     ...finalPhase,
     ...drawRestore(subject, draws, without),
-    ...(contests !== undefined && { contests: contestsOf(seed, contests) }),
   }
 
   return alignFaultsWithOperations(subject, draws, plan, without)

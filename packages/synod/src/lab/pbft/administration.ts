@@ -13,6 +13,8 @@ const addedNodesMax = 6
 export interface RequestedChange {
   readonly change: MembershipChange
   readonly few: boolean
+  /** If true, the voters that are asked are one short of a quorum. */
+  readonly isOneShort?: boolean
 }
 
 /** Draws the additions and removals of members that a run makes while other faults are being injected. */
@@ -26,8 +28,8 @@ export const pbftAdministration: Administration = {
     })
   },
   describe: (operation) => {
-    const { change, few } = operation as RequestedChange
-    return `${few ? 'a few' : 'all'} consent: ${change.type} ${change.id}`
+    const { change, few, isOneShort = false } = operation as RequestedChange
+    return `${few || isOneShort ? 'a few' : 'all'} consent: ${change.type} ${change.id}`
   },
 }
 

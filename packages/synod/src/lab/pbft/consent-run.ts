@@ -56,7 +56,8 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   override administer(_: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     // The node that the simulator has chosen is ignored, because the administrator asks the voters.
     const { world } = this.context
-    const { change, few: asksTooFew } = operation as RequestedChange
+    const request = operation as RequestedChange
+    const { change } = request
     const { replicas: voters } = newestOf(this.observers.values())
 
     if (change.type === 'remove') {
@@ -71,9 +72,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     // if the members share their health. It is never told of a response, because the change can still happen later.
     this.quorumCheck?.requested([change])
 
-    // Some requests go only to the first voter and to the faulty ones, which consent to everything.
-    const asked = asksTooFew ? voters.filter((id, i) => i === 0 || this.faulty.includes(id)) : voters
-
+    const asked = this.votersToAsk(request, voters)
     let unanswered = asked.length
     const answered = (): void => {
       unanswered--
@@ -84,6 +83,12 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     // The members are asked one millisecond apart.
     for (const [i, id] of asked.entries())
       world.schedule.after(i, () => this.askForConsent(id, change, voters, answered))
+  }
+
+  private votersToAsk({ few, isOneShort }: RequestedChange, voters: readonly NodeId[]): readonly NodeId[] {
+    if (isOneShort === true) return voters.slice(0, quorumOf({ replicas: voters }) - 1)
+    // Some requests go only to the first voter and to the faulty ones, which consent to everything.
+    return few ? voters.filter((id, i) => i === 0 || this.faulty.includes(id)) : voters
   }
 
   /** A careful administrator does not remove so many honest voters that the faulty ones become too strong. */
@@ -136,7 +141,11 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
    * after the core was chosen, so members that have left since then are ignored.
    */
   override settled(core: readonly NodeId[]): boolean {
-    const members = membersOf(newestOf(this.observers.values()).membership)
+    const { membership } = newestOf(this.observers.values())
+    // A joining member must become a voter even in an idle cluster, so the check's own writes wait for that.
+    if (membership.joining.some((id) => core.includes(id))) return false
+
+    const members = membersOf(membership)
     return super.settled(core.filter((id) => members.includes(id)))
   }
 

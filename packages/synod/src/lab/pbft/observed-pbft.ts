@@ -7,6 +7,7 @@ import {
   type Durable,
   type Message,
   type Pbft,
+  type PbftEnvironment,
   type PbftNode,
   type PbftOptions,
   type PbftState,
@@ -17,6 +18,22 @@ import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-obs
 import type { ObservedEngine } from '../log-engine/tested-engine.ts'
 import type { Attack } from './attacks.ts'
 import { LyingPbft, StartedPbft } from './simulated-pbft.ts'
+
+/** Creates a replica for one start. It must call `onStart` just before it starts, as `StartedPbft` does. */
+export type ReplicaFactory = (
+  observer: ObservedPbft,
+  env: PbftEnvironment,
+  options: PbftOptions,
+  onStart: (pbft: Pbft) => void,
+) => Pbft
+
+/** Returns the factory for plain replicas. `liars` has the attack of each faulty one. */
+export function plainReplicas(liars: Readonly<Record<NodeId, Attack>>): ReplicaFactory {
+  return ({ id }, env, options, onStart) => {
+    const attack = liars[id]
+    return attack === undefined ? new StartedPbft(env, options, onStart) : new LyingPbft(env, options, onStart, attack)
+  }
+}
 
 /**
  * One replica of a simulated run, as the invariants see it. The object outlives the replica's restarts, and the run
@@ -32,8 +49,7 @@ export class ObservedPbft
 {
   private readonly options: PbftOptions
   private readonly signatures: VirtualSignatures
-  /** Undefined if the replica is honest. */
-  private readonly attack: Attack | undefined
+  private readonly createReplica: ReplicaFactory
   /** Returns the current voters, to which a replica that joins later is introduced when it starts. */
   private readonly votersNow: () => readonly NodeId[]
   /** The values that `changed` found at its previous call. */
@@ -45,14 +61,14 @@ export class ObservedPbft
     id: NodeId,
     options: PbftOptions,
     signatures: VirtualSignatures,
-    attack: Attack | undefined,
+    createReplica: ReplicaFactory,
     votersNow: () => readonly NodeId[] = () => [],
   ) {
     super(id, () => initialState([]))
     this.options = options
     this.votersNow = votersNow
     this.signatures = signatures
-    this.attack = attack
+    this.createReplica = createReplica
   }
 
   /**
@@ -138,8 +154,7 @@ export class ObservedPbft
     }
 
     const options = { ...this.options, introduced: this.votersNow() }
-    if (this.attack === undefined) return new StartedPbft(pbftEnv, options, onStart)
-    return new LyingPbft(pbftEnv, options, onStart, this.attack)
+    return this.createReplica(this, pbftEnv, options, onStart)
   }
 }
 

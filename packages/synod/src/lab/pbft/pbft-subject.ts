@@ -19,8 +19,9 @@ import { BlameCheck, blameCheckName } from './blame-check.ts'
 import { pbftAdministration } from './administration.ts'
 import { ConsentRun } from './consent-run.ts'
 import { newestOf } from './member-changes.ts'
-import { ObservedPbft } from './observed-pbft.ts'
+import { ObservedPbft, plainReplicas, type ReplicaFactory } from './observed-pbft.ts'
 import { reportCoversCommits } from './read-invariants.ts'
+import type { runReplicas } from './run-replicas.ts'
 import { drawSettings, type PbftSettings } from './settings.ts'
 import { pbftSituations } from './situations.ts'
 
@@ -40,6 +41,7 @@ function testedPbft(
   plan: Plan,
   honestReplicas: Map<NodeId, ObservedPbft>,
   blameVerdict: Check,
+  createReplica: ReplicaFactory,
 ): TestedEngine<Message, Durable, ObservedPbft> {
   const signatures = new VirtualSignatures()
   const { liars } = plan.settings as PbftSettings
@@ -59,7 +61,7 @@ function testedPbft(
     observe: (id, settings) => {
       const options = replicaOptions(plan, settings as PbftSettings)
       const votersNow = (): readonly NodeId[] => votersToIntroduce(id, plan, honestReplicas)
-      const observer = new ObservedPbft(id, options, signatures, liars[id], votersNow)
+      const observer = new ObservedPbft(id, options, signatures, createReplica, votersNow)
       if (liars[id] !== undefined) return observer
 
       honestReplicas.set(id, observer)
@@ -128,6 +130,15 @@ export function pbftJudgedBy(
   judge: HistoryJudge,
   ExtraClients?: typeof WatchesAndLocks,
 ): Subject<StoreMember<Message, Durable>, ObservedPbft> {
+  return pbftWithReplicas((plan) => plainReplicas((plan.settings as PbftSettings).liars), judge, ExtraClients)
+}
+
+/** Like `pbftJudgedBy`, but `replicasOf` returns the function that creates the replicas of a run. */
+export function pbftWithReplicas(
+  replicasOf: typeof runReplicas,
+  judge: HistoryJudge,
+  ExtraClients: typeof WatchesAndLocks | undefined,
+): Subject<StoreMember<Message, Durable>, ObservedPbft> {
   return {
     name: 'pbft',
     // A cluster size is drawn as often as it is listed.
@@ -156,7 +167,7 @@ export function pbftJudgedBy(
     // `ConsentRun`, because PBFT changes its members only once a quorum of them has consented.
     play: (plan, stage) => {
       const honestReplicas = new Map<NodeId, ObservedPbft>()
-      const tested = testedPbft(plan, honestReplicas, declareCheck(stage, blameCheckName))
+      const tested = testedPbft(plan, honestReplicas, declareCheck(stage, blameCheckName), replicasOf(plan, stage))
       return plan.errands.length === 0
         ? new StoreRun(tested, plan, stage, judge, ExtraClients)
         : new ConsentRun(tested, plan, stage, judge, ExtraClients, honestReplicas)

@@ -4,6 +4,8 @@ import { memberSettings, withHostOptions } from '../log-engine/store/member-sett
 import { pace } from '../log-engine/store/store-workload.ts'
 import type { StoreSettings } from '../log-engine/tested-engine.ts'
 import { attacks, liarsMax, type Attack } from './attacks.ts'
+import type { Abuse } from './drills/abuses.ts'
+import type { Omission } from './drills/omissions.ts'
 
 // The settings of a simulated PBFT run. PBFT tolerates f faulty replicas, here called "liars", out of 3f + 1.
 
@@ -12,6 +14,10 @@ export interface PbftSettings extends StoreSettings {
   readonly pbft: Partial<PbftOptions>
   /** The faulty replicas and their attacks. More than f of them can violate the guarantees. */
   readonly liars: Readonly<Record<NodeId, Attack>>
+  /** @internal What the faulty replicas do besides their attacks. */
+  readonly abuses?: readonly Abuse[]
+  /** @internal The periods in which honest replicas miss some types of messages. */
+  readonly omissions?: readonly Omission[]
 }
 
 /**

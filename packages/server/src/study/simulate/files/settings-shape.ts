@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { integer, isObject, number, object, type Fields, type Shape } from './json-shape.ts'
+import { integer, isObject, list, number, object, type Fields, type Shape } from './json-shape.ts'
 
 // Validates the protocol settings in a scenario file or a replay file. A validator is called a shape.
 
@@ -23,6 +23,8 @@ const boundedSettings: Fields = {
  * also `{}`. The function calls itself for each field, and passes the field's name as `setting`.
  */
 export function shapeFromSample(sample: unknown, setting = ''): Shape {
+  if (Array.isArray(sample) && sample.length > 0) return list(shapeFromSample(sample[0]))
+
   if (isObject(sample)) {
     const fields = Object.entries(sample).map(([name, field]) => {
       const shape = boundedSettings[name] ?? shapeFromSample(field, name)
