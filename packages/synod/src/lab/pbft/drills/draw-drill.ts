@@ -36,7 +36,7 @@ export function drawDrill<Simulated extends SimulatedNode, Node>(
 
   switch (kind) {
     case 'faults':
-      return withFinalPhaseOrDamage(stream, withSetbacks(stream, base))
+      return withSlowdownOrDamage(stream, withSetbacks(stream, base))
     case 'changes':
       return withDamage(stream, withSetbacks(stream, { ...base, errands: drawChanges(stream, base) }))
     case 'busy':
@@ -88,13 +88,16 @@ function drawDrillSettings(stream: RandomState, nodes: readonly NodeId[], kind: 
   return { ...settings, liars: { [liar]: attack }, abuses: chosen }
 }
 
-/** An outage or a slowdown begins only once the cluster is healthy, so it would wait in vain during a repair. */
-function withFinalPhaseOrDamage(stream: RandomState, plan: Plan): Plan {
-  const { outage: _, slowdown, ...withoutFinalPhase } = plan
-  if (frailNodesOf(plan).length > 0) return withoutFinalPhase
-  if (slowdown === undefined) return plan.outage === undefined ? withDamage(stream, plan) : plan
-
-  // A slowdown is checked only if the window has two sequence numbers for each member.
+/**
+ * A slowdown of all disks is worth its time only in a healthy cluster, which must keep its primary. Outages are left to
+ * the ordinary plans, because their large writes would take longer than ten drills.
+ */
+function withSlowdownOrDamage(stream: RandomState, plan: Plan): Plan {
+  const { outage: _, slowdown, ...short } = plan
   const settings = plan.settings as PbftSettings
-  return { ...plan, settings: { ...settings, pbft: { ...settings.pbft, window: 12 } } }
+  const isHealthy = frailNodesOf(plan).length === 0 && Object.keys(settings.liars).length === 0
+  if (slowdown === undefined || !isHealthy) return withDamage(stream, short)
+
+  // The slowdown is checked only if the window has two sequence numbers for each member.
+  return { ...short, slowdown, settings: { ...settings, pbft: { ...settings.pbft, window: 12 } } }
 }
