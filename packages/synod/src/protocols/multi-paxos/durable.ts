@@ -56,16 +56,6 @@ export function fold(state: MultiPaxosState, record: Durable): void {
     state.claimed = Math.max(state.claimed, record.decided)
 }
 
-/**
- * A running member has decided at least its snapshot and its compacted slots. If a record of a repair says less, the
- * member had lost its snapshot when it wrote the record, and had begun a new log. The replay must do the same, or it
- * would need that snapshot again at every start.
- */
-function forgetAbandonedLog(state: MultiPaxosState, { decided }: Durable): void {
-  if (decided >= Math.max(positionOf(state.snapshot).index, state.compacted)) return
-  loseSnapshot(state)
-}
-
 /** Applies a record which says that `snapshot` is durable, and that the log up to `through` can be dropped. */
 function foldSnapshot(state: MultiPaxosState, { snapshot, through }: SnapshotRecord): void {
   if (snapshot.index >= positionOf(state.snapshot).index) state.snapshot = snapshot
@@ -98,7 +88,9 @@ function foldCheckpoint(state: MultiPaxosState, checkpoint: CheckpointRecord): v
 
   // A log never ends before its compacted slots. Suppose that earlier records have compacted it through slot 100, but
   // the checkpoint says that it ends at 20. Then the member had lost its snapshot in between, and had begun a new log.
-  if (repair !== undefined && last < state.compacted) {
+  // If nothing was compacted yet, only the missing snapshot shows that.
+  const hasLostSnapshot = last < state.compacted || (snapshot === undefined && state.snapshot !== undefined)
+  if (repair !== undefined && hasLostSnapshot) {
     startOverAt(state, checkpoint, repair)
   }
 
@@ -140,8 +132,6 @@ function startOverAt(state: MultiPaxosState, { last, snapshot }: CheckpointRecor
  * `repaired` describes, and the member stays under repair.
  */
 export function restore(state: MultiPaxosState, record: Durable): void {
-  if (record.type === 'repairing') forgetAbandonedLog(state, record)
-
   const repairBefore = state.repair
   if (repairBefore === undefined) return fold(state, record)
 

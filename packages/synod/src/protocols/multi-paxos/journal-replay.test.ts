@@ -77,12 +77,11 @@ test('a log that was rebuilt after the loss of its snapshot is restored without 
   expect(state).toMatchObject({ repair: undefined, snapshot: { index: 2 }, compacted: 2, claimed: 6 })
 })
 
-test('a lost snapshot is not needed again, even if no segment has begun since its loss', () => {
-  const beforeLoss = [emptyHead, acceptedIn(1, 2, 3), snapshotAt(3)]
-  // The member has started without its snapshot, and so with nothing decided.
-  const sinceLoss = [{ type: 'repairing', ...hardState, repair: repairThrough6 } as const, acceptedIn(1, 2, 3, 4, 5, 6)]
+test('a lost snapshot is not needed again, even if no slot was compacted', () => {
+  const beforeLoss = [emptyHead, acceptedIn(1, 2, 3), { ...snapshotAt(3), through: 0 } as Durable]
+  const sinceLoss = [{ ...emptyHead, repair: repairThrough6 }, acceptedIn(1, 2, 3, 4, 5, 6)]
   const running = initialState()
-  for (const record of [emptyHead, ...sinceLoss]) fold(running, record)
+  for (const record of sinceLoss) fold(running, record)
   const repaired = { type: 'repaired', ...hardState, decided: 6, digest: digestOf(running) } as const
 
   const state = initialState()
