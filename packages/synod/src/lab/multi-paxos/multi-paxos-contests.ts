@@ -15,6 +15,7 @@ export const multiPaxosContests: Contests = contestsOf<Message, Durable, MultiPa
   view: multiPaxosRepairView,
   invariants: [trueElectorates, repairsKeepTheirRound],
   messageRules: () => new MultiPaxosMessageRules(),
+  typeOf: ({ type }) => type,
   drawSettings: (stream): Pick<MultiPaxosSettings, 'multiPaxos'> => ({
     multiPaxos: {
       electionTimeoutMin: electionTimeout,

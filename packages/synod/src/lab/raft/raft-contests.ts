@@ -14,6 +14,10 @@ export const raftContests: Contests = contestsOf<Message, Durable, RaftState, Ob
   view: raftRepairView,
   invariants: [],
   messageRules: () => raftMessageRules,
+  typeOf: ({ type }) => type,
+  // Release 0.1.0 repeats the round of a request from an earlier term in its rejection.
+  asOlderRelease: (message, cause) =>
+    message.type === 'appended' && cause?.type === 'appendEntries' ? { ...message, round: cause.round } : undefined,
   drawSettings: (stream): Pick<RaftSettings, 'raft'> => ({
     raft: {
       electionTimeoutMin: electionTimeout,

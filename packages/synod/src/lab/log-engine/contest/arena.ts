@@ -26,6 +26,9 @@ export interface Conditions {
   /** Whether the links tell the engines that their peers are distant, which makes them overlap their rounds. */
   readonly isDistant: boolean
   readonly isSyncAlwaysSlow: boolean
+  readonly recordsDecided: boolean
+  /** Whether messages reach their receivers in the form that the oldest supported release gives them. */
+  readonly imitatesOlderRelease: boolean
 }
 
 /** When `Arena.run` stops. It also stops if nothing is left to do. */
@@ -113,7 +116,11 @@ export class Arena<Message, Durable, State, Node extends ContestNode<State>> imp
     }
 
     const hasWork = member.isUp && member.disk.queued.length > 0
-    if (hasWork) member.syncEndsAt ??= this.now + random(this.stream) * syncTimeMax
+    if (!hasWork) return
+
+    // Like a member, record the decided index along with other records.
+    if (this.conditions.recordsDecided) member.engine.persistDecided?.()
+    member.syncEndsAt ??= this.now + random(this.stream) * syncTimeMax
   }
 
   start(member: Contestant<Message, Durable, Node>): void {
@@ -121,8 +128,11 @@ export class Arena<Message, Durable, State, Node extends ContestNode<State>> imp
 
     this.context.log?.(member.id, 'starts')
     member.recover()
+    if (random(this.stream) < this.conditions.rolling) member.disk.roll(member.engine)
+    member.disk.mark(member.engine)
     this.reports.starting(member)
     this.act(member, () => member.engine.start())
+    this.maybeTryRestart(member)
   }
 
   /** Cuts a member's power. The oldest `kept` of its queued records reach the disk, but nothing learns of that. */
@@ -226,6 +236,11 @@ export class Arena<Message, Durable, State, Node extends ContestNode<State>> imp
 
   // What the contestants call
 
+  wireForm(message: Message): Message {
+    const { engine, conditions, reports } = this
+    return conditions.imitatesOlderRelease ? (engine.asOlderRelease?.(message, reports.cause) ?? message) : message
+  }
+
   lifeOf(id: NodeId): number {
     return this.member(id).life
   }
@@ -245,6 +260,7 @@ export class Arena<Message, Durable, State, Node extends ContestNode<State>> imp
       from,
       to,
       content,
+      type: message === undefined ? 'signOfLife' : this.engine.typeOf(message),
       bulkBytes,
       life: isReport ? life : undefined,
       sentIn: this.events,

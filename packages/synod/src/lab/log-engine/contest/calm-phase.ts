@@ -36,6 +36,11 @@ export class CalmPhase<Message, Durable, State, Node extends ContestNode<State>>
     if (!isWell || followers.length < 2) return
 
     const follower = pick(stream, followers)
+    // Old messages must not keep the follower from its part.
+    arena.network.release(({ to }) => to === follower.id, arena.now)
+    arena.run()
+    if (!leader.isLeading || follower.status.leader !== leader.id) return
+
     const demand = pick(stream, ['besiege', 'serveAtOnce', 'handOver', 'remove'] as const)
     this.check.markInForce()
     const failure = this[demand](leader, follower)

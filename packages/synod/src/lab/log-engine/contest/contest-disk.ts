@@ -46,7 +46,7 @@ export class ContestDisk<Durable> {
     this.items.push({ record: engine.checkpoint(), headAt: engine.status.lastIndex })
   }
 
-  /** Writes the record with which an idle journal marks its end. */
+  /** Writes the record with which a journal marks its startup, or its end when it is idle. */
   mark(engine: Engine<Durable>): void {
     if (this.queued.length === 0) this.items.push({ record: engine.checkpoint() })
   }

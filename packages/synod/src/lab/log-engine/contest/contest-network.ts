@@ -10,6 +10,8 @@ export interface Packet<Message> {
   readonly from: NodeId
   readonly to: NodeId
   readonly content: { readonly message: Message } | SignOfLife
+  /** The type of the message. */
+  readonly type: string
   /** The size of a message with log entries. It is 0 for the others, which overtake those. */
   readonly bulkBytes: number
   /** If set, only this process of the receiver may get the packet. */
@@ -38,14 +40,14 @@ export interface Travelling<Message> {
   readonly dueAt: Milliseconds
 }
 
-/** More would only cost time. The oldest are the most interesting, so a random one makes room. */
-const heldMax = 60
+/** The limit is for each type of message, so that heartbeats do not crowd out the rare ones. */
+const heldOfOneTypeMax = 12
 
 /** The links of a contest, and the packets on them. */
 export class ContestNetwork<Message> {
   weather: Weather
   travelling: Travelling<Message>[] = []
-  private held: Packet<Message>[] = []
+  private readonly held = new Map<string, Packet<Message>[]>()
   /** Says in which state the link between two members is. The scheduler replaces it. */
   private linkState: (from: NodeId, to: NodeId) => LinkState = () => 'open'
   private readonly stream: RandomState
@@ -84,8 +86,12 @@ export class ContestNetwork<Message> {
   }
 
   private hold(packet: Packet<Message>): void {
-    if (this.held.length < heldMax) this.held.push(packet)
-    else this.held[choose(this.stream, heldMax)] = packet
+    const ofType = this.held.get(packet.type) ?? []
+    this.held.set(packet.type, ofType)
+
+    // The oldest are the most interesting, so a random one makes room.
+    if (ofType.length < heldOfOneTypeMax) ofType.push(packet)
+    else ofType[choose(this.stream, heldOfOneTypeMax)] = packet
   }
 
   private arrivalOf({ from, to, bulkBytes, sentAt }: Packet<Message>): Milliseconds {
@@ -110,12 +116,14 @@ export class ContestNetwork<Message> {
 
   /** Lets the selected held packets arrive soon and in any order, whatever the state of their links. */
   release(isSelected: (packet: Packet<Message>) => boolean, now: Milliseconds): void {
-    const stillHeld: Packet<Message>[] = []
-    for (const packet of this.held) {
-      if (isSelected(packet)) this.travelling.push({ packet, dueAt: now + random(this.stream) })
-      else stillHeld.push(packet)
+    for (const [type, packets] of this.held) {
+      const stillHeld: Packet<Message>[] = []
+      for (const packet of packets) {
+        if (isSelected(packet)) this.travelling.push({ packet, dueAt: now + random(this.stream) })
+        else stillHeld.push(packet)
+      }
+      this.held.set(type, stillHeld)
     }
-    this.held = stillHeld
   }
 
   /** The packet that arrives first. */

@@ -37,6 +37,8 @@ export interface Surroundings<Message> {
   readonly reports: Reports<Message>
   /** Whether engines are told that each sync is slow. That must never matter for safety. */
   readonly isSyncAlwaysSlow: boolean
+  /** The message as its receiver will get it. */
+  wireForm(message: Message): Message
   /** The number of a member's current process. */
   lifeOf(id: NodeId): number
   /** `life` is the process of the receiver for which the packet was made. */
@@ -174,7 +176,8 @@ export class Contestant<Message, Durable, Node> {
     around.reports.said(id, to, message)
 
     const life = around.lifeOf(to)
-    return () => around.transmit(id, to, { message }, life)
+    const content = { message: around.wireForm(message) }
+    return () => around.transmit(id, to, content, life)
   }
 
   private environment(): MemberEnvironment<Message, Durable> {

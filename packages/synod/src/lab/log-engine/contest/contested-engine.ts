@@ -41,6 +41,9 @@ export interface ContestedEngine<Message, Durable, State, Node extends ContestNo
   readonly invariants: readonly Invariant<Node>[]
   /** Creates the rules for one contest. */
   messageRules(): MessageRules<Message, Node>
+  typeOf(message: Message): string
+  /** Returns the message that an older release would send instead, if that differs. */
+  asOlderRelease?(message: Message, cause: Message | undefined): Message | undefined
   /** Draws the settings for `tested.observe`. They must have the contests' `electionTimeout`. */
   drawSettings(stream: RandomState): unknown
 }

@@ -50,5 +50,7 @@ function drawConditions(stream: RandomState, settings: unknown): Conditions {
     rolling: pick(stream, [0, 0.1, 0.5]),
     isDistant: chance(stream, 0.3),
     isSyncAlwaysSlow: chance(stream, 0.3),
+    recordsDecided: chance(stream, 0.5),
+    imitatesOlderRelease: chance(stream, 0.5),
   }
 }

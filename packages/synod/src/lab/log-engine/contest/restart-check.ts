@@ -121,6 +121,7 @@ export class RestartCheck<Message, Durable, State, Node extends ContestNode<Stat
       now: 0,
       reports,
       isSyncAlwaysSlow: false,
+      wireForm: (message) => message,
       transmit: ignore,
       lifeOf: nothing,
       roundTrip: nothing,

@@ -17,8 +17,8 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
   private readonly arena: Arena<Message, Durable, State, Node>
   private readonly requests: Requests<Message, Durable, State, Node>
   private readonly stream: RandomState
-  /** The one member whose disk may lose data. */
-  private readonly frail: Contestant<Message, Durable, Node>
+  /** The one member whose disk may lose data. It is chosen at its first loss, and so may be a newcomer. */
+  private frail: Contestant<Message, Durable, Node> | undefined
   /** The state of the links that a move breaks. */
   private readonly brokenLink: LinkState
   /** The share of large commands. */
@@ -35,7 +35,6 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
     this.arena = arena
     this.requests = requests
     this.stream = stream
-    this.frail = pick(stream, arena.members)
     this.brokenLink = pick<LinkState>(stream, ['cut', 'holding'])
     this.growth = pick(stream, [0.1, 0.5, 0.7])
   }
@@ -44,7 +43,7 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
     const { stream } = this
     const goals = new DepthGoals(this.arena)
     const nextMove = drawMoves(stream)
-    const movesMax = pick(stream, [3, 8, 20])
+    const movesMax = pick(stream, [3, 8, 20, 50])
     const hasLargeValues = chance(stream, 0.15)
 
     for (let rounds = within(stream, 1, Math.floor(90 / (movesMax + 6))); rounds > 0; rounds--) {
@@ -180,12 +179,14 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
     const earlier = leaders.slice(0, -1)
     if (earlier.length > 0 && chance(stream, 0.4)) return pick(stream, earlier)
 
-    // So has a member that has missed its removal.
+    // So has a removed member, above all if it has missed its removal or a restart makes it forget that.
     const members = membersOf(arena.reports.memberships.newest ?? arena.member('a').status.membership)
-    const isUnawareOfRemoval = ({ id, status }: Contestant<Message, Durable, Node>): boolean =>
-      !members.includes(id) && status.committedMembership.voters.includes(id)
-    const removed = arena.members.filter(isUnawareOfRemoval)
-    if (removed.length > 0 && chance(stream, 0.4)) return pick(stream, removed)
+    const removed = arena.members.filter(({ id, status }) => !members.includes(id) && status.lastIndex > 0)
+    if (removed.length > 0 && chance(stream, 0.3)) {
+      const candidate = pick(stream, removed)
+      if (!candidate.status.committedMembership.voters.includes(candidate.id)) arena.crash(candidate)
+      return candidate
+    }
 
     const others = arena.members.filter((member) => member !== leaders.at(-1))
     return pick(stream, others.length > 0 && chance(stream, 0.8) ? others : arena.members)
@@ -389,14 +390,21 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
   }
 
   private damage(): void {
-    const { arena, stream, frail } = this
+    const { arena, stream } = this
+    this.frail ??= this.anyMember()
+    const { frail } = this
     const { disk } = frail
     // A member that is repaired too rarely never shows what it does afterwards.
-    const wasRepairing = frail.status.repairing
+    const losesData = !frail.status.repairing || chance(stream, 0.3)
+    const losesSnapshot = losesData && chance(stream, 0.3)
+
+    if (losesSnapshot && frail.isUp && disk.snapshots.size === 0) {
+      arena.act(frail, () => frail.compact(0))
+      arena.run()
+    }
     this.cutPower(frail)
 
-    if (!wasRepairing || chance(stream, 0.3)) {
-      const losesSnapshot = disk.snapshots.size > 0 && chance(stream, 0.4)
+    if (losesData) {
       if (losesSnapshot) disk.snapshots.clear()
       const loss = losesSnapshot ? 'loses its snapshot' : disk.loseRecords(stream)
       arena.context.log?.(frail.id, loss)
