@@ -151,7 +151,7 @@ function promisesOf(state: PbftState): Record<string, string> {
     snapshots: JSON.stringify([snapshot?.id.index, snapshot?.vouchers.length, state.snapshotDue, state.bytesSince]),
     configuration: JSON.stringify([state.configuration, state.replicas, since.sequence, next?.at, state.filled]),
     membership: textOf(state.membership),
-    repair: JSON.stringify([repair?.configuration, repair?.isBegun]),
+    repair: JSON.stringify([repair?.isBegun, knownVotersOf(state).configuration]),
   }
 }
 

@@ -5,7 +5,7 @@ import { StartedPbft } from '../simulated-pbft.ts'
 import type { Monitor } from './monitor.ts'
 
 /** What a simulated run adds to an honest replica. */
-export interface Monitoring {
+interface Monitoring {
   monitorsOf(pbft: Pbft): readonly Monitor[]
   /** Whether a fault makes the replica miss this message from a peer. */
   isOmitted(message: SingleMessage): boolean
