@@ -3,12 +3,12 @@ import { checkNames } from '../../log-engine/checks/store-checks.ts'
 import { contestChecks } from '../../log-engine/contest/check-names.ts'
 
 /** The checks that only contests have. All but the first are shared with the other engines. */
-export const pbftContestChecks = {
+export const pbftContestChecks: Readonly<Record<'proofs' | 'allowed' | 'durable' | 'decisions', string>> = {
   proofs: 'a replica accepts a proof only if its votes were cast',
   allowed: contestChecks.allowed,
   durable: contestChecks.durable,
   decisions: contestChecks.decisions,
-} as const
+}
 
 /** The coverage goals of the contests. */
 export const pbftContestGoals = {
