@@ -13,10 +13,10 @@ import type { Sequence, Signed, Snapshot, StableCheckpoint } from '../../../prot
 import { entryAt } from '../../../protocols/pbft/state.ts'
 import type { Claim } from '../forgery/claims.ts'
 import { contestDigests } from '../forgery/payloads.ts'
-import type { Arena } from './arena.ts'
 import { expectNoFlaw, pbftContestGoals } from './checks.ts'
 import { membershipText } from './decided-history.ts'
 import type { Flaw } from './evidence.ts'
+import type { ObservedContest } from './observed-contest.ts'
 import type { Replica } from './replica.ts'
 import { messageText } from './vote-referee.ts'
 
@@ -27,19 +27,19 @@ export class AcceptanceReferee {
   private handedOver = 0
   /** For each replica that has lost records: its last request before that, and where a later one was first decided. */
   private readonly repairs = new Map<NodeId, { readonly lastRequest: number; decidedAt?: Proposal }>()
-  private readonly arena: Arena
+  private readonly contest: ObservedContest
 
-  constructor(arena: Arena) {
-    this.arena = arena
+  constructor(contest: ObservedContest) {
+    this.contest = contest
   }
 
   private expectGenuine({ id }: Replica, what: string, flaw: Flaw): void {
-    expectNoFlaw(this.arena.checks.proofs, flaw, () => `${id} accepts ${what}`)
+    expectNoFlaw(this.contest.checks.proofs, flaw, () => `${id} accepts ${what}`)
   }
 
   /** Checks the proof in a record that the replica writes. `configuration` was its own when the event began. */
   persisted(replica: Replica, record: Durable, configuration: number): void {
-    const { evidence } = this.arena
+    const { evidence } = this.contest
     if (record.type === 'prepared')
       this.expectGenuine(replica, 'a prepared certificate', evidence.flawInPrepared(record.certificate))
     else if (record.type === 'viewChange')
@@ -49,17 +49,17 @@ export class AcceptanceReferee {
     else if (record.type === 'stable') this.checkStable(replica, record.stable, configuration)
     else if (record.type === 'snapshot') this.checkSnapshot(replica, record.snapshot, configuration)
     else if (record.type === 'repaired')
-      expectNoFlaw(this.arena.checks.allowed, this.flawInRepair(replica), () => `${replica.id} ends its repair`)
+      expectNoFlaw(this.contest.checks.allowed, this.flawInRepair(replica), () => `${replica.id} ends its repair`)
   }
 
   private checkStable(replica: Replica, stable: StableCheckpoint, configuration: number): void {
-    const { evidence, history } = this.arena
+    const { evidence, history } = this.contest
     const flaw = evidence.flawInStable(stable, history.configurationOf(firstViewOf(configuration)))
     this.expectGenuine(replica, `checkpoint ${stable.sequence} as stable`, flaw)
   }
 
   private checkSnapshot(replica: Replica, snapshot: Snapshot, configuration: number): void {
-    const { evidence, history, context } = this.arena
+    const { evidence, history, context } = this.contest
     const what = `snapshot ${snapshot.id.index}`
     this.expectGenuine(replica, what, evidence.flawInSnapshot(snapshot))
 
@@ -78,11 +78,11 @@ export class AcceptanceReferee {
   /** Checks what the replica keeps in memory of a forged message that it has just received. */
   received(replica: Replica, from: NodeId, message: SingleMessage): void {
     const flaw = this.flawInKept(replica.state, from, message)
-    expectNoFlaw(this.arena.checks.proofs, flaw, () => `${replica.id} accepts ${messageText(message)} from ${from}`)
+    expectNoFlaw(this.contest.checks.proofs, flaw, () => `${replica.id} accepts ${messageText(message)} from ${from}`)
   }
 
   private flawInKept(state: PbftState, from: NodeId, message: SingleMessage): Flaw {
-    const { evidence, context } = this.arena
+    const { evidence, context } = this.contest
 
     if (message.type === 'viewChange' && state.viewChanges[message.signer] === message) {
       if (message.prepared.length > 0) context.reach(pbftContestGoals.forgedProof)
@@ -115,7 +115,7 @@ export class AcceptanceReferee {
   }
 
   private flawInVote({ view }: PbftState, claim: Claim, vote: Signed): Flaw {
-    const { evidence, history } = this.arena
+    const { evidence, history } = this.contest
     return evidence.flawInVotes(claim, [vote], history.configurationOf(view), 1)
   }
 
@@ -124,7 +124,7 @@ export class AcceptanceReferee {
   /** Checks a decision that the replica reports to its state machine. */
   decided(replica: Replica, sequence: Sequence, command: Command | undefined): void {
     const { id, state, applied } = replica
-    const { evidence, history, checks } = this.arena
+    const { evidence, history, checks } = this.contest
     const subject = (): string => `${id} decides ${sequence}`
     expectNoFlaw(checks.decisions, sequence === applied + 1 ? undefined : `it has applied ${applied}`, subject)
 
@@ -149,7 +149,7 @@ export class AcceptanceReferee {
   }
 
   private checkMembership({ id, state }: Replica, sequence: Sequence, expected: string): void {
-    const { history, checks } = this.arena
+    const { history, checks } = this.contest
     // After a restart, the state is ahead of the reports. At a handover, it changes when the checkpoint is stable.
     const isHandover = history.configurations.some(({ until }) => until === sequence)
     if (sequence < decidedOf(state) || isHandover) return
@@ -169,7 +169,7 @@ export class AcceptanceReferee {
     const decidedAt = this.repairs.get(id)?.decidedAt
     if (decidedAt === undefined) return 'no request that it has made since the loss is decided'
 
-    const bound = decidedAt.sequence + this.arena.conditions.options.window
+    const bound = decidedAt.sequence + this.contest.conditions.options.window
     if (state.stable.sequence < bound) return `it may have forgotten votes up to ${bound}`
 
     const mayHaveLeftView = state.replicas.includes(id) && state.view <= decidedAt.view
@@ -181,7 +181,7 @@ export class AcceptanceReferee {
   /** Checks the two steps of a handover, each when the first replica takes it. */
   afterEvent(replica: Replica, wasHandingOver: boolean): void {
     const { id, state } = replica
-    const { checks } = this.arena
+    const { checks } = this.contest
 
     if (state.configuration > this.entered) {
       const subject = (): string => `${id} enters configuration ${state.configuration}`
@@ -198,7 +198,7 @@ export class AcceptanceReferee {
 
   /** A configuration ends when a quorum of its voters has signed its last checkpoint. */
   private flawInEnding(number: number): Flaw {
-    const { evidence, history } = this.arena
+    const { evidence, history } = this.contest
     const configuration = history.configurationOf(firstViewOf(number))
     const sequence = configuration.until
     const signatures = evidence.made.of({ type: 'checkpoint', sequence, digest: evidence.states.get(sequence) ?? '' })
@@ -209,7 +209,7 @@ export class AcceptanceReferee {
 
   /** The old voters may leave when a quorum of the new ones has stored the change, or cannot be held to its word. */
   private flawInHandover(number: number): Flaw {
-    const { history, conditions, replicas } = this.arena
+    const { history, conditions, replicas } = this.contest
     const configuration = history.configurationOf(firstViewOf(number))
     const unreliable = new Set([...conditions.faulty, ...conditions.frail])
 
@@ -225,7 +225,7 @@ export class AcceptanceReferee {
     const needed = present(replica.reads.get(read), 'a read completes only once')
     const decided = decidedOf(replica.state)
     const subject = (): string => `${replica.id} completes a read at ${index}`
-    const { reads } = this.arena.checks
+    const { reads } = this.contest.checks
 
     expectNoFlaw(reads, index >= needed ? undefined : `${needed} was committed before the read began`, subject)
     // A faulty replica may have invented a higher number, for which the reader would wait forever.

@@ -14,10 +14,10 @@ import {
   pbftInvariants,
   type Durable,
   type Message,
+  type NewView,
   type PbftEnvironment,
   type PbftNode,
   type SingleMessage,
-  type View,
 } from '../../../protocols/pbft/index.ts'
 import { declareCheck, InvariantWatcher, type ContestContext } from '../../../simulator/index.ts'
 import { checksumSignatures } from '../checksum-signatures.ts'
@@ -27,10 +27,12 @@ import { contestDigests } from '../forgery/payloads.ts'
 import { attestationOf } from '../forgery/signed-parts.ts'
 import { reportCoversCommits } from '../read-invariants.ts'
 import { AcceptanceReferee } from './acceptance-referee.ts'
-import { declareChecks, type Checks } from './checks.ts'
+import { declareChecks, expectNoFlaw, type Checks } from './checks.ts'
 import type { Conditions } from './conditions.ts'
 import { DecidedHistory } from './decided-history.ts'
+import { flawInEarlyView, flawInIgnoring } from './diligence.ts'
 import { Evidence } from './evidence.ts'
+import type { ObservedContest } from './observed-contest.ts'
 import { Replica } from './replica.ts'
 import { messageText, VoteReferee } from './vote-referee.ts'
 
@@ -46,7 +48,7 @@ export interface Packet {
  *
  * A faulty replica runs an ordinary engine too, which the referees ignore. The forger speaks in its name besides.
  */
-export class Arena {
+export class Arena implements ObservedContest {
   readonly conditions: Conditions
   readonly random: RandomState
   readonly context: ContestContext
@@ -94,10 +96,6 @@ export class Arena {
     for (const id of voters) this.add(id, voters)
   }
 
-  primaryOf(view: View): NodeId {
-    return this.history.configurationOf(view).primaryOf(view)
-  }
-
   running(): Replica[] {
     return [...this.replicas.values()].filter(({ isUp }) => isUp)
   }
@@ -141,7 +139,13 @@ export class Arena {
       this.incoming = received
       replica.engine.receive(received, from)
       if (isForged) this.acceptance.received(replica, from, received)
+      else if (!replica.isFaulty) this.checkUse(replica, from, received)
     })
+  }
+
+  private checkUse(replica: Replica, from: NodeId, message: SingleMessage): void {
+    const flaw = flawInIgnoring(replica, from, message, this.conditions.options.window)
+    expectNoFlaw(this.checks.progress, flaw, () => `${replica.id} gets ${messageText(message)} from ${from}`)
   }
 
   /** Makes the replica's oldest `count` queued records durable. */
@@ -243,19 +247,23 @@ export class Arena {
   }
 
   private persist(replica: Replica, record: Durable): void {
-    const { id } = replica
-    const { made } = this.evidence
-    this.context.log?.(id, `writes ${record.type}`)
+    this.context.log?.(replica.id, `writes ${record.type}`)
 
     // A replica writes the messages of a view change before it sends them.
     if (record.type === 'viewChange') this.noteSigned(replica, record.viewChange)
-    if (record.type === 'newView' && record.newView !== this.incoming) {
-      for (const part of [record.newView, ...record.newView.prePrepares]) made.add(id, part, part.signature)
-    }
+    if (record.type === 'newView' && record.newView !== this.incoming) this.noteOwnNewView(replica, record.newView)
 
     if (!replica.isFaulty) this.acceptance.persisted(replica, record, this.configurationBefore)
     replica.disk.queued.push(record)
     this.hasChanged = true
+  }
+
+  private noteOwnNewView({ id, state, isFaulty }: Replica, newView: NewView): void {
+    for (const part of [newView, ...newView.prePrepares]) this.evidence.made.add(id, part, part.signature)
+
+    // The wait ends with a timer, so a view that a message sets off has not waited.
+    if (!isFaulty && this.incoming !== undefined)
+      expectNoFlaw(this.checks.progress, flawInEarlyView(state, newView), () => `${id} begins view ${newView.view}`)
   }
 
   /** Takes a message from an engine. A bundle is split, because a faulty network may treat its parts differently. */

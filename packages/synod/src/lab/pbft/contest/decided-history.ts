@@ -60,6 +60,10 @@ export class DecidedHistory {
     return this.configurations[configurationOf(view)] ?? this.current
   }
 
+  primaryOf(view: View): NodeId {
+    return this.configurationOf(view).primaryOf(view)
+  }
+
   isMember(id: NodeId): boolean {
     return this.current.voters.includes(id) || this.learners.has(id) || this.nextVoters?.includes(id) === true
   }

@@ -12,9 +12,9 @@ import {
 } from '../../../protocols/pbft/index.ts'
 import type { Sequence } from '../../../protocols/pbft/messages.ts'
 import { SignatureRecord, voteFor, type Vote } from '../forgery/claims.ts'
-import type { Arena } from './arena.ts'
 import { expectNoFlaw, pbftContestGoals } from './checks.ts'
 import type { Flaw } from './evidence.ts'
+import type { ObservedContest } from './observed-contest.ts'
 import type { Replica } from './replica.ts'
 
 /** What one honest replica has told others. It is bound by that, whatever it remembers. */
@@ -45,10 +45,10 @@ export class VoteReferee {
   private readonly firstPrepared = new Map<Sequence, Digest>()
   private readonly sentCommits = new SignatureRecord()
   private readonly promises = new Map<NodeId, Promises>()
-  private readonly arena: Arena
+  private readonly contest: ObservedContest
 
-  constructor(arena: Arena) {
-    this.arena = arena
+  constructor(contest: ObservedContest) {
+    this.contest = contest
   }
 
   private promisesOf({ id }: Replica): Promises {
@@ -67,7 +67,7 @@ export class VoteReferee {
   /** Called for each signed message the first time, and for each unsigned one. */
   signed(replica: Replica, message: SingleMessage, respondingTo: SingleMessage | undefined): void {
     const flaw = this.flawInSigned(replica, message, respondingTo)
-    expectNoFlaw(this.arena.checks.allowed, flaw, () => `${replica.id} sends ${messageText(message)}`)
+    expectNoFlaw(this.contest.checks.allowed, flaw, () => `${replica.id} sends ${messageText(message)}`)
   }
 
   private flawInSigned(replica: Replica, message: SingleMessage, respondingTo: SingleMessage | undefined): Flaw {
@@ -88,7 +88,7 @@ export class VoteReferee {
   /** Only a voter has a say, and only if a stable checkpoint covers all votes that it may have forgotten. */
   private flawInRole(replica: Replica): Flaw {
     const { id, state } = replica
-    if (!this.arena.history.configurationOf(state.view).voters.includes(id)) return 'it is not a voter'
+    if (!this.contest.history.configurationOf(state.view).voters.includes(id)) return 'it is not a voter'
 
     const { forgottenThrough } = this.promisesOf(replica)
     if (state.stable.sequence < forgottenThrough) return `it may have forgotten its votes up to ${forgottenThrough}`
@@ -104,19 +104,19 @@ export class VoteReferee {
     const hasStarted = view === firstViewOf(configurationOf(view)) || view === newView?.view
     if (!hasStarted) return 'it has no new-view message for that view'
 
-    const isInWindow = sequence > stable.sequence && sequence <= stable.sequence + this.arena.conditions.options.window
+    const isInWindow = sequence > stable.sequence && sequence <= stable.sequence + this.contest.conditions.options.window
     return isInWindow ? undefined : `its stable checkpoint is ${stable.sequence}`
   }
 
   /** The next voters may decide requests that the old ones never see, so the old ones must stop serving reads. */
   private flawInReport(state: PbftState, readersConfiguration: number): Flaw {
     if (readersConfiguration !== state.configuration) return 'the reader is in another configuration'
-    const { until } = this.arena.history.configurationOf(state.view)
+    const { until } = this.contest.history.configurationOf(state.view)
     return decidedOf(state) < until ? undefined : 'its configuration has ended'
   }
 
   private flawInPhase({ id, state, votedFor }: Replica, vote: Vote): Flaw {
-    const { evidence, history } = this.arena
+    const { evidence, history } = this.contest
     const configuration = history.configurationOf(vote.view)
     const primary = configuration.primaryOf(vote.view)
     const firstVotes = evidence.made.of(voteFor('prepare', vote))
@@ -134,7 +134,7 @@ export class VoteReferee {
   }
 
   private flawInCheckpoint(state: PbftState, { sequence, digest }: Checkpoint): Flaw {
-    const { states } = this.arena.evidence
+    const { states } = this.contest.evidence
     if (sequence > decidedOf(state)) return 'it has not executed that far'
     if (digest !== (states.get(sequence) ?? digest)) return 'another honest replica has signed a different state'
 
@@ -145,7 +145,7 @@ export class VoteReferee {
   // When a message is sent
 
   sent(replica: Replica, message: SingleMessage): void {
-    const { checks } = this.arena
+    const { checks } = this.contest
     const subject = (): string => `${replica.id} sends ${messageText(message)}`
     expectNoFlaw(checks.durable, isOnDisk(replica, message) ? undefined : 'a crash would erase that', subject)
     expectNoFlaw(checks.allowed, this.conflictIn(replica, message), subject)
@@ -159,7 +159,7 @@ export class VoteReferee {
     if (message.type === 'commit' && this.sentCommits.add(replica.id, message, message.signature))
       return this.conflictInCommit(replica, message)
 
-    if (message.type === 'newView' && this.arena.primaryOf(message.view) === replica.id)
+    if (message.type === 'newView' && this.contest.history.primaryOf(message.view) === replica.id)
       return message.prePrepares.map((prePrepare) => this.conflictInFirstVote(replica, prePrepare)).find(Boolean)
     return undefined
   }
@@ -177,7 +177,7 @@ export class VoteReferee {
 
   private conflictInCommit(replica: Replica, commit: Vote): Flaw {
     const { view, sequence, digest } = commit
-    const { history, conditions, context } = this.arena
+    const { history, conditions, context } = this.contest
     const { commits } = this.promisesOf(replica)
     commits.set(sequence, Math.max(view, commits.get(sequence) ?? 0))
 

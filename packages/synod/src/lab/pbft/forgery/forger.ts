@@ -4,7 +4,6 @@ import {
   type PbftOptions,
   type PbftState,
   type SingleMessage,
-  type View,
 } from '../../../protocols/pbft/index.ts'
 import { chance, pick } from '../../../simulator/index.ts'
 import type { DecidedHistory } from '../contest/decided-history.ts'
@@ -68,7 +67,7 @@ export class Forger {
   see(from: NodeId, message: SingleMessage): void {
     // A forwarded request may lack a valid signature, if it was taken from a decision or its member was removed.
     if (message.type === 'request' && message.command.origin !== from) return
-    this.seen.add(message.type === 'newView' ? this.primaryOf(message.view) : from, message)
+    this.seen.add(message.type === 'newView' ? this.setup.history.primaryOf(message.view) : from, message)
   }
 
   /** Returns a variation of a real message, for `from` to send. */
@@ -149,11 +148,7 @@ export class Forger {
   }
 
   private signAll(from: NodeId, message: SingleMessage, sign: Signer['sign']): SingleMessage {
-    return resigned(message, { from, sign, primaryOf: (view) => this.primaryOf(view) })
-  }
-
-  private primaryOf(view: View): NodeId {
-    return this.setup.history.configurationOf(view).primaryOf(view)
+    return resigned(message, { from, sign, primaryOf: (view) => this.setup.history.primaryOf(view) })
   }
 
   /** Returns the signer's real signature for the claim, if the forger has seen it or has the signer's key. */
