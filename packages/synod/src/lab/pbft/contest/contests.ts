@@ -10,8 +10,8 @@ import { Scheduler } from './scheduler.ts'
 
 /** PBFT's contests: short runs of the bare engines, against a forger. README.md describes them. */
 export const pbftContests: Contests = {
-  // Together they take about half as long as the rest of a plan.
-  perPlan: 100,
+  // Together they take about half as long as the rest of an average seed.
+  perPlan: 12,
   checks: Object.values(pbftContestChecks),
   goals: Object.values(pbftContestGoals),
   run: runContest,

@@ -24,8 +24,7 @@ export function flawInIgnoring({ id, state }: Replica, from: NodeId, message: Si
     const hasEntered = state.view > message.view || state.newView?.view === message.view
     return hasEntered ? undefined : 'it does not enter that view'
   }
-  if (message.type === 'commit' && state.replicas.includes(id))
-    return flawInCounting(state, from, message, window)
+  if (message.type === 'commit' && state.replicas.includes(id)) return flawInCounting(state, from, message, window)
   return undefined
 }
 

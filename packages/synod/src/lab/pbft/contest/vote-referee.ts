@@ -104,7 +104,8 @@ export class VoteReferee {
     const hasStarted = view === firstViewOf(configurationOf(view)) || view === newView?.view
     if (!hasStarted) return 'it has no new-view message for that view'
 
-    const isInWindow = sequence > stable.sequence && sequence <= stable.sequence + this.contest.conditions.options.window
+    const isInWindow =
+      sequence > stable.sequence && sequence <= stable.sequence + this.contest.conditions.options.window
     return isInWindow ? undefined : `its stable checkpoint is ${stable.sequence}`
   }
 

@@ -1,10 +1,5 @@
 import { choose, type Digest, type NodeId, type RandomState, type Signature } from '../../../core/index.ts'
-import {
-  nullRequest,
-  type PbftOptions,
-  type PbftState,
-  type SingleMessage,
-} from '../../../protocols/pbft/index.ts'
+import { nullRequest, type PbftOptions, type PbftState, type SingleMessage } from '../../../protocols/pbft/index.ts'
 import { chance, pick } from '../../../simulator/index.ts'
 import type { DecidedHistory } from '../contest/decided-history.ts'
 import { altered, type Substitutes } from './alteration.ts'
