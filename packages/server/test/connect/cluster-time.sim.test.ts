@@ -36,7 +36,7 @@ test('a faulty proposer cannot give a signed command the time at which the clust
     for (const member of cluster.members.values()) {
       const { timeRefresher } = member['replica']
       const isRecent = timeRefresher.isRecent.bind(timeRefresher)
-      timeRefresher.isRecent = (moment, lagMaxMs) => lagMaxMs === 1000 || isRecent(moment, lagMaxMs)
+      timeRefresher.isRecent = (moment: number, lagMaxMs: number) => lagMaxMs === 1000 || isRecent(moment, lagMaxMs)
     }
   }
 

@@ -37,7 +37,9 @@ class TestMachine {
 
   constructor({ isByzantine } = { isByzantine: true }) {
     // A machine counts as Byzantine if it has a filter for its entries. This filter admits every entry.
-    const filter = isByzantine ? { admit: (_: number, entry: Uint8Array) => readEntry(entry) } : undefined
+    const filter = isByzantine
+      ? { admit: (_: number, entry: Uint8Array) => ({ operations: readEntry(entry) }) }
+      : undefined
     this.machine = standaloneMachine(appender, { filter, limits: { ...systemLimits, clients: 1 } })
 
     // Raise the cluster level, which enables newer operations, and open session 1 for member a.
