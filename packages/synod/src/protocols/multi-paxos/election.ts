@@ -369,19 +369,29 @@ export function leadIfElected(paxos: MultiPaxosContext): void {
   becomeLeader(paxos)
 }
 
-/** Abandons the current ballot if another member has promised a higher one. */
+/** Abandons the current ballot if another member has promised a higher one, unless this ballot may still win. */
 export function onRefused(paxos: MultiPaxosContext, promised: Ballot): void {
   const { state } = paxos
   state.highestRoundSeen = Math.max(state.highestRoundSeen, promised.round)
   if (!isLower(state.promised, promised)) return
 
+  // A member promises only one ballot per round, so a rival in the same round cannot win the promises that this
+  // candidate has. If this one gave up, the round could end without a leader, although it had a quorum. Nor
+  // does such a refusal concern a canvass, which is for the next round.
+  const isSameRound = promised.round === state.promised.round
+  if (isSameRound && state.role !== 'leader') return
+
   const wasLeader = state.role === 'leader'
   if (state.role !== 'follower') becomeFollower(paxos, undefined)
 
-  // A rival would be only a few rounds ahead. If the refusal has pushed `nextRound` far beyond the leader's own round,
-  // it comes from a member under repair, which has skipped many rounds to get past its forgotten promise. That member
-  // does not campaign, so no other leader will appear. Canvass at once, instead of waiting for a timeout.
-  if (wasLeader && isTooFarBeyond(paxos, state.promised.round) && mayCampaign(paxos)) canvass(paxos)
+  // In two cases, no other leader will appear. Canvass at once then, instead of waiting for a timeout:
+  //
+  // - The higher ballot has lost this leader's own round. Its acceptors can follow only a leader of a later round.
+  // - The refusal has pushed `nextRound` far beyond the leader's round, whereas a rival would be only a few rounds
+  //   ahead. It comes from a member under repair, which has skipped many rounds to get past its forgotten promise, and
+  //   does not campaign.
+  const hasNoSuccessor = isSameRound || isTooFarBeyond(paxos, state.promised.round)
+  if (wasLeader && hasNoSuccessor && mayCampaign(paxos)) canvass(paxos)
 }
 
 /** A leader that did not hear from a quorum within an election timeout steps down. */

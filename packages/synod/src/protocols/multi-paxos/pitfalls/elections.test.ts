@@ -125,4 +125,28 @@ describe('pitfall C5: duels end', () => {
     expect(member.state.role).toBe('follower')
     expect(member.campaign().round).toBe(8)
   })
+
+  test('a candidate that a rival in its own round refuses still wins with a quorum', () => {
+    const member = new OneMember(['a', 'b', 'c'])
+    const { round } = member.campaign()
+
+    member.receive('c', { type: 'refused', promised: ballotOf(round, 'c') })
+    member.promise('b', {})
+
+    expect(member.state.role).toBe('leader')
+  })
+
+  test('a leader that the loser of its round refuses canvasses at once', () => {
+    const member = new OneMember(['a', 'b', 'c'])
+    const { round } = member.campaign()
+    member.promise('b', {})
+    member.take('canvass')
+
+    // c refuses each message that the leader has sent to it.
+    member.receive('c', { type: 'refused', promised: ballotOf(round, 'c') })
+    member.receive('c', { type: 'refused', promised: ballotOf(round, 'c') })
+
+    expect(member.state.role).toBe('canvasser')
+    expect(member.take('canvass')).toMatchObject(['b', 'c'].map((to) => ({ to, round: round + 1 })))
+  })
 })
