@@ -22,14 +22,9 @@ const loads: readonly Load[] = [
   {
     name: 'random faults, seeds 1 to 20, five members, 10 operations per second',
     target: 0.5,
-    plans: Array.from({ length: 20 }, (_, i) => withoutRestore(drawPlan(raftSubject, i + 1, { nodes: 5, load: 10 }))),
+    plans: Array.from({ length: 20 }, (_, i) => drawPlan(raftSubject, i + 1, { nodes: 5, load: 10 })),
   },
 ]
-
-/** A restore runs on a separate cluster, whose simulated time is not counted. */
-function withoutRestore(plan: Plan): Plan {
-  return { ...plan, restore: undefined }
-}
 
 /** A simulated hour with nothing but heartbeats. */
 function quiet(): Plan {

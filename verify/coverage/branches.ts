@@ -52,7 +52,7 @@ async function runCampaign({ engine, seeds, firstSeed }: Options): Promise<numbe
   let violations = 0
   for (const { subject } of ownSubjects.filter((entry) => entry.subject.name === engine)) {
     for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
-      const { violation } = simulate(subject, drawPlan(subject, seed))
+      const { violation } = simulate(subject, drawPlan(subject, seed, { withContests: true }))
       if (violation === undefined) continue
 
       console.error(`seed ${seed} violates "${violation.invariant}": ${violation.message}`)

@@ -43,7 +43,7 @@ async function runCampaigns(seeds: number): Promise<FunctionCoverage[]> {
   for (const { subject } of ownSubjects.filter((entry) => engines.includes(entry.subject.name))) {
     console.log(`${subject.name}: seeds 1 to ${seeds}`)
     for (let seed = 1; seed <= seeds; seed++) {
-      const { violation } = simulate(subject, drawPlan(subject, seed))
+      const { violation } = simulate(subject, drawPlan(subject, seed, { withContests: true }))
       if (violation !== undefined) throw new Error(`${subject.name}, seed ${seed}: ${violation.message}`)
     }
   }

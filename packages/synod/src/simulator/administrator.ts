@@ -28,6 +28,8 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
   /** When the faults and operations end. */
   private readonly end: Milliseconds
   private readonly pending = new Set<PendingOperation>()
+  /** The operations whose time has come, and for which no strike has asked yet. The oldest is first. */
+  private readonly ready: AdminOperation[] = []
 
   constructor(world: World<Simulated>, subjectRun: SubjectRun<Simulated, Node>, { duration, deviations }: Plan) {
     this.world = world
@@ -38,7 +40,13 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
 
   /** Schedules an operation for its planned time. */
   schedule(operation: AdminOperation): void {
-    if (operation.at < this.end) this.world.schedule.at(operation.at, () => this.submit(operation))
+    if (operation.at < this.end) this.world.schedule.at(operation.at, () => this.begin(operation))
+  }
+
+  /** Submits the oldest operation that waits for a strike, if there is one. It goes to `recipient` if that is up. */
+  submitReady(recipient: NodeId): void {
+    const operation = this.ready.shift()
+    if (operation !== undefined) this.submit({ ...operation, nodes: [recipient, ...operation.nodes] })
   }
 
   /** Whether any operation may still get a response, because the incarnation that received it is still running. */
@@ -47,10 +55,16 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
     return false
   }
 
-  private submit(operation: AdminOperation): void {
-    const { world, subjectRun } = this
+  private begin(operation: AdminOperation): void {
+    // The plan's faults and clients count on these machines, so they do not wait for a strike.
     for (const { id, after } of operation.newcomers) this.addNode(id, after)
 
+    if (operation.awaitsStrike === true) this.ready.push(operation)
+    else this.submit(operation)
+  }
+
+  private submit(operation: AdminOperation): void {
+    const { world, subjectRun } = this
     const id = operation.nodes.find((candidate) => world.isUp(candidate))
     if (id === undefined || subjectRun.administer === undefined) {
       this.outcomes.unsent++

@@ -35,6 +35,7 @@ export type { Fault, FaultName, FaultType, LastingFault, Restore } from './plan/
 export { momentTexts, strikeText } from './plan/strike-text.ts'
 export { moments, roles } from './plan/strikes.ts'
 export type { Moment, Step, Strike } from './plan/strikes.ts'
+export type { ThemeName } from './plan/themes.ts'
 export type { CurrentRoles, StrikeTarget } from './strikes/strike-target.ts'
 export { jsonCodec, jsonCommand, jsonOf } from './described/json-codec.ts'
 export type { ParticipantEnvironment, Responds } from '../participant/index.ts'

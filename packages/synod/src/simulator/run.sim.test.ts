@@ -6,7 +6,9 @@ import { beginRun, drawPlan, simulate, type Plan, type SentFrame } from './index
 // the observations with the outcome.
 
 // A plan whose faults include a partition, without a liveness check (`patience: 0`).
-const plan: Plan = { ...drawPlan(raftSubject, 3, { nodes: 3, duration: 8000 }), patience: 0 }
+const drawn = drawPlan(raftSubject, 3, { nodes: 3, duration: 8000 })
+const partition = { type: 'partition', at: 1000, for: 500, shape: 'mute', links: ['a>b', 'a>c'] } as const
+const plan: Plan = { ...drawn, faults: [partition, ...drawn.faults], patience: 0 }
 const defaultOptions = {}
 
 test('advancing in steps with an observer gives the same run', () => {

@@ -76,7 +76,7 @@ export function simulate<Simulated extends SimulatedNode, Node>(
  * - Safety: faults are injected, and all invariants are checked after every event.
  * - Liveness: the faults of a quorum of nodes, the core, are removed, and it must make progress. In some plans, a
  *   minority then gets lasting faults (an outage), or all disks become slow (a slowdown).
- * - Final checks of the clients' history. In some plans, a separate cluster then recovers from lost data (a restore).
+ * - Final checks of the clients' history. In some plans, separate clusters then recover from lost data (restores).
  */
 export function beginRun<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
@@ -179,7 +179,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       declareOutageChecks(this.checkContext)
       declareSlowdownChecks(this.checkContext)
     }
-    if (subject.runRestore !== undefined) declareRestoreChecks(this.checkContext)
+    if (plan.restores !== undefined) declareRestoreChecks(this.checkContext)
     if (plan.contests !== undefined)
       for (const name of subject.contests?.checks ?? []) declareCheck(this.checkContext, name)
     for (const { name } of this.subjectRun.invariants) declareCheck(this.checkContext, name)
@@ -227,7 +227,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
   /** Creates what carries out the plan's strikes, the faults that events trigger. Returns undefined if it has none. */
   private createStriker(subject: Subject<Simulated, Node>): Striker<Simulated> | undefined {
-    const { world, plan, subjectRun, faultInjector, clients } = this
+    const { world, plan, subjectRun, faultInjector, clients, administrator } = this
     if (plan.strikes === undefined) return undefined
 
     return new Striker({
@@ -239,6 +239,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       frail: frailNodesOf(plan),
       request: (client, node, stream) =>
         clients.offer({ at: world.now, client, node, operation: subject.operation(stream) }),
+      administer: (node) => administrator.submitReady(node),
     })
   }
 
@@ -290,7 +291,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
     const judged = this.violation === undefined && !this.unjudged
     if (judged) this.reportingExceptions(() => this.subjectRun.judge())
-    if (judged) this.checkRestore()
+    if (judged) this.checkRestores()
 
     // `fired` counts how often each type of fault or admin operation took effect. A planned type that never did is
     // reported as `silent`.
@@ -378,14 +379,17 @@ export class Run<Simulated extends SimulatedNode, Node> {
     })
   }
 
-  /** Runs the plan's restore, if it has one. */
-  private checkRestore(): void {
-    const { restore, seed } = this.plan
-    if (restore === undefined || this.violation !== undefined) return
-
-    const checks = declareRestoreChecks(this.checkContext)
+  private checkRestores(): void {
+    const { subject, plan } = this
     const { log } = this.world.options
-    this.reportingExceptions(() => this.subject.runRestore?.({ restore, seed, checks, log, beat: () => this.beat?.() }))
+    const beat = (): void => this.beat?.()
+
+    for (const restore of plan.restores ?? []) {
+      if (this.violation !== undefined) return
+
+      const checks = declareRestoreChecks(this.checkContext)
+      this.reportingExceptions(() => subject.runRestore?.({ restore, checks, log, beat }))
+    }
   }
 
   /** Returns what both the outage and the slowdown need from this run. */

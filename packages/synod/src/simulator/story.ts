@@ -53,7 +53,7 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
     ...(plan.bottlenecks ?? []).map(bottleneckText),
     ...plan.deviations.map(deviationText),
     ...(plan.outage ?? []).map((fault) => `in the final outage, ${lastingFaultText(fault)}`),
-    ...(plan.restore === undefined ? [] : [`afterwards, ${restoreText(plan.restore)}`]),
+    ...(plan.restores ?? []).map((restore) => `afterwards, ${restoreText(restore)}`),
   ]
 
   // Drop the planned events that the run did not reach. The sort is stable, so a planned event stays before the log

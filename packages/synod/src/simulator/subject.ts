@@ -9,7 +9,7 @@
 // 3. In some plans, an _outage_ (lasting faults at a minority of the nodes) or a _slowdown_ (all disks become slow).
 //    The cluster must keep serving, which the simulator checks through a `Service`.
 // 4. The final checks, such as linearizability.
-// 5. In some plans, a _restore_: a separate cluster recovers from a loss of records on most voters.
+// 5. In some plans, _restores_, in each of which a separate cluster recovers from a loss of records on most voters.
 //
 // Before all that, a plan may have _contests_: short runs of the protocol's bare engines.
 //
@@ -21,6 +21,7 @@ import type { Contests } from './phases/contests.ts'
 import type { RestoreContext } from './phases/restore.ts'
 import type { Fault, FaultType } from './plan/faults.ts'
 import type { AdminOperation, Plan } from './plan/plan.ts'
+import type { ThemeName } from './plan/themes.ts'
 import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 import type { SubjectRun } from './subject-run.ts'
@@ -84,6 +85,8 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   drawDrill?(seed: number): Plan | undefined
   /** @internal Whether some plans have strikes (scripted faults). If true, `SubjectRun.strikeTarget` is required. */
   readonly strikes?: boolean
+  /** @internal Adapts drawn settings to a plan's theme. Without it, no plan has a theme. It requires `strikes`. */
+  settingsForTheme?(theme: ThemeName, settings: unknown, stream: RandomState): unknown
   /** @internal Whether some plans have a partition that lasts for much of the run. Default: false. */
   readonly longPartitions?: boolean
   /** Begins one run of a plan, and returns its state and callbacks. `stage` offers the simulator's services. */
@@ -107,8 +110,10 @@ export interface AdministrationContext {
    * outnumbered in every membership.
    */
   readonly lasting: readonly NodeId[]
-  /** @internal Whether the operations accompany strikes, which need them to take effect and to leave several voters. */
+  /** @internal Whether the operations accompany strikes, which need them to take effect. */
   readonly hasStrikes?: boolean
+  /** @internal The times whose operations a strike will ask for. See `AdminOperation.awaitsStrike`. */
+  readonly timesOfStrikes?: readonly Milliseconds[]
   /** The subject's time scale, in milliseconds. */
   readonly pace: Milliseconds
 }

@@ -13,14 +13,15 @@ import {
   drawSharedSlowDisks,
   faultTypes,
 } from './plan/draw-faults.ts'
-import { drawFinalPhase, drawRestore } from './plan/draw-final-phase.ts'
+import { drawFinalPhase, drawRestores } from './plan/draw-final-phase.ts'
 import { delayUntilAFault, drawOperations } from './plan/draw-operations.ts'
 import { drawStrikes, strikesWithout, type DrawnStrikes } from './plan/draw-strikes.ts'
 import { between, chance, Draws, pick, roundUpToTenth, shuffled, type Duration } from './plan/draws.ts'
 import { contestsOf } from './phases/contests.ts'
-import type { FaultType } from './plan/faults.ts'
+import type { Fault, FaultType } from './plan/faults.ts'
 import type { AdminOperation, Plan } from './plan/plan.ts'
 import { frailNodesOf } from './plan/strikes.ts'
+import { themeOf, type Theme } from './plan/themes.ts'
 import type { Subject } from './subject.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
@@ -40,8 +41,8 @@ export interface SwarmOptions {
    */
   readonly without?: readonly (FaultType | 'errands' | 'bottlenecks' | 'strikes')[] | 'all'
   /**
-   * @internal Whether the plan begins with contests and may be a drill, if the subject has any. A drill ignores the
-   * other options. Default: false.
+   * @internal Whether the plan is one of a full campaign. If the subject supports them, it then begins with contests,
+   * may have a theme or be a drill, and ends with restores. A drill ignores the other options. Default: false.
    */
   readonly withContests?: boolean
   /** @deprecated Members always fail over as in production. This affects only subjects with `withFastFailover`. */
@@ -95,19 +96,14 @@ function drawOrdinaryPlan<Simulated extends SimulatedNode, Node>(
   const isWanted = (part: OptionalPart): boolean => without !== 'all' && !without.includes(part)
 
   // 1. The nodes, the length of the run, and the protocol's settings.
-  const { nodes, duration, withStrikes, typeProbability } = drawOutline(subject, draws, options)
-  const settings = subject.settings(draws.for('swarm: settings'), nodes)
+  const outline = drawOutline(subject, draws, options, hasThemes(subject, options) ? themeOf(seed) : undefined)
+  const { nodes, duration, theme } = outline
+  const settings = drawSettings(subject, draws, outline)
   // Only a subject with the deprecated `withFastFailover` has such settings. They replace `settings` in the plan.
   const fastFailoverSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
 
-  // 2. The random faults and the strikes. Only the "frail" nodes get faults that destroy durable data, and the subject
-  // says how many of those it can survive.
-  const mix = draws.for('swarm: mix of faults')
-  const frail = shuffled(mix, nodes).slice(0, subject.frail(nodes.length))
-  const drawnFaults =
-    without === 'all' ? [] : drawFaults(subject, draws, { mix, nodes, frail, duration, typeProbability })
-  const drawnStrikes = withStrikes ? drawStrikes(draws, { pace: subject.pace, duration, frail }) : undefined
-
+  // 2. The random faults and the strikes.
+  const { drawnFaults, drawnStrikes } = drawFaultsAndStrikes(subject, draws, outline, without)
   const { runsMembers = false } = subject
   const hasFastFailover = fastFailoverSettings !== undefined
   const randomFaults = drawnFaults.filter(({ type }) => isApplicable(type, { runsMembers, hasFastFailover }))
@@ -126,15 +122,17 @@ function drawOrdinaryPlan<Simulated extends SimulatedNode, Node>(
     ...(subject.longPartitions === true && without !== 'all' ? drawLongPartition(draws, nodes, duration) : []),
     ...drawFaultsOfAddedNodes(draws, randomFaults, nodes, addedNodes, { pace: subject.pace, duration }),
   ]
-  const finalPhase = drawFinalPhase(subject, draws, { nodes, settings, errands }, without)
+  const finalPhase = theme === undefined ? drawFinalPhase(subject, draws, { nodes, settings, errands }, without) : {}
+  const probability = theme?.faults.includes('slowDisk') === true ? 0.7 : 0.1
   if (subject.outages === true && isWanted('slowDisk'))
-    faults.push(...drawSharedSlowDisks(draws, nodes, duration, subject.pace))
+    faults.push(...drawSharedSlowDisks(draws, nodes, duration, { pace: subject.pace, probability }))
 
   // 5. The plan. It keeps the faults that the caller wants, and whose types the subject says that it tolerates.
   const toleratedTypes = subject.faults ?? faultTypes
   // A bottleneck is a link, disk or state machine that is slow for the whole run.
   const hasBottlenecks = runsMembers && isWanted('bottlenecks')
-  const added = addedNodes.map(({ id }) => id)
+  const hasRestores = options.withContests === true && subject.runRestore !== undefined && without !== 'all'
+  const bottleneckOptions = { added: addedNodes.map(({ id }) => id), hasNarrowLinks: theme?.name === 'largeValues' }
   const plan: Plan = {
     protocol: subject.name,
     seed,
@@ -142,7 +140,7 @@ function drawOrdinaryPlan<Simulated extends SimulatedNode, Node>(
     settings: fastFailoverSettings ?? settings,
     ...drawTimes(draws, nodes, subject.pace),
     operations: byTime([
-      ...drawOperations(subject, draws, nodes, duration, options.load),
+      ...drawOperations(subject, draws, nodes, duration, outline.load),
       ...drawClientOfAddedNodes(subject, draws, addedNodes, duration),
     ]),
     faults: byTime(faults.filter(({ type }) => isWanted(type) && toleratedTypes.includes(type))),
@@ -150,12 +148,12 @@ function drawOrdinaryPlan<Simulated extends SimulatedNode, Node>(
     errands,
     // A deviation is a fault of one single message. Only the shrinking of a failed plan adds any.
     deviations: [],
-    ...(hasBottlenecks && { bottlenecks: drawBottlenecks(draws, nodes, { added }) }),
+    ...(hasBottlenecks && { bottlenecks: drawBottlenecks(draws, nodes, bottleneckOptions) }),
     duration,
     // The time limit of the liveness check.
     patience: subject.pace * 40,
     ...finalPhase,
-    ...drawRestore(subject, draws, without),
+    ...(hasRestores && { restores: drawRestores(draws, without) }),
   }
 
   return alignFaultsWithOperations(subject, draws, plan, without)
@@ -166,6 +164,9 @@ interface Outline {
   readonly nodes: readonly NodeId[]
   readonly duration: Milliseconds
   readonly withStrikes: boolean
+  readonly theme: Theme | undefined
+  /** The clients' operations per second, or undefined for a random load. */
+  readonly load: number | undefined
   /** The probability that any one type of random fault occurs in the run at all. */
   readonly typeProbability: number
 }
@@ -174,10 +175,18 @@ function drawOutline<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
   options: SwarmOptions,
+  theme: Theme | undefined,
 ): Outline {
   const stream = draws.for('swarm: the cluster')
-  const size = options.nodes ?? pick(stream, subject.sizes)
+  const size = options.nodes ?? pick(stream, theme?.sizes ?? subject.sizes)
   const nodes = Array.from({ length: size }, (_, i) => nodeNames[i] ?? `n${i}`)
+
+  if (theme !== undefined) {
+    const drawnDuration = Math.round(subject.pace * theme.paces * between(stream, 1, 1.5))
+    const twoPerPace = 2000 / subject.pace
+    const { duration = drawnDuration, load = twoPerPace } = options
+    return { nodes, duration, withStrikes: true, theme, load, typeProbability: pick(stream, [0, 0.05]) }
+  }
 
   const withStrikes = size > 1 && drawHasStrikes(subject, draws, options.without ?? [])
   // The length of the run, as a multiple of the subject's `pace`.
@@ -186,7 +195,44 @@ function drawOutline<Simulated extends SimulatedNode, Node>(
 
   // Strikes need a cluster that works most of the time, so their runs have few other faults.
   const typeProbability = withStrikes ? pick(stream, [0, 0.05, 0.15]) : 0.4
-  return { nodes, duration, withStrikes, typeProbability }
+  return { nodes, duration, withStrikes, theme, load: options.load, typeProbability }
+}
+
+function hasThemes<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  { withContests = false, without = [] }: SwarmOptions,
+): boolean {
+  return withContests && subject.settingsForTheme !== undefined && without !== 'all' && !without.includes('strikes')
+}
+
+function drawSettings<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  draws: Draws,
+  { nodes, theme }: Outline,
+): unknown {
+  const stream = draws.for('swarm: settings')
+  const settings = subject.settings(stream, nodes)
+  return theme === undefined ? settings : subject.settingsForTheme?.(theme.name, settings, stream)
+}
+
+/** Only the "frail" nodes get faults that destroy durable data, and the subject says how many of those it can survive. */
+function drawFaultsAndStrikes<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  draws: Draws,
+  { nodes, duration, withStrikes, theme, typeProbability }: Outline,
+  without: Exclusions,
+): { readonly drawnFaults: readonly Fault[]; readonly drawnStrikes: DrawnStrikes | undefined } {
+  const mix = draws.for('swarm: mix of faults')
+  // Reliable voters must outnumber the frail ones, so a cluster with frail nodes cannot shrink to one voter.
+  const hasFrailNodes = theme === undefined || chance(mix, 0.3)
+  const frail = shuffled(mix, nodes).slice(0, hasFrailNodes ? subject.frail(nodes.length) : 0)
+
+  const faultMix = { mix, nodes, frail, duration, typeProbability, favored: theme?.faults }
+  const strikeOptions = { pace: subject.pace, duration, frail, favored: theme?.patterns }
+  return {
+    drawnFaults: without === 'all' ? [] : drawFaults(subject, draws, faultMix),
+    drawnStrikes: withStrikes ? drawStrikes(draws, strikeOptions) : undefined,
+  }
 }
 
 /** Whether a subject's nodes can handle this type of fault. Any subject with fast failover can handle flapping. */
@@ -250,7 +296,7 @@ function drawTimes(
   return { ...delays, skew }
 }
 
-/** Two runs in three have strikes, if the subject supports them. */
+/** Of the runs without a theme, two in three have strikes, if the subject supports them. */
 function drawHasStrikes<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
@@ -270,7 +316,7 @@ function drawErrands<Simulated extends SimulatedNode, Node>(
   // The administrator must keep enough members whose disks are reliable, so it needs to know the others.
   const frail = frailNodesOf({ faults, strikes: drawnStrikes?.strikes ?? [] })
   if (drawnStrikes === undefined) return drawAdminOperations(subject, draws, nodes, duration, frail)
-  return drawAdminOperationsAt(subject, draws, nodes, drawnStrikes.adminTimes, frail)
+  return drawAdminOperationsAt(subject, draws, nodes, drawnStrikes, frail)
 }
 
 function byTime<Event extends { readonly at: Milliseconds }>(events: readonly Event[]): Event[] {

@@ -14,7 +14,7 @@ import type { Bottleneck, Plan } from 'synod/internal/simulator'
 
 // Describes the setup of one run of `synod simulate`, from its plan. A plan's `bottlenecks` are links, disks and state
 // machines that are slow for the whole run. The `outage` of a minority and the `slowdown` of all disks are extra phases
-// at the end of the run, and so is the `restore` of a separate cluster.
+// at the end of the run, and so are the `restores` of separate clusters.
 
 /** Above this many bottlenecks, only their ranges are shown. A random plan has one for every link. */
 const listedBottlenecksMax = 12
@@ -32,7 +32,7 @@ export function headingText(
     | 'bottlenecks'
     | 'outage'
     | 'slowdown'
-    | 'restore'
+    | 'restores'
     | 'contests'
   >,
 ): string {
@@ -48,7 +48,7 @@ export function headingText(
   if (plan.contests !== undefined) lines.push(`first, ${contestsText(plan.contests)}`)
   for (const fault of outage) lines.push(`in the final outage, ${lastingFaultText(fault)}`)
   if (slowdown !== undefined) lines.push(`at the end, ${slowdownText(slowdown)}`)
-  if (plan.restore !== undefined) lines.push(`afterwards, ${restoreText(plan.restore)}`)
+  for (const restore of plan.restores ?? []) lines.push(`afterwards, ${restoreText(restore)}`)
 
   return indented(lines)
 }

@@ -25,6 +25,8 @@ export function logEngineDetails(engineSettings: object): SubjectDetails {
       disksNamed: true,
       // Whether the run has clients that watch keys and compete for a lock.
       watchesAndLocks: true,
+      // The size up to which the clients' values are padded.
+      valueBytesMax: 1024,
     },
     describe: (operation) => {
       // `store()` is the linearizability checker's model of the store. Its `describe` also takes an optional result.

@@ -64,6 +64,8 @@ export interface StoreSettings {
   readonly disksNamed?: boolean
   /** Adds clients that watch keys, renew leases and compete for a lock. Default: false. */
   readonly watchesAndLocks?: boolean
+  /** Pads the clients' values to sizes of up to this many bytes. Default: no padding. */
+  readonly valueBytesMax?: number
   /** The members' leader priorities, by ID. Default: 0 for each. */
   readonly leaderPriorities?: Readonly<Record<NodeId, number>>
 }

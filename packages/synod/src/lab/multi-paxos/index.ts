@@ -1,6 +1,7 @@
 import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../protocols/multi-paxos/index.ts'
 import { judgeHistory } from '../log-engine/checks/judge-history.ts'
 import { runRestore } from '../log-engine/restore/run-restore.ts'
+import { themedSettings } from '../log-engine/store/themed-settings.ts'
 import { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-locks.ts'
 import { logEngineDetails } from '../log-engine/subject-details.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
@@ -17,6 +18,7 @@ export { multiPaxosJudgedBy } from './multi-paxos-subject.ts'
 export const multiPaxosSubject: ReturnType<typeof multiPaxosJudgedBy> = {
   ...multiPaxosJudgedBy(judgeHistory, WatchesAndLocks),
   contests: multiPaxosContests,
+  settingsForTheme: (theme, settings, stream) => themedSettings('multiPaxos', theme, settings, stream),
   runRestore: (context) =>
     runRestore(
       { drawSettings, codec: multiPaxosCodec, create: (env, settings) => new MultiPaxos(env, optionsOf(settings)) },

@@ -1,6 +1,7 @@
 import { defaultRaftOptions, Raft, raftCodec } from '../../protocols/raft/index.ts'
 import { judgeHistory } from '../log-engine/checks/judge-history.ts'
 import { runRestore } from '../log-engine/restore/run-restore.ts'
+import { themedSettings } from '../log-engine/store/themed-settings.ts'
 import { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-locks.ts'
 import { logEngineDetails } from '../log-engine/subject-details.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
@@ -15,6 +16,7 @@ export { raftJudgedBy } from './raft-subject.ts'
 export const raftSubject: ReturnType<typeof raftJudgedBy> = {
   ...raftJudgedBy(judgeHistory, WatchesAndLocks),
   contests: raftContests,
+  settingsForTheme: (theme, settings, stream) => themedSettings('raft', theme, settings, stream),
   runRestore: (context) =>
     runRestore(
       { drawSettings, codec: raftCodec, create: (env, settings) => new Raft(env, optionsOf(settings)) },

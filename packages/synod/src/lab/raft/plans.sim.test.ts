@@ -79,7 +79,6 @@ describe('a plan', () => {
       // the same.
       const { faults, operations, bottlenecks } = whole
       const ignored = {
-        restore: undefined,
         faults: undefined,
         operations: undefined,
         bottlenecks: undefined,

@@ -13,12 +13,15 @@ export interface RestoreChecks {
   readonly keepsPrefix: Check
   /** Damaged voters do not let the cluster continue from a voter that merely lagged. */
   readonly losesNothingToDamage: Check
+  /** A disaster recovery from a single volume yields a state that the cluster once had. */
+  readonly salvagesPrefix: Check
+  /** A member whose history has forked from the cluster's does not continue it with the cluster's entries. */
+  readonly keepsForksApart: Check
 }
 
 /** What a subject needs to run a restore. */
 export interface RestoreContext {
   readonly restore: Restore
-  readonly seed: number
   readonly checks: RestoreChecks
   readonly log: WorldOptions<SimulatedNode>['log']
   /** Call this regularly, so that the run is not mistaken for a hang. */
@@ -30,5 +33,7 @@ export function declareRestoreChecks(context: CheckContext): RestoreChecks {
     continues: declareCheck(context, 'a restored cluster continues'),
     keepsPrefix: declareCheck(context, 'a recovery keeps a prefix of the history'),
     losesNothingToDamage: declareCheck(context, 'damaged voters elect no stale one'),
+    salvagesPrefix: declareCheck(context, 'a salvage keeps a prefix of the history'),
+    keepsForksApart: declareCheck(context, 'no member mixes forked histories'),
   }
 }

@@ -1,4 +1,5 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
+import type { DrawnStrikes } from './draw-strikes.ts'
 import { between, chance, exponential, shuffled, within, type Draws } from './draws.ts'
 import type { AdminOperation, ClientOperation } from './plan.ts'
 import type { Subject } from '../subject.ts'
@@ -65,18 +66,19 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
 }
 
 /**
- * Like `drawAdminOperations`, but at the given `times`. It serves runs with scripted faults ("strikes"). Some strikes
- * wait for a membership change, so the caller chooses times that suit them.
+ * Like `drawAdminOperations`, but for a run with scripted faults ("strikes"). Some strikes ask for a membership change,
+ * so the times were drawn together with them.
  */
 export function drawAdminOperationsAt<Simulated extends SimulatedNode, Node>(
   { administration, pace }: Subject<Simulated, Node>,
   draws: Draws,
   nodes: readonly NodeId[],
-  times: readonly Milliseconds[],
+  { adminTimes, timesOfStrikes }: Pick<DrawnStrikes, 'adminTimes' | 'timesOfStrikes'>,
   lossy: readonly NodeId[],
 ): readonly AdminOperation[] {
   const lasting = drawLastingNodes(draws, nodes, lossy)
-  return administration?.draw(draws.for('swarm: errands'), times, { nodes, lasting, pace, hasStrikes: true }) ?? []
+  const context = { nodes, lasting, pace, hasStrikes: true, timesOfStrikes }
+  return administration?.draw(draws.for('swarm: errands'), adminTimes, context) ?? []
 }
 
 /**

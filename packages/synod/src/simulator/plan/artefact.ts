@@ -16,7 +16,7 @@ export interface Artefact {
   readonly synod: 'artefact'
   /**
    * Version 2 has no `outage` in its plan, version 3 has no `bottlenecks`, version 4 has no `strikes` or
-   * `slowdown`, and version 5 has no `contests` or `restore`.
+   * `slowdown`, and version 5 has no `contests` or `restores`.
    */
   readonly version: 2 | 3 | 4 | 5 | typeof artefactVersion
   readonly plan: Plan

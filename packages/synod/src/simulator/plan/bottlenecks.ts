@@ -30,6 +30,8 @@ interface BottleneckOptions {
   readonly added?: readonly NodeId[]
   /** The longest times to generate. */
   readonly limits?: Partial<typeof defaultLimits>
+  /** If true, every link has a bottleneck, and most have the lowest supported bandwidth. Default: false. */
+  readonly hasNarrowLinks?: boolean
 }
 
 const defaultLimits: Record<'apply' | 'sync' | 'roundTrip', Milliseconds> = { apply: 80, sync: 30, roundTrip: 300 }
@@ -41,7 +43,7 @@ const defaultLimits: Record<'apply' | 'sync' | 'roundTrip', Milliseconds> = { ap
 export function drawBottlenecks(
   draws: Draws,
   initial: readonly NodeId[],
-  { added = [], limits }: BottleneckOptions = {},
+  { added = [], limits, hasNarrowLinks = false }: BottleneckOptions = {},
 ): Bottleneck[] {
   // `draws` has a separate random stream for each name.
   const stream = draws.for('swarm: bottlenecks')
@@ -52,7 +54,8 @@ export function drawBottlenecks(
   const slowMember = chance(stream, 1 / 3) ? pick(stream, initial) : undefined
   const applyMax = longest.apply / pick(stream, [400, 40, 10])
   const syncMax = pick(stream, [0, 0, longest.sync / 6, longest.sync])
-  const roundTripMax = pick(stream, [0, 0, 0, longest.roundTrip / 30, longest.roundTrip / 4, longest.roundTrip])
+  const roundTrips = [longest.roundTrip / 30, longest.roundTrip / 4, longest.roundTrip]
+  const roundTripMax = pick(stream, hasNarrowLinks ? roundTrips : [0, 0, 0, ...roundTrips])
 
   // Then give every node and link a random time up to its limit, rounded up to a hundredth of a millisecond.
   const upTo = (max: Milliseconds): Milliseconds => Math.ceil(100 * between(stream, 0, max)) / 100
@@ -66,7 +69,7 @@ export function drawBottlenecks(
     if (roundTripMax === 0) continue
     // Pair the node with those before it, so that each pair is drawn once.
     for (const peer of nodes.slice(0, i)) {
-      const megabits = pick(stream, [10, 100, 1000])
+      const megabits = pick(stream, hasNarrowLinks ? [10, 10, 100] : [10, 100, 1000])
       drawn.push({ type: 'link', between: [peer, node], roundTrip: Math.ceil(upTo(roundTripMax)), megabits })
     }
   }

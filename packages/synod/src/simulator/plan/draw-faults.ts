@@ -80,13 +80,18 @@ interface FaultMix {
   readonly duration: Milliseconds
   /** The probability that the run has any one type of fault. */
   readonly typeProbability: number
+  /** The types of the plan's theme. The run has them for certain, and often. */
+  readonly favored?: readonly FaultType[] | undefined
 }
+
+/** A favored type of fault is this many times as frequent as usual. */
+const favoredIntensity = 5
 
 /** Chooses the run's fault types, and generates the faults of each type as a Poisson process. */
 export function drawFaults<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
-  { mix, nodes, frail, duration, typeProbability }: FaultMix,
+  { mix, nodes, frail, duration, typeProbability, favored = [] }: FaultMix,
 ): Fault[] {
   // Some runs are calm and others are rough: all faults come at 0.3 to 2 times their typical frequency.
   const intensity = between(mix, 0.3, 2)
@@ -99,13 +104,14 @@ export function drawFaults<Simulated extends SimulatedNode, Node>(
   const faults: Fault[] = []
   for (const type of faultTypes) {
     // Drawn even if the type could hit no node, so that the later types get the same random numbers.
-    const wanted = chance(mix, typeProbability)
+    const isFavored = favored.includes(type)
+    const wanted = chance(mix, typeProbability) || isFavored
     const candidates = candidatesFor(type)
     const lacksDisk = diskFaults.has(type) && !subject.durable
     if (!wanted || candidates.length === 0 || lacksDisk) continue
 
     const stream = draws.for(`swarm: ${type}`)
-    const meanInterval = meanIntervalOf(type, subject.pace, intensity)
+    const meanInterval = meanIntervalOf(type, subject.pace, isFavored ? favoredIntensity : intensity)
     for (let at = exponential(stream) * meanInterval; at < duration; at += exponential(stream) * meanInterval) {
       faults.push(...drawFault(stream, type, Math.round(at), { nodes, candidates, frail, pace: subject.pace }))
     }
@@ -145,17 +151,17 @@ export function drawFaultsOfAddedNodes(
 }
 
 /**
- * In one plan in ten, all disks are slow for a while. Elections and reads then spend a long time waiting for syncs, so
- * the other faults are likely to hit them.
+ * With this probability, all disks are slow for a while. Elections and reads then spend a long time waiting for syncs,
+ * so the other faults are likely to hit them.
  */
 export function drawSharedSlowDisks(
   draws: Draws,
   nodes: readonly NodeId[],
   duration: Milliseconds,
-  pace: Milliseconds,
+  { pace, probability }: { readonly pace: Milliseconds; readonly probability: number },
 ): Fault[] {
   const stream = draws.for('swarm: shared slow disks')
-  if (!chance(stream, 0.1)) return []
+  if (!chance(stream, probability)) return []
 
   const at = Math.floor(duration * between(stream, 0.1, 0.6))
   const lasts = Math.ceil(duration * between(stream, 0.1, 0.4))

@@ -1,6 +1,6 @@
 import type { Milliseconds } from '../../core/index.ts'
 import { faultTypes } from './draw-faults.ts'
-import { between, chance, pick, type Draws } from './draws.ts'
+import { between, chance, pick, within, type Draws } from './draws.ts'
 import { lastingFaultTypes, restoreChanges, type LastingFault, type Restore, type Slowdown } from './faults.ts'
 import type { Plan } from './plan.ts'
 import type { Subject } from '../subject.ts'
@@ -62,21 +62,18 @@ function drawSlowdown(draws: Draws, pace: Milliseconds, probability: number): Sl
   return { syncTime: Math.round(pace * between(stream, 0.5, 3)), crashesLeader: chance(stream, 0.5) }
 }
 
-/**
- * Two plans in five end with a restore, if the subject can run one. Its older copies count as the fault `revert`, and
- * its lost snapshots as `truncation`.
- */
-export function drawRestore<Simulated extends SimulatedNode, Node>(
-  subject: Subject<Simulated, Node>,
-  draws: Draws,
-  without: readonly string[] | 'all',
-): Pick<Plan, 'restore'> {
+/** A restore costs far less than the rest of a plan, so each plan has several. */
+const restoresPerPlan = 6
+
+/** Draws the restores that end a plan. Older copies count as the fault `revert`, and lost snapshots as `truncation`. */
+export function drawRestores(draws: Draws, without: readonly string[]): Restore[] {
   const stream = draws.for('swarm: restore')
-  if (subject.runRestore === undefined || without === 'all' || !chance(stream, 0.4)) return {}
 
-  const loss = chance(stream, 0.6) ? 'copies' : 'snapshots'
-  if (without.includes(loss === 'copies' ? 'revert' : 'truncation')) return {}
-
-  const restore: Restore = { loss, change: without.includes('errands') ? 'none' : pick(stream, restoreChanges) }
-  return { restore }
+  const restores = Array.from({ length: restoresPerPlan }, (): Restore => {
+    const seed = within(stream, 0, 999_999_999)
+    const loss = pick(stream, ['copies', 'copies', 'copies', 'copies', 'snapshots', 'fork'] as const)
+    const change = pick(stream, ['none', 'none', ...restoreChanges] as const)
+    return { seed, loss, change: without.includes('errands') ? 'none' : change }
+  })
+  return restores.filter(({ loss }) => !without.includes(loss === 'snapshots' ? 'truncation' : 'revert'))
 }

@@ -1,5 +1,6 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import { chance, pick, type Draws } from './draws.ts'
+import type { Pattern } from './patterns/pattern.ts'
 import { patterns } from './strike-patterns.ts'
 import { StepGenerator } from './strike-steps.ts'
 import type { Step, Strike } from './strikes.ts'
@@ -15,22 +16,28 @@ interface StrikeOptions {
   readonly duration: Milliseconds
   /** The nodes whose disks may be damaged. */
   readonly frail: readonly NodeId[]
+  /** The patterns of the plan's theme, if it has one. Most strikes then have one of these. */
+  readonly favored?: readonly Pattern[] | undefined
 }
 
 export interface DrawnStrikes {
   readonly strikes: readonly Strike[]
   /** The times at which the run should start an admin operation, such as a membership change. */
   readonly adminTimes: readonly Milliseconds[]
+  /** Those of `adminTimes` whose operations a strike asks for. */
+  readonly timesOfStrikes: readonly Milliseconds[]
 }
 
 /** A strike drops the steps that are still waiting for their event after this many paces. */
 const strikeTimeoutInPaces = 4
+/** A strike that waits for more than two elections gets this many further paces for each. */
+const electionPaces = 1.5
 
 /**
  * Generates the strikes of a run. They are spread out in time, so that the cluster has usually recovered from one
  * strike when the next one starts. Otherwise the event that a strike waits for might never happen.
  */
-export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptions): DrawnStrikes {
+export function drawStrikes(draws: Draws, { pace, duration, frail, favored = [] }: StrikeOptions): DrawnStrikes {
   // The strikes have their own stream of random numbers, so they do not affect the run's other random choices. The
   // string is the name of that stream.
   const random = draws.for('swarm: strikes')
@@ -39,7 +46,8 @@ export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptio
 
   // To make the runs differ from each other, each run uses only some of the patterns. A pattern is ruled out if it
   // damages a disk, or waits for a membership change, and this run has no such thing.
-  const allowsMembershipChanges = chance(random, 0.6)
+  const favoredPatterns = patterns.filter(({ pattern }) => favored.includes(pattern))
+  const allowsMembershipChanges = chance(random, 0.6) || favoredPatterns.some((entry) => entry.needsMembershipChange)
   const allowsDiskDamage = frail.length > 0 && chance(random, 0.7)
   const allowedPatterns = patterns.filter(
     ({ damagesDisk, needsMembershipChange }) =>
@@ -54,6 +62,7 @@ export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptio
 
   const strikes: Strike[] = []
   const adminTimes: Milliseconds[] = []
+  const timesOfStrikes: Milliseconds[] = []
   for (let time = pacesBetween(1, 2); time < duration; time += pacesBetween(1.5, 4)) {
     // Sometimes run an admin operation first, and postpone the strike to give that operation time to take effect.
     if (allowsMembershipChanges && chance(random, 0.3)) {
@@ -61,19 +70,34 @@ export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptio
       time += pacesBetween(0.3, 1.5)
     }
 
-    const { pattern: generateSteps, damagesDisk, needsMembershipChange } = pick(random, chosenPatterns)
-    // Start the change one millisecond after the strike, when the strike is already waiting for it.
-    if (needsMembershipChange) adminTimes.push(time + 1)
+    const isFavored = favoredPatterns.length > 0 && chance(random, 0.8)
+    const { pattern, damagesDisk } = pick(random, isFavored ? favoredPatterns : chosenPatterns)
+    const steps = drawSteps(generator, pattern).filter(({ type }) => allowsMembershipChanges || type !== 'admin')
 
-    // Most strikes also send reads to all members, for about as long as an election takes.
-    const readSteps: Step[] = chance(random, 0.6) ? [{ type: 'reads', for: generator.long() }] : []
-    const steps = [...readSteps, ...generateSteps(generator)]
+    // Each `admin` step gets an operation, which is ready just before the strike begins.
+    const readyTimes = steps.filter(({ type }) => type === 'admin').map(() => time - 1)
+    adminTimes.push(...readyTimes)
+    timesOfStrikes.push(...readyTimes)
+
+    const electionCount = steps.filter(({ on }) => on === 'elected').length
+    const extraTime = Math.round(Math.max(0, electionCount - 2) * electionPaces * pace)
     const damagedNode = damagesDisk ? { frail: pick(random, frail) } : {}
-    strikes.push({ at: time, for: strikeTimeoutInPaces * pace, ...damagedNode, steps })
+    strikes.push({ at: time, for: strikeTimeoutInPaces * pace + extraTime, ...damagedNode, steps })
+    time += extraTime
   }
 
-  // Postponing may have pushed the last strike, and its admin operation, past the end.
-  return { strikes: strikes.filter(({ at }) => at < duration), adminTimes: adminTimes.filter((at) => at < duration) }
+  // Postponing may have pushed the last strike, and its admin operations, past the end.
+  return {
+    strikes: strikes.filter(({ at }) => at < duration),
+    adminTimes: adminTimes.filter((at) => at < duration),
+    timesOfStrikes,
+  }
+}
+
+/** Most strikes also send reads to all members, for about as long as an election takes. */
+function drawSteps(generator: StepGenerator, pattern: Pattern): Step[] {
+  const readSteps: Step[] = chance(generator.stream, 0.6) ? [{ type: 'reads', for: generator.long() }] : []
+  return [...readSteps, ...pattern(generator)]
 }
 
 /**
@@ -88,7 +112,7 @@ export function strikesWithout(strikes: readonly Strike[], excludedTypes: readon
 /** Returns the types of faults that a step may cause, under the names that `--without` uses. */
 function faultTypesOf(step: Step): readonly string[] {
   // A leadership transfer is an admin operation. `--without` calls those "errands".
-  if (step.type === 'transfer') return ['errands']
+  if (step.type === 'transfer' || step.type === 'admin') return ['errands']
   // The node's state machine pauses, which is a partial stall of the node.
   if (step.type === 'stalledApply') return ['stall']
   // The node crashes and its disk is copied, so that a later step can revert the disk to that copy.

@@ -132,12 +132,17 @@ export interface Slowdown {
   readonly crashesLeader: boolean
 }
 
-export const restoreLosses = ['copies', 'snapshots'] as const
+export const restoreLosses = ['copies', 'snapshots', 'fork'] as const
 export const restoreChanges = ['none', 'removal', 'replacement'] as const
 
-/** A loss of records on most voters, after which the operator allows a recovery. The seed determines the details. */
+/** A loss of records on most voters of a new cluster. */
 export interface Restore {
-  /** Either all volumes are replaced by older `copies`, or a majority loses its `snapshots`. */
+  /** Determines the cluster's settings, and all other details. */
+  readonly seed: number
+  /**
+   * Either all volumes are replaced by older `copies`, or a majority loses its `snapshots`. The operator then allows a
+   * recovery. In a `fork`, a majority continues on older copies without noticing, and the others return later.
+   */
   readonly loss: (typeof restoreLosses)[number]
   /** What happens to one voter before that. */
   readonly change: (typeof restoreChanges)[number]

@@ -96,7 +96,11 @@ export function contestsText({ first, count }: ContestRange): string {
 /** Describes a restore: `a new cluster removes a voter, and is restored from older copies`. */
 export function restoreText({ loss, change }: Restore): string {
   const changeTexts = { none: '', removal: 'removes a voter, and ', replacement: 'replaces a voter, and ' }
-  const lossTexts = { copies: 'is restored from older copies', snapshots: 'loses the snapshots of most voters' }
+  const lossTexts = {
+    copies: 'is restored from older copies',
+    snapshots: 'loses the snapshots of most voters',
+    fork: 'continues on older copies of most volumes',
+  }
   return `a new cluster ${changeTexts[change]}${lossTexts[loss]}`
 }
 

@@ -23,6 +23,8 @@ export interface AdminOperation {
   readonly at: Milliseconds
   /** The first of these that is up gets the operation. */
   readonly nodes: readonly NodeId[]
+  /** @internal If true, the operation is only ready from `at` on, and a strike's `admin` step submits it. */
+  readonly awaitsStrike?: boolean
   /** A name chosen by the subject, under which successful operations are counted. */
   readonly type: string
   /** New machines with empty disks. Each starts `after` milliseconds later, or never if that is null. */
@@ -82,8 +84,8 @@ export interface Plan {
   readonly outage?: readonly LastingFault[]
   /** Slow disks for all nodes, after the liveness check and any outage. The cluster must keep serving. */
   readonly slowdown?: Slowdown | undefined
-  /** @internal A recovery from a loss of records on most voters, on a separate cluster after the final checks. */
-  readonly restore?: Restore | undefined
+  /** @internal Losses of records on most voters, each on a separate cluster after the final checks. Default: none. */
+  readonly restores?: readonly Restore[]
   /** @internal Short runs of the bare engines, before everything else. Default: none. */
   readonly contests?: ContestRange | undefined
   /**

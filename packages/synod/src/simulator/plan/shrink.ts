@@ -119,7 +119,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   /** Removes everything but the contest that fails, which it finds by bisection. */
   private keepOneContest(): void {
     const noEvents = selectEvents(this.plan, () => false)
-    const noPhases = { outage: [], slowdown: undefined, restore: undefined }
+    const noPhases = { outage: [], slowdown: undefined, restores: [] }
     this.tryChange({ ...noEvents, ...noPhases, bottlenecks: [], duration: 1, patience: 0 })
 
     for (let range = this.plan.contests; range !== undefined && range.count > 1; range = this.plan.contests) {
@@ -206,14 +206,15 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 
   /**
    * Removes all bottlenecks, faults or admin operations of one type at a time. It also tries without the phases
-   * that may end a run: the `slowdown` of all disks, each lasting fault of the `outage`, and the `restore`.
+   * that may end a run: the `slowdown` of all disks, each lasting fault of the `outage`, and each of the `restores`.
    */
   private removeWholeTypes(): void {
     for (const kind of new Set(this.plan.bottlenecks?.map(({ type }) => type))) {
       this.tryChange({ bottlenecks: (this.plan.bottlenecks ?? []).filter(({ type }) => type !== kind) })
     }
     if (this.plan.slowdown !== undefined) this.tryChange({ slowdown: undefined })
-    if (this.plan.restore !== undefined) this.tryChange({ restore: undefined })
+    for (const restore of this.plan.restores ?? [])
+      this.tryChange({ restores: (this.plan.restores ?? []).filter((other) => other !== restore) })
     for (const fault of this.plan.outage ?? []) {
       this.tryChange({ outage: (this.plan.outage ?? []).filter((other) => other !== fault) })
     }

@@ -1,9 +1,8 @@
 import { duringRepair, forgottenEntries, forgottenVote, lateWitness } from './patterns/disk-damage-patterns.ts'
 import { followerFromThePast, messagesFromThePast, responsesAcrossRestarts } from './patterns/late-message-patterns.ts'
 import {
-  changeKnownToFew,
+  aroundChange,
   damageDuringChange,
-  duringChange,
   forgottenVoteDuringChange,
   repairAfterMissedChange,
 } from './patterns/membership-patterns.ts'
@@ -15,7 +14,6 @@ import {
   duringWrites,
   fullPipeline,
   laggingState,
-  leaderInMinority,
 } from './patterns/operation-patterns.ts'
 import type { Pattern } from './patterns/pattern.ts'
 
@@ -27,7 +25,7 @@ interface PatternEntry {
   readonly pattern: Pattern
   /** Whether the pattern damages a disk, and so needs a frail member. */
   readonly damagesDisk: boolean
-  /** Whether the pattern waits for a membership change. */
+  /** Whether the pattern is pointless without a membership change. */
   readonly needsMembershipChange: boolean
 }
 
@@ -38,7 +36,6 @@ export const patterns: readonly PatternEntry[] = [
   { pattern: fullPipeline, damagesDisk: false, needsMembershipChange: false },
   { pattern: duringCatchUp, damagesDisk: false, needsMembershipChange: false },
   { pattern: laggingState, damagesDisk: false, needsMembershipChange: false },
-  { pattern: leaderInMinority, damagesDisk: false, needsMembershipChange: false },
   { pattern: divergingLogs, damagesDisk: false, needsMembershipChange: false },
   { pattern: messagesFromThePast, damagesDisk: false, needsMembershipChange: false },
   { pattern: followerFromThePast, damagesDisk: false, needsMembershipChange: false },
@@ -47,8 +44,7 @@ export const patterns: readonly PatternEntry[] = [
   { pattern: forgottenEntries, damagesDisk: true, needsMembershipChange: false },
   { pattern: duringRepair, damagesDisk: true, needsMembershipChange: false },
   { pattern: lateWitness, damagesDisk: true, needsMembershipChange: false },
-  { pattern: duringChange, damagesDisk: false, needsMembershipChange: true },
-  { pattern: changeKnownToFew, damagesDisk: false, needsMembershipChange: true },
+  { pattern: aroundChange, damagesDisk: false, needsMembershipChange: true },
   { pattern: damageDuringChange, damagesDisk: true, needsMembershipChange: true },
   { pattern: repairAfterMissedChange, damagesDisk: true, needsMembershipChange: true },
   { pattern: forgottenVoteDuringChange, damagesDisk: true, needsMembershipChange: true },

@@ -96,6 +96,12 @@ export class StepGenerator {
     return { type: 'requests', target, count: within(this.stream, 3, 12), every }
   }
 
+  /** Requests from so many clients that a leader without a quorum can append a long suffix. */
+  flood(target: Role): Action {
+    const count = within(this.stream, 15, 30)
+    return { type: 'requests', target, count, every: this.time(0.003, 0.01), clients: count }
+  }
+
   /** A step that usually causes an election. */
   election(): Step {
     const generate = pick<() => Action>(this.stream, [

@@ -87,6 +87,8 @@ export function actionText(action: Action, nameOf: NameOf): string {
       return `crash of ${nameOf('frail')}${period}, and it starts on the copy`
     case 'transfer':
       return `leadership is transferred to ${nameOf(action.target)}`
+    case 'admin':
+      return `${nameOf(action.target)} gets the next admin operation`
     case 'requests':
       return `${nameOf(action.target)} gets ${counted(action.count, 'request')}, ${grouped(action.every)} ms apart`
     case 'reads':
@@ -95,8 +97,9 @@ export function actionText(action: Action, nameOf: NameOf): string {
 }
 
 /** Describes the links between a group and the other members: `from the leader to the others except the follower`. */
-function linksText({ group, direction, only, except }: AimedLinks, nameOf: NameOf): string {
-  const members = group.map(nameOf).join(' with ')
+function linksText({ group, fill, direction, only, except }: AimedLinks, nameOf: NameOf): string {
+  const named = group.map(nameOf).join(' with ')
+  const members = fill === undefined ? named : `a ${fill} around ${named}`
   const allOthers = except === undefined ? 'the others' : `the others except ${nameOf(except)}`
   const others = only === undefined ? allOthers : nameOf(only)
 

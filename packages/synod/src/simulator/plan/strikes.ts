@@ -56,6 +56,8 @@ export type Role = (typeof roles)[number]
 /** The links between a group of members and the other members. */
 export interface AimedLinks {
   readonly group: readonly Role[]
+  /** Adds random voters to the group, until it has the largest minority or the smallest majority of the voters. */
+  readonly fill?: 'minority' | 'majority'
   /** `out` selects the messages from the group, and `in` those to it. */
   readonly direction: 'both' | 'in' | 'out'
   /** Selects only the links with this member. */
@@ -99,8 +101,16 @@ export type Action =
   | { readonly type: 'copy' | 'revert'; readonly for: Milliseconds }
   /** The leader transfers its leadership. */
   | { readonly type: 'transfer'; readonly target: Role }
-  /** Clients send random operations to one member. */
-  | { readonly type: 'requests'; readonly target: Role; readonly count: number; readonly every: Milliseconds }
+  /** The member gets the plan's next admin operation that `awaitsStrike`, such as a membership change. */
+  | { readonly type: 'admin'; readonly target: Role }
+  /** Clients send random operations to one member. Each has one in flight at most. Default: five `clients`. */
+  | {
+      readonly type: 'requests'
+      readonly target: Role
+      readonly count: number
+      readonly every: Milliseconds
+      readonly clients?: number
+    }
   /** For this long, a client reads from every member right after each moment, except after `stored`. */
   | { readonly type: 'reads'; readonly for: Milliseconds }
 

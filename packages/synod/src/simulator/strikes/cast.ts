@@ -1,5 +1,5 @@
-import type { NodeId, RandomState } from '../../core/index.ts'
-import { pick } from '../plan/draws.ts'
+import { majority, type NodeId, type RandomState } from '../../core/index.ts'
+import { pick, shuffled } from '../plan/draws.ts'
 import type { AimedLinks, Role } from '../plan/strikes.ts'
 import type { StrikeTarget } from './strike-target.ts'
 
@@ -20,10 +20,12 @@ export class Cast {
   private readonly firstLeader: NodeId | undefined
   /** A random voter other than `firstLeader` and `frail`. It stays the same throughout the strike. */
   private readonly follower: NodeId | undefined
+  private readonly stream: RandomState
 
   constructor(system: Pick<StrikeTarget, 'roles'>, frail: NodeId | undefined, stream: RandomState) {
     this.system = system
     this.frail = frail
+    this.stream = stream
 
     const { leader, voters } = system.roles()
     const followers = voters.filter((id) => id !== leader && id !== frail)
@@ -55,12 +57,13 @@ export class Cast {
   /**
    * Returns the links between a group of members and the other nodes, each as `[sender, receiver]`.
    *
-   * - `group` lists the roles of the group's members.
+   * - `group` lists the roles of the group's members, and `fill` adds further voters.
    * - `direction` is `out` for the links from the group, `in` for the links to it, or `both`.
    * - `only` limits the other nodes to the one with that role, and `except` leaves out the one with that role.
    */
-  linksOf({ group, direction, only, except }: AimedLinks, nodes: readonly NodeId[]): [NodeId, NodeId][] {
-    const members = nodes.filter((id) => group.some((role) => this.memberOf(role) === id))
+  linksOf({ group, fill, direction, only, except }: AimedLinks, nodes: readonly NodeId[]): [NodeId, NodeId][] {
+    const named = nodes.filter((id) => group.some((role) => this.memberOf(role) === id))
+    const members = fill === undefined ? named : this.filled(named, fill)
     const others = nodes
       .filter((id) => !members.includes(id))
       .filter((id) => only === undefined || id === this.memberOf(only))
@@ -74,5 +77,17 @@ export class Cast {
       }
     }
     return links
+  }
+
+  /** Adds random voters to a group. A majority also gets the learners, so that they can be promoted. */
+  private filled(group: readonly NodeId[], fill: 'minority' | 'majority'): NodeId[] {
+    const { voters, learners } = this.system.roles()
+    const quorum = majority(voters.length)
+    const wantedVoters = fill === 'majority' ? quorum : quorum - 1
+
+    const outsiders = voters.filter((id) => !group.includes(id))
+    const missingCount = Math.max(0, wantedVoters - (voters.length - outsiders.length))
+    const added = shuffled(this.stream, outsiders).slice(0, missingCount)
+    return [...new Set([...group, ...added, ...(fill === 'majority' ? learners : [])])]
   }
 }

@@ -25,6 +25,8 @@ export interface StrikeContext<Simulated extends SimulatedNode> {
   readonly frail: readonly NodeId[]
   /** Has a client send a random operation to a node, unless it is still waiting for its previous one. */
   request(client: string, id: NodeId, stream: RandomState): void
+  /** Sends a node the next admin operation that waits for a strike. */
+  administer(id: NodeId): void
 }
 
 /** The facilities that all strikes of a run use together. */
@@ -45,7 +47,7 @@ interface DiskCopy {
   readonly isTolerated: () => boolean
 }
 
-/** Each member has this many clients for the requests of strikes. */
+/** Unless a step says otherwise, this many clients send its requests. */
 const clientsPerMember = 5
 
 /** Performs the actions of one strike. `Striker` calls `perform` whenever a step is due. */
@@ -102,6 +104,8 @@ export class StrikeActions<Simulated extends SimulatedNode> {
         return this.crashFrailMember(action.for, (id) => this.revertDisk(id))
       case 'transfer':
         return this.transferLeadership(action)
+      case 'admin':
+        return this.administer(action)
       case 'requests':
         return this.sendRequests(action)
       case 'reads':
@@ -228,15 +232,24 @@ export class StrikeActions<Simulated extends SimulatedNode> {
       this.context.system.transfer(leader, successor)
   }
 
+  private administer(action: ActionOf<'admin'>): void {
+    const { context } = this
+    const id = this.cast.memberOf(action.target)
+
+    // The strike's next step may wait for this change, and must be waiting before the change is logged.
+    if (id !== undefined) context.world.schedule.after(0, () => context.administer(id))
+  }
+
   /** Schedules `count` requests to one member, at a fixed interval. The member's clients take turns sending them. */
-  private sendRequests({ target: role, count, every: interval }: ActionOf<'requests'>): void {
+  private sendRequests(action: ActionOf<'requests'>): void {
+    const { target: role, count, every: interval, clients = clientsPerMember } = action
     const { context, stream } = this
     const { world, end } = context
     const id = this.cast.memberOf(role)
     if (id === undefined || !world.nodes.has(id)) return
 
     for (let i = 0; i < count && world.now + i * interval < end; i++) {
-      const client = `client${(i % clientsPerMember) + 1} of ${id}`
+      const client = `client${(i % clients) + 1} of ${id}`
       world.schedule.after(i * interval, () => context.request(client, id, stream))
     }
   }

@@ -37,6 +37,7 @@ export function checkPlan(
   const adminOperation = object({
     at: time,
     nodes: v.pipe(list(text), v.nonEmpty('at least one node')),
+    awaitsStrike: v.optional(v.boolean('true or false')),
     type: text,
     // The nodes that the operation adds to the cluster.
     newcomers: list(object({ id: nodeName, after: v.nullable(time) })),
@@ -83,8 +84,8 @@ export function checkPlan(
     outage: v.optional(list(object({ type: oneOf(lastingFaultTypes), role: oneOf(['leader', 'follower']) }))),
     // A last phase in which all disks are slow.
     slowdown: v.optional(object({ syncTime: number(1, dayMs), crashesLeader: v.boolean('true or false') })),
-    // A recovery from a loss of records on most voters, after the final checks.
-    restore: v.optional(object({ loss: oneOf(restoreLosses), change: oneOf(restoreChanges) })),
+    // Recoveries from a loss of records on most voters, after the final checks.
+    restores: v.optional(list(object({ seed: count, loss: oneOf(restoreLosses), change: oneOf(restoreChanges) }))),
     // Short runs of the bare engines, before everything else.
     contests: v.optional(object({ first: count, count: integer(1, contestsMax) })),
   })

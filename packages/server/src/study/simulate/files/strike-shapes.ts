@@ -23,6 +23,7 @@ const onMember = { ...lasting, target: role }
 const onLinks = {
   ...lasting,
   group: list(role),
+  fill: v.optional(oneOf(['minority', 'majority'])),
   direction: oneOf(['both', 'in', 'out']),
   only: v.optional(role),
   except: v.optional(role),
@@ -49,8 +50,10 @@ const stepShape = tagged('type', {
   revert: lasting,
   // The leader transfers its leadership to `target`.
   transfer: { ...trigger, target: role },
+  // `target` gets the next admin operation that waits for a strike.
+  admin: { ...trigger, target: role },
   // Clients send `count` extra requests to `target`, at intervals of `every`.
-  requests: { ...trigger, target: role, count: integer(1, 1000), every: time },
+  requests: { ...trigger, target: role, count: integer(1, 1000), every: time, clients: v.optional(integer(1, 1000)) },
   // A client reads from every member right after moments such as an election.
   reads: lasting,
 })

@@ -25,6 +25,8 @@ export const checkMeanings: ReadonlyMap<string, string> = new Map(
     'a cluster of slow disks serves': 'writes succeed while all disks are slow, also after the leader has crashed',
     'a cluster of slow disks keeps its leader':
       'no member steps down or turns clients away for a problem that all share',
+    'a salvage keeps a prefix of the history': 'a disaster recovery from one volume lacks no write before its last one',
+    'no member mixes forked histories': 'a member that returns with lost writes appends none of the later ones to them',
     'a restored cluster continues': 'it accepts writes again once the operator has allowed a recovery',
     'a recovery keeps a prefix of the history': 'no acknowledged write survives without the earlier ones',
     'damaged voters elect no stale one': 'a majority that loses its snapshots loses no acknowledged write',

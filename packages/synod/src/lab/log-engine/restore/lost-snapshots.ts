@@ -9,7 +9,7 @@ import type { RestoredCluster } from './restored-cluster.ts'
 export const entriesPerSnapshot = 20
 
 /** How long a cluster that may refuse the recovery is watched, in election timeouts. */
-const refusalTimeouts = 20
+const refusalTimeouts = 14
 
 /** Damages a majority, often while the other voters lag, and checks that no acknowledged write is lost. */
 export function loseSnapshots<Message, Durable>(

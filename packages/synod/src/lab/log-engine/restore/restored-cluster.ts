@@ -14,6 +14,7 @@ const ignoreOutcome: TallyContext = { applied: () => {}, failed: () => {}, reada
  */
 export class RestoredCluster<Message, Durable> extends TallyWorld<Message, Durable> {
   readonly electionTimeout: Milliseconds
+  readonly engineParts: EngineParts<Message, Durable>
   /** The current voters. */
   voters: readonly NodeId[]
   /** The client's writes that have succeeded, in order. */
@@ -28,16 +29,17 @@ export class RestoredCluster<Message, Durable> extends TallyWorld<Message, Durab
     nodes: readonly NodeId[],
     engine: EngineParts<Message, Durable>,
     options: Partial<MemberOptions>,
-    context: Pick<RestoreContext, 'seed' | 'log' | 'beat'>,
+    context: Pick<RestoreContext, 'restore' | 'log' | 'beat'>,
   ) {
-    const { seed, log = () => undefined } = context
+    const { restore, log = () => undefined } = context
     const consents = new Map<NodeId, string | true>()
-    super(nodes, engine, { seed, log, options }, (parts) => {
+    super(nodes, engine, { seed: restore.seed, log, options }, (parts) => {
       const acceptRevertedMajority = consents.get(parts.options.self) ?? false
       return new Member({ ...parts, options: { ...parts.options, acceptRevertedMajority } })
     })
 
     this.electionTimeout = options.electionTimeout ?? defaultMemberOptions.electionTimeout
+    this.engineParts = engine
     this.voters = nodes
     this.consents = consents
     this.onEvent = ({ id, halted }) => {
@@ -120,9 +122,14 @@ export class RestoredCluster<Message, Durable> extends TallyWorld<Message, Durab
     return this.voters.some((id) => generationOf(this.member(id)?.status.term ?? 0) > 0)
   }
 
+  /** The numbers that the member has applied since its latest start. */
+  listOf(id: NodeId): readonly number[] {
+    return this.machines.get(id)?.operations ?? []
+  }
+
   /** Waits until all voters are healthy and have the same list, and returns it. Returns undefined if they do not. */
   agreedList(): readonly number[] | undefined {
-    const listOf = (id: NodeId): readonly number[] => this.machines.get(id)?.operations ?? []
+    const listOf = (id: NodeId): readonly number[] => this.listOf(id)
     const lastWrite = this.acknowledged.at(-1)
     const isCaughtUp = (id: NodeId): boolean => listOf(id).some((value) => value === lastWrite)
     const haveSameList = (): boolean => new Set(this.voters.map((id) => listOf(id).join())).size === 1

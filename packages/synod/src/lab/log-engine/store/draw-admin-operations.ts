@@ -42,7 +42,7 @@ class OperationGenerator {
     this.stream = stream
     this.context = context
     this.known = [...context.nodes]
-    this.kindsWithStrikes = new KindsWithStrikes(context.nodes.length)
+    this.kindsWithStrikes = new KindsWithStrikes(context.nodes.length, context.lasting.length)
   }
 
   /** Draws the operation for the time `at`, with the nodes to send it to and the new nodes that it needs. */
@@ -61,7 +61,8 @@ class OperationGenerator {
     this.kindsWithStrikes.assumeEffectOf(operation)
 
     const newcomers = added.map((id) => ({ id, after: this.drawStartDelay() }))
-    return { at, nodes, type, newcomers, operation }
+    const awaitsStrike = this.context.timesOfStrikes?.includes(at) === true
+    return { at, nodes, ...(awaitsStrike && { awaitsStrike }), type, newcomers, operation }
   }
 
   /** Draws the delay before a new machine starts, or null if it never does. */

@@ -12,6 +12,7 @@ import {
   type RangeRequest,
   type RequestOp,
 } from '../../../store/index.ts'
+import { encodeValue } from './padded-values.ts'
 
 // Translates operations from the linearizability checker's model of the store (`StoreOperation`), which has strings as
 // keys and values, to those of the real store (`Operation`), which has bytes.
@@ -19,24 +20,29 @@ import {
 /** The buffer that `encodeWrite` reuses. */
 const out = new Writer()
 
-/**
- * Encodes an operation. Each put in it attaches its key to `lease`, or to none if that is 0. The result is valid until
- * the next call, which is enough because the member copies it.
- */
-export function encodeWrite(operation: StoreOperation, lease: bigint): Uint8Array {
+/** What applies to each put in an operation. */
+interface PutOptions {
+  /** The lease to which the key is attached, or 0 for none. */
+  readonly lease: bigint
+  /** The size up to which the value may be padded. */
+  readonly valueBytesMax: number
+}
+
+/** Encodes an operation. The result is valid until the next call, which is enough because the member copies it. */
+export function encodeWrite(operation: StoreOperation, puts: PutOptions): Uint8Array {
   out.reset()
-  encodeOperation(out, operationOf(operation, lease))
+  encodeOperation(out, operationOf(operation, puts))
   return out.written
 }
 
 /** Translates a write of the model into the store's operation. */
-function operationOf(operation: StoreOperation, lease: bigint): Operation {
+function operationOf(operation: StoreOperation, puts: PutOptions): Operation {
   if (operation.type === 'compact') return { type: 'compact', revision: operation.revision, physical: false }
   // The checker derives operations of these two types from the history.
   if (operation.type === 'observe' || operation.type === 'within')
     throw new TypeError(`${operation.type} is not a client operation`)
 
-  const request = requestOf(operation, lease)
+  const request = requestOf(operation, puts)
   if (request === undefined || request.type === 'range') throw new TypeError('a read is not replicated')
   if (request.type === 'txn') {
     const refused = checkTxn(request)
@@ -55,12 +61,12 @@ export function rangeRequest({ key, end, ...options }: Extract<StoreRequest, { t
 }
 
 /** Translates an operation that can also be part of a transaction. */
-function requestOf(operation: StoreRequest, lease: bigint): RequestOp {
+function requestOf(operation: StoreRequest, puts: PutOptions): RequestOp {
   switch (operation.type) {
     case 'get':
       return rangeRequest(operation)
     case 'put':
-      return putOf(encodeUtf8(operation.key), encodeUtf8(operation.value), { lease })
+      return putOf(encodeUtf8(operation.key), encodeValue(operation.value, puts.valueBytesMax), { lease: puts.lease })
     case 'delete': {
       const rangeEnd = operation.end === undefined ? noRangeEnd : encodeUtf8(operation.end)
       return { type: 'deleteRange', key: encodeUtf8(operation.key), rangeEnd, prevKv: false }
@@ -69,8 +75,8 @@ function requestOf(operation: StoreRequest, lease: bigint): RequestOp {
       return {
         type: 'txn',
         compare: operation.compare.map(compareOf),
-        success: operation.success.map((request) => requestOf(request, lease)),
-        failure: operation.failure.map((request) => requestOf(request, lease)),
+        success: operation.success.map((request) => requestOf(request, puts)),
+        failure: operation.failure.map((request) => requestOf(request, puts)),
       }
   }
 }

@@ -22,6 +22,7 @@ interface StoreAccess {
 export class StoreClients {
   readonly recorder: Recorder<StoreOperation, StoreResult> = new Recorder('store')
   private readonly now: () => number
+  private readonly valueBytesMax: number
   /** For each client with an operation in flight, the callbacks of that operation. */
   private readonly waiting = new Map<string, StoreContext>()
   /** The changes of each revision as JSON, as the first member that applied it reported them. */
@@ -29,8 +30,10 @@ export class StoreClients {
   /** Called with the changes of each revision, when the first member has applied it. */
   onRevision: ((revision: number, changes: readonly Change[]) => void) | undefined
 
-  constructor(now: () => number) {
+  /** Values are padded to sizes of up to `valueBytesMax`. */
+  constructor(now: () => number, valueBytesMax = 0) {
     this.now = now
+    this.valueBytesMax = valueBytesMax
   }
 
   /**
@@ -87,7 +90,7 @@ export class StoreClients {
 
     this.waiting.set(client, context)
     if (operation.type === 'get') access.read(context)
-    else access.submit(encodeWrite(operation, lease), context)
+    else access.submit(encodeWrite(operation, { lease, valueBytesMax: this.valueBytesMax }), context)
   }
 
   /** Ends the client's wait for the operation with these callbacks. Returns false if that wait is already over. */

@@ -1,6 +1,6 @@
 import { memberPartsOf } from '../../../assembly/index.ts'
 import { present } from '../../../core/index.ts'
-import type { Invariant, Milliseconds, NodeId, Ports } from '../../../core/index.ts'
+import type { EngineStatus, Invariant, Milliseconds, NodeId, Ports } from '../../../core/index.ts'
 import type { StoreOperation } from '../../../history/index.ts'
 import { defaultMemberOptions } from '../../../member/index.ts'
 import { declareCheck, roundTripWithProgress, virtualDigests } from '../../../simulator/index.ts'
@@ -26,6 +26,7 @@ import type { EngineAdminOperation } from './admin-operations.ts'
 import { Administrator } from './administrator.ts'
 import { Bootstrap } from './bootstrap.ts'
 import { DecidedMembership, type KnownMemberships } from './decided-membership.ts'
+import { depthGoals } from './depth-goals.ts'
 import { optionsForAdminOperations } from './member-settings.ts'
 import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
@@ -148,7 +149,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.readChecks = this.createReadChecks()
     this.judgeHistory = judgeHistory
 
-    this.clients = new StoreClients(stage.now)
+    this.clients = new StoreClients(stage.now, this.settings.valueBytesMax)
     if (this.settings.watchesAndLocks === true) {
       const Clients = present(ExtraClients, 'watchesAndLocks requires a subject that was created with these clients')
       this.extraClients = new Clients(plan, stage, this.clients, tested.liars)
@@ -165,13 +166,21 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       name: 'a bare quorum had to finish a repair',
       watch: () => () => this.liveness.coreSelection.demandedRepairs.length > 0,
     }
-    const situations = [...this.tested.situations, repairDemanded]
+    const hasDepthGoals = this.plan.strikes !== undefined && !this.tested.engine.faultModel.isByzantine
+    const goalsOfStrikes = hasDepthGoals ? depthGoals<Node>((id) => this.statusOf(id)) : []
+    const situations = [...this.tested.situations, repairDemanded, ...goalsOfStrikes]
     if (this.plan.errands.length === 0) return situations
 
     const { nodes } = this.stage.world
     const hasRemovedMemberHalted = (): boolean => [...nodes.values()].some(({ halted }) => halted?.code === 'removed')
     const removedMemberHalts = { name: removedStopped, watch: () => hasRemovedMemberHalted }
     return [...situations, ...this.tested.membershipSituations, removedMemberHalts]
+  }
+
+  /** Returns undefined unless the member's engine is running. */
+  private statusOf(id: NodeId): EngineStatus | undefined {
+    const { member } = this.stage.world.node(id)
+    return member?.state.runsEngine === true ? member.status : undefined
   }
 
   private createLiveness(): StoreLiveness<Message, Durable> {
@@ -205,10 +214,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       liars,
       // The number of the current event, by which the checks tell what happened first.
       event: () => world.trace.count,
-      status: (id) => {
-        const { member } = world.node(id)
-        return member?.state.runsEngine === true ? member.status : undefined
-      },
+      status: (id) => this.statusOf(id),
       // The voters whose quorum must confirm a read at this member.
       electorate: (id) => {
         const { node } = present(this.observed.get(id), `${id} has started`)

@@ -10,6 +10,7 @@ import {
   type StoreError,
 } from '../../../store/index.ts'
 import { rangeRequest } from './model-to-store.ts'
+import { decodeValue } from './padded-values.ts'
 
 // Translates results from the real store, which has bytes as keys and values, to the linearizability checker's model,
 // which has strings. On both sides, a _response_ is what one get, put, delete or transaction returns, also inside a
@@ -18,7 +19,7 @@ import { rangeRequest } from './model-to-store.ts'
 /** Translates a change of the store for the model. The store marks a deleted key with version 0. */
 export function changeOf(kv: KeyValue): Change {
   const key = decodeUtf8(kv.key)
-  return kv.version === 0 ? { type: 'delete', key } : { type: 'put', key, value: decodeUtf8(kv.value) }
+  return kv.version === 0 ? { type: 'delete', key } : { type: 'put', key, value: decodeValue(kv.value) }
 }
 
 export function readFromStore(store: Store, operation: Extract<StoreRequest, { type: 'get' }>): StoreResult {
@@ -58,7 +59,7 @@ function responseOf(result: ResponseOp): StoreResponse {
 function keyValueOf(kv: KeyValue): StoreKeyValue {
   return {
     key: decodeUtf8(kv.key),
-    value: decodeUtf8(kv.value),
+    value: decodeValue(kv.value),
     createRevision: kv.createRevision,
     modRevision: kv.modRevision,
     version: kv.version,

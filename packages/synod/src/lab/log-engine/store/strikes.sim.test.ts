@@ -130,3 +130,32 @@ test('a reverted member that has worked with other peers halts when it meets its
   expect(outcome.checks?.get(checkNames.reverts)).toBe(true)
   expect(lines).toContainEqual(expect.stringMatching(/^c: halted: the data directory is an older copy/))
 })
+
+test('an admin operation that waits for a strike is submitted only by its step', () => {
+  const operation = { type: 'demote', of: ['c'] }
+  const errands = [{ at: 1000, nodes: ['a'], awaitsStrike: true, type: 'demote', newcomers: [], operation }]
+  const run = (steps: readonly Step[]) => runWithLog(raft, { ...planWithStrike(raft, steps), errands }).outcome
+
+  const withStep = run([
+    { after: 1000, type: 'admin', target: 'leader' },
+    { on: 'changeLogged', type: 'heal' },
+  ])
+  const withoutStep = run([{ type: 'heal' }])
+
+  expect(Object.fromEntries(withStep.fired)).toMatchObject({ demote: 1, 'strike: changeLogged': 1 })
+  expect(withoutStep.fired.has('demote')).toBe(false)
+})
+
+test.each([
+  { fill: 'minority', elections: 1 },
+  { fill: 'majority', elections: undefined },
+] as const)('a leader that is cut off with a $fill is replaced only if that is no quorum', ({ fill, elections }) => {
+  const plan = planWithStrike(raft, [
+    { type: 'partition', group: ['leader'], fill, direction: 'both', resets: true, for: 3500 },
+    { on: 'elected', type: 'heal' },
+  ])
+
+  const { outcome } = runWithLog(raft, plan)
+
+  expect(outcome.fired.get('strike: elected')).toBe(elections)
+})

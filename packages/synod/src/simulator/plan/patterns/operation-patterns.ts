@@ -1,5 +1,6 @@
-import { chance, pick } from '../draws.ts'
-import type { Role, Step } from '../strikes.ts'
+import { chance, pick, within } from '../draws.ts'
+import type { StepGenerator } from '../strike-steps.ts'
+import type { Moment, Role, Step } from '../strikes.ts'
 import { faultsAt, type Pattern } from './pattern.ts'
 
 // Patterns for strikes (scripted sequences of faults) that hit elections, writes and catching up.
@@ -79,33 +80,45 @@ export const laggingState: Pattern = (generator) => {
 }
 
 /**
- * The leader and one other member are cut off together, and one of them gets requests while the rest elect a leader.
+ * Two to five leaders in a row each reach only some of the voters, so the logs diverge. Raft's Figure 8 is one such
+ * history. An earlier leader is reconnected when the next is cut off, so it often leads again.
  */
-export const leaderInMinority: Pattern = (generator) => [
-  generator.partition({ group: ['leader', 'learner'], direction: 'both' }),
-  generator.requests(pick<Role>(generator.stream, ['firstLeader', 'learner'])),
-  { on: 'elected', ...generator.requests('actor') },
-]
-
-/** Successive leaders each get their entries to one follower at most, so the logs diverge (Raft's Figure 8). */
 export const divergingLogs: Pattern = (generator) => {
-  // Drop the leader's outgoing messages, in half of the cases except those to one follower. The leader then appends
-  // entries that reach at most that follower, and crashes. Once a successor is elected, `heal` ends the partition.
-  const isolateAndCrashLeader = (): Step[] => [
-    generator.partition({
-      group: ['leader'],
-      direction: 'out',
-      ...(chance(generator.stream, 0.5) && { except: 'follower' }),
-    }),
-    generator.requests('leader'),
-    { after: generator.brief(), type: 'crash', target: 'leader', for: generator.brief() },
+  const roundCount = within(generator.stream, 2, 5)
+  const rounds = Array.from({ length: roundCount }, () => roundOfOneLeader(generator))
+
+  return [...rounds.flat(), ...faultsAt(generator, ['stored', 'decided', 'snapshot'])]
+}
+
+/** The leader appends entries that only some voters get. The round ends when another election is won. */
+function roundOfOneLeader(generator: StepGenerator): Step[] {
+  const { stream } = generator
+  const fill = pick(stream, ['none', 'none', 'minority', 'majority'] as const)
+  const group = pick<Role[]>(stream, [['leader'], ['leader'], ['leader', 'learner']])
+  const direction = pick(stream, ['both', 'both', 'out'] as const)
+  const resets = chance(stream, 0.7)
+  const steps: Step[] = [
+    { type: 'partition', group, ...(fill !== 'none' && { fill }), direction, resets, for: generator.time(3, 4) },
   ]
 
+  if (chance(stream, 0.3)) steps.push({ type: 'admin', target: 'leader' })
+  steps.push(chance(stream, 0.5) ? generator.flood('leader') : generator.requests('leader'))
+
+  // A leader that reaches a majority has to crash. Its followers may or may not have learned of the commit by then.
+  const crash = generator.restart('leader', generator.briefOrLong())
+  if (fill === 'majority' || group.length > 1) {
+    const moment = pick<Moment>(stream, ['stored', 'decided'])
+    const trigger = fill === 'majority' ? { on: moment, after: generator.instant() } : { after: generator.brief() }
+    steps.push({ ...trigger, ...crash }, { type: 'heal' })
+  } else if (chance(stream, 0.5)) {
+    steps.push({ after: generator.brief(), ...crash })
+  }
+
+  // Either the next leader is cut off before its first entry can spread, or it writes enough to compact its log.
+  if (chance(stream, 0.5)) return [...steps, { on: 'elected', type: 'heal' }]
   return [
-    ...isolateAndCrashLeader(),
-    { on: 'elected', type: 'heal' },
-    ...isolateAndCrashLeader(),
-    { on: 'elected', type: 'heal' },
-    ...faultsAt(generator, ['stored', 'decided']),
+    ...steps,
+    { on: 'elected', ...generator.requests('actor') },
+    { after: generator.time(0.1, 0.8), type: 'heal' },
   ]
 }

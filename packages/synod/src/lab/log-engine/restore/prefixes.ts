@@ -1,0 +1,3 @@
+export function isPrefixOf(list: readonly number[], whole: readonly number[]): boolean {
+  return list.every((value, i) => value === whole[i])
+}
