@@ -18,9 +18,12 @@ import { withDamage, withSetbacks } from './setbacks.ts'
 const drillShare = 0.92
 
 /** What a drill is mainly about. The kinds take turns, so that a few seeds have all of them. */
-const kinds = ['changes', 'faults', 'changes', 'busy', 'idle', 'changes', 'faults', 'busy'] as const
+const kinds = ['changes', 'faults', 'changes', 'busy', 'idle', 'changes', 'faults', 'busy', 'idle'] as const
 
 type Kind = (typeof kinds)[number]
+
+/** The probability that a drill has a faulty member. Its own requests keep a cluster from being idle. */
+const liarChances: Readonly<Record<Kind, number>> = { changes: 0.7, faults: 0.4, busy: 0.7, idle: 0.1 }
 
 /** Returns the seed's drill, or undefined if the seed has an ordinary plan. */
 export function drawDrill<Simulated extends SimulatedNode, Node>(
@@ -74,12 +77,13 @@ function drawBase<Simulated extends SimulatedNode, Node>(
 
 function drawDrillSettings(stream: RandomState, nodes: readonly NodeId[], kind: Kind): PbftSettings {
   const { pbft, member } = drawSettings(stream, nodes)
-  const checkpointInterval = pick(stream, [1, 2, 2, 4])
+  // With a longer interval, an idle cluster more often decides nothing after the snapshot that a new member gets.
+  const checkpointInterval = kind === 'idle' ? 4 : pick(stream, [1, 2, 2, 4])
   const snapshotInterval = pick(stream, [2, 6, 20, 100_000])
   // Requests are pipelined only in a window that has room for them.
   const window = kind === 'busy' ? 16 : checkpointInterval * pick(stream, [2, 3, 4])
   const settings = { pbft: { ...pbft, checkpointInterval, window, snapshotInterval }, member, liars: {} }
-  if (chance(stream, kind === 'faults' || kind === 'idle' ? 0.6 : 0.3)) return settings
+  if (!chance(stream, liarChances[kind])) return settings
 
   // The first node is the first primary. Attacks that withhold most messages would also withhold the abuses.
   const liar = chance(stream, kind === 'busy' ? 0.6 : 0.2) ? 'a' : pick(stream, nodes)

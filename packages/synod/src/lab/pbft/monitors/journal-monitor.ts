@@ -58,8 +58,9 @@ export class JournalMonitor implements Monitor {
 
     const head = throughCodec(this.pbft.checkpoint()) as Landmark
     this.tryRestart(head)
+    // The damaged journals end before this head, so that their last landmark can be a snapshot too.
+    if (this.landmarks.length > 0) this.tryGaps()
     keepLatest(this.landmarks, head, landmarksMax)
-    this.tryGaps()
   }
 
   /** The segments before this head are deleted. The records that were still queued when it was written follow it. */
@@ -119,7 +120,9 @@ function problemAfterGap(
   const lastHead = surviving.findLast(({ type }) => type !== 'snapshot')
   if (lastHead === undefined) return undefined
   const named = votersIn(lastHead)
-  if (named.configuration === newestConfiguration && textOf(known.membership) !== textOf(named.membership))
+  // The head of a joining replica names nobody.
+  const namesNewestVoters = named.configuration === newestConfiguration && named.membership.voters.length > 0
+  if (namesNewestVoters && textOf(known.membership) !== textOf(named.membership))
     return `contact ${textOf(known.membership)}, and not ${textOf(named.membership)}`
 
   // In the first configuration, the peers may have no snapshot. The repair must then replay from the first request.
