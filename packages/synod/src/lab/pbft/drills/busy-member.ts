@@ -23,22 +23,24 @@ export function withBusyMember(stream: RandomState, plan: Plan, drawOperation: (
   for (let at = 300, count = 0; at < duration; at += within(stream, 1, pauseMax), count++)
     operations.push({ at, client: `busy${count % clients}`, node, operation: drawOperation(stream) })
 
-  const links = distantLinks(nodes, pick(stream, [20, 60, 120]))
-  const otherBottlenecks = (plan.bottlenecks ?? []).filter(({ type }) => type !== 'link')
+  const distant = withDistantMembers(stream, plan)
   const omissions = [drawOmission(stream, pick(stream, honest), within(stream, 500, duration))]
   return {
-    ...plan,
+    ...distant,
     settings: { ...settings, omissions },
-    bottlenecks: [...otherBottlenecks, ...links],
     operations: operations.toSorted((a, b) => a.at - b.at),
     errands: chance(stream, 0.6) ? [consentAt(within(stream, 600, 1500), nodes)] : [],
   }
 }
 
-function distantLinks(nodes: readonly NodeId[], roundTrip: number): Bottleneck[] {
-  return nodes.flatMap((node, i) =>
+/** Gives all links a long round trip, and the lowest bandwidth that Synod supports. */
+export function withDistantMembers(stream: RandomState, plan: Plan): Plan {
+  const { nodes, bottlenecks = [] } = plan
+  const roundTrip = pick(stream, [20, 60, 120])
+  const links = nodes.flatMap((node, i) =>
     nodes.slice(0, i).map((peer): Bottleneck => ({ type: 'link', between: [peer, node], roundTrip, megabits: 10 })),
   )
+  return { ...plan, bottlenecks: [...bottlenecks.filter(({ type }) => type !== 'link'), ...links] }
 }
 
 /** Each member publishes its consent as metadata, which cannot be pipelined. The learner's machine never starts. */

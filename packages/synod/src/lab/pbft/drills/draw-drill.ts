@@ -7,6 +7,7 @@ import { drawSettings, type PbftSettings } from '../settings.ts'
 import { abuses } from './abuses.ts'
 import { withBusyMember } from './busy-member.ts'
 import { drawChanges } from './draw-changes.ts'
+import { withLargeValues } from './large-values.ts'
 import { withDamage, withSetbacks } from './setbacks.ts'
 
 // A _drill_ is a short, dense plan for PBFT's whole members. An ordinary plan lasts about a minute on up to seven
@@ -18,12 +19,21 @@ import { withDamage, withSetbacks } from './setbacks.ts'
 const drillShare = 0.92
 
 /** What a drill is mainly about. The kinds take turns, so that a few seeds have all of them. */
-const kinds = ['changes', 'faults', 'changes', 'busy', 'idle', 'changes', 'faults', 'busy', 'idle'] as const
+const kinds = ['changes', 'faults', 'changes', 'busy', 'idle', 'changes', 'faults', 'busy', 'idle', 'large'] as const
 
 type Kind = (typeof kinds)[number]
 
 /** The probability that a drill has a faulty member. Its own requests keep a cluster from being idle. */
-const liarChances: Readonly<Record<Kind, number>> = { changes: 0.7, faults: 0.4, busy: 0.7, idle: 0.1 }
+const liarChances: Readonly<Record<Kind, number>> = { changes: 0.7, faults: 0.4, busy: 0.7, idle: 0.1, large: 0.7 }
+
+/** The clients' operations per second. An idle drill drops them, and a busy one adds its own. */
+const loads: Readonly<Record<Kind, readonly number[]>> = {
+  changes: [3, 10, 25],
+  faults: [3, 10, 25],
+  busy: [3],
+  idle: [3],
+  large: [10],
+}
 
 /** Returns the seed's drill, or undefined if the seed has an ordinary plan. */
 export function drawDrill<Simulated extends SimulatedNode, Node>(
@@ -44,6 +54,8 @@ export function drawDrill<Simulated extends SimulatedNode, Node>(
       return withDamage(stream, withSetbacks(stream, { ...base, errands: drawChanges(stream, base) }))
     case 'busy':
       return withBusyMember(stream, base, (clientStream) => subject.operation(clientStream))
+    case 'large':
+      return withLargeValues(stream, base)
     case 'idle': {
       // Changes must complete, and members must catch up, although no client makes the log advance.
       const errands = drawChanges(stream, base, { endsWithNewVoter: true })
@@ -70,7 +82,7 @@ function drawBase<Simulated extends SimulatedNode, Node>(
 
   const nodes = kind === 'changes' ? pick(stream, [4, 5]) : pick(stream, [4, 4, 4, 5])
   const duration = kind === 'changes' || kind === 'faults' ? within(stream, 3000, 6000) : within(stream, 2000, 3500)
-  const load = kind === 'busy' ? 3 : pick(stream, [3, 10, 25])
+  const load = pick(stream, loads[kind])
   const plan = drawPlan(drillSubject, seed, { nodes, duration, load, without: ['errands'] })
   return { ...plan, patience: 2 * plan.patience }
 }
