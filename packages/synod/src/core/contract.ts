@@ -303,6 +303,8 @@ export interface ByzantineEngine<State, Message, Durable> extends LogEngine<Stat
    * @internal
    */
   unappliedCommands?(applied: Index): readonly Command[]
+  /** @internal For how long recent large requests may keep a peer too busy to read or send anything. */
+  silenceAllowance?(): Milliseconds
 }
 
 /** Whether the engine tolerates Byzantine faults. */

@@ -387,6 +387,8 @@ export interface Host {
   disconnected?(from: NodeId): void
   /** @internal Whether peers may be blocked for a known reason, so that their silent connections must stay open. */
   expectsSilence?(): boolean
+  /** @internal How much longer than usual a connection may be silent, because a large request keeps the peers busy. */
+  silenceAllowance?(): Milliseconds
   /** Returns the cluster's membership for a joining process, or undefined if this member has not read it yet. */
   introduce(): Introduction | undefined
 }

@@ -1,4 +1,4 @@
-import { assert } from '../core/index.ts'
+import { assert, isByzantineEngine } from '../core/index.ts'
 import type { Codec, EngineStatus, Halt, Hello, Host, Index, Introduction, LogEngine } from '../core/index.ts'
 import type { MembershipChange, NodeId, Ports, Refusal, Rejected, StateMachine, Watermark } from '../core/index.ts'
 import type { Milliseconds, TimerName } from '../core/index.ts'
@@ -608,6 +608,12 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** @internal */
   expectsSilence(): boolean {
     return this.core.silence.isExpected
+  }
+
+  /** @internal */
+  silenceAllowance(): Milliseconds {
+    const { engine } = this
+    return isByzantineEngine(engine) ? (engine.silenceAllowance?.() ?? 0) : 0
   }
 
   refused(by: NodeId, refusal: Refusal): void {

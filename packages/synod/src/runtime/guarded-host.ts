@@ -5,6 +5,7 @@ import {
   type Hello,
   type Host,
   type Introduction,
+  type Milliseconds,
   type NodeId,
   present,
   type Refusal,
@@ -116,6 +117,15 @@ export class GuardedHost implements Host {
       isExpected = this.boundMember().expectsSilence?.() === true
     })
     return isExpected
+  }
+
+  /** @internal */
+  silenceAllowance(): Milliseconds {
+    let allowance = 0
+    this.enter(() => {
+      allowance = this.boundMember().silenceAllowance?.() ?? 0
+    })
+    return allowance
   }
 
   introduce(): Introduction | undefined {

@@ -66,6 +66,29 @@ test('large requests excuse a slow primary for only two measurements', () => {
   expect(views(world)).toEqual([1, 1, 1, 1])
 })
 
+test('a large request excuses a measurement that ends after its allowance has run out', () => {
+  const world = pbftWorld('abcd')
+  for (const id of world.ids) world.node(id).env.arrivingBytes = () => 3_000_000
+  decide(world, { requests: 1, intervals: 40 })
+
+  // The cluster is idle for longer than the allowance of 48 intervals.
+  for (const id of world.ids) world.node(id).env.arrivingBytes = () => 0
+  for (let passed = 0; passed < 50; passed++) decide(world, { requests: 0, intervals: 0 })
+  decide(world, { requests: 7, intervals: 0 })
+
+  expect(views(world)).toEqual([0, 0, 0, 0])
+})
+
+test('a request excuses no longer waits than its size explains', () => {
+  const world = pbftWorld('abcd')
+  // This size is allowed one interval.
+  for (const id of world.ids) world.node(id).env.arrivingBytes = () => 63_000
+
+  decide(world, { requests: 8, intervals: 8 })
+
+  expect(views(world)).toEqual([1, 1, 1, 1])
+})
+
 test('a faulty member that keeps replacing its request at the backups does not make the primary appear slow', () => {
   const world = pbftWorld('abcd')
   const honest = ['a', 'b', 'c']

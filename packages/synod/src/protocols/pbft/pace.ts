@@ -34,6 +34,7 @@ export function isPrimarySlow(pbft: PbftContext, newDecisions: number): boolean 
   const { pace } = state
 
   if (state.sizeAllowance === undefined) delete state.excusedSamples
+  else pace.sizeAllowance = Math.max(pace.sizeAllowance ?? 0, state.sizeAllowance)
 
   // Every request that is waiting now has waited for one more interval.
   pace.waited += countWaitingForPrimary(pbft)
@@ -47,16 +48,17 @@ export function isPrimarySlow(pbft: PbftContext, newDecisions: number): boolean 
   const primary = primaryOf(state, state.view)
   const median = medianWaitOfOthers(state, primary)
   const isSlow = wait > slowdownMax * median + toleranceIntervals
-  if (isSlow && tryExcuseSample(state)) return false
+  const isExplainedBySize = wait - (pace.sizeAllowance ?? 0) <= slowdownMax * median + toleranceIntervals
+  if (isSlow && isExplainedBySize && tryExcuseSample(state)) return false
 
   state.waits[primary] = wait
   return isSlow
 }
 
-/** Returns whether a recent large request excuses a slow measurement, and counts the excuse. */
+/** Returns whether one more slow measurement may be ignored, and counts it. */
 function tryExcuseSample(state: PbftState): boolean {
   const excused = state.excusedSamples ?? 0
-  if (state.sizeAllowance === undefined || excused >= excusedSamplesMax) return false
+  if (excused >= excusedSamplesMax) return false
 
   state.excusedSamples = excused + 1
   return true

@@ -12,6 +12,7 @@ import {
   type Index,
   type Membership,
   type MembershipChange,
+  type Milliseconds,
   type NodeId,
   type ReadId,
   type SalvagedLog,
@@ -191,6 +192,11 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   /** @internal The members' commands that this replica holds, and that are undecided or come after `applied`. */
   unappliedCommands(applied: Index): readonly Command[] {
     return unappliedCommands(this.state, applied)
+  }
+
+  /** @internal The size allowance (`slow-links.ts`) as a duration. */
+  silenceAllowance(): Milliseconds {
+    return (this.state.sizeAllowance ?? 0) * this.options.statusInterval
   }
 
   /** Proposes new metadata for this member, as its request number `sequence`. Returns false if it cannot yet. */

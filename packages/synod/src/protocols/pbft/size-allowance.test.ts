@@ -51,6 +51,15 @@ test('a faulty primary gains only the allowance for the largest request with a m
   expect(world.node('b').state.view).toBe(1)
 })
 
+test('a replica tells its host for how long a large request may keep its peers silent', () => {
+  const world = pbftWorld('abcd')
+  expect(world.node('b').silenceAllowance()).toBe(0)
+
+  tell(world, 'd', 'b', requestOf(world, 'd', largeText))
+
+  expect(world.node('b').silenceAllowance()).toBe(1000)
+})
+
 test('the allowance runs out after the large request has been executed', () => {
   const world = pbftWorld('abcd')
   propose(world, 'd', largeText)

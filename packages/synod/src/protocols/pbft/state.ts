@@ -293,6 +293,8 @@ export interface PbftState {
     waited: number
     /** The number of requests that were decided meanwhile. */
     decided: number
+    /** The highest `sizeAllowance` meanwhile. In a quiet cluster, the measurement ends long after that has run out. */
+    sizeAllowance?: number
   }
   /** The latest average wait of a request under each primary, in status intervals. */
   waits: Record<NodeId, number>

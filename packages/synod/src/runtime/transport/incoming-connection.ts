@@ -14,6 +14,7 @@ import { encodeInquiryAnswer, encodeIntroduction, isInquiry, isQuestion, readInq
 import { ReceiptSender } from './receipts.ts'
 import { TurnBudget } from './turn-budget.ts'
 import type { TransportContext } from './context.ts'
+import { isSilenceExplained } from './silence.ts'
 
 /** The events that an incoming connection reports to its transport. */
 export interface IncomingEvents {
@@ -138,7 +139,8 @@ export class IncomingConnection {
 
     this.silentTicks = this.received === this.receivedAtTick ? this.silentTicks + 1 : 0
     this.receivedAtTick = this.received
-    if (this.silentTicks >= this.context.limits.silentTicksMax && !this.context.host.expectsSilence()) {
+    const excessTicks = this.silentTicks - this.context.limits.silentTicksMax
+    if (excessTicks >= 0 && !isSilenceExplained(this.context, excessTicks)) {
       this.context.log.debug('closing the connection of a silent peer', this.logFields())
       this.destroy()
       return

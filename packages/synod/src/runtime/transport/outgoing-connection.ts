@@ -16,6 +16,7 @@ import type { Peer } from './peer.ts'
 import { ProbeSchedule } from './probe-schedule.ts'
 import { Probes } from './probes.ts'
 import { ReceiptTracker } from './receipts.ts'
+import { isSilenceExplained } from './silence.ts'
 import type { Traffic } from './traffic.ts'
 
 /** How long a member that stops waits for its last frames to leave, in milliseconds. */
@@ -338,7 +339,7 @@ export class OutgoingConnection {
 
     receipts.beginTick()
     const isStalled = receipts.outstanding > 0 && receipts.unacknowledgedTicks >= limits.unacknowledgedTicksMax
-    if (isStalled && !this.context.host.expectsSilence()) {
+    if (isStalled && !isSilenceExplained(this.context, receipts.unacknowledgedTicks - limits.unacknowledgedTicksMax)) {
       const waited = receipts.unacknowledgedTicks * limits.tick
       this.reconnect(
         `the peer has read nothing for ${waited} ms (${receipts.outstanding} bytes unacknowledged)`,

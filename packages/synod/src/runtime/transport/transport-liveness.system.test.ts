@@ -90,6 +90,15 @@ test('connections stay open for as long as the member expects silence', async ()
   expect(a.recorder.connections).toHaveLength(1)
 })
 
+test('a stalled connection is reopened only after the allowance for a large request', async () => {
+  const peer = new RawPeer()
+  const a = await start('a', { b: await peer.listen() }, { tick: 5, unacknowledgedTicksMax: 4 })
+  a.recorder.silenceAllowance = () => 50
+
+  // The transport counts ticks, so the time in the warning does not depend on the machine's speed.
+  await eventually(() => expect(a.warnings.join()).toContain('the peer has read nothing for 70 ms'))
+})
+
 test('an impossible receipt closes the connection', async () => {
   const peer = new RawPeer()
   const a = await start('a', { b: await peer.listen() })
