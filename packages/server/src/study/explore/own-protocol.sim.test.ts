@@ -147,6 +147,7 @@ test.each([
   { list: JSON.stringify(put), error: '--input-list must be a JSON array' },
   { list: JSON.stringify([put.request]), error: 'must name one method: request. A valid one is {"request":' },
   { list: '[{"request":{"type":"pot","key":"x"}}]', error: 'is not an operation of key-value' },
+  { list: '[{"request":null}]', error: 'the input {"request":null} is not an operation of key-value' },
   { list: JSON.stringify(Array.from({ length: 9 }, () => get)), error: '9 inputs are listed: the limit is 8' },
   { list: '[]', flags: ['--inputs', '3'], error: 'omit --inputs' },
   { list: '[]', model: 'raft', error: '--input-list is for a search of your own protocol' },

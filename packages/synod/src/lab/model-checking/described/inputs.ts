@@ -73,6 +73,11 @@ function isUnknownOperation(
 ): boolean {
   const isPossible = (candidate: unknown): boolean => model.step(model.initial, candidate, undefined) !== undefined
   const drawnRequests = drawn.filter(({ method }) => method === 'request')
+
+  // A model whose operations are objects reads their fields, and would throw on null.
+  const takesObjects = drawnRequests.every(({ argument }) => isPlainObject(argument))
+  if (operation === null && takesObjects) return true
+
   return !isPossible(operation) && drawnRequests.every(({ argument }) => isPossible(argument))
 }
 
