@@ -305,6 +305,8 @@ export interface ByzantineEngine<State, Message, Durable> extends LogEngine<Stat
   unappliedCommands?(applied: Index): readonly Command[]
   /** @internal For how long recent large requests may keep a peer too busy to read or send anything. */
   silenceAllowance?(): Milliseconds
+  /** @internal Reports that the members are busy with a client's input of this size, which one of them will propose. */
+  expectCommand?(bytes: number): void
 }
 
 /** Whether the engine tolerates Byzantine faults. */

@@ -36,6 +36,7 @@ import { beginRepair, endRepair, segmentHeadOf } from './repair.ts'
 import { isGathering, onRequest, request, unappliedCommands } from './requests.ts'
 import { fetchMore, onFetch, onFetchRequest, onStatus, onStatusTimer, onViewChangeTimer } from './retransmission.ts'
 import { salvage } from './salvage.ts'
+import { allowForSize } from './slow-links.ts'
 import { adoptSnapshot, compact, expectsSnapshot, abandonSnapshot, onOffer, takeSnapshotIfDue } from './snapshots.ts'
 import { decidedOf, entryAt, initialState, type PbftState } from './state.ts'
 import { PbftStatus } from './status.ts'
@@ -197,6 +198,11 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   /** @internal The size allowance (`slow-links.ts`) as a duration. */
   silenceAllowance(): Milliseconds {
     return (this.state.sizeAllowance ?? 0) * this.options.statusInterval
+  }
+
+  /** @internal Begins the size allowance before the request exists. */
+  expectCommand(bytes: number): void {
+    allowForSize(this, bytes)
   }
 
   /** Proposes new metadata for this member, as its request number `sequence`. Returns false if it cannot yet. */

@@ -103,6 +103,12 @@ export class LocalMember {
     return isByzantineEngine(engine) ? (engine.unappliedCommands?.(applied) ?? []) : []
   }
 
+  /** Under PBFT, gives the primary time for a client's input of this size, which no member has proposed yet. */
+  expectEntry(bytes: number): void {
+    const { engine } = this.member
+    if (isByzantineEngine(engine)) engine.expectCommand?.(bytes)
+  }
+
   /** Counts the member's starts: 1 in its first incarnation, and 0 before it has read its directory. */
   incarnation(): number {
     // The member numbers its proposals. Such a number is (the count of its starts) × 2^32 + (a counter).

@@ -117,6 +117,9 @@ export class Witness {
     const { text, digest } = question
     const commands = this.parseBatch(question)
 
+    // The primary is reading and hashing the same batch. If that is large, it falls behind before anything is proposed.
+    this.replica.local.expectEntry(text.length)
+
     return new Promise((resolve, reject) => {
       const waiter = { digest, commands, resolve, reject }
       const waiters = this.waiters.get(digest) ?? new Set<Waiter>()
