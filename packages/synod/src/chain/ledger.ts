@@ -1,4 +1,4 @@
-import { assert, Subprotocol, type NodeId } from '../core/index.ts'
+import { aNumber, assert, checkValue, Subprotocol, type NodeId } from '../core/index.ts'
 import type { PaymentOrder } from './payment.ts'
 
 /** An account in the ledger. */
@@ -84,6 +84,11 @@ export class Ledger extends Subprotocol<LedgerState> {
 
   constructor(currentState: () => LedgerState, rules: LedgerRules) {
     super(currentState)
+
+    // A string, as from an environment variable, would pass the comparison with the peers' rules. But adding it to a
+    // balance or a height would concatenate the two.
+    checkValue('The option `reward`', rules.reward, aNumber)
+    checkValue('The option `maturity`', rules.maturity, aNumber)
     this.rules = rules
   }
 

@@ -136,6 +136,12 @@ describe.each(chains)('$name', ({ create }) => {
     decide(chain, 'b', 1)
   })
 
+  test.each(['reward', 'maturity'])('a string is refused as the %s', (name) => {
+    const chain = create(['a'])
+
+    expect(() => restart(chain, { [name]: '50' })).toThrow(`The option \`${name}\` must be a number, but got "50"`)
+  })
+
   test('a peer that sends no rules is accepted', () => {
     const chain = create(['a', 'b'])
 
@@ -232,6 +238,19 @@ test.each(['safeElectionsFrom', 'readyProducersFrom'] as const)('%s can be set i
   }
 
   expect(chain.host('a').protocol.state[name]).toBe(100)
+})
+
+test('a vote that is stored before the first block keeps the genesis from changing', () => {
+  const chain = delegatedChain(['a'])
+  const genesis = { ...chain.genesis, time: time + 86_400 }
+  chain.start('a', { genesis })
+  chain.run(1)
+
+  chain.host('a').call((node) => node.elect(['a']))
+  chain.run(1)
+
+  expect(restart(chain)).toContain('`genesis.time` is 1700000000 in the options, but 1700086400 in the stored chain')
+  expect(restart(chain, { genesis })).toBeUndefined()
 })
 
 test('a large genesis table is compared by its hash, whatever the order of its keys', () => {

@@ -111,11 +111,15 @@ export class DelegatedProofOfStake
     // The slots at which the chain switches to newer rules are left out, because a rolling restart changes them.
     // `activation.ts` stores those, and `rule-reports.ts` compares them.
     const { genesis, producers } = this.options
-    return sharedRulesOf(this, {
+    const rules: SharedRules<Durable> = sharedRulesOf(this, {
       options: { 'genesis.stakes': genesis.stakes, 'genesis.schedule': genesis.schedule, producers },
       readByRestore: '`producers`',
       problem: () => slotTimeProblem(this),
     })
+
+    // A vote can be cast before the first block. It is valid only with this `genesis` and number of `producers`. Under
+    // others, the node would put it into each of its blocks, and so make them all invalid.
+    return { ...rules, isBinding: (record) => record.type === 'voted' || rules.isBinding(record) }
   }
 
   /** @internal What the node is waiting for. The host logs a wait that lasts. */
