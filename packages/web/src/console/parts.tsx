@@ -105,7 +105,7 @@ export function Report<Data>({ query: { data, error }, children }: ReportProps<D
 export function KeyLink({ name, isPrefix }: { readonly name: Base64; readonly isPrefix?: boolean }): JSX.Element {
   const href = hrefOf(isPrefix === true ? { view: 'keys', prefix: name } : { view: 'keys', key: name })
   return (
-    <a class="key-link" href={href}>
+    <a class="key-link" href={href} translate={false}>
       {shownKey(bytesOf(name))}
     </a>
   )

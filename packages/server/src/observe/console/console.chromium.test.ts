@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { chromiumOptions } from '../../../../../scripts/programs.ts'
 import { refreshPages } from '../../../test/fixtures/built-pages.ts'
 import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
+import { pageTranslator } from '../../../test/fixtures/study/page-translator.ts'
 import { synodVersion } from '../../base/version.ts'
 
 // Goal: the console works for an operator with a dead member, a developer who edits a value, and a restricted reader,
@@ -159,6 +160,24 @@ test('the cluster view shows the revision, member IDs and the times of events', 
   expect(hexadecimalIds.size).toBe(3)
   // A time of day with its zone, such as "12:34:56 UTC".
   expect(await page.locator('.events time').first().textContent()).toMatch(/^\d\d:\d\d:\d\d \S+$/)
+})
+
+test('under a browser’s translation, the page shows a key’s latest version, and its value as stored', async () => {
+  const translatePage = `translatedText(document.querySelector('#page'))`
+  await put('translated', 'first value')
+  const page = await open()
+  await page.getByLabel('Prefix').fill('translated')
+  await page.getByRole('link', { name: 'translated' }).first().click()
+  await page.getByText('Version 1, revision').first().waitFor()
+  await page.evaluate(pageTranslator)
+  await page.evaluate(translatePage)
+
+  await put('translated', 'second value')
+  await page.locator('pre.value', { hasText: 'second value' }).first().waitFor()
+  await page.getByText('Version 2, revision').first().waitFor()
+
+  await page.evaluate(translatePage)
+  expect(await page.locator('pre.value').first().textContent()).toBe('second value')
 })
 
 test.each([true, false])(

@@ -30,7 +30,7 @@ export function Difference({ before, after }: { readonly before: Base64; readonl
     if (runs.every(({ kind }) => kind === 'same')) return <p class="summary">Only the formatting differs.</p>
 
     return (
-      <pre class="diff" tabindex={0}>
+      <pre class="diff" tabindex={0} translate={false}>
         {runs.map((run, i) => (
           <Lines run={run} lead={i === 0 ? 0 : contextLines} trail={i === runs.length - 1 ? 0 : contextLines} />
         ))}

@@ -63,7 +63,9 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
 
   return (
     <>
-      <h2 class="key-name">{shownKey(bytesOf(name))}</h2>
+      <h2 class="key-name" translate={false}>
+        {shownKey(bytesOf(name))}
+      </h2>
       <p class="summary" role="status">
         {outcome !== undefined && <b class={outcome.isDone ? 'good' : 'bad'}>{outcome.message} </b>}
         {error !== undefined && <span class="bad">The key cannot be read: {error.message}. </span>}

@@ -162,6 +162,7 @@ function Rows({
               tabindex={row === tabStop ? 0 : -1}
               class={row.isFolder ? 'folder' : ''}
               aria-current={!row.isFolder && row.key === route.key}
+              translate={false}
             >
               {shownName}
             </a>

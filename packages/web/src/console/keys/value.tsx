@@ -28,7 +28,9 @@ export function Value({ value }: { readonly value: Base64 }): JSX.Element {
 
     return (
       <>
-        <pre class={value === '' ? 'value soft' : 'value'}>{value === '' ? 'empty' : colored(shown)}</pre>
+        <pre class={value === '' ? 'value soft' : 'value'} translate={false}>
+          {value === '' ? 'empty' : colored(shown)}
+        </pre>
         {isBinary && (
           <p class="summary">
             This value is binary.{bytes.length > hexMax && ` These are its first ${number(hexMax)} bytes.`}
