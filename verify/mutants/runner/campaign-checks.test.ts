@@ -39,7 +39,9 @@ function checksOf(campaign: string): readonly string[] {
   const seed = 1
   const protocol = protocolNamed(campaign)
   const plan = protocol.draw(seed, { duration: 1, without: 'all' })
-  const { checks = new Map<string, boolean>() } = protocol.run({ ...plan, patience: 0 })
+  // The checks of restores are declared only by a plan with a list of them.
+  const restores = protocol.draw(seed, { withContests: true }).restores === undefined ? {} : { restores: [] }
+  const { checks = new Map<string, boolean>() } = protocol.run({ ...plan, patience: 0, ...restores })
   return [...new Set([...checks.keys(), ...protocol.contestChecks])]
 }
 

@@ -26,7 +26,7 @@ test('a producer with the wrong key stops before it stores a block or a vote', (
 
   world.sync('a')
   // The disk has only the record that a new chain writes at its start.
-  expect(world.disk('a')).toEqual([{ type: 'rules', safeElectionsFrom: 0 }])
+  expect(world.disk('a')).toEqual([{ type: 'readyRules', safeElectionsFrom: 0, readyProducersFrom: 0 }])
 })
 
 test('a validator with the wrong key stops', () => {

@@ -11,6 +11,7 @@
  * @module
  */
 import { byzantineFaults, type NodeId } from '../../core/index.ts'
+import type { WrittenAgreedTime } from '../log/head.ts'
 import { clockMax } from '../system/limits.ts'
 import type { EntryOrigin } from './state-parts.ts'
 
@@ -19,13 +20,6 @@ import type { EntryOrigin } from './state-parts.ts'
  * reports, and only pauses the time until the clocks reach it.
  */
 const inheritedLeadMaxMs = 60_000
-
-/** How a snapshot stores the cluster's time and the reports. */
-export interface WrittenAgreedTime {
-  readonly time: number
-  readonly reports: readonly { readonly voter: NodeId; readonly time: number }[]
-  readonly isInherited?: true
-}
 
 /** The voters' latest reports. They are part of the replicated state. */
 export class AgreedTime {

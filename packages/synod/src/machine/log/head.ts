@@ -20,7 +20,6 @@
  */
 import { Malformed, type Index } from '../../core/index.ts'
 import type { DigestSchedule } from '../digests/digest-schedule.ts'
-import type { WrittenAgreedTime } from '../apply/agreed-time.ts'
 import type { Founding } from '../apply/founding.ts'
 import type { WrittenSessions } from '../apply/sessions.ts'
 import { StorageFailure } from '../contract/storage.ts'
@@ -163,6 +162,13 @@ function isSession(session: unknown): boolean {
     hasFields(session, { number: 'number', member: 'string', opening: 'number', lowest: 'number' }) &&
     isNumbered(session['outcomes'], (outcome) => hasFields(outcome, { type: 'string' }))
   )
+}
+
+/** How a snapshot stores the cluster's time under PBFT, and the voters' reports. */
+export interface WrittenAgreedTime {
+  readonly time: number
+  readonly reports: readonly { readonly voter: string; readonly time: number }[]
+  readonly isInherited?: true
 }
 
 function isAgreedTime(value: unknown): boolean {

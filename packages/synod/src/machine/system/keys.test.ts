@@ -17,7 +17,8 @@ test.each([
   // that its proposer computes. In these tests, the first command has the fingerprint 0.
   { faults: 'crash', newMachine: () => new TextMachine(), fingerprintOfOtherCommand: 1 },
   // A lying member could copy the first command's fingerprint, so the other command must be refused even then.
-  { faults: 'Byzantine', newMachine: machineUnderPbft, fingerprintOfOtherCommand: 0 },
+  // At level 2, the time is still that of the command, which the test can choose.
+  { faults: 'Byzantine', newMachine: () => machineUnderPbft({ level: 2 }), fingerprintOfOtherCommand: 0 },
 ])(
   'with $faults faults, a key keeps its first outcome for its retention, and refuses another command',
   ({ newMachine, fingerprintOfOtherCommand }) => {

@@ -79,7 +79,8 @@ test('admin operations can be left out like faults', () => {
   // Plans and scenarios call admin operations `errands`.
   const adminOperationCount = (scenario: object): number =>
     [1, 2, 3, 4, 5, 6].flatMap((seed) => plan(seed, scenario).errands).length
-  const usualCount = adminOperationCount({})
+  // Without any scenario, some seeds get a theme with admin operations of its own.
+  const usualCount = adminOperationCount({ without: [] })
 
   expect(usualCount).toBeGreaterThan(10)
   expect(adminOperationCount({ without: ['crash'] })).toBe(usualCount)

@@ -14,6 +14,8 @@ const boundedSettings: Fields = {
   stakes: v.record(v.string(), nonNegative, 'an object'),
   // Simulated disks are in memory, and each node allocates a whole journal segment when it starts.
   segmentBytes: integer(1, 16 * 1024 * 1024),
+  // A negative factor steps a clock back.
+  stepFactors: list(number(-1000, 1000)),
   leaderPriorities: v.record(v.string(), integer(0, 1000), 'an object'),
 }
 

@@ -15,12 +15,7 @@ const productionLimits = { maxMessageBytes: mebibyte, maxUncommittedBytes: 64 * 
  * Adapts the drawn settings of Raft or Multi-Paxos to a plan's theme.
  * The result has no leader priorities and no extra clients, whose checks would make these short runs long.
  */
-export function themedSettings(
-  group: Group,
-  theme: ThemeName,
-  drawn: unknown,
-  stream: RandomState,
-): StoreSettings {
+export function themedSettings(group: Group, theme: ThemeName, drawn: unknown, stream: RandomState): StoreSettings {
   const { member, [group]: engine } = drawn as StoreSettings & Readonly<Record<Group, object>>
   const { proposals, snapshots, segmentBytes } = { ...defaultMemberOptions, ...member }
 
