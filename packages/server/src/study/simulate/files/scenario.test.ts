@@ -14,7 +14,7 @@ const plan = (seed: number, scenario: unknown) => planOf(raft, seed, scenarioOf(
 
 describe('a scenario', () => {
   test('that is empty changes no plan', () => {
-    expect(plan(5, {})).toEqual(raft.draw(5, {}))
+    expect(plan(5, {})).toEqual(raft.draw(5, { withContests: true }))
   })
 
   test('fixes nodes, duration and load, while the rest varies by seed', () => {
