@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isByzantineEngine } from 'synod/internal/core'
+import { isByzantineEngine, present } from 'synod/internal/core'
 import { expect, test } from 'vitest'
 import type { SpeedOptions } from '../../src/simulation/os/speeds.ts'
 import { connectAs, hostOf, withJournal } from '../fixtures/signed-journal.ts'
@@ -65,4 +65,26 @@ test('members on narrow links order a signed input once, and keep their primary'
   const outcome = await sendLargeInput('command', { bandwidth: 10 })
 
   expect(outcome).toEqual(undisturbed)
+})
+
+test('a backup allows for a signed input while the primary is still reading it from the client', async () => {
+  const speeds = { cpuSpeed: (host: string) => (host === hostOf('a') ? 2 : Infinity) }
+
+  await withJournal(
+    'abcd',
+    async (_world, cluster) => {
+      const backup = present(cluster.members.get('b'), 'b has started')
+      const client = connectAs('alice')
+      await client.commands.measure('')
+
+      const large = client.queries.lengthOf(largeText)
+      await sleep(200)
+
+      // The allowance for this size is 4.8 s.
+      expect(countCopies(backup)).toBe(0)
+      expect(backup['replica'].local['member'].silenceAllowance()).toBeGreaterThan(4000)
+      await large
+    },
+    { latency: 0.5, syncTime: 2, ...speeds },
+  )
 })
