@@ -8,7 +8,18 @@ import {
   type Membership,
 } from '../../core/index.ts'
 import { firstViewOf, isMember, isJoining } from './configuration.ts'
-import type { Durable, Entry, Head, HeadSlot, KnownVoters, Request, Sequence, Snapshot } from './messages.ts'
+import type {
+  Durable,
+  Entry,
+  Head,
+  HeadSlot,
+  KnownVoters,
+  Request,
+  Sequence,
+  Snapshot,
+  StableCheckpoint,
+} from './messages.ts'
+import { quorumOf } from './quorums.ts'
 import { beginOrdering, considerChange, enterNextConfiguration } from './reconfiguration.ts'
 import {
   decidedOf,
@@ -221,7 +232,8 @@ function foldRepairing(state: PbftState, head: Head, { membership, configuration
  * Whether the record belongs to an earlier configuration, whose votes must not be restored. This can happen because a
  * segment head may be newer than the records after it, which were still queued when it was written.
  */
-function isFromEarlierConfiguration({ configuration, since }: PbftState, record: Durable): boolean {
+function isFromEarlierConfiguration(state: PbftState, record: Durable): boolean {
+  const { configuration, since } = state
   // Each configuration has its own range of views, and begins at the checkpoint `since`.
   const firstView = firstViewOf(configuration)
   switch (record.type) {
@@ -238,7 +250,7 @@ function isFromEarlierConfiguration({ configuration, since }: PbftState, record:
     case 'checkpoint':
       return record.checkpoint.sequence <= since.sequence
     case 'stable':
-      return record.stable.sequence <= since.sequence
+      return record.stable.sequence <= since.sequence || (configuration > 0 && !hasQuorumOf(state, record.stable))
     case 'decided':
     case 'snapshot':
     case 'head':
@@ -247,6 +259,14 @@ function isFromEarlierConfiguration({ configuration, since }: PbftState, record:
     case 'mark':
       return false
   }
+}
+
+/**
+ * A lagging replica may accept a checkpoint of the next configuration, if its signers are a quorum of the voters that it
+ * still knows. That proof may be worthless among the new voters, who would then reject its view-change messages.
+ */
+function hasQuorumOf(state: PbftState, { votes }: StableCheckpoint): boolean {
+  return votes.length >= quorumOf(state) && votes.every(({ signer }) => state.replicas.includes(signer))
 }
 
 /** Appends a decision to the log, and updates the state that depends on the decided requests. */

@@ -114,3 +114,18 @@ test('records that were still queued do not restore votes from an earlier config
   expect(restored.state).toMatchObject({ view: firstViewOf(1), changing: undefined })
   expect(durablePart(restored.state).replicas).toEqual(['a', 'b', 'c', 'd'])
 })
+
+test('a queued checkpoint is not restored if only the earlier voters have proved it', () => {
+  const world = pbftWorld('abcde', consentOptions)
+  consent(world, 'abcd', 'remove e')
+  world.deliverAll()
+  const { state, env, options } = world.node('a')
+  const restarted = initialState([])
+  const votes = ['a', 'b', 'c', 'e'].map((signer) => ({ signer, signature: new Uint8Array(0) }))
+  const stable = { sequence: state.stable.sequence + 2, digest: state.stable.digest, votes }
+
+  fold({ state: restarted, env, options }, headOf(state))
+  fold({ state: restarted, env, options }, { type: 'stable', stable })
+
+  expect(restarted.stable).toEqual(state.stable)
+})

@@ -3,6 +3,7 @@ import { knownVotersOf } from '../../../protocols/pbft/durable.ts'
 import { decidedOf, fold, initialState, lose, pbftCodec } from '../../../protocols/pbft/index.ts'
 import type { Durable, Pbft, PbftState } from '../../../protocols/pbft/index.ts'
 import type { KnownVoters } from '../../../protocols/pbft/messages.ts'
+import { quorumOf } from '../../../protocols/pbft/quorums.ts'
 import type { Check } from '../../../simulator/index.ts'
 import type { Monitor } from './monitor.ts'
 
@@ -69,6 +70,11 @@ export class JournalMonitor implements Monitor {
     const queued = this.recent.slice(this.trials % queuedMax)
     const restarted = initialState([])
     for (const record of [head, ...queued]) this.replay(restarted, record)
+
+    // A queued checkpoint that the new voters have signed too may survive the start of their configuration.
+    const { votes } = restarted.stable
+    const isProvedNow = votes.length >= quorumOf(state) && votes.every(({ signer }) => state.replicas.includes(signer))
+    if (isProvedNow && state.stable.sequence === state.since.sequence) restarted.stable = state.stable
 
     const actual = promisesOf(restarted)
     for (const [name, expected] of Object.entries(promisesOf(state))) {
