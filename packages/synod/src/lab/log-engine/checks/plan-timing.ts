@@ -14,6 +14,15 @@ export function longestDraw(duration: Duration): Milliseconds {
   return duration.max
 }
 
+/**
+ * For how long a state machine may keep its member from sending a heartbeat. A step takes up to one and a half times its
+ * mean, and a message that was due before the timer can begin a second one.
+ */
+export function longestBlocking({ bottlenecks = [] }: Plan): Milliseconds {
+  const meanSteps = bottlenecks.flatMap((bottleneck) => (bottleneck.type === 'apply' ? bottleneck.time : []))
+  return 2 * 1.5 * Math.max(0, ...meanSteps)
+}
+
 /** A period that begins `at` a time, and lasts `for` a duration. */
 export interface Period {
   readonly at: Milliseconds

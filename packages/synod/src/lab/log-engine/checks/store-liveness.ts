@@ -1,4 +1,5 @@
 import { isJoint, membersOf } from '../../../core/index.ts'
+import { defaultMemberOptions } from '../../../member/index.ts'
 import type { Membership, Milliseconds, NodeId } from '../../../core/index.ts'
 import type { Service, World } from '../../../simulator/index.ts'
 import { storeService } from '../store/store-service.ts'
@@ -7,6 +8,7 @@ import type { StoreMember, StoreSettings } from '../tested-engine.ts'
 import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
 import { CoreSelection, type MemberKnowledge } from './core-selection.ts'
 import { Probes, type Submit } from './probes.ts'
+import { longestBlocking } from './plan-timing.ts'
 
 /**
  * What the check needs from its run. `MemberKnowledge` includes the Byzantine members (`liars`), and the run's `plan`,
@@ -152,8 +154,11 @@ export class StoreLiveness<Message, Durable> {
     const { latency } = this.parts.plan
     // On a network with `stragglers`, a few messages are delayed by up to `straggle`.
     const hasLongDelays = latency.kind === 'stragglers' && latency.straggle > this.parts.roundTripMax
-    // Priorities and Byzantine members can both move leadership without an outage.
-    const isLeaderStable = this.parts.settings.leaderPriorities === undefined && this.parts.liars.size === 0
+    // Priorities, Byzantine members and a blocked leader can all move leadership without an outage.
+    const { plan, settings, liars } = this.parts
+    const { electionTimeout } = { ...defaultMemberOptions, ...settings.member }
+    const mayBlockTooLong = longestBlocking(plan) >= electionTimeout
+    const isLeaderStable = settings.leaderPriorities === undefined && liars.size === 0 && !mayBlockTooLong
     // How many of the healthy voters can fail without the loss of the quorum.
     const spare = members.length - quorum(membership.voters.length)
     const { commandsPerSync } = this.parts
