@@ -86,7 +86,13 @@ test('a check that was never in force is not listed as passed', () => {
 })
 
 test('every check that the report has an explanation for exists in some protocol', () => {
-  const known = new Set(runs.flatMap(({ run }) => checksOf(run)))
+  // Only a plan with restores or contests declares their checks.
+  const raft = protocolNamed('raft')
+  const plan = { ...emptyRun(raft).plan, restores: [] }
+  const ofRestores = raft.run(plan).checks?.keys() ?? []
+  const ofContests = protocols.flatMap(({ contestChecks }) => contestChecks)
+
+  const known = new Set([...runs.flatMap(({ run }) => checksOf(run)), ...ofRestores, ...ofContests])
 
   expect([...checkMeanings.keys()].filter((name) => !known.has(name))).toEqual([])
 })
