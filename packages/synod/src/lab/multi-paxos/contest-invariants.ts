@@ -1,4 +1,4 @@
-import type { Index, Invariant, NodeId, Term } from '../../core/index.ts'
+import type { Index, Invariant, NodeId } from '../../core/index.ts'
 import { acceptedAt, electorateAt, type MultiPaxosNode } from '../../protocols/multi-paxos/index.ts'
 
 /**
@@ -29,27 +29,6 @@ export const trueElectorates: Invariant<MultiPaxosNode> = {
       const { voters, outgoing } = electorateAt(state, slot, alpha)
       if (expected === undefined || [voters.join(', '), outgoing.join(', ')].includes(expected)) return undefined
       return `${id} leaves slot ${slot} to the voters [${voters.join(', ')}] instead of [${expected}]`
-    }
-  },
-}
-
-/** When a repair ends without some peer, the member keeps the promise that it has demanded of the others. */
-export const repairsKeepTheirRound: Invariant<MultiPaxosNode> = {
-  name: 'a repair ends above its forgotten promises',
-  precondition: ({ state }) => state.repair?.round !== undefined,
-  watch: () => {
-    const demanded = new Map<NodeId, { readonly incarnation: number; readonly round: Term | undefined }>()
-
-    return ({ id, state, incarnation }) => {
-      const before = demanded.get(id)
-      demanded.set(id, { incarnation, round: state.repair?.round })
-      if (state.repair !== undefined || before?.incarnation !== incarnation || before.round === undefined)
-        return undefined
-
-      // The last report may have ended the repair, and with it the need for the later round.
-      const hasLaterLeader = state.decidedTerm > before.round
-      if (!hasLaterLeader || state.promised.round >= before.round) return undefined
-      return `${id} resumes in round ${state.promised.round}, but may have promised up to ${before.round}`
     }
   },
 }

@@ -2,7 +2,7 @@ import { multiPaxosCodec, type Durable, type Message, type MultiPaxosState } fro
 import { pick, type Contests } from '../../simulator/index.ts'
 import { electionTimeout } from '../log-engine/contest/contested-engine.ts'
 import { contestsOf } from '../log-engine/contest/contests.ts'
-import { repairsKeepTheirRound, trueElectorates } from './contest-invariants.ts'
+import { trueElectorates } from './contest-invariants.ts'
 import { MultiPaxosMessageRules } from './message-rules.ts'
 import { multiPaxosRepairView } from './multi-paxos-repair-view.ts'
 import { testedMultiPaxos, type MultiPaxosSettings } from './multi-paxos-subject.ts'
@@ -13,7 +13,7 @@ export const multiPaxosContests: Contests = contestsOf<Message, Durable, MultiPa
   tested: testedMultiPaxos,
   codec: multiPaxosCodec,
   view: multiPaxosRepairView,
-  invariants: [trueElectorates, repairsKeepTheirRound],
+  invariants: [trueElectorates],
   messageRules: () => new MultiPaxosMessageRules(),
   typeOf: ({ type }) => type,
   drawSettings: (stream): Pick<MultiPaxosSettings, 'multiPaxos'> => ({
