@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { drawPlan, readArtefact, simulate, writeArtefact } from 'synod/internal/simulator'
+import { artefactVersion, drawPlan, readArtefact, simulate, writeArtefact } from 'synod/internal/simulator'
 import { expect, test } from 'vitest'
 import { subjectOfFile } from '../simulate/protocol-file.ts'
 import { checkRun } from './check-run.ts'
@@ -24,7 +24,7 @@ test('a replay file with a recording is accepted without its module, and still h
   expect(tape?.trace).toBe(trace)
   expect(() => checkRun('run.json', withoutRecording)).toThrow('--protocol')
   expect(() => checkRun('run.json', withTape(withoutRecording, tape))).not.toThrow()
-  expect(readArtefact(withTape(withoutRecording, tape))).toMatchObject({ version: 5, plan, trace })
+  expect(readArtefact(withTape(withoutRecording, tape))).toMatchObject({ version: artefactVersion, plan, trace })
 })
 
 test('a run that is too long to record needs its module', () => {

@@ -72,7 +72,8 @@ test('a member that has just started continues from the checkpoints', async () =
 test.each(['leader', 'backup'])("a faulty primary's checkpoint shortens no lease at the next %s", async (role) => {
   const node = startWatchingNode()
   await node.grant({ ttlSeconds: 5 })
-  reportIdleTime(node, Number.MAX_SAFE_INTEGER)
+  // A member ignores a time that no correct primary could reach, so the lie is only a day.
+  reportIdleTime(node, 86_400_000)
 
   if (role === 'leader') node.replica.leader = node.replica.self
   node.replica.term++

@@ -47,8 +47,9 @@ export function isPrimarySlow(pbft: PbftContext, newDecisions: number): boolean 
 
   const primary = primaryOf(state, state.view)
   const median = medianWaitOfOthers(state, primary)
-  const isSlow = wait > slowdownMax * median + toleranceIntervals
-  const isExplainedBySize = wait - (pace.sizeAllowance ?? 0) <= slowdownMax * median + toleranceIntervals
+  const waitMax = slowdownMax * median + toleranceIntervals
+  const isSlow = wait > waitMax
+  const isExplainedBySize = wait - (pace.sizeAllowance ?? 0) <= waitMax
   if (isSlow && isExplainedBySize && tryExcuseSample(state)) return false
 
   state.waits[primary] = wait

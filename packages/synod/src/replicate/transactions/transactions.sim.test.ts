@@ -55,7 +55,10 @@ describe.each(['raft', 'multi-paxos'] as const)('on %s', (engine) => {
   })
 
   test('no call on the other members fails when the leader crashes', async () => {
-    await withCounter({ engine, seeds: 6 }, async ({ replicas, on }) => {
+    // On Raft, seed 21 crashes the leader while a transaction waits to repeat its steps.
+    const seeds = engine === 'raft' ? 21 : 6
+
+    await withCounter({ engine, seeds }, async ({ replicas, on }) => {
       const incrementFiveTimes = async (member: string): Promise<number[]> => {
         const numbers = []
         while (numbers.length < 5) numbers.push(await increment(on(member)))
