@@ -98,7 +98,7 @@ function invalidBlocks(problem: string): Halt {
   return { code: 'incompatible', message }
 }
 
-/** Unlike the other files, this one holds no promise, so its loss is no reason to give up the directory. */
+/** Unlike the other files, this one holds no promise, so the directory stays usable if it is lost. */
 function unreadableRules(cause: DirectoryUnusable): Halt {
   const message = 'the file "rules" cannot be read: delete it, and start with the options that the chain has had so far'
   return { code: 'incompatible', message, cause }

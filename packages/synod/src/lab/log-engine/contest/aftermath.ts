@@ -137,7 +137,7 @@ export class Aftermath<Message, Durable, State, Node extends ContestNode<State>>
     const { membership, committedMembership } = leader.status
     const isChanging = membership !== committedMembership || isJoint(membership)
     if (isChanging || membership.joining.some((id) => group.has(id))) return 'a membership change is incomplete'
-    if (!membership.voters.includes(leader.id)) return `${leader.id} leads, although it is no voter`
+    if (!membership.voters.includes(leader.id)) return `${leader.id} leads, although it is not a voter`
 
     for (const id of membersOf(membership)) {
       if (!group.has(id)) continue

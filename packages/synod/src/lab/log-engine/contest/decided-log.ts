@@ -66,7 +66,8 @@ export class DecidedLog {
     this.check.markInForce()
     if (earlier.sequence === sequence && earlier.term === term) return
 
-    const [own, other] = [{ sequence, term }, earlier].map(decisionText)
+    const own = decisionText({ sequence, term })
+    const other = decisionText(earlier)
     this.check.fail(`${id} decides ${own} at index ${index}, where ${other} was decided`)
   }
 

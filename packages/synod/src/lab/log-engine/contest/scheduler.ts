@@ -62,7 +62,7 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
     if (chance(stream, 0.5)) this.leaveUnfinished()
   }
 
-  /** Ends with entries that a leader cannot decide, or with an election that is under way. */
+  /** Ends with entries that a leader cannot decide, or with an election that is in progress. */
   private leaveUnfinished(): void {
     const { arena, stream } = this
     const leader = arena.leader()

@@ -37,7 +37,7 @@ class Promises {
  * the disk, and must agree with everything that the replica has sent before.
  */
 export class VoteReferee {
-  /** Everything up to here has so many honest commits that the faulty replicas could decide it. */
+  /** Everything up to here has enough honest commits for the faulty replicas to decide it. */
   committedThrough: Sequence = 0
   /** The digests with that many commits. */
   private readonly committed = new Map<Sequence, Digest>()
