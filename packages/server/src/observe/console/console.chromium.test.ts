@@ -469,7 +469,7 @@ test('one dead member of three is a warning, and two are an outage, in color, ti
   // One member is down.
   await cluster.member(dead).stop()
   // A member serves its own copy in an outage only if it has caught up once. A write through it ensures that.
-  await cluster.until(async () => 'header' in (await cluster.ask(survivor, 'KV/Put', { key: base64('late') })))
+  await cluster.until(async () => 'header' in (await cluster.ask(survivor, 'KV/Put', { key: base64('caught-up') })))
 
   // The new leader's page shows the dead member, and the lag and release of the remaining follower.
   const member = await cluster.leader()
@@ -490,7 +490,7 @@ test('one dead member of three is a warning, and two are an outage, in color, ti
   await cluster.member(secondDead).stop()
   await expectLevel('outage', 'No quorum: writes fail', 'OUTAGE: No quorum')
   await page.getByRole('link', { name: 'Keys' }).click()
-  await page.getByRole('link', { name: 'late' }).waitFor()
+  await page.getByRole('link', { name: 'caught-up' }).waitFor()
 
   // The member that serves the page is down too.
   await cluster.member(survivor).stop()
