@@ -23,7 +23,7 @@ export function metricsPage(): string {
     '## Process',
     'The `process_*` and `nodejs_*` metrics come from [prom-client](https://github.com/siimon/prom-client), and are collected from the first request for `/metrics` onward. A member runs in one thread, so event loop lag (`nodejs_eventloop_lag_p99_seconds`) delays every call.',
     '## `replicate()`',
-    'A member of `replicate()` has only the following metrics, which [`prometheusMetrics()`](../replicate/operations.md#export-metrics) returns.',
+    'A member of `replicate()` has only the following metrics, which [`prometheusMetrics()`](../replicate/monitoring.md#export-metrics) returns.',
     list(replicateMetrics.map(({ name, type, help }) => `\`${name}\` (${type}): ${fromHelp(help)}`)),
   )
 }

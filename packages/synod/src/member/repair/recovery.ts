@@ -34,7 +34,7 @@ const reportWaitTimeouts = 10
 /** The advice of a member that waits without limit. */
 const ifVoterIsGone =
   'If one of them is gone for good, recover from the member with the newest copy instead, without this setting ' +
-  '(docs/operate/disaster-recovery.md, or docs/replicate/operations.md for replicate())'
+  '(docs/operate/disaster-recovery.md, or docs/replicate/troubleshooting.md for replicate())'
 
 /**
  * Decides when a cluster should recover from a _reverted majority_: most voters have lost records, for example because

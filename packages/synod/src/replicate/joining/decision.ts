@@ -44,7 +44,7 @@ export interface Waiting {
 /** Each peer's answer by its listed name, or a text that says why there was none. */
 export type Responses = ReadonlyMap<string, Answer | string>
 
-const recoveryPage = 'docs/replicate/operations.md#disaster-recovery-from-one-directory'
+const recoveryPage = 'docs/replicate/troubleshooting.md#disaster-recovery-from-one-directory'
 
 export function decide(newcomer: Newcomer, token: string, responses: Responses): Decision | Waiting {
   const answers = [...responses.values()].filter((response) => typeof response === 'object')
