@@ -42,7 +42,7 @@ export interface DirectoryAdmissionParts {
  * each other's disk IDs in their file `peers`, which `KnownDisks` manages, and refuse a known name with a different ID.
  * A participant with a new disk may start only once enough others have accepted that disk. It is then _admitted_:
  *
- * - A founding member needs all other members. See "Disk identity" in docs/contribute/membership.md, rules 1 and 2.
+ * - A founding member needs all other members. See "Disk identity" in member/membership/README.md, rules 1 and 2.
  * - A signer (a joiner that signs blocks or votes) needs a majority of the members. Any two majorities share a member,
  *   so a second disk under the same name meets a member that remembers the first.
  * - An observer (a joiner that signs nothing) has no promises to forget, so one member is enough.

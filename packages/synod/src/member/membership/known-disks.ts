@@ -61,7 +61,7 @@ const slowWrite: Milliseconds = 500
  *   have accepted the disk, which is then called _confirmed_. A member that was added later starts with an empty
  *   membership, so it has nobody to wait for.
  *
- * "Disk identity" in docs/contribute/membership.md has all the rules.
+ * "Disk identity" in README.md has all the rules.
  */
 export class KnownDisks {
   private readonly directory: Directory
