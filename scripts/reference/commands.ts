@@ -84,7 +84,7 @@ function configurationPage(start: Command): string {
       ],
     ),
     'A flag without a value takes `true` or `false` in the environment and in the file. An unknown key or `SYNOD_` variable is an error, so that a typing mistake cannot start a member with a default. `SYNOD_DEFAULT_DATA_DIR`, which the container image sets, applies only if none of the three names a data directory.',
-    "[Sizing and tuning](../operate/sizing.md) explains how to choose values. [Migrate from etcd](../operate/migrate-from-etcd.md) covers etcd's flags and variables.",
+    "[Sizing and tuning](../operate/sizing.md) explains how to choose values. [Replace etcd in place](../operate/replace-etcd-in-place.md) covers etcd's flags and variables.",
     groups.flatMap(([heading, options]) => [`## ${heading.replace(/:$/, '')}`].concat(options.map(settingSection))),
     etcdFlagsSection(),
   )

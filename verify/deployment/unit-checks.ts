@@ -36,7 +36,7 @@ function fromManual(page: string, text: string): string {
 function migrationStep(text: string): string {
   const variables = 'NAME=$(hostname) DATA=/var/lib/etcd/default PEER=http://127.0.0.1:2380; CLUSTER=$NAME=$PEER'
   // In etcd 3.4, etcdctl still has etcdutl's commands.
-  return `${variables}\n${fromManual('migrate-from-etcd.md', text).replace('etcdutl', 'etcdctl')}`
+  return `${variables}\n${fromManual('replace-etcd-in-place.md', text).replace('etcdutl', 'etcdctl')}`
 }
 
 function replaceEtcd(host: SystemdHost): void {
