@@ -30,7 +30,7 @@ export interface MemberStatus {
 
 /**
  * A member reports its suspicion of each peer as a number φ (`phis` in its status), which grows while the peer is
- * silent. At this value or above, the peer counts as dead. See docs/operate/monitoring.md.
+ * silent. At this value or above, the peer counts as dead.
  */
 export const deadPeerPhi = 8
 
