@@ -91,7 +91,7 @@ describe.each(pages)('$path', (page) => {
 
 test('the Chinese page begins with the same commands and Node.js versions as the README', () => {
   const beginningOf = (path: string): object => {
-    const [, introduction = '', block = ''] = /(Node\.js .+)\n\n```sh\n([^]*?)```/.exec(read(path)) ?? []
+    const [, introduction = '', block = ''] = /(Node\.js .+)\n\n(?:<!--.*\n\n)?```sh\n([^]*?)```/.exec(read(path)) ?? []
     return { versions: introduction.match(/\d+(\.\d+)?/g), commands: block.replaceAll(/ *#.*/g, '') }
   }
 

@@ -96,6 +96,8 @@ export class Machines {
         // All machines share their compiled code: Node's cache, and that of `synod start`.
         XDG_CACHE_HOME: join(root, 'node_modules/.cache'),
         NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+        // Otherwise npm asks the registry for its latest version, from each new home directory.
+        npm_config_update_notifier: 'false',
         MACHINE: machine,
         REPOSITORY: root,
         // The defaults of the commands must not reach a real cluster on this machine.

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Machines } from './machines.ts'
 import { runPage } from './run-page.ts'
-import { missingLine, stepsOf } from './steps.ts'
+import { missingComment, missingLine, stepsOf } from './steps.ts'
 
 // Tests the runner of the manual's pages, with small pages that are written here. A directive is an HTML comment that
 // says how to test the next code block: on which machine, as a file or as expected output, and whether it must fail.
@@ -61,4 +61,12 @@ test('a block can be skipped only with a reason', () => {
 test('expected output ignores numbers and spacing, but not words', () => {
   expect(missingLine('saved 3 keys  in …\n', 'ok\nsaved 12 keys in a.db')).toBeUndefined()
   expect(missingLine('saved 3 leases', 'saved 3 keys')).toBe('saved 3 leases')
+})
+
+test('a comment that stands for output must be printed exactly', () => {
+  const script = 'visit    # visit 1\nsleep 1\nvisit    # visit 2\n'
+
+  expect(missingComment(script, 'visit 1\nvisit 2\n')).toBeUndefined()
+  expect(missingComment(script, 'visit 1\nvisit 21\n')).toBe('visit 2')
+  expect(() => missingComment('visit', '')).toThrow(/has no comment/)
 })

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Machines, Run } from './machines.ts'
-import { missingLine, stepsOf, type Step } from './steps.ts'
+import { missingComment, missingLine, stepsOf, type Step } from './steps.ts'
 
 const attempts = 30
 const pauseMs = 1000
@@ -29,6 +29,9 @@ export async function runPage(page: string, machines: Machines): Promise<number>
       }
       if (!(await (step.expectation === 'eventually' ? eventually(attempt) : attempt())))
         throw fail(step.expectation === 'fails' ? 'this should fail, but it succeeded' : 'this failed')
+
+      if (step.printsComments && !(await eventually(() => missingComment(step.text, output()) === undefined)))
+        throw fail(`the output lacks "${missingComment(step.text, output())}"`)
     }
   }
   return steps.length

@@ -11,6 +11,8 @@ export interface Step {
   readonly path: string
   readonly hosts: readonly string[]
   readonly expectation: 'succeeds' | 'fails' | 'eventually' | 'background'
+  /** Whether each comment in the script is a text that the script must print. */
+  readonly printsComments?: boolean
 }
 
 /** The machine of a step that names none: the reader's own. */
@@ -68,11 +70,21 @@ function parseDirective(directive: string, errorHere: (why: string) => Error): P
     else if (word === 'block' && rest.length > 1)
       Object.assign(step, { type: word, path: rest[0] ?? '', text: rest.slice(1).join(' ') })
     else if (option === 'output') Object.assign(step, { type: option })
+    else if (option === 'prints') Object.assign(step, { printsComments: true })
     else if (option === 'fails' || option === 'eventually' || option === 'background')
       Object.assign(step, { expectation: option })
     else throw errorHere(`unknown directive "${option}": see verify/manual/README.md`)
   }
   return step
+}
+
+/** Returns the first comment at the end of a script's line that is not a whole line of `output`. */
+export function missingComment(script: string, output: string): string | undefined {
+  const comments = Array.from(script.matchAll(/ # (.+)$/gm), ([, comment = '']) => comment)
+  if (comments.length === 0) throw new Error(`a block with the directive "prints" has no comment:\n${script}`)
+
+  const printed = new Set(output.split('\n'))
+  return comments.find((comment) => !printed.has(comment))
 }
 
 /** Returns the first line of `expected` that `output` lacks. Numbers, hexadecimal ids and `…` match anything like them. */
