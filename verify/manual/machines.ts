@@ -40,7 +40,7 @@ export class Machines {
     mkdirSync(join(modules, '.bin'), { recursive: true })
     symlinkSync(root, join(modules, 'synod'))
     symlinkSync(join(root, 'packages/server/bin/synod.js'), join(modules, '.bin/synod'))
-    for (const name of ['drizzle-orm', 'zod', '.bin/drizzle-kit'])
+    for (const name of ['@libsql', 'drizzle-orm', 'zod', '.bin/drizzle-kit'])
       symlinkSync(join(root, 'node_modules', name), join(modules, name))
 
     for (const host of [workstation, 'a', 'b', 'c', 'd']) {
