@@ -30,8 +30,9 @@ export async function runPage(page: string, machines: Machines): Promise<number>
       if (!(await (step.expectation === 'eventually' ? eventually(attempt) : attempt())))
         throw fail(step.expectation === 'fails' ? 'this should fail, but it succeeded' : 'this failed')
 
-      if (step.printsComments && !(await eventually(() => missingComment(step.text, output()) === undefined)))
-        throw fail(`the output lacks "${missingComment(step.text, output())}"`)
+      const missing = (): string | undefined => missingComment(step.text, output())
+      if (step.printsComments === true && !(await eventually(() => missing() === undefined)))
+        throw fail(`the output lacks "${missing()}"`)
     }
   }
   return steps.length
