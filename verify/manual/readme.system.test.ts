@@ -29,8 +29,8 @@ test('only the commands that install and test Synod are skipped', () => {
   const blocks = readme.matchAll(
     /(?:<!-- test: (?<directive>.*) -->\n\n)?^ *```(?<language>\w*)\n(?<code>[^]*?)^ *```/gm,
   )
-  const skipped = Array.from(blocks).flatMap(({ groups = {} }) => {
-    const { directive, language = '', code = '' } = groups
+  const skipped = Array.from(blocks).flatMap(({ groups }) => {
+    const { directive, language = '', code = '' } = groups ?? {}
     const isSkipped = directive === undefined ? ['', 'text'].includes(language) : directive.startsWith('skip')
     return isSkipped ? code.replaceAll(/ +#.*/g, '').trim().split('\n') : []
   })
