@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Machines, Run } from './machines.ts'
 import { missingComment, missingLine, stepsOf, type Step } from './steps.ts'
 
-const attempts = 30
+/** On a busy machine, three replicas can need more than half a minute to start. */
+const attempts = 180
 const pauseMs = 1000
 
 /** Follows a page as a reader would, and returns the number of steps. Throws at the first step that does not work. */
