@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { learnNextSlot } from '../../../test/fixtures/multi-paxos/learn-next-slot.ts'
 import { ballotOf, commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
-import { simpleMembership, type NodeId } from '../../core/index.ts'
+import { present, simpleMembership, type NodeId } from '../../core/index.ts'
 import { skippedRounds } from './ballot.ts'
 
 // Goal: a promise that a member has forgotten can neither choose a second value nor elect a second leader.
@@ -48,6 +48,25 @@ test('after a repair, the member makes no second promise in the round of the bal
 
   expect(member.paxos.status.repairing).toBe(false)
   expect(member.take('promise')).toEqual([])
+})
+
+test('the only voter is not repaired by a learner, which may lack values that were chosen', () => {
+  const member = new OneMember(['a'])
+  member.settle()
+  member.paxos.change([{ type: 'addLearner', id: 'b', contact: '' }])
+  member.settle()
+  const { decided: slotsOfLearner, promised } = member.state
+  member.paxos.persistDecided()
+  member.paxos.propose(present(commandOf('x', promised.round).command, 'the value is a command'))
+  member.settle()
+
+  const unreadableRecords = 1
+  member.restart(unreadableRecords)
+  const memberships = [{ index: slotsOfLearner, members: ['a', 'b'] }]
+  member.receive('b', { type: 'tellPromise', promised, lastIndex: slotsOfLearner, memberships })
+
+  expect(member.state.decided).toBe(slotsOfLearner)
+  expect(member.paxos.status.repairing).toBe(true)
 })
 
 describe('with a silent peer', () => {

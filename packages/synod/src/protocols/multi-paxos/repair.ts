@@ -255,7 +255,7 @@ export function endRepairIfComplete(paxos: MultiPaxosContext): void {
   if (repair === undefined) return
 
   // The first way: all peers have reported, and this member has decided every slot in which any of them had a value.
-  const hasAllSlots = repair.known && state.decided >= repair.through
+  const hasAllSlots = repair.known && state.decided >= repair.through && !mayHaveChosenAlone(paxos)
 
   // The second way: this member has decided a value that was first proposed after `repair.round` (`decidedTerm` is the
   // highest such round). The leader that proposed it was elected by a quorum without this member. That quorum reported
@@ -271,6 +271,17 @@ export function endRepairIfComplete(paxos: MultiPaxosContext): void {
   // Otherwise raise it to the new leader's round. It may still be lower, if the decisions arrived in a snapshot.
   const promised = repair.known ? state.promised : highest(state.promised, startOfRound(state.decidedTerm))
   recordRepaired(paxos, promised)
+}
+
+/**
+ * Whether this member is the only voter of a slot that it has not decided. It may then have chosen a value there that no
+ * peer has, and the reports prove nothing: they come from learners, or from former or future voters.
+ */
+function mayHaveChosenAlone({ state, env, options }: MultiPaxosContext): boolean {
+  const isOnlySelf = (voters: readonly NodeId[]): boolean => voters.length === 1 && voters[0] === env.self
+  return openElectorates(state, options.alpha).some(
+    ({ voters, outgoing }) => isOnlySelf(voters) || isOnlySelf(outgoing),
+  )
 }
 
 /** A member under repair can only win a recovery election, in which every voter has reported all that it has left. */
