@@ -107,7 +107,14 @@ function foldCheckpoint(state: MultiPaxosState, checkpoint: CheckpointRecord): v
   // Take over the checkpoint's memberships, unless a newer one is known. The checkpoint has all that still matter.
   const newest = memberships.at(-1)
   const newestKnown = state.memberships.at(-1)?.index ?? 0
-  if (newest !== undefined && newest.index >= newestKnown) state.memberships = [...memberships]
+  if (newest === undefined || newest.index < newestKnown) return
+
+  // But a checkpoint may overtake the record of its snapshot, which a crash can still destroy. The member would then
+  // continue from its earlier log, and need the earlier memberships. `foldSnapshot` drops them if the record follows.
+  const isAheadOfSnapshot = positionOf(snapshot).index > positionOf(state.snapshot).index
+  const oldestIndex = memberships[0]?.index ?? 0
+  const earlier = isAheadOfSnapshot ? state.memberships.filter(({ index }) => index < oldestIndex) : []
+  state.memberships = [...earlier, ...memberships]
 }
 
 /** Discards the log that earlier records have built, and continues with the checkpoint's log and its repair. */

@@ -153,3 +153,17 @@ test('a member uses the same membership before and after it starts', () => {
   member.start()
   expect(member.status.committedMembership).toEqual(before)
 })
+
+// The head has overtaken the record of a peer's snapshot, and a power failure has then destroyed that record.
+test('a head that is ahead of its snapshot leaves the memberships of the earlier slots', () => {
+  const { paxos, options } = new OneMember()
+  const member = new MultiPaxos(paxos.env, options)
+  const later = simpleMembership(['a', 'd', 'e'])
+  const snapshot = { index: 30, term: 1, membership: later }
+
+  member.restore(member.bootstrap(membership))
+  member.restore({ ...emptyHead, decided: 30, last: 30, snapshot, memberships: [{ index: 30, membership: later }] })
+
+  expect(member.status.committedMembership).toEqual(membership)
+  expect(electorateAt(member.state, 1, options.alpha).voters).toEqual(['a', 'b', 'c'])
+})
