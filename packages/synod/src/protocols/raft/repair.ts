@@ -126,8 +126,9 @@ export function onAskTerm(raft: RaftContext, from: NodeId): void {
   env.send(from, { type: 'tellTerm', term: state.currentTerm, lastIndex: logLength, memberships })
 
   // The asking member may have to see a new entry committed (`learnLossFromLeader`). An idle cluster would never append
-  // one, so append a no-op.
-  if (isIdleLeader(state)) appendAsLeader(raft, { term: state.currentTerm })
+  // one, so append a no-op. On a slow disk, the commit would overtake the report, and make the member ask again at once.
+  const isReportDelayed = env.isSyncSlow?.() === true
+  if (isIdleLeader(state) && !isReportDelayed) appendAsLeader(raft, { term: state.currentTerm })
 }
 
 /**

@@ -28,6 +28,19 @@ test('a leader without disk space writes nothing for a report while the membersh
   expect(journal).toHaveLength(records)
 })
 
+// The report waits for the disk, while the new entry does not. Each commit would make the member ask again.
+test('a leader appends no entry for a repair while its disk is slow', () => {
+  const world = new World({ members: ['a', 'b', 'c'] })
+  world.elect('a')
+  world.deliver()
+  const { lastIndex } = world.raft('a').status
+  Object.assign(world.raft('a').env, { isSyncSlow: () => true })
+
+  world.raft('a').receive({ type: 'askTerm' }, 'b')
+
+  expect(world.raft('a').status.lastIndex).toBe(lastIndex)
+})
+
 describe('a removed candidate', () => {
   /** The log has two entries: the leader's no-op, and the committed removal of d. */
   function afterRemovalOfD(): World {
