@@ -338,12 +338,15 @@ export const durableQuorum: Invariant<RaftNode> = {
     let checkedThrough = 0
     /** Each node's membership at the previous check. */
     const previousMemberships = new Map<NodeId, PlacedMembership>()
-    /** How long the log on each disk was when that disk was last undamaged. */
-    const intactLength = new Map<NodeId, Index>()
+    /** How far each node may have acknowledged entries. It goes on to do so during a repair, once it knows its term. */
+    const acknowledgedLength = new Map<NodeId, Index>()
     return ({ id, state, durable }, nodes) => {
       const index = state.commitIndex
 
-      if (durable.repair === undefined) intactLength.set(id, lastIndex(durable))
+      const earlierLength = acknowledgedLength.get(id) ?? 0
+      if (durable.repair === undefined) acknowledgedLength.set(id, lastIndex(durable))
+      else if (durable.repair.hardState) acknowledgedLength.set(id, Math.max(earlierLength, lastIndex(durable)))
+
       // The node's membership after and before this event, each with the index of its entry.
       const current = newestMembership(state)
       const previous = previousMemberships.get(id) ?? current
@@ -361,7 +364,7 @@ export const durableQuorum: Invariant<RaftNode> = {
         // A node under repair counts too, if it may have acknowledged the entry before its disk was damaged. It does
         // not vote until it is repaired, so it cannot help to elect a leader that lacks the entry.
         const mayHaveLost = ({ id: other, durable: { repair } }: RaftNode): boolean =>
-          repair !== undefined && committed <= (intactLength.get(other) ?? 0)
+          repair !== undefined && committed <= (acknowledgedLength.get(other) ?? 0)
         const holders = nodes.filter((node) => holds(node) || mayHaveLost(node)).map((node) => node.id)
         return isQuorum(membership, holders)
       }

@@ -23,6 +23,23 @@ describe('the invariant "durable quorum"', () => {
     expect(violation('durable quorum', withDiskOfB(log(2)))).toBeUndefined()
   })
 
+  test('counts a member that has acknowledged the entry during one repair, and has lost it in the next', () => {
+    const lost = { through: 0, bounded: false, term: 2, noted: true, awaiting: [], told: [], known: [], committed: 0 }
+    const clusterWith = (commitIndex: number, diskOfB: Partial<RaftState>): RaftNode[] => [
+      node('a', { ...leader, log: log(2), commitIndex }, { log: log(2) }),
+      node('b', diskOfB, diskOfB),
+      node('c', {}),
+    ]
+    const afterLoss = clusterWith(1, { repair: { ...lost, hardState: false } })
+
+    // A member acknowledges entries only if it knows its term and vote.
+    const beforeLoss = (hardState: boolean): RaftNode[] =>
+      clusterWith(0, { log: log(2), repair: { ...lost, hardState } })
+
+    expect(violation('durable quorum', beforeLoss(true), afterLoss)).toBeUndefined()
+    expect(violation('durable quorum', beforeLoss(false), afterLoss)).toContain('a commits 1')
+  })
+
   // While the voters change, a quorum needs a majority of the new ones, and a majority of the `outgoing` ones.
   const jointPhase = [{ index: 0, membership: { ...simpleMembership(['a', 'b', 'c']), outgoing: ['a', 'd', 'e'] } }]
 
