@@ -70,6 +70,8 @@ export abstract class EngineObserver<State, Durable> {
   private applied = 0
   /** Returns how many records of this incarnation are durable. */
   private durableCount: () => number = () => 0
+  /** The last argument of `recording`, and its result. */
+  private lastWrapped: { readonly env: object; readonly view: object } | undefined
 
   constructor(id: NodeId, initialState: () => State) {
     this.id = id
@@ -108,12 +110,17 @@ export abstract class EngineObserver<State, Durable> {
 
   /** Wraps an engine's environment, so that each record that the engine persists is also added to `pending`. */
   protected recording<Message>(env: MemberEnvironment<Message, Durable>): MemberEnvironment<Message, Durable> {
+    // A contest passes the same environment at each of its many starts, and wrapping it costs more than a start.
+    if (this.lastWrapped?.env === env) return this.lastWrapped.view as MemberEnvironment<Message, Durable>
+
     const persist = (record: Durable): void => {
       this.pending.push(record)
       this.persisted++
       env.persist(record)
     }
-    return overlay(env, { persist })
+    const view = overlay(env, { persist })
+    this.lastWrapped = { env, view }
+    return view
   }
 
   /**

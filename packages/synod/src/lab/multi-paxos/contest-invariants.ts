@@ -1,5 +1,10 @@
 import type { Index, Invariant, NodeId } from '../../core/index.ts'
-import { acceptedAt, electorateAt, type MultiPaxosNode } from '../../protocols/multi-paxos/index.ts'
+import {
+  acceptedAt,
+  electorateAt,
+  type MultiPaxosNode,
+  type MultiPaxosState,
+} from '../../protocols/multi-paxos/index.ts'
 
 /**
  * A membership that is chosen in slot i votes from slot i + α on. This works that out from the decided values alone, and
@@ -31,4 +36,25 @@ export const trueElectorates: Invariant<MultiPaxosNode> = {
       return `${id} leaves slot ${slot} to the voters [${voters.join(', ')}] instead of [${expected}]`
     }
   },
+}
+
+/**
+ * Describes a value up to the slot `through` that its own log shows to be replaced. A leader proposes in every slot from
+ * its first no-op on, so a value with a lower ballot cannot be decided after that leader's values, or just before one of
+ * its commands.
+ */
+export function replacedValue(state: MultiPaxosState, through: Index): string | undefined {
+  let latestTerm = 0
+
+  for (let slot = Math.max(state.compacted, state.snapshot?.index ?? 0) + 1; slot <= through; slot++) {
+    const accepted = acceptedAt(state, slot)
+    if (accepted === undefined) continue
+
+    const next = acceptedAt(state, slot + 1)?.value
+    const replacingTerm = Math.max(latestTerm, next?.command === undefined ? 0 : next.term)
+    if (accepted.ballot.round < replacingTerm)
+      return `keeps the value in slot ${slot}, which the leader of round ${replacingTerm} has replaced`
+    latestTerm = Math.max(latestTerm, accepted.value.term)
+  }
+  return undefined
 }

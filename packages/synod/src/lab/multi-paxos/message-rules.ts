@@ -5,11 +5,12 @@ import {
   noOpsThrough,
   openElectorates,
   roundStepMax,
+  type Accepted,
   type Message,
   type MultiPaxosNode,
   type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
-import type { Departure, MessageRules, Utterance } from '../log-engine/contest/contested-engine.ts'
+import type { Departure, Duty, MessageRules, Utterance } from '../log-engine/contest/contested-engine.ts'
 
 type Of<Type extends Message['type']> = Extract<Message, { type: Type }>
 
@@ -23,18 +24,21 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
   /** The ballots that have won, each as "member round". */
   private readonly winners = new Set<string>()
   /** The member that is handling a message, as it was when the message arrived. */
-  private before = { round: 0, hasLiveLeader: false }
+  private before: { readonly round: Term; readonly leader?: NodeId | undefined; readonly hasLiveLeader: boolean } = {
+    round: 0,
+    hasLiveLeader: false,
+  }
 
   arriving({ state }: MultiPaxosNode): void {
     const hasLiveLeader = state.role === 'leader' || (state.leader !== undefined && state.heardFromLeader)
-    this.before = { round: state.promised.round, hasLiveLeader }
+    this.before = { round: state.promised.round, leader: state.leader, hasLiveLeader }
   }
 
-  allowed({ message, from, to, cause }: Utterance<Message, MultiPaxosNode>): string | undefined {
+  allowed({ message, from, to, cause, isSyncSlow }: Utterance<Message, MultiPaxosNode>): string | undefined {
     const { id, state } = from
     if (message.type === 'accept') this.winners.add(`${id} ${message.ballot.round}`)
 
-    if (message.type === 'canvass' && state.ineligible === true) return 'campaigns, although it is ineligible'
+    if (message.type === 'canvass') return whyNoCampaign(state, isSyncSlow && cause === undefined)
     if (message.type === 'prepare' && cause?.type === 'support') return stepTooLarge(message.ballot.round, cause.round)
     if (message.type === 'promise') return this.whyNoPromise(from, message, to, cause) ?? omittedValue(state, message)
     if (message.type === 'accepted' && cause?.type === 'accept') return whyNoAcceptance(state, message, cause)
@@ -51,8 +55,10 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
     const { id, state, alpha } = node
     if (state.repair !== undefined && !isRecoveryTerm(ballot.round)) return `promises to ${candidate} during its repair`
 
-    // A ballot that has won already may have any member's promise.
-    if (cause?.type !== 'prepare' || this.winners.has(`${candidate} ${ballot.round}`)) return undefined
+    // A ballot that has won already may have any member's promise. A double also believes an invented leader.
+    const isFromLeader = this.before.leader === candidate && this.before.round === ballot.round
+    const hasWon = this.winners.has(`${candidate} ${ballot.round}`) || isFromLeader
+    if (cause?.type !== 'prepare' || hasWon) return undefined
 
     const earlier = this.promises.get(`${id} ${ballot.round}`)
     if (earlier === candidate) return undefined
@@ -64,6 +70,19 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
 
     const isFormerVoter = cause.from <= state.decided && !electorsOf(openElectorates(state, alpha)).includes(candidate)
     return isFormerVoter ? `promises to ${candidate}, which has missed its own removal` : undefined
+  }
+
+  duty({ id, state, alpha }: MultiPaxosNode, message: Message, sender: NodeId): Duty<Message> | undefined {
+    if (state.repair !== undefined || state.recovery !== undefined) return undefined
+
+    if (message.type === 'accept' && message.ballot.round < state.promised.round)
+      return { text: 'tell a deposed leader its round', isMetBy: ({ type }) => type === 'refused' }
+
+    const isInvited =
+      message.type === 'handOver' && sender === state.leader && message.ballot.round === state.promised.round
+    if (isInvited && electorsOf(openElectorates(state, alpha)).includes(id))
+      return { text: 'take over from its leader', isMetBy: ({ type }) => type === 'prepare' || type === 'promise' }
+    return undefined
   }
 
   durable({ message, from, to }: Departure<Message, MultiPaxosNode>): string | undefined {
@@ -78,6 +97,14 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
     if (message.type === 'promise' && to !== from.id) this.promises.set(`${from.id} ${round}`, to)
     return promisedRound < round ? `sends ${message.type} before round ${round} is on disk` : undefined
   }
+}
+
+function whyNoCampaign(state: MultiPaxosState, timesOutOnSlowDisk: boolean): string | undefined {
+  if (state.ineligible === true) return 'campaigns, although it is ineligible'
+  if (timesOutOnSlowDisk) return 'campaigns, although its requests have to wait for a slow disk'
+
+  const knowsOfMore = (state.repair?.through ?? 0) > state.compacted + state.log.length
+  return knowsOfMore ? 'campaigns, although it knows of slots beyond its log' : undefined
 }
 
 /** A repair can bound its forgotten promises only because no round is far beyond what a quorum has on disk. */
@@ -102,6 +129,11 @@ function whyNoAcceptance(
   request: Of<'accept'>,
 ): string | undefined {
   if (ballot.round !== request.ballot.round) return `responds to round ${request.ballot.round} in the name of another`
+
+  // A round is a term, and so has the values of only one leader. Former voters can elect a second one.
+  const isFromRival = (accepted: Accepted | undefined): boolean =>
+    accepted?.ballot.round === ballot.round && accepted.ballot.id !== ballot.id
+  if (state.log.some(isFromRival)) return `follows ${ballot.id} as the second leader of round ${ballot.round}`
 
   const mayHaveForgotten = state.repair?.known === false && !isRecoveryTerm(ballot.round)
   return slots.length > 0 && mayHaveForgotten ? 'accepts values, although it may have forgotten a promise' : undefined

@@ -2,7 +2,8 @@ import { multiPaxosCodec, type Durable, type Message, type MultiPaxosState } fro
 import { pick, type Contests } from '../../simulator/index.ts'
 import { electionTimeout } from '../log-engine/contest/contested-engine.ts'
 import { contestsOf } from '../log-engine/contest/contests.ts'
-import { trueElectorates } from './contest-invariants.ts'
+import { drawMultiPaxosChallenge } from './challenges.ts'
+import { replacedValue, trueElectorates } from './contest-invariants.ts'
 import { MultiPaxosMessageRules } from './message-rules.ts'
 import { multiPaxosRepairView } from './multi-paxos-repair-view.ts'
 import { testedMultiPaxos, type MultiPaxosSettings } from './multi-paxos-subject.ts'
@@ -15,6 +16,8 @@ export const multiPaxosContests: Contests = contestsOf<Message, Durable, MultiPa
   view: multiPaxosRepairView,
   invariants: [trueElectorates],
   messageRules: () => new MultiPaxosMessageRules(),
+  drawChallenge: drawMultiPaxosChallenge,
+  whyNoSalvage: replacedValue,
   typeOf: ({ type }) => type,
   drawSettings: (stream): Pick<MultiPaxosSettings, 'multiPaxos'> => ({
     multiPaxos: {

@@ -27,6 +27,7 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
   decided: ({ decided }) => decided,
   compacted: ({ compacted }) => compacted,
   lastIndex: ({ compacted, log }) => compacted + log.length,
+  lostThrough: ({ repair }) => repair?.through,
   // The slot up to which the log is known to be complete.
   recovered: ({ decided }) => decided,
   // A text that identifies the value in a slot.

@@ -1,36 +1,66 @@
-import { isRecoveryTerm, membersOf, type NodeId } from '../../core/index.ts'
+import { isRecoveryTerm, membersOf, type NodeId, type Term } from '../../core/index.ts'
 import { lastPosition, type Message, type RaftState } from '../../protocols/raft/index.ts'
-import type { Departure, MessageRules, Utterance } from '../log-engine/contest/contested-engine.ts'
+import type { Departure, Duty, MessageRules, Utterance } from '../log-engine/contest/contested-engine.ts'
 import type { ObservedRaft } from './observed-raft.ts'
 
-type RequestVote = Extract<Message, { type: 'requestVote' }>
+type Of<Type extends Message['type']> = Extract<Message, { type: Type }>
 
 /**
  * What a Raft member may say, from Figure 2 of the paper and "Repair" in the engine's README. A message that breaks a
  * rule does harm only if further faults follow, so the rules judge the message itself.
  */
-export const raftMessageRules: MessageRules<Message, ObservedRaft> = { allowed, durable }
+export class RaftMessageRules implements MessageRules<Message, ObservedRaft> {
+  /** The candidate to which each member has sent its vote. The key is "member term". */
+  private readonly votes = new Map<string, NodeId>()
+  private readonly leaders = new Map<Term, NodeId>()
 
-function allowed({ message, from, to, cause }: Utterance<Message, ObservedRaft>): string | undefined {
-  const { state } = from
+  allowed(utterance: Utterance<Message, ObservedRaft>): string | undefined {
+    const { message, from, to, cause, isSyncSlow } = utterance
+    const { id, state } = from
+    if (message.type === 'appendEntries') this.leaders.set(message.term, id)
 
-  if (message.type === 'vote' && message.granted && cause?.type === 'requestVote' && to !== from.id)
-    return whyNoVote(state, cause, to)
+    if (message.type === 'vote' && message.granted && cause?.type === 'requestVote' && to !== id)
+      return whyNoVote(state, cause, to) ?? this.secondVote(id, cause, to)
+    if (message.type === 'requestVote' && cause === undefined) return whyNoCampaign(state, message, isSyncSlow)
+    if (message.type === 'appended') return whyNoResponse(state, message, cause)
+    return undefined
+  }
 
-  if (message.type === 'requestVote' && cause === undefined && state.ineligible === true)
-    return 'campaigns, although it is ineligible'
+  /** A repair may forget a vote for a candidate that has lost, but never one for the winner. */
+  private secondVote(id: NodeId, { term, preVote }: Of<'requestVote'>, candidate: NodeId): string | undefined {
+    const earlier = this.votes.get(`${id} ${term}`)
+    const isSecond = !preVote && earlier !== undefined && earlier !== candidate && earlier === this.leaders.get(term)
+    return isSecond ? `votes for ${candidate} in term ${term}, which ${earlier} has won with its vote` : undefined
+  }
 
+  duty({ state }: ObservedRaft, message: Message): Duty<Message> | undefined {
+    if (message.type !== 'appendEntries' || message.term >= state.currentTerm) return undefined
+
+    const isMetBy = (response: Message): boolean => response.type === 'appended' && response.term === state.currentTerm
+    return { text: 'tell a deposed leader its term', isMetBy }
+  }
+
+  durable(departure: Departure<Message, ObservedRaft>): string | undefined {
+    const { message, from, to } = departure
+    if (message.type === 'vote' && message.granted && !message.preVote) this.votes.set(`${from.id} ${message.term}`, to)
+    return unstoredPromise(departure)
+  }
+}
+
+function whyNoCampaign(state: RaftState, { preVote }: Of<'requestVote'>, isSyncSlow: boolean): string | undefined {
+  if (state.ineligible === true) return 'campaigns, although it is ineligible'
+  if (preVote && isSyncSlow) return 'campaigns, although its requests have to wait for a slow disk'
+
+  const knowsOfMore = (state.repair?.through ?? 0) > lastPosition(state).index
+  return knowsOfMore ? 'campaigns, although it knows of entries beyond its log' : undefined
+}
+
+function whyNoResponse(state: RaftState, message: Of<'appended'>, cause: Message | undefined): string | undefined {
   // A leader numbers its rounds from 0 in each term.
-  if (
-    message.type === 'appended' &&
-    message.round > 0 &&
-    cause !== undefined &&
-    'term' in cause &&
-    cause.term !== message.term
-  )
+  if (message.round > 0 && cause !== undefined && 'term' in cause && cause.term !== message.term)
     return `responds to a round of term ${cause.term} in the name of term ${message.term}`
 
-  const isAcknowledgement = message.type === 'appended' && message.matchIndex > 0 && message.rejection === undefined
+  const isAcknowledgement = message.matchIndex > 0 && message.rejection === undefined
   if (isAcknowledgement && state.repair?.hardState === false && state.votedInRecovery !== true)
     return 'acknowledges entries, although it may have forgotten a later term'
   return undefined
@@ -38,7 +68,7 @@ function allowed({ message, from, to, cause }: Utterance<Message, ObservedRaft>)
 
 function whyNoVote(
   state: RaftState,
-  { term, lastLogIndex, lastLogTerm }: RequestVote,
+  { term, lastLogIndex, lastLogTerm }: Of<'requestVote'>,
   candidate: NodeId,
 ): string | undefined {
   if (state.repair !== undefined && !isRecoveryTerm(term)) return `votes for ${candidate} while it is under repair`
@@ -56,7 +86,7 @@ function whyNoVote(
   return isRemoved ? `votes for ${candidate}, whose removal it knows to be committed` : undefined
 }
 
-function durable({ message, from, to }: Departure<Message, ObservedRaft>): string | undefined {
+function unstoredPromise({ message, from, to }: Departure<Message, ObservedRaft>): string | undefined {
   const disk = from.durable
   const isBinding = (message.type === 'vote' && message.granted) || message.type === 'requestVote'
 

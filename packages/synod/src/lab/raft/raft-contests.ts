@@ -2,7 +2,9 @@ import { raftCodec, type Durable, type Message, type RaftState } from '../../pro
 import { pick, type Contests } from '../../simulator/index.ts'
 import { electionTimeout } from '../log-engine/contest/contested-engine.ts'
 import { contestsOf } from '../log-engine/contest/contests.ts'
-import { raftMessageRules } from './message-rules.ts'
+import { drawRaftChallenge } from './challenges.ts'
+import { offersHaveSuccessors } from './contest-invariants.ts'
+import { RaftMessageRules } from './message-rules.ts'
 import type { ObservedRaft } from './observed-raft.ts'
 import { raftRepairView } from './raft-repair-view.ts'
 import { testedRaft, type RaftSettings } from './raft-subject.ts'
@@ -12,8 +14,9 @@ export const raftContests: Contests = contestsOf<Message, Durable, RaftState, Ob
   tested: testedRaft,
   codec: raftCodec,
   view: raftRepairView,
-  invariants: [],
-  messageRules: () => raftMessageRules,
+  invariants: [offersHaveSuccessors],
+  messageRules: () => new RaftMessageRules(),
+  drawChallenge: drawRaftChallenge,
   typeOf: ({ type }) => type,
   // Release 0.1.0 repeats the round of a request from an earlier term in its rejection.
   asOlderRelease: (message, cause) =>

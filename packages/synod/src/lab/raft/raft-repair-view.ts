@@ -22,6 +22,7 @@ export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }
   decided: ({ commitIndex }) => commitIndex,
   compacted: ({ compacted }) => compacted.index,
   lastIndex: (state) => lastPosition(state).index,
+  lostThrough: ({ repair }) => repair?.through,
   // The index up to which the log is known to be complete.
   recovered: ({ verified }) => verified,
   // A text that identifies the entry at an index. In Raft, the entry's term is enough.

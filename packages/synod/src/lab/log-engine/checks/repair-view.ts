@@ -31,6 +31,8 @@ export interface RepairView<State, Node> {
   compacted(state: State): Index
   /** The last index in the log. */
   lastIndex(state: State): Index
+  /** The index that the lost log is known to have reached, or undefined if the member is intact. */
+  lostThrough(state: State): Index | undefined
   /** The log is known to be complete up to here. */
   recovered(state: State): Index
   /** Identifies the entry at an index. Returns undefined if there is none, or if it is compacted. */

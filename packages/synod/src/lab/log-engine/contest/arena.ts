@@ -10,6 +10,7 @@ import {
   type TimerName,
 } from '../../../core/index.ts'
 import { valueText, type ContestContext } from '../../../simulator/index.ts'
+import { Challenger } from './challenger.ts'
 import { ContestNetwork, type Packet, type Travelling, type Weather } from './contest-network.ts'
 import { Contestant, type Surroundings } from './contestant.ts'
 import type { ContestedEngine, ContestNode } from './contested-engine.ts'
@@ -71,8 +72,12 @@ export class Arena<Message, Durable, State, Node extends ContestNode<State>> imp
     this.context = context
     this.network = new ContestNetwork(stream, conditions.weather)
     this.reports = new Referee(engine, this, context)
-    const { log, memberships } = this.reports
-    this.restarts = new RestartCheck({ engine, stream, settings: conditions.settings, log, memberships }, context)
+
+    const { settings } = conditions
+    const { log, memberships, rules } = this.reports
+    const challenger = new Challenger(engine, rules, stream, context)
+    const { members } = this
+    this.restarts = new RestartCheck({ engine, stream, settings, log, memberships, members, challenger }, context)
     this.isSyncAlwaysSlow = conditions.isSyncAlwaysSlow
 
     for (const id of conditions.voters) this.add(id, conditions.voters)
@@ -229,9 +234,12 @@ export class Arena<Message, Durable, State, Node extends ContestNode<State>> imp
     this.maybeTryRestart(member)
   }
 
-  /** The journal of a member that has needed a repair is the hardest to read, so it is tried more often. */
+  /** A restart is tried more often where it is hard: after a repair, and while a new leader replaces old entries. */
   private maybeTryRestart(member: Contestant<Message, Durable, Node>): void {
-    if (choose(this.stream, member.hasNeededRepair ? 2 : 10) === 0) this.restarts.tryRestart(member)
+    const { decided, lastIndex } = member.status
+    const isUnsettled = member.status.term > this.reports.log.highestTermAt(decided) && lastIndex > decided + 1
+    const isHard = member.hasNeededRepair || isUnsettled
+    if (choose(this.stream, isHard ? 3 : 15) === 0) this.restarts.tryRestart(member)
   }
 
   // What the contestants call

@@ -4,6 +4,7 @@ export const contestChecks = {
   allowed: 'a member says only what its state allows',
   durable: 'a message promises only what is on disk',
   restart: 'a restart recovers what was durable',
+  challenge: 'a member responds correctly to any message',
   isolation: 'a member that is cut off stays quiet',
   calm: 'a healthy cluster is not disturbed or delayed',
 } as const

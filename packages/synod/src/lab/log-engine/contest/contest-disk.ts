@@ -63,6 +63,7 @@ export class ContestDisk<Durable> {
   /** Takes over everything that is durable on another disk. */
   copyFrom(other: ContestDisk<Durable>): void {
     this.items = other.items.map((item) => ({ ...item }))
+    this.snapshots.clear()
     for (const index of other.snapshots) this.snapshots.add(index)
   }
 

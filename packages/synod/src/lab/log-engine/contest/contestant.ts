@@ -74,6 +74,7 @@ export class Contestant<Message, Durable, Node> {
   readonly inbox: Message[] = []
   private waiting: Waiting[] = []
   private readonly around: Surroundings<Message>
+  private readonly env: MemberEnvironment<Message, Durable>
 
   constructor(
     id: NodeId,
@@ -84,6 +85,7 @@ export class Contestant<Message, Durable, Node> {
     this.id = id
     this.observer = observer
     this.around = around
+    this.env = this.createEnvironment()
     this.engine = this.createEngine()
     this.disk = new ContestDisk(this.engine.bootstrap(membership))
   }
@@ -94,6 +96,10 @@ export class Contestant<Message, Durable, Node> {
 
   get isLeading(): boolean {
     return this.isUp && this.status.leading
+  }
+
+  get isSyncSlow(): boolean {
+    return (this.isDiskStalled || this.around.isSyncAlwaysSlow) && this.disk.queued.length > 0
   }
 
   /** Creates an engine from the disk, but does not start it yet. */
@@ -167,7 +173,7 @@ export class Contestant<Message, Durable, Node> {
   }
 
   private createEngine(): LogEngine<unknown, Message, Durable> {
-    return this.observer.engine(this.environment(), () => this.disk.durableCount)
+    return this.observer.engine(this.env, () => this.disk.durableCount)
   }
 
   /** Returns the action that lets a message leave. */
@@ -180,7 +186,7 @@ export class Contestant<Message, Durable, Node> {
     return () => around.transmit(id, to, content, life)
   }
 
-  private environment(): MemberEnvironment<Message, Durable> {
+  private createEnvironment(): MemberEnvironment<Message, Durable> {
     const { id, around, timers } = this
     const { reports, stream } = around
     // The checks read these facts from the engine's status instead.
@@ -199,7 +205,7 @@ export class Contestant<Message, Durable, Node> {
       choose: (alternatives) => choose(stream, alternatives),
       roundTrip: () => around.roundTrip(),
       backlog: (to) => around.backlog(id, to),
-      isSyncSlow: () => (this.isDiskStalled || around.isSyncAlwaysSlow) && this.disk.queued.length > 0,
+      isSyncSlow: () => this.isSyncSlow,
       sendSignOfLife: (leader, term, round) => around.transmit(id, leader, { term, round }, around.lifeOf(leader)),
       decide: (index, term, command) => reports.decided(id, index, term, command),
       install: (snapshot) => reports.installed(id, snapshot),

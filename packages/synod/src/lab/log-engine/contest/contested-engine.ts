@@ -1,4 +1,4 @@
-import type { Codec, Invariant, Milliseconds, NodeId, RandomState } from '../../../core/index.ts'
+import type { Codec, Index, Invariant, Milliseconds, NodeId, RandomState } from '../../../core/index.ts'
 import type { MayRepair } from '../checks/durability-invariants.ts'
 import type { RepairNode, RepairView } from '../checks/repair-view.ts'
 import type { TestedEngine } from '../tested-engine.ts'
@@ -20,6 +20,14 @@ export interface Departure<Message, Node> {
 export interface Utterance<Message, Node> extends Departure<Message, Node> {
   /** The message that the engine is handling, if any. */
   readonly cause: Message | undefined
+  readonly isSyncSlow: boolean
+}
+
+/** A response that a member owes. */
+export interface Duty<Message> {
+  /** Completes "The member does not …". */
+  readonly text: string
+  isMetBy(response: Message): boolean
 }
 
 /** The rules of a protocol for what a member may say. Each returns a description of the violation, or undefined. */
@@ -28,6 +36,8 @@ export interface MessageRules<Message, Node> {
   arriving?(node: Node): void
   /** The member's state allows the message. */
   allowed(utterance: Utterance<Message, Node>): string | undefined
+  /** What the member must say, if it receives this message in its present state. */
+  duty(node: Node, message: Message, sender: NodeId): Duty<Message> | undefined
   /** Whatever the message promises is on the member's disk. */
   durable(departure: Departure<Message, Node>): string | undefined
 }
@@ -41,6 +51,10 @@ export interface ContestedEngine<Message, Durable, State, Node extends ContestNo
   readonly invariants: readonly Invariant<Node>[]
   /** Creates the rules for one contest. */
   messageRules(): MessageRules<Message, Node>
+  /** Invents a message for a member (challenger.ts). It must not let the member lead or decide anything. */
+  drawChallenge(node: Node, stream: RandomState): (sender: NodeId) => Message
+  /** Describes why a disaster recovery must not keep the log up to this index, or returns undefined. */
+  whyNoSalvage?(state: State, through: Index): string | undefined
   typeOf(message: Message): string
   /** Returns the message that an older release would send instead, if that differs. */
   asOlderRelease?(message: Message, cause: Message | undefined): Message | undefined

@@ -9,7 +9,7 @@ import { Requests } from './requests.ts'
 import { Scheduler } from './scheduler.ts'
 
 /** Together they take about as long as the rest of a plan. */
-const contestsPerPlan = 200
+const contestsPerPlan = 300
 
 /** Returns the contests of an engine that tolerates crashes. README.md describes them. */
 export function contestsOf<Message, Durable, State, Node extends ContestNode<State>>(
@@ -39,7 +39,7 @@ function runContest<Message, Durable, State, Node extends ContestNode<State>>(
 
 function drawConditions(stream: RandomState, settings: unknown): Conditions {
   return {
-    voters: nodeNames(pick(stream, [2, 3, 3, 3, 3, 4, 5, 5])),
+    voters: nodeNames(pick(stream, [1, 2, 3, 3, 3, 3, 3, 4, 5, 5])),
     settings,
     weather: {
       delay: [0, pick(stream, [0.5, 3])],

@@ -22,7 +22,7 @@ export class Referee<Message, Durable, State, Node extends ContestNode<State>> i
   readonly memberships: DecidedMembership = new DecidedMembership()
   /** The message that an engine is handling. */
   cause: Message | undefined
-  private readonly rules: MessageRules<Message, Node>
+  readonly rules: MessageRules<Message, Node>
   private readonly arena: Refereed<Message, Durable, Node>
   private readonly watcher: InvariantWatcher<Node>
   private readonly allowedCheck: Check
@@ -83,7 +83,8 @@ export class Referee<Message, Durable, State, Node extends ContestNode<State>> i
   }
 
   said(from: NodeId, to: NodeId, message: Message): void {
-    const violation = this.rules.allowed({ from: this.nodeOf(from), to, message, cause: this.cause })
+    const { isSyncSlow } = this.arena.member(from)
+    const violation = this.rules.allowed({ from: this.nodeOf(from), to, message, cause: this.cause, isSyncSlow })
     if (violation !== undefined) this.allowedCheck.fail(`${from} ${violation}`)
   }
 

@@ -1,6 +1,7 @@
 import { choose, membersOf, simpleMembership, type Index, type NodeId, type RandomState } from '../../../core/index.ts'
 import { declareCheck, type Check, type ContestContext } from '../../../simulator/index.ts'
 import type { DecidedMembership } from '../store/decided-membership.ts'
+import type { Challenger } from './challenger.ts'
 import { contestChecks } from './check-names.ts'
 import { Contestant, type Reports, type Surroundings } from './contestant.ts'
 import type { ContestedEngine, ContestNode } from './contested-engine.ts'
@@ -13,6 +14,8 @@ interface Parts<Message, Durable, State, Node extends ContestNode<State>> {
   readonly stream: RandomState
   readonly log: DecidedLog
   readonly memberships: DecidedMembership
+  readonly members: readonly { readonly id: NodeId }[]
+  readonly challenger: Challenger<Message, Durable, State, Node>
 }
 
 /**
@@ -20,7 +23,7 @@ interface Parts<Message, Durable, State, Node extends ContestNode<State>> {
  * That tries a restart at far more moments than the scheduler could afford, because the contest goes on undisturbed.
  *
  * From an intact copy, nothing may be missing, and no repair may begin or end. From a damaged one, the double must
- * either still have everything, or know that it needs a repair.
+ * either still have everything, or know that it needs a repair. Afterward, the double meets the challenger.
  */
 export class RestartCheck<Message, Durable, State, Node extends ContestNode<State>> {
   private readonly parts: Parts<Message, Durable, State, Node>
@@ -28,6 +31,8 @@ export class RestartCheck<Message, Durable, State, Node extends ContestNode<Stat
   private readonly check: Check
   /** The decided index that each member was asked to record, once that record is durable. */
   private readonly recordedDecided = new Map<NodeId, Index>()
+  /** Each member's double is used again, which is cheaper than creating another. */
+  private readonly doubles = new Map<NodeId, Contestant<Message, Durable, Node>>()
 
   constructor(parts: Parts<Message, Durable, State, Node>, context: ContestContext) {
     this.parts = parts
@@ -44,16 +49,16 @@ export class RestartCheck<Message, Durable, State, Node extends ContestNode<Stat
   }
 
   tryRestart(original: Contestant<Message, Durable, Node>): void {
-    const { engine, settings, stream, log, memberships } = this.parts
+    const { stream, log, memberships, members, challenger } = this.parts
     const { id } = original
-    const double = new Contestant(id, engine.tested.observe(id, settings), simpleMembership([]), this.surroundings())
+    const double = this.stoppedDoubleOf(id)
     double.disk.copyFrom(original.disk)
 
     const isDamaged = choose(stream, 3) === 0
     const loss = isDamaged ? double.disk.loseRecords(stream) : 'loses nothing'
     this.context.log?.(id, `is copied, and the copy ${loss}`)
     double.recover()
-    if (choose(stream, 8) === 0) return this.checkSalvage(original.observer.node, double, isDamaged)
+    if (choose(stream, 4) === 0) return this.checkSalvage(original.observer.node, double, isDamaged)
 
     const { committedMembership } = double.status
     double.engine.start()
@@ -69,20 +74,42 @@ export class RestartCheck<Message, Durable, State, Node extends ContestNode<Stat
 
     // The proof that an earlier repair is complete may have been in a segment that is deleted.
     const mayLackProof = original.hasNeededRepair && original.disk.hasDeletedSegments
-    const violation = this.compare(original.observer.node, double.observer.node.state, isDamaged || mayLackProof)
+    const after = double.observer.node.state
+    const violation =
+      this.compare(original.observer.node, after, isDamaged || mayLackProof) ??
+      (isDamaged ? undefined : this.compareRepairs(original, after))
     if (violation !== undefined) this.check.fail(`if ${id} restarts and ${loss}, it ${violation}`)
+
+    const peers = members.map((member) => member.id).filter((peer) => peer !== id)
+    if (peers.length > 0) challenger.challenge(double, peers)
+  }
+
+  private stoppedDoubleOf(id: NodeId): Contestant<Message, Durable, Node> {
+    const { engine, settings } = this.parts
+    const double =
+      this.doubles.get(id) ??
+      new Contestant(id, engine.tested.observe(id, settings), simpleMembership([]), this.surroundings())
+    this.doubles.set(id, double)
+
+    double.crash()
+    return double
   }
 
   /** A disaster recovery takes the entries from one disk. They must continue its snapshot without a gap. */
   private checkSalvage({ id, durable }: Node, double: Contestant<Message, Durable, Node>, isDamaged: boolean): void {
-    const { view } = this.parts.engine
+    const { engine } = this.parts
+    const { view } = engine
     const salvaged = double.engine.salvage?.()
     if (salvaged === undefined || isDamaged || view.stage(durable) !== 'intact') return
 
     const base = double.status.snapshot?.index ?? 0
-    for (let index = Math.max(base, view.compacted(durable)) + 1; index <= base + salvaged.commands.length; index++) {
+    const through = base + salvaged.commands.length
+    for (let index = Math.max(base, view.compacted(durable)) + 1; index <= through; index++) {
       if (view.entry(durable, index) === undefined) this.check.fail(`a salvage of ${id} goes past the gap at ${index}`)
     }
+
+    const violation = engine.whyNoSalvage?.(durable, through)
+    if (violation !== undefined) this.check.fail(`a salvage of ${id} ${violation}`)
   }
 
   private compare({ id, durable: before }: Node, after: State, isDamaged: boolean): string | undefined {
@@ -104,13 +131,24 @@ export class RestartCheck<Message, Durable, State, Node extends ContestNode<Stat
     return undefined
   }
 
+  /** A repair that goes on after a restart still knows how far the lost log has reached. */
+  private compareRepairs(original: Contestant<Message, Durable, Node>, after: State): string | undefined {
+    const { view } = this.parts.engine
+    const isOnDisk = original.disk.queued.length === 0
+    const lostBefore = view.lostThrough(original.observer.node.state)
+    const lostAfter = view.lostThrough(after)
+    if (!isOnDisk || lostBefore === undefined || lostAfter === undefined) return undefined
+
+    return lostAfter < lostBefore ? `forgets that its log has reached ${lostBefore}` : undefined
+  }
+
   /** Nothing that a double does has an effect. Its decisions must only agree with those of the real members. */
   private surroundings(): Surroundings<Message> {
-    const { stream, log } = this.parts
+    const { stream, log, challenger } = this.parts
     const ignore = (): void => undefined
     const reports: Reports<Message> = {
       decided: (id, index, term, command) => log.confirm(id, index, term, command),
-      said: ignore,
+      said: (_from, to, message) => challenger.said(to, message),
       installed: ignore,
       readable: ignore,
       unreadable: ignore,
