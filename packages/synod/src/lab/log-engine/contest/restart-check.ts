@@ -112,11 +112,15 @@ export class RestartCheck<Message, Durable, State, Node extends ContestNode<Stat
     if (violation !== undefined) this.check.fail(`a salvage of ${id} ${violation}`)
   }
 
-  private compare({ id, durable: before }: Node, after: State, isDamaged: boolean): string | undefined {
+  private compare({ id, state, durable: before }: Node, after: State, isDamaged: boolean): string | undefined {
     const { view } = this.parts.engine
     const wasIntact = view.stage(before) === 'intact'
     if (view.stage(after) !== 'intact') return wasIntact && !isDamaged ? 'needs a repair' : undefined
-    if (!wasIntact) return 'forgets that it is under repair'
+    if (!wasIntact) {
+      // A segment head can show the end of a repair before the record of that end is durable.
+      const isComplete = view.stage(state) === 'intact' && view.lastIndex(after) >= (view.lostThrough(before) ?? 0)
+      return isComplete ? undefined : 'forgets that it is under repair'
+    }
 
     if (view.term(after) < view.term(before)) return `starts in term ${view.term(after)}, after ${view.term(before)}`
 
