@@ -12,7 +12,7 @@ import {
 import { compare, isLower, isSame, roundStepMax, startOfRound } from './ballot.ts'
 import { electorsOf, openElectorates, voteResultOfAll } from './configuration.ts'
 import { awaitElection, awaitPromises, becomeFollower, promise } from './following.ts'
-import { learnFrom } from './learning.ts'
+import { alertSuccessors, isElector, learnFrom } from './learning.ts'
 import type { Ballot, Canvass, HandOver, Prepare, Promise, Support } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { adopt, promiseOf, promisers, sendPromise } from './promises.ts'
@@ -57,6 +57,7 @@ export function onElectionTimeout(paxos: MultiPaxosContext): void {
   awaitElection(paxos)
   becomeFollower(paxos, undefined)
   if (mayCampaign(paxos)) canvass(paxos)
+  alertSuccessors(paxos)
 }
 
 /**
@@ -93,9 +94,9 @@ export function suspectLeader({ state, env, options }: MultiPaxosContext): void 
  * so may a repair or a recovery. The member must also be an elector.
  */
 export function mayCampaign(paxos: MultiPaxosContext): boolean {
-  const { state, env, options } = paxos
+  const { state } = paxos
   if (state.ineligible === true) return false
-  return !mustNotCampaign(state) && electorsOf(openElectorates(state, options.alpha)).includes(env.self)
+  return !mustNotCampaign(state) && isElector(paxos)
 }
 
 /** Asks which members would promise the next round. The responses are not binding. */

@@ -1,6 +1,6 @@
 import { assert, Forked, isInTransit, present, type Index, type NodeId } from '../../core/index.ts'
 import { highest, isLower, isSame } from './ballot.ts'
-import { activeMembership, noOpsThrough } from './configuration.ts'
+import { activeMembership, electorsOf, noOpsThrough, openElectorates } from './configuration.ts'
 import { hardState } from './durable.ts'
 import { awaitElection, becomeFollower, promise } from './following.ts'
 import { acceptedAt, chosenAt, isSameValue, isVoid, positionOf, prefixWithin } from './log.ts'
@@ -240,6 +240,10 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
     state.mayHaveForked = undefined
   }
 
+  // See `alertSuccessors`. Any other member finds out that it is behind from a leader, or in its own election.
+  const isAlert = values.length === 0 && decided > state.decided
+  if (isAlert && state.leader === undefined && !isElector(paxos)) return learnFrom(paxos, from)
+
   // Ignore values that would leave a gap after the decided slots, or that are all decided already.
   if (first > state.decided + 1 || last <= state.decided) return
 
@@ -271,6 +275,25 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
   // The sender has decided more than fitted into this message.
   if (state.decided < decided) learnFrom(paxos, from)
   continueAfterLearning(paxos)
+}
+
+/**
+ * Called when no leader was heard from. If a change has replaced all voters, the old ones stop campaigning once they have
+ * decided their last slot. The new ones may not even know of the change, and then nobody would ever campaign. So an old
+ * voter that has not handed over yet tells them how far it has decided.
+ */
+export function alertSuccessors(paxos: MultiPaxosContext): void {
+  const { state, env } = paxos
+  const { voters, outgoing } = state.activeMembership.membership
+  if (!outgoing.includes(env.self) || isElector(paxos)) return
+
+  const { decided } = state
+  for (const id of voters) env.send(id, { type: 'chosen', first: decided + 1, values: [], decided })
+}
+
+/** Whether this member votes on any undecided slot. */
+export function isElector({ state, env, options }: MultiPaxosContext): boolean {
+  return electorsOf(openElectorates(state, options.alpha)).includes(env.self)
 }
 
 /** Called when missing slots have arrived. */

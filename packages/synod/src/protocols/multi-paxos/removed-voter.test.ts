@@ -67,3 +67,26 @@ describe('a second leader of a round', () => {
     expect(member.state.leader).toBe('c')
   })
 })
+
+// The only voter has decided its last slot and has restarted, before its successor has learned of the change.
+describe('after all voters are replaced', () => {
+  const noOp = { term: 0 }
+
+  test('a former voter that hears no leader tells the new voters how far it has decided', () => {
+    const member = new OneMember(['a', 'b'])
+    const replacement = { term: 1, membership: simpleMembership(['p']) }
+    for (let slot = 1; slot <= 9; slot++) learnNextSlot(member, ballotOf(1, 'b'), slot === 2 ? replacement : noOp)
+
+    member.timeout('election')
+
+    expect(member.take('chosen')).toMatchObject([{ to: 'p', values: [], decided: 9 }])
+  })
+
+  test('a member that does not know that it votes fetches the slots that it lacks', () => {
+    const member = new OneMember(['b'])
+
+    member.receive('b', { type: 'chosen', first: 10, values: [], decided: 9 })
+
+    expect(member.take('learn')).toMatchObject([{ to: 'b', from: 1 }])
+  })
+})
