@@ -65,7 +65,9 @@ export abstract class Replica<Request extends { readonly type: string }> extends
 
   /** The hash of each file in the data directory, by its path. */
   private fileHashes(): Record<string, string> {
-    const files = readdirSync(this.directory, { recursive: true, withFileTypes: true }).filter((one) => one.isFile())
+    const entries = readdirSync(this.directory, { recursive: true, withFileTypes: true })
+    // A stop can interrupt a snapshot, and every release removes that incomplete file at its start.
+    const files = entries.filter((entry) => entry.isFile() && entry.name !== 'snapshot-aside')
     const paths = files.map(({ parentPath, name }) => join(parentPath, name))
     const hashOf = (path: string): string => createHash('sha256').update(readFileSync(path)).digest('hex')
     return Object.fromEntries(paths.map((path) => [relative(this.directory, path), hashOf(path)]))
