@@ -24,7 +24,7 @@ const usage = `Compares \`execution: 'leader'\` with execution on every member. 
   --rows NAMES     on loopback: throughput (64 callers, with the leader's CPU time), latency (one caller) (default: both)
   --rounds N       number of rounds for each of the two orders of starting the clusters (default 5)
   --seconds N      duration of each measurement on loopback (default 1)
-  --warm-up N      seconds of unmeasured load on each new cluster (default 6)
+  --warm-up N      seconds for which each row's load runs on each cluster before it is measured (default 6)
   --profile FOLDER after each row, write a CPU profile of the member that has the callers, under the same load
   --round-trip MS  delay the connections between the members, and measure the latency at fixed rates for 4 s each
   --against FOLDER compare each way of execution with the same one in another clone, in which npm ci has run
@@ -215,8 +215,6 @@ async function measurePair(
     clusters.push({ side, cluster })
   }
 
-  for (const { cluster } of clusters) await cluster.measure({ role: 'leader', load: { callers: 64, seconds: warmUp } })
-
   for (const result of results) {
     const { name, task } = result.row
     const sides = clusters.map(
@@ -225,8 +223,12 @@ async function measurePair(
           cluster.measure(task),
     )
 
-    // Another number of callers takes other paths through the code, so the first round is not counted.
-    await measureInTurn(sides, 1)
+    // Each load takes its own paths through the code, and so needs its own warm-up.
+    for (const measure of sides) {
+      const end = performance.now() + 1000 * warmUp
+      while (performance.now() < end) await measure()
+    }
+
     const measurements = await measureInTurn(sides, rounds)
     for (const [index, { side }] of clusters.entries()) result[side].push(...(measurements[index] ?? []))
 

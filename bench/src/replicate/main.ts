@@ -20,18 +20,23 @@ const usage = `Compares the throughput of \`replicate\` with another system. Eac
 
   --rounds N     number of rounds, each on fresh clusters (default 3)
   --seconds N    minimum duration of each row (default 3)
-  --requests N   minimum number of puts in each of the server's rows, at least 1000 (default 20000)
+  --requests N   number of commands in each row's warm-up, and minimum number of puts in each of the server's rows,
+                 at least 1000 (default 20000)
+  --cold         measure without a warm-up, beside go or hiqlite
   --beside NAME  server: Synod's server (default);
-                 go: a counter on hashicorp/raft and on dragonboat, which needs Go (about 90 s with --seconds 1);
+                 go: a counter on hashicorp/raft and on dragonboat, which needs Go;
                  hiqlite: inserts into sqlite() with both ways of execution, and into hiqlite, which needs Rust
 `
 
 const callers = [1, 64, 1000]
+/** A slow system ends its warm-up after this time. */
+const warmUpSecondsMax = 30
 
 interface Options {
   readonly rounds: number
   readonly seconds: number
   readonly requests: number
+  readonly cold: boolean
   readonly beside: string
 }
 
@@ -41,14 +46,17 @@ export async function main(args: string[]): Promise<number> {
 }
 
 function read(args: string[]): Options {
-  const { rounds, seconds, requests, beside } = readOptions(args, {
+  const { rounds, seconds, requests, cold, beside } = readOptions(args, {
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '3' },
     requests: { type: 'string', default: '20000' },
+    cold: { type: 'boolean', default: false },
     beside: { type: 'string', default: 'server' },
   })
   if (!Object.hasOwn(comparisons, beside))
     throw new WrongOption(`--beside is ${beside}: expected ${Object.keys(comparisons).join(' or ')}`)
+  if (cold && beside === 'server') throw new WrongOption('--cold needs --beside go or --beside hiqlite')
+
   const requestsMin = positiveInteger('--requests', requests)
   if (requestsMin < 1000)
     throw new WrongOption(`--requests is ${requests}: expected at least 1000, one for each caller`)
@@ -57,6 +65,7 @@ function read(args: string[]): Options {
     rounds: positiveInteger('--rounds', rounds),
     seconds: positive('--seconds', seconds),
     requests: requestsMin,
+    cold,
     beside,
   }
 }
@@ -73,20 +82,20 @@ interface Comparison {
 /** The systems to compare `replicate` with. */
 const comparisons: Readonly<Record<string, (options: Options) => Comparison>> = {
   server: (options) => ({
-    own: { replicate: replicas(inNode('member.ts'), options.seconds) },
+    own: { replicate: replicas(inNode('member.ts'), options) },
     others: { server: server(options) },
   }),
-  go: ({ seconds }) => {
+  go: (options) => {
     const program = built('build-go-member')
-    const rounds = ['hashicorp/raft', 'dragonboat'].map((name) => [name, replicas([program], seconds, name)] as const)
-    return { own: { replicate: replicas(inNode('counter-member.ts'), seconds) }, others: Object.fromEntries(rounds) }
+    const rounds = ['hashicorp/raft', 'dragonboat'].map((name) => [name, replicas([program], options, name)] as const)
+    return { own: { replicate: replicas(inNode('counter-member.ts'), options) }, others: Object.fromEntries(rounds) }
   },
-  hiqlite: ({ seconds }) => ({
+  hiqlite: (options) => ({
     own: {
-      'on the leader': replicas(inNode('insert-member.ts'), seconds, 'leader'),
-      'on every member': replicas(inNode('insert-member.ts'), seconds, 'all'),
+      'on the leader': replicas(inNode('insert-member.ts'), options, 'leader'),
+      'on every member': replicas(inNode('insert-member.ts'), options, 'all'),
     },
-    others: { hiqlite: hiqlite(built('build-hiqlite-member'), seconds) },
+    others: { hiqlite: hiqlite(built('build-hiqlite-member'), options) },
   }),
 }
 
@@ -97,9 +106,9 @@ function built(script: string): string {
 }
 
 /** Each of its members has a second address, for its API. */
-function hiqlite(program: string, seconds: number): Round {
+function hiqlite(program: string, options: Options): Round {
   return async (folder) => {
-    const round = replicas([program], seconds, JSON.stringify(await freeAddresses()))
+    const round = replicas([program], options, JSON.stringify(await freeAddresses()))
     return round(folder)
   }
 }
@@ -164,7 +173,9 @@ function inNode(file: string): readonly string[] {
 }
 
 /** `command` starts one member, and `more` is appended to its arguments. */
-function replicas(command: readonly string[], seconds: number, ...more: readonly string[]): Round {
+function replicas(command: readonly string[], options: Options, ...more: readonly string[]): Round {
+  const { seconds, requests, cold } = options
+
   return async (folder) => {
     mkdirSync(folder)
     const addresses = await freeAddresses()
@@ -176,16 +187,26 @@ function replicas(command: readonly string[], seconds: number, ...more: readonly
       await Promise.all(members.map(async (member) => member.read()))
       const perSecond: number[] = []
 
-      // Warm up as the server's rows do: first with many callers, then with each row's own concurrency.
-      await loadLeader(members, { callers: 64, seconds })
       for (const count of callers) {
-        await loadLeader(members, { callers: count, seconds })
+        if (!cold) await warmUp(members, { callers: count, seconds }, requests)
         perSecond.push(await loadLeader(members, { callers: count, seconds }))
       }
       return perSecond
     } finally {
       await Promise.all(members.map(async (member) => member.stop()))
     }
+  }
+}
+
+/**
+ * Runs the load that is to be measured until it has made this many commands. V8 optimizes code by how often it runs, and
+ * a lone caller takes other paths than many, so neither a fixed time nor another load would do.
+ */
+async function warmUp(members: readonly MemberProcess[], load: LoadRequest, commands: number): Promise<void> {
+  let made = 0
+  for (let elapsed = 0; made < commands && elapsed < warmUpSecondsMax; elapsed += load.seconds) {
+    const perSecond = await loadLeader(members, load)
+    made += perSecond * load.seconds
   }
 }
 
