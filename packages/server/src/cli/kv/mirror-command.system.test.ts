@@ -1,3 +1,6 @@
+import { once } from 'node:events'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { pipeline } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
 import { runCommandInProcess, synod } from '../../../test/fixtures/processes.ts'
@@ -17,7 +20,7 @@ async function runAt({ url }: OneNode, command: string, ...words: readonly strin
   return stdout
 }
 
-function mirror(from: OneNode, to: OneNode, ...flags: readonly string[]): Running {
+function mirror(from: OneNode, to: Pick<OneNode, 'url'>, ...flags: readonly string[]): Running {
   const running = synod(['make-mirror', to.url, '--endpoints', from.url, ...flags])
   onTestFinished(async () => running.kill())
   return running
@@ -48,6 +51,25 @@ test('copies keys and changes, and resumes after an interruption', async () => {
   mirror(from, to, '--prefix', 'a/', '--dest-prefix', 'copy/', '--rev', '6')
   await watch.said(/PUT\ncopy\/3\nlater\n/)
   expect(await runAt(to, 'get', '', '--prefix')).toBe('copy/2\na/2\ncopy/3\nlater\n')
+})
+
+test('warns if it is interrupted during the initial copy', async () => {
+  const [from, to] = await twoClusters()
+  await runAt(from, 'put', 'a/1', 'value')
+  // The destination is behind a gate, which lets the first write through only after the signal.
+  const gate = createServer().listen(0, '127.0.0.1')
+  onTestFinished(() => void gate.close())
+  await once(gate, 'listening')
+  const url = `http://127.0.0.1:${(gate.address() as AddressInfo).port}`
+  const running = mirror(from, { url }, '--prefix', 'a/', '--dest-prefix', 'copy/')
+  const [socket] = (await once(gate, 'connection')) as [Socket]
+
+  running.signal('SIGINT')
+  const destination = connect(Number(new URL(to.url).port), '127.0.0.1')
+  // Either side may reset its connection at the end.
+  pipeline(socket, destination, socket, () => destination.destroy())
+
+  expect(await running.ended()).toMatchObject({ code: 130, stderr: expect.stringContaining('may be incomplete') })
 })
 
 /** Callbacks for a write whose outcome the test does not need. */

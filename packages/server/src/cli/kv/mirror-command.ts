@@ -75,7 +75,11 @@ class Mirror {
 
     if (this.options.rev === undefined) await this.copyCurrentKeys()
     else this.mirroredRevision = this.options.rev - 1
-    if (this.stop.aborted) return exitCodes.interrupted
+    if (this.stop.aborted) {
+      if (this.mirroredRevision === 0)
+        printWarning('the initial copy was interrupted, and may be incomplete: start again, with an empty destination')
+      return exitCodes.interrupted
+    }
 
     const progressTimer = setInterval(() => void this.printProgressAndCheckQuorum(), progressIntervalMs)
     try {
