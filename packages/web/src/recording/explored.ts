@@ -113,10 +113,21 @@ export class ExploredRecording implements Recorded, Past {
     if (impossibleStep === undefined) {
       this.violation = this.recordViolation(space, state, property)
     } else {
-      // A file from another version may contain a step that the model no longer has. The replay has stopped there.
-      const step = path[Number(impossibleStep)]?.event ?? ''
-      this.narrate(phrase`This step is no longer possible with the current code: ${step}`, 'broken')
+      this.recordImpossibleStep(path[Number(impossibleStep)]?.event ?? '')
     }
+  }
+
+  /** Explains why the replay has stopped. The file comes from another version, or from source that was not built. */
+  private recordImpossibleStep(step: string): void {
+    const advice = 'If you have changed the protocol’s source, run “npm run build:pages” and open the file again.'
+
+    this.story.push({
+      at: this.now,
+      phrase: phrase`The next step is not possible with the playground’s code`,
+      why: phrase`The file was written by different code. ${advice} The step is: ${step}`,
+      tone: 'broken',
+      isKeyEvent: this.isPlain,
+    })
   }
 
   /** If the path's last state violates the property, adds the violation to the story and returns it. */

@@ -78,4 +78,5 @@ test('an outdated path is shown up to its first impossible step', async () => {
   // The first two steps are shown. The notice that the third is impossible appears at step 2 as well.
   expect(session.player?.record.story.map(({ at }) => at)).toEqual([1, 2, 2])
   expect(session.player?.record.violation).toBe(undefined)
+  expect(plain(session.player?.record.story.at(-1)?.why ?? [])).toMatch(/npm run build:pages.* b forgets/)
 })
