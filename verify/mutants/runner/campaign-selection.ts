@@ -34,6 +34,18 @@ export function selectShare(words: readonly string[], { campaign, check }: Wante
   )
 }
 
+/**
+ * Returns a warning if no mutant names this check, which is then probably misspelled. It is not an error, because a new
+ * check has no mutant yet.
+ */
+export function warningForCheck(check: string): string | undefined {
+  if (check === '') return undefined
+
+  const isKnown = readEntries().some((entry) => entry.campaigns.some((line) => line.check === check))
+  if (isKnown) return undefined
+  return `No mutant names the check "${check}". If that name is misspelled, every bug will be missed.`
+}
+
 function searchesOf(word: string, wanted: Wanted): Search[] {
   if (['.patch', '.diff'].includes(extname(word)))
     return [{ name: basename(word, extname(word)), mutations: readPatch(word), ...expectationFor(word, wanted) }]

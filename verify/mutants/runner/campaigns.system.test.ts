@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { runInProcess, Searcher, type RunJob, type Search } from './campaign-search.ts'
-import { selectSearches } from './campaign-selection.ts'
+import { selectSearches, warningForCheck } from './campaign-selection.ts'
 
 // Goal: a bug counts as found only if a campaign fails because of it. A campaign is a series of simulations with
 // consecutive seeds, and a search runs one with a planted bug until a seed fails or the CPU time is used up.
@@ -121,6 +121,22 @@ describe('the selection', () => {
     expect(searches).toEqual([{ name: 'bug', campaign: 'pbft', mutations: [mutation] }])
     expect(readFileSync(module, 'utf8')).toBe(source)
     expect(() => selectSearches([patch], { campaign: '', check: '' })).toThrow('add --campaign')
+  })
+
+  test('explains a patch that is missing, or whose edit is still in the source', () => {
+    const hunk = ['@@ -1,2 +1,2 @@', '-// before the edit', `+${firstLine}`, ` ${secondLine}`]
+    const applied = fileWith('applied.patch', [`--- a/${module}`, `+++ b/${module}`, ...hunk])
+    const missing = join(folder, 'missing.patch')
+    const wanted = { campaign: 'raft', check: '' }
+
+    expect(() => selectSearches([applied], wanted)).toThrow(`Undo it first: git apply --reverse ${applied}`)
+    expect(() => selectSearches([missing], wanted)).toThrow(`the patch ${missing} does not exist`)
+  })
+
+  test('warns about a check that no mutant names', () => {
+    expect(warningForCheck('linearisability')).toContain('No mutant names the check "linearisability"')
+    expect(warningForCheck('linearizability')).toBe(undefined)
+    expect(warningForCheck('')).toBe(undefined)
   })
 
   test('makes one search for each campaign line in an extra file', () => {

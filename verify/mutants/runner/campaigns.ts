@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { sideBySide } from '../../side-by-side.ts'
 import { Searcher, type Search, type SearchResult } from './campaign-search.ts'
-import { selectSearches, selectShare } from './campaign-selection.ts'
+import { selectSearches, selectShare, warningForCheck } from './campaign-selection.ts'
 import { judgeShares, shareSeconds } from './campaign-share.ts'
 import { runCommand } from './command.ts'
 
@@ -35,6 +35,9 @@ command line.
 
 await runCommand(usage, defaults, async ({ seed, seconds: secondsMax, jobs, share, ...wanted }, words) => {
   const searches = share ? selectShare(words, wanted) : selectSearches(words, wanted)
+  const warning = warningForCheck(wanted.check)
+  if (warning !== undefined) console.warn(warning)
+
   const seconds = share ? Math.min(secondsMax, shareSeconds) : secondsMax
   const searcher = new Searcher(seed, seconds)
   const width = Math.max('mutant'.length, ...searches.map(({ name }) => name.length))

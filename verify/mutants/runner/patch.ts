@@ -7,6 +7,8 @@ import type { Mutation } from './mutant.ts'
 
 /** Reads a patch as one mutation for each file that it changes. The working tree stays as it is. Throws `UsageError`. */
 export function readPatch(patch: string): Mutation[] {
+  if (!existsSync(patch)) throw new UsageError(`the patch ${resolve(patch)} does not exist`)
+
   const copy = mkdtempSync(join(tmpdir(), 'synod-patch-'))
   try {
     // Each line has the added lines, the removed lines and the path.
@@ -16,6 +18,9 @@ export function readPatch(patch: string): Mutation[] {
       if (!existsSync(module)) throw new UsageError(`${patch} changes ${module}, which does not exist`)
       cpSync(module, join(copy, module))
     }
+
+    if (isAlreadyApplied(patch, copy))
+      throw new UsageError(`${patch} is already in the source. Undo it first: git apply --reverse ${patch}`)
 
     // One line of context is enough, so that a patch survives changes nearby.
     gitApply(patch, copy, '-C1')
@@ -27,6 +32,14 @@ export function readPatch(patch: string): Mutation[] {
   } finally {
     rmSync(copy, { recursive: true })
   }
+}
+
+/** Whether the files still have the edit from which the patch was made. */
+function isAlreadyApplied(patch: string, cwd: string): boolean {
+  const applies = (option: string): boolean =>
+    spawnSync('git', ['apply', '--check', option, resolve(patch)], { cwd }).status === 0
+
+  return !applies('-C1') && applies('--reverse')
 }
 
 function gitApply(patch: string, cwd: string, option: string): string {
