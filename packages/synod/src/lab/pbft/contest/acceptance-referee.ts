@@ -95,7 +95,9 @@ export class AcceptanceReferee {
       return kept && evidence.flawInRequest(kept.request)
     }
     if (message.type === 'offer') {
-      const flaws = Object.values(state.confirmed).map((snapshot) => evidence.flawInSnapshot(snapshot))
+      const flaws = Object.values(state.confirmed).map(
+        (snapshot) => evidence.flawInSnapshot(snapshot) ?? flawInAge(state, snapshot),
+      )
       return flaws.find(Boolean)
     }
     if (message.type === 'vouch') {
@@ -148,7 +150,8 @@ export class AcceptanceReferee {
     else this.checkMembership(replica, sequence, expected.membership)
   }
 
-  private checkMembership({ id, state }: Replica, sequence: Sequence, expected: string): void {
+  private checkMembership(replica: Replica, sequence: Sequence, expected: string): void {
+    const { id, state } = replica
     const { history, checks } = this.contest
     // After a restart, the state is ahead of the reports. At a handover, it changes when the checkpoint is stable.
     const isHandover = history.configurations.some(({ until }) => until === sequence)
@@ -156,6 +159,16 @@ export class AcceptanceReferee {
 
     const actual = membershipText(state.replicas, state.membership.learners, state.next)
     if (actual !== expected) checks.decisions.fail(`after ${sequence}, ${id} has ${actual}, instead of ${expected}`)
+    if (sequence === history.decisions.length) this.checkFormerMembers(replica)
+  }
+
+  /** The consents that added a member outlast its removal, so a replica must remember to refuse that change. */
+  private checkFormerMembers({ id, engine }: Replica): void {
+    const { history, checks } = this.contest
+    for (const former of history.removed) {
+      const lacksOnlyConsent = engine.change([{ type: 'addVoter', id: former, contact: '' }]).code === 'pending'
+      if (lacksOnlyConsent) checks.decisions.fail(`${id} would add the former member ${former} again`)
+    }
   }
 
   // Repairs
@@ -231,4 +244,10 @@ export class AcceptanceReferee {
     // A faulty replica may have invented a higher number, for which the reader would wait forever.
     expectNoFlaw(reads, index <= decided ? undefined : `it has decided only ${decided}`, subject)
   }
+}
+
+/** A replica under repair must not come to trust voters that its disk knows to have been replaced. */
+function flawInAge({ repair }: PbftState, { executed }: Snapshot): Flaw {
+  const known = repair?.configuration ?? 0
+  return executed.configuration < known ? `its disk names the voters of the later configuration ${known}` : undefined
 }

@@ -4,6 +4,7 @@ import {
   Reader,
   simpleMembership,
   Writer,
+  type LinkDelays,
   type Milliseconds,
   type NodeId,
   type RandomState,
@@ -28,10 +29,10 @@ import { attestationOf } from '../forgery/signed-parts.ts'
 import { reportCoversCommits } from '../read-invariants.ts'
 import { AcceptanceReferee } from './acceptance-referee.ts'
 import { declareChecks, expectNoFlaw, type Checks } from './checks.ts'
-import type { Conditions } from './conditions.ts'
+import type { Conditions, Setup } from './conditions.ts'
 import { DecidedHistory } from './decided-history.ts'
-import { flawInEarlyView, flawInIgnoring } from './diligence.ts'
-import { Evidence } from './evidence.ts'
+import { flawInDroppingRequest, flawInEarlyView, flawInIgnoring } from './diligence.ts'
+import { Evidence, type Flaw } from './evidence.ts'
 import type { ObservedContest } from './observed-contest.ts'
 import { Replica } from './replica.ts'
 import { messageText, VoteReferee } from './vote-referee.ts'
@@ -48,8 +49,8 @@ export interface Packet {
  *
  * A faulty replica runs an ordinary engine too, which the referees ignore. The forger speaks in its name besides.
  */
-export class Arena implements ObservedContest {
-  readonly conditions: Conditions
+export class Arena<Drawn extends Setup = Conditions> implements ObservedContest {
+  readonly conditions: Drawn
   readonly random: RandomState
   readonly context: ContestContext
   readonly checks: Checks
@@ -63,6 +64,8 @@ export class Arena implements ObservedContest {
   now: Milliseconds = 0
   private readonly acceptance = new AcceptanceReferee(this)
   private readonly invariants: InvariantWatcher<PbftNode>
+  /** What each replica's transport tells its engine about the links. */
+  private readonly delaysAt: (id: NodeId) => LinkDelays
 
   // The event in progress
 
@@ -75,11 +78,12 @@ export class Arena implements ObservedContest {
   private lastSigned: SingleMessage | undefined
   private lastSent: SingleMessage | undefined
 
-  constructor(conditions: Conditions, random: RandomState, context: ContestContext) {
+  constructor(conditions: Drawn, random: RandomState, context: ContestContext, delaysAt: (id: NodeId) => LinkDelays) {
     const { voters, options, faulty, changes } = conditions
     this.conditions = conditions
     this.random = random
     this.context = context
+    this.delaysAt = delaysAt
     this.checks = declareChecks(context)
     this.history = new DecidedHistory(voters, options)
     this.evidence = new Evidence(this.history, options.window)
@@ -139,12 +143,15 @@ export class Arena implements ObservedContest {
       this.incoming = received
       replica.engine.receive(received, from)
       if (isForged) this.acceptance.received(replica, from, received)
-      else if (!replica.isFaulty) this.checkUse(replica, from, received)
+      if (!replica.isFaulty) this.checkUse(replica, { from, to, message: received }, isForged)
     })
   }
 
-  private checkUse(replica: Replica, from: NodeId, message: SingleMessage): void {
-    const flaw = flawInIgnoring(replica, from, message, this.conditions.options.window)
+  private checkUse(replica: Replica, { from, message }: Packet, isForged: boolean): void {
+    let flaw: Flaw
+    if (message.type === 'request') flaw = flawInDroppingRequest(replica, from, message, this.history, isForged)
+    else if (!isForged) flaw = flawInIgnoring(replica, from, message, this.conditions.options.window)
+
     expectNoFlaw(this.checks.progress, flaw, () => `${replica.id} gets ${messageText(message)} from ${from}`)
   }
 
@@ -212,22 +219,21 @@ export class Arena implements ObservedContest {
 
   private environmentOf(replica: Replica): PbftEnvironment {
     const { id, isFaulty } = replica
-    const { faulty, isDistant } = this.conditions
     return {
       self: id,
       ...checksumSignatures(id),
       ...contestDigests,
+      ...this.delaysAt(id),
       persist: (record) => this.persist(replica, record),
       send: (to, message) => this.send(replica, to, message, replica.disk.queued.length > 0),
       sendAhead: (to, message) => this.send(replica, to, message, false),
       setTimer: (timer, delay) => void replica.timers.set(timer, this.now + delay),
       clearTimer: (timer) => void replica.timers.delete(timer),
       choose: () => 0,
-      roundTrip: () => (isDistant ? 10 : 0),
-      backlog: (peer) => (faulty.includes(peer) ? 50 : 0),
       decide: (sequence, _view, command) => {
         this.context.log?.(id, `decides ${sequence}`)
         if (!isFaulty) this.acceptance.decided(replica, sequence, command)
+        if (command?.origin === id) replica.noteExecuted(command.sequence, this.now)
         replica.applied = sequence
         this.hasChanged = true
       },
@@ -240,6 +246,8 @@ export class Arena implements ObservedContest {
       install: ({ index }) => {
         replica.applied = index
         replica.snapshotsDue = []
+        // A snapshot does not show which requests were skipped.
+        replica.inFlight = []
       },
       led: () => undefined,
       reconfigured: () => undefined,

@@ -2,9 +2,13 @@ import { declareCheck, type Check, type CheckContext } from '../../../simulator/
 import { checkNames } from '../../log-engine/checks/store-checks.ts'
 import { contestChecks } from '../../log-engine/contest/check-names.ts'
 
-/** The checks that only contests have. All but the first are shared with the other engines. */
-export const pbftContestChecks: Readonly<Record<'proofs' | 'allowed' | 'durable' | 'decisions', string>> = {
+type CheckKey = 'proofs' | 'honestPrimary' | 'faultyPrimary' | 'allowed' | 'durable' | 'decisions'
+
+/** The checks that only contests have. The last three are shared with the other engines. */
+export const pbftContestChecks: Readonly<Record<CheckKey, string>> = {
   proofs: 'a replica accepts a proof only if its votes were cast',
+  honestPrimary: 'slow links and large requests do not keep replacing honest primaries',
+  faultyPrimary: 'a faulty primary can delay requests only within the documented limits',
   allowed: contestChecks.allowed,
   durable: contestChecks.durable,
   decisions: contestChecks.decisions,
@@ -17,11 +21,13 @@ export const pbftContestGoals = {
   installed: 'a replica installs a snapshot from a later configuration',
 } as const
 
-export type Checks = Readonly<Record<keyof typeof pbftContestChecks | 'reads' | 'progress', Check>>
+export type Checks = Readonly<Record<CheckKey | 'reads' | 'progress', Check>>
 
 export function declareChecks(context: CheckContext): Checks {
   return {
     proofs: declareCheck(context, pbftContestChecks.proofs),
+    honestPrimary: declareCheck(context, pbftContestChecks.honestPrimary),
+    faultyPrimary: declareCheck(context, pbftContestChecks.faultyPrimary),
     allowed: declareCheck(context, pbftContestChecks.allowed),
     durable: declareCheck(context, pbftContestChecks.durable),
     decisions: declareCheck(context, pbftContestChecks.decisions),

@@ -2,28 +2,39 @@ import type { MembershipChange } from '../../../core/index.ts'
 import type { Content } from '../../../protocols/pbft/index.ts'
 import { commandWith } from '../forgery/payloads.ts'
 import type { Arena } from './arena.ts'
+import { expectNoFlaw } from './checks.ts'
+import type { Setup } from './conditions.ts'
 import { consentTo } from './consents.ts'
+import { flawInPipelining } from './diligence.ts'
 import type { Replica } from './replica.ts'
-
-/** Large enough to wait for a busy link. */
-const largeRequestBytes = 5000
 
 /** The requests, reads and membership changes of a contest. */
 export class Clients {
   /** The changes that a quorum has yet to agree on. */
   private readonly changes: MembershipChange[]
   private lastRead = 0
-  private readonly arena: Arena
+  private readonly arena: Arena<Setup>
+  /** What a command holds by default: a text, or a number of bytes. */
+  private readonly payload: string | number
 
-  constructor(arena: Arena) {
+  constructor(arena: Arena<Setup>, payload: string | number) {
+    this.payload = payload
     this.arena = arena
     this.changes = [...arena.conditions.changes]
   }
 
+  get hasChangesLeft(): boolean {
+    return this.changes.length > 0
+  }
+
   /** Proposes a command. Returns false if the replica cannot take one now. */
-  write(replica: Replica): boolean {
-    const { hasLargeRequests } = this.arena.conditions
-    return this.request(replica, 'operations', hasLargeRequests ? largeRequestBytes : 'write')
+  write(replica: Replica, payload: string | number = this.payload): boolean {
+    return this.request(replica, 'operations', payload)
+  }
+
+  /** Publishes metadata that consents to nothing. Returns false if the replica cannot do so now. */
+  publishAddress(replica: Replica): boolean {
+    return this.request(replica, 'contact', 'address')
   }
 
   read(replica: Replica): void {
@@ -63,6 +74,7 @@ export class Clients {
     replica.lastRequest = sequence
     arena.recordSignature(replica, { type: 'request', command, content })
 
+    const isPipelined = replica.state.waiting[id] !== undefined
     let isAccepted = false
     arena.handle(replica, () => {
       isAccepted = content === 'contact' ? engine.publishContact(String(payload), sequence) : engine.propose(command)
@@ -71,6 +83,11 @@ export class Clients {
 
     arena.context.log?.(id, `makes request ${sequence}: ${payload}`)
     replica.awaitedRequest = sequence
+    if (content === 'operations') replica.inFlight.push(sequence)
+    if (isPipelined) {
+      const flaw = flawInPipelining(replica, arena.now, arena.conditions.options.statusInterval)
+      expectNoFlaw(arena.checks.progress, flaw, () => `${id} pipelines request ${sequence}`)
+    }
     return true
   }
 }

@@ -5,8 +5,8 @@ import { nodeNames } from '../../simulation/node-names.ts'
 import { faultsAmong } from './configuration.ts'
 import { consentIn } from './consents.ts'
 
-/** What stays the same throughout one contest. Each contest has its own mix, so that no fault always hides another. */
-export interface Conditions {
+/** The cluster of a contest. */
+export interface Setup {
   readonly voters: readonly NodeId[]
   readonly options: PbftOptions
   /** The changes to which the members consent, one after another. Some may be impossible. */
@@ -15,6 +15,12 @@ export interface Conditions {
   readonly faulty: readonly NodeId[]
   /** The honest replicas whose disks may lose records. */
   readonly frail: readonly NodeId[]
+}
+
+/** What stays the same throughout one contest. Each contest has its own mix, so that no fault always hides another. */
+export interface Conditions extends Setup {
+  /** Whether the changes are made before the faults begin, so that the cluster has former members by then. */
+  readonly changesFirst: boolean
   /** Whether the honest replicas with sound disks are always a quorum. If not, only safety is checked. */
   readonly mustRecover: boolean
   /** The probability that the forger acts, for each message that is delivered. */
@@ -37,6 +43,9 @@ export interface Conditions {
   readonly crashing: number
   readonly deposing: number
 }
+
+/** Large enough to wait for a busy link. */
+export const bulkRequestBytes = 5000
 
 export type MessageType = SingleMessage['type']
 
@@ -61,7 +70,8 @@ export const singledOutTypes: readonly MessageType[] = [
 ]
 
 export function drawConditions(random: RandomState): Conditions {
-  const hasChanges = chance(random, 0.25)
+  const hasChanges = chance(random, 0.35)
+  const changesFirst = hasChanges && chance(random, 0.45)
   const size = pick(random, hasChanges ? [4, 5, 5, 5, 6, 6] : [4, 4, 4, 4, 4, 4, 4, 5, 6, 7])
   const voters = nodeNames(size)
   const changes = hasChanges ? drawChanges(random, voters) : []
@@ -72,15 +82,16 @@ export function drawConditions(random: RandomState): Conditions {
     voters,
     options: drawOptions(random),
     changes,
+    changesFirst,
     ...drawFaults(random, voters, changes),
     forging: pick(random, [0.02, 0.08, 0.2]),
     withheld: [...new Set(singledOutTypes)].filter(() => chance(random, withholding)),
-    neglected: shuffled(random, voters).slice(0, within(random, 1, size)),
+    neglected: shuffled(random, voters).slice(0, chance(random, 0.4) ? 1 : within(random, 1, size)),
     isCensoring: chance(random, 0.2),
     isDuel,
     isDistant: chance(random, 0.3),
     hasLargeRequests: chance(random, 0.3),
-    rounds: within(random, 3, hasChanges ? 16 : 12),
+    rounds: within(random, 3, hasChanges && !changesFirst ? 16 : 12),
     calm: isDuel ? 0 : pick(random, hasChanges ? [0.3, 0.7] : [0, 0.2, 0.6]),
     crashing: pick(random, [0, 0.2, 0.6]),
     deposing: isDuel ? 0.9 : pick(random, hasChanges ? [0, 0.1, 0.3] : [0, 0.2, 0.6]),

@@ -97,7 +97,12 @@ export class Network {
 
       if (chance(random, forging)) this.attack(victim)
     }
-    arena.deliver(packet, false)
+
+    const appliedBefore = victim?.applied
+    arena.deliver(victim?.isFaulty === true ? withoutPredecessor(packet) : packet, false)
+
+    // The state just after a decision is brief, because a checkpoint soon covers it.
+    if (victim !== undefined && victim.applied !== appliedBefore && chance(random, 5 * forging)) this.attack(victim)
   }
 
   /** Delivers forged messages at once. They come from `preferred` if that is a faulty replica. */
@@ -111,4 +116,11 @@ export class Network {
 
     for (const message of create(from)) arena.deliver({ from, to: victim.id, message }, true)
   }
+}
+
+/** Hides from a faulty replica's engine that a request is pipelined. As primary, it then skips those that come late. */
+function withoutPredecessor(packet: Packet): Packet {
+  if (packet.message.type !== 'request') return packet
+  const { after: _after, ...message } = packet.message
+  return { ...packet, message }
 }

@@ -32,6 +32,10 @@ export class Replica implements PbftNode {
   readonly reads: Map<ReadId, Index> = new Map()
   /** The number of the last request that this process has accepted, or 0. */
   awaitedRequest = 0
+  /** The numbers of the commands that this process has accepted, and not yet seen executed or skipped. */
+  inFlight: number[] = []
+  /** When it last saw one of them skipped. */
+  skippedAt: Milliseconds | undefined
   /** The proposals for which this process has voted, except null requests. */
   votedFor: Proposal[] = []
   /** The last sequence number that the state machine has applied. */
@@ -93,6 +97,12 @@ export class Replica implements PbftNode {
     return released
   }
 
+  /** Notes that one of this member's requests is executed. Its earlier ones in flight never will be. */
+  noteExecuted(request: number, now: Milliseconds): void {
+    if (this.inFlight.indexOf(request) > 0) this.skippedAt = now
+    this.inFlight = this.inFlight.filter((other) => other > request)
+  }
+
   /** Cuts the power. Only the oldest `kept` queued records reach the disk. */
   crash(kept: number): void {
     this.sync(kept)
@@ -105,6 +115,8 @@ export class Replica implements PbftNode {
     this.snapshotsDue = []
     this.reads.clear()
     this.awaitedRequest = 0
+    this.inFlight = []
+    this.skippedAt = undefined
     this.votedFor = []
   }
 }

@@ -118,7 +118,11 @@ export class Scheduler {
 
     // Each primary of a duel should have a choice of requests, and may get them in its own order.
     const writes = arena.conditions.isDuel ? 3 : pick(random, [0, 1, 1, 2, 3])
-    for (let count = 0; count < writes; count++) clients.write(pick(random, running))
+    for (let count = 0; count < writes; count++) {
+      const writer = pick(random, running)
+      clients.write(writer)
+      if (writer.engine.canPipeline(0) && chance(random, 0.7)) clients.write(writer)
+    }
   }
 
   /** Makes replicas give up on their primary, as if it had taken too long. */

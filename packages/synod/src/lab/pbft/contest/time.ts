@@ -1,7 +1,8 @@
 import type { Arena } from './arena.ts'
+import type { Setup } from './conditions.ts'
 
 /** Advances the clock by one status interval, and fires the timers that are then due. */
-export function passStatusInterval(arena: Arena, firing: 'all timers' | 'no view-change timer'): void {
+export function passStatusInterval(arena: Arena<Setup>, firing: 'all timers' | 'no view-change timer'): void {
   arena.now += arena.conditions.options.statusInterval
 
   for (const replica of arena.running()) {

@@ -34,6 +34,8 @@ export interface Drafting {
   readonly options: PbftOptions
   readonly seen: SeenMessages
   readonly faulty: readonly NodeId[]
+  /** The former members. */
+  readonly removed: readonly NodeId[]
   /** The faulty replica that will send the draft. */
   readonly from: NodeId
   readonly victim: PbftState
@@ -42,7 +44,7 @@ export interface Drafting {
 }
 
 /** Each kind of draft. Some consist of several messages, which are sent in order. */
-export const drafts: readonly ((drafting: Drafting) => SingleMessage[])[] = [
+const drafts: readonly ((drafting: Drafting) => SingleMessage[])[] = [
   (drafting) => [requestDraft(drafting)],
   proposalDrafts,
   proposalDrafts,
@@ -52,6 +54,14 @@ export const drafts: readonly ((drafting: Drafting) => SingleMessage[])[] = [
   newViewDrafts,
   snapshotDrafts,
 ]
+
+/** Writes a draft of any kind. The victim's primary prefers proposals, which nobody else can make. */
+export function anyDraft(drafting: Drafting): SingleMessage[] {
+  const { random, from, victim, configuration } = drafting
+  const isProposing =
+    from === configuration.primaryOf(victim.view) && victim.changing === undefined && chance(random, 0.4)
+  return isProposing ? proposalDrafts(drafting) : pick(random, drafts)(drafting)
+}
 
 const unsigned = new Uint8Array(0)
 /** The digest of a state that no replica has. */
@@ -83,10 +93,13 @@ function isWorthUsing(drafting: Drafting, claim: Claim): boolean {
 
 // Requests and proposals
 
-/** A request of the sender's own. Several have the same number, and some claim to be pipelined. */
-function requestDraft({ random, from, victim }: Drafting): Request {
-  const executed = victim.lastExecuted[from] ?? 0
-  const command = commandWith(from, executed + within(random, 1, 3), `forged ${choose(random, 3)}`)
+/**
+ * A request in the name of the sender or a former member. Several have the same number, and some claim to be pipelined.
+ */
+function requestDraft({ random, removed, from, victim }: Drafting): Request {
+  const origin = pick(random, [from, ...removed])
+  const executed = victim.lastExecuted[origin] ?? 0
+  const command = commandWith(origin, executed + within(random, 1, 3), `forged ${choose(random, 3)}`)
   const request: Request = { type: 'request', command, content: 'operations', signature: unsigned }
   return chance(random, 0.2) ? { ...request, after: command.sequence - 1 } : request
 }
@@ -101,12 +114,20 @@ function proposalAt(drafting: Drafting, sequence: Sequence): Proposal {
   return { view: victim.view, sequence, digest: digest ?? nullRequest }
 }
 
+/** The lowest sequence number for which the victim has no pre-prepare in its view, even if that number is decided. */
+function firstUnproposed({ stable, slots, view }: PbftState): Sequence {
+  let sequence = stable.sequence + 1
+  while ((slots[sequence]?.proposed ?? slots[sequence]?.accepted)?.view === view) sequence++
+  return sequence
+}
+
 /** All votes for a proposal. The request follows the pre-prepare, because an old one is accepted only when needed. */
 function proposalDrafts(drafting: Drafting): SingleMessage[] {
   const { random, options, seen, victim } = drafting
   const inWindow = victim.stable.sequence + within(random, 1, options.window)
   const latest = pick(random, [decidedOf(victim), victim.lastOrdered])
-  const sequence = pick(random, [latest, latest + 1, latest + 1, inWindow])
+  const unproposed = firstUnproposed(victim)
+  const sequence = pick(random, [latest, latest + 1, unproposed, unproposed, inWindow])
   const proposal = proposalAt(drafting, sequence)
 
   const request = seen.requests.get(proposal.digest)

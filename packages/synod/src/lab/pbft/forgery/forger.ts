@@ -4,7 +4,7 @@ import { chance, pick } from '../../../simulator/index.ts'
 import type { DecidedHistory } from '../contest/decided-history.ts'
 import { altered, type Substitutes } from './alteration.ts'
 import { signatureFor, signingAs, voteFor, type Claim, type SignatureRecord } from './claims.ts'
-import { drafts, inventedDigest, pickRecent, withInheritance } from './drafts.ts'
+import { anyDraft, inventedDigest, pickRecent, withInheritance } from './drafts.ts'
 import { SeenMessages } from './seen-messages.ts'
 import { resigned, type Signer } from './signed-parts.ts'
 
@@ -78,7 +78,8 @@ export class Forger {
     if (earlier !== undefined) return [this.finish(from, earlier, 0.5)]
 
     const configuration = history.configurationOf(victim.view)
-    const messages = pick(random, drafts)({ random, options, seen, faulty, from, victim, configuration })
+    const removed = [...history.removed]
+    const messages = anyDraft({ random, options, seen, faulty, removed, from, victim, configuration })
     const flawChance = 0.6 / messages.length
     return messages.map((message) => this.finish(from, message, flawChance))
   }

@@ -1,6 +1,6 @@
 import { decidedOf, type PbftState } from '../../../protocols/pbft/index.ts'
 import type { Sequence } from '../../../protocols/pbft/messages.ts'
-import { chance, shuffled } from '../../../simulator/index.ts'
+import { pick, shuffled } from '../../../simulator/index.ts'
 import type { Arena, Packet } from './arena.ts'
 import type { Clients } from './clients.ts'
 import type { Flaw } from './evidence.ts'
@@ -14,12 +14,14 @@ const intervalsMax = 150
 /** The deliveries and syncs in one status interval. Without a limit, the forger could keep time from passing. */
 const stepsPerIntervalMax = 5000
 
+/** What the faulty replicas do. If they only report their progress, they attract queries that they never answer. */
+const conducts = ['fall silent', 'only report their progress', 'go on attacking'] as const
+
 /**
- * The healed phase of a contest. The network and the disks work again, and the faulty replicas either fall silent or
- * go on attacking. The honest members must first finish all that is in progress without new requests, because an idle
- * cluster must recover too. Then two of them must each get one more request executed.
+ * A phase of a contest in which the network and the disks work, so that the honest members must make progress. The
+ * faulty replicas keep to one of the `conducts`.
  */
-export class Aftermath {
+export class HealedPhase {
   private readonly arena: Arena
   private readonly network: Network
   private readonly clients: Clients
@@ -33,16 +35,28 @@ export class Aftermath {
     this.skippedSnapshots = skippedSnapshots
 
     const { faulty, forging } = arena.conditions
-    const areSilent = chance(arena.random, 0.5)
-    const passes = ({ from, to }: Packet): boolean => !areSilent || !(faulty.includes(from) || faulty.includes(to))
-    this.weather = { passes, stalled: [], isShuffled: false, forging: areSilent ? 0 : forging / 4 }
-    arena.context.log?.('contest', `the faults end, and the faulty replicas ${areSilent ? 'fall silent' : 'go on'}`)
+    const conduct = pick(arena.random, conducts)
+    const passes = ({ from, to, message }: Packet): boolean => {
+      if (conduct === 'fall silent') return !faulty.includes(from) && !faulty.includes(to)
+      return conduct === 'go on attacking' || !faulty.includes(from) || message.type === 'status'
+    }
+    this.weather = { passes, stalled: [], isShuffled: false, forging: conduct === 'go on attacking' ? forging / 4 : 0 }
+    arena.context.log?.('contest', `the network works, and the faulty replicas ${conduct}`)
   }
 
-  run(): void {
-    const hasSettled = this.runStage(new Set())
+  /** Makes all of the contest's membership changes, in a cluster that is otherwise idle. */
+  makeChanges(): void {
+    this.runStage(new Set(), 'with changes')
+  }
+
+  /**
+   * The honest members must first finish all that is in progress without new requests, because an idle cluster must
+   * recover too. Then two of them must each get one more request executed.
+   */
+  recover(): void {
+    const hasSettled = this.runStage(new Set(), 'without changes')
     const writers = shuffled(this.arena.random, this.honestMembers()).slice(0, 2)
-    if (hasSettled) this.runStage(new Set(writers))
+    if (hasSettled) this.runStage(new Set(writers), 'without changes')
   }
 
   private honestMembers(): Replica[] {
@@ -50,33 +64,44 @@ export class Aftermath {
     return arena.running().filter(({ id, isFaulty }) => !isFaulty && arena.history.isMember(id))
   }
 
+  /**
+   * This can be below the end of the history, because a decision is written only with the next record. If all that knew
+   * of it have lost power, it may take the next read or request, and a view change, to decide it again.
+   */
+  private highestDecided(): Sequence {
+    return Math.max(...this.honestMembers().map(({ state }) => decidedOf(state)))
+  }
+
   /** Runs until each of the `writers` has made a request, and nothing is left to do. Returns false on timeout. */
-  private runStage(writers: Set<Replica>): boolean {
+  private runStage(writers: Set<Replica>, kind: 'with changes' | 'without changes'): boolean {
     const { arena, clients } = this
     // A faulty member may keep the log growing, so a replica needs to reach only what is decided by now.
-    const target = arena.history.decisions.length
+    let target = this.highestDecided()
 
     let unfinished: Flaw
     for (let interval = 0; interval < intervalsMax; interval++) {
       clients.administer()
+      const isChanging = kind === 'with changes' && clients.hasChangesLeft
       for (const replica of this.honestMembers()) {
+        if (isChanging && arena.history.current.voters.includes(replica.id)) clients.consent(replica)
         const hasWritten = (writers.has(replica) || this.needsOwnRequest(replica)) && clients.write(replica)
         if (hasWritten) writers.delete(replica)
       }
       this.runUntilQuiet()
+      if (isChanging) target = this.highestDecided()
 
       const flaws = this.honestMembers().flatMap((replica) => {
         const flaw = writers.has(replica) ? 'takes no request' : this.unfinishedWork(replica, target)
         return flaw === undefined ? [] : [`${replica.id} ${flaw}`]
       })
-      unfinished = flaws[0]
+      unfinished = isChanging ? 'a membership change is not agreed' : flaws[0]
       if (unfinished === undefined) break
       passStatusInterval(arena, this.isViewWorkable() ? 'no view-change timer' : 'all timers')
     }
 
     const { progress } = arena.checks
     progress.markInForce()
-    if (unfinished !== undefined) progress.fail(`${intervalsMax} status intervals after the faults, ${unfinished}`)
+    if (unfinished !== undefined) progress.fail(`after ${intervalsMax} status intervals without faults, ${unfinished}`)
     return unfinished === undefined
   }
 
