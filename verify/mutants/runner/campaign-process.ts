@@ -5,15 +5,13 @@
 import { readFileSync, writeSync } from 'node:fs'
 import { enableCompileCache } from 'node:module'
 import type { Guarantee } from '../../../packages/server/src/simulation/campaign/guarantees.ts'
+import { isCrash } from './crash-messages.ts'
 import { resolveSourceDirectly } from './direct-resolve.ts'
 import { mutate } from './mutant.ts'
 import type { CampaignJob, SeedResult } from './campaign-search.ts'
 
 type Violation = SeedResult['violation']
 type Play = (seed: number) => Promise<Violation>
-
-/** The JavaScript engine's own errors. They show that a mutant is broken, not that a check works. */
-const crashPattern = /is not (defined|a function|iterable)|Cannot (read|set|destructure) propert|before initialization/
 
 const overloadCheck: Guarantee = 'an overloaded cluster spends its capacity on writes that succeed'
 const patienceCheck: Guarantee = 'a patient client is not refused because of impatient ones'
@@ -40,7 +38,7 @@ for (let seed = job.firstSeed; seed <= (job.lastSeed ?? Infinity); seed++) {
 }
 
 function isWanted({ check, message }: NonNullable<Violation>): boolean {
-  return job.check === undefined ? !crashPattern.test(message) : check === job.check
+  return job.check === undefined ? !isCrash(message) : check === job.check
 }
 
 // The product is imported only here, because a mutation has no effect on a module that is already loaded.

@@ -81,9 +81,7 @@ export class Searcher {
       return { outcome: 'found', seed: last.seed, runs: seen.length, cpuSeconds, detail: last.violation.check }
     }
 
-    const others = new Set(seen.flatMap(({ violation }) => violation?.check ?? []))
-    const detail = others.size === 0 ? 'no violation' : `not counted: ${[...others].join('; ')}`
-    return { outcome: 'missed', runs: seen.length, cpuSeconds: this.budgetSeconds, detail }
+    return { outcome: 'missed', runs: seen.length, cpuSeconds: this.budgetSeconds, detail: whyMissed(seen) }
   }
 
   /** Returns the violation that a seed has without a mutant, if any. */
@@ -102,6 +100,13 @@ export class Searcher {
     if (violation !== undefined) this.failingSeeds.push(`${campaign} --seed ${seed}: ${violation.check}`)
     return violation
   }
+}
+
+function whyMissed(seen: readonly SeedResult[]): string {
+  if (seen.length === 0) return 'the first run did not end: the mutant loops, or needs more --seconds'
+
+  const others = new Set(seen.flatMap(({ violation }) => violation?.check ?? []))
+  return others.size === 0 ? 'no violation' : `not counted: ${[...others].join('; ')}`
 }
 
 /** Far more than the longest run needs. */

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -93,8 +94,18 @@ describe('a search in a real campaign', () => {
 
     const result = await searcherWith({ firstSeed: 1, budgetSeconds: 2 }).search(looping)
 
-    expect(result).toMatchObject({ outcome: 'missed', runs: 0 })
+    expect(result).toMatchObject({ outcome: 'missed', runs: 0, detail: expect.stringContaining('did not end') })
   })
+})
+
+test('the command refuses a seed that `synod simulate` could not repeat', () => {
+  // The unknown name ensures that no search starts, even if the seed is accepted.
+  const command = ['verify/mutants/runner/campaigns.ts', '--seed', `${2 ** 31}`, 'no-such-mutant']
+
+  const { status, stderr } = spawnSync(process.execPath, command, { encoding: 'utf8' })
+
+  expect(stderr).toContain('--seed must be at most 2147483647')
+  expect(status).toBe(2)
 })
 
 // `selectSearches` turns the command's arguments into searches: here a patch, or a file of mutants. Its options are the
@@ -137,6 +148,20 @@ describe('the selection', () => {
     expect(warningForCheck('linearisability')).toContain('No mutant names the check "linearisability"')
     expect(warningForCheck('linearizability')).toBe(undefined)
     expect(warningForCheck('')).toBe(undefined)
+  })
+
+  test('refuses a patch that changes only the mode of a file', () => {
+    const patch = fileWith('mode.patch', [`diff --git a/${module} b/${module}`, 'old mode 100644', 'new mode 100755'])
+
+    expect(() => selectSearches([patch], { campaign: 'raft', check: '' })).toThrow('changes no text')
+  })
+
+  test('refuses a patch that deletes a file', () => {
+    const lines = readFileSync(module, 'utf8').trimEnd().split('\n')
+    const hunk = [`@@ -1,${lines.length} +0,0 @@`, ...lines.map((line) => `-${line}`)]
+    const patch = fileWith('delete.patch', [`--- a/${module}`, '+++ /dev/null', ...hunk])
+
+    expect(() => selectSearches([patch], { campaign: 'raft', check: '' })).toThrow(`deletes ${module}`)
   })
 
   test('makes one search for each campaign line in an extra file', () => {

@@ -4,7 +4,10 @@ import { sideBySide } from '../../side-by-side.ts'
 import { Searcher, type Search, type SearchResult } from './campaign-search.ts'
 import { selectSearches, selectShare, warningForCheck } from './campaign-selection.ts'
 import { judgeShares, shareSeconds } from './campaign-share.ts'
-import { runCommand } from './command.ts'
+import { runCommand, UsageError } from './command.ts'
+
+/** The largest seed that `synod simulate` accepts. A find with a larger one could not be repeated there. */
+const seedMax = 2 ** 31 - 1
 
 const defaults = {
   campaign: '',
@@ -34,6 +37,8 @@ command line.
 `
 
 await runCommand(usage, defaults, async ({ seed, seconds: secondsMax, jobs, share, ...wanted }, words) => {
+  if (seed > seedMax) throw new UsageError(`--seed must be at most ${seedMax}, as for "synod simulate"`)
+
   const searches = share ? selectShare(words, wanted) : selectSearches(words, wanted)
   const warning = warningForCheck(wanted.check)
   if (warning !== undefined) console.warn(warning)

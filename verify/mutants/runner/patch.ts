@@ -24,11 +24,17 @@ export function readPatch(patch: string): Mutation[] {
 
     // One line of context is enough, so that a patch survives changes nearby.
     gitApply(patch, copy, '-C1')
-    return modules.map((module) => ({
+    const deleted = modules.find((module) => !existsSync(join(copy, module)))
+    if (deleted !== undefined) throw new UsageError(`${patch} deletes ${deleted}, but a mutant can only change a file`)
+
+    const mutations = modules.map((module) => ({
       module,
       old: readFileSync(module, 'utf8'),
       new: readFileSync(join(copy, module), 'utf8'),
     }))
+    // A patch may change only a file's mode. It plants no bug, and must not be reported as a miss.
+    if (mutations.every((mutation) => mutation.old === mutation.new)) throw new UsageError(`${patch} changes no text`)
+    return mutations
   } finally {
     rmSync(copy, { recursive: true })
   }
