@@ -10,7 +10,7 @@ import {
   type MultiPaxosNode,
   type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
-import type { Departure, Duty, MessageRules, Utterance } from '../log-engine/contest/contested-engine.ts'
+import type { Departure, Duty, ElectionTimer, MessageRules, Utterance } from '../log-engine/contest/contested-engine.ts'
 
 type Of<Type extends Message['type']> = Extract<Message, { type: Type }>
 
@@ -23,6 +23,8 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
   private readonly promises = new Map<string, NodeId>()
   /** The ballots that have won, each as "member round". */
   private readonly winners = new Set<string>()
+  /** For each member's timer, its number of starts when that member last sent a part of a promise. */
+  private readonly unfinishedPromises = new Map<ElectionTimer, number>()
   /** The member that is handling a message, as it was when the message arrived. */
   private before: { readonly round: Term; readonly leader?: NodeId | undefined; readonly hasLiveLeader: boolean } = {
     round: 0,
@@ -34,16 +36,27 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
     this.before = { round: state.promised.round, leader: state.leader, hasLiveLeader }
   }
 
-  allowed({ message, from, to, cause, isSyncSlow }: Utterance<Message, MultiPaxosNode>): string | undefined {
+  allowed(utterance: Utterance<Message, MultiPaxosNode>): string | undefined {
+    const { message, from, to, cause, isSyncSlow, electionTimer } = utterance
     const { id, state } = from
     if (message.type === 'accept') this.winners.add(`${id} ${message.ballot.round}`)
+    if (message.type === 'promise' && message.through !== undefined && to !== id)
+      this.unfinishedPromises.set(electionTimer, electionTimer.starts)
 
+    if (message.type === 'support' && message.granted && to !== id) return this.whyNoSupport(electionTimer)
     if (message.type === 'canvass') return whyNoCampaign(state, isSyncSlow && cause === undefined)
     if (message.type === 'prepare' && cause?.type === 'support') return stepTooLarge(message.ballot.round, cause.round)
     if (message.type === 'promise') return this.whyNoPromise(from, message, to, cause) ?? omittedValue(state, message)
     if (message.type === 'accepted' && cause?.type === 'accept') return whyNoAcceptance(state, message, cause)
     if (message.type === 'refused' && cause === undefined) return whyNoDemand(state)
     return undefined
+  }
+
+  /** Both rules give a slow election the time to finish. */
+  private whyNoSupport(timer: ElectionTimer): string | undefined {
+    if (this.unfinishedPromises.get(timer) === timer.starts)
+      return 'supports another ballot, although it is still sending the parts of a promise'
+    return timer.allowsForSyncs ? undefined : 'supports a candidate, but leaves it no time to store its ballot'
   }
 
   private whyNoPromise(
@@ -75,13 +88,21 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
   duty({ id, state, alpha }: MultiPaxosNode, message: Message, sender: NodeId): Duty<Message> | undefined {
     if (state.repair !== undefined || state.recovery !== undefined) return undefined
 
-    if (message.type === 'accept' && message.ballot.round < state.promised.round)
-      return { text: 'tell a deposed leader its round', isMetBy: ({ type }) => type === 'refused' }
+    const { round } = state.promised
+    const mayCampaign = state.ineligible !== true && electorsOf(openElectorates(state, alpha)).includes(id)
 
-    const isInvited =
-      message.type === 'handOver' && sender === state.leader && message.ballot.round === state.promised.round
-    if (isInvited && electorsOf(openElectorates(state, alpha)).includes(id))
-      return { text: 'take over from its leader', isMetBy: ({ type }) => type === 'prepare' || type === 'promise' }
+    if (message.type === 'accept' && message.ballot.round < round)
+      return toSend('tell a deposed leader its round', 'refused')
+
+    const isInvited = message.type === 'handOver' && sender === state.leader && message.ballot.round === round
+    if (isInvited && mayCampaign) return toSend('take over from its leader', 'promise')
+
+    // A rival in the same round cannot win the promises that this member has, so no other leader will appear.
+    const isRefusedForRival = message.type === 'refused' && message.promised.round === round && message.promised.id > id
+    if (isRefusedForRival && state.role === 'candidate')
+      return { text: 'keep its ballot against a rival in its round', isMetBy: () => state.role === 'candidate' }
+    if (isRefusedForRival && state.role === 'leader' && mayCampaign)
+      return toSend('canvass at once, although its round has no other leader', 'support')
     return undefined
   }
 
@@ -97,6 +118,11 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
     if (message.type === 'promise' && to !== from.id) this.promises.set(`${from.id} ${round}`, to)
     return promisedRound < round ? `sends ${message.type} before round ${round} is on disk` : undefined
   }
+}
+
+/** The duty to send a message of this type. A member that campaigns sends its own `support` and `promise` to itself. */
+function toSend(text: string, type: Message['type']): Duty<Message> {
+  return { text, isMetBy: (responses) => responses.some((response) => response.type === type) }
 }
 
 function whyNoCampaign(state: MultiPaxosState, timesOutOnSlowDisk: boolean): string | undefined {

@@ -36,8 +36,8 @@ export class RaftMessageRules implements MessageRules<Message, ObservedRaft> {
   duty({ state }: ObservedRaft, message: Message): Duty<Message> | undefined {
     if (message.type !== 'appendEntries' || message.term >= state.currentTerm) return undefined
 
-    const isMetBy = (response: Message): boolean => response.type === 'appended' && response.term === state.currentTerm
-    return { text: 'tell a deposed leader its term', isMetBy }
+    const isNotice = (response: Message): boolean => response.type === 'appended' && response.term === state.currentTerm
+    return { text: 'tell a deposed leader its term', isMetBy: (responses) => responses.some(isNotice) }
   }
 
   durable(departure: Departure<Message, ObservedRaft>): string | undefined {

@@ -75,7 +75,8 @@ export class Challenger<Message, Durable, State, Node extends ContestNode<State>
 
     const { double, cause, responses } = this.current
     responses.push(message)
-    const violation = this.rules.allowed({ from: double.observer.node, to, message, cause, isSyncSlow: false })
+    const { observer, electionTimer } = double
+    const violation = this.rules.allowed({ from: observer.node, to, message, cause, isSyncSlow: false, electionTimer })
     this.judge(double, violation)
   }
 
@@ -99,7 +100,7 @@ export class Challenger<Message, Durable, State, Node extends ContestNode<State>
     double.engine.receive(message, sender)
     this.current = undefined
 
-    const isNeglected = duty !== undefined && !responses.some((response) => duty.isMetBy(response))
+    const isNeglected = duty !== undefined && !duty.isMetBy(responses)
     this.judge(double, isNeglected ? `does not ${duty.text}` : undefined)
   }
 

@@ -19,6 +19,7 @@ import type { MemberEnvironment } from '../engine-observer.ts'
 import type { ObservedEngine } from '../tested-engine.ts'
 import { ContestDisk } from './contest-disk.ts'
 import type { Packet } from './contest-network.ts'
+import type { ElectionTimer } from './contested-engine.ts'
 
 /** What an engine reports, for the contest's checks. */
 export interface Reports<Message> {
@@ -70,6 +71,7 @@ export class Contestant<Message, Durable, Node> {
   syncEndsAt: Milliseconds | undefined
   /** The deadline of each timer. */
   readonly timers: Map<TimerName, Milliseconds> = new Map()
+  readonly electionTimer: ElectionTimer = { starts: 0, allowsForSyncs: false }
   /** The engine's messages to itself, which it gets once its handler has returned. */
   readonly inbox: Message[] = []
   private waiting: Waiting[] = []
@@ -187,7 +189,7 @@ export class Contestant<Message, Durable, Node> {
   }
 
   private createEnvironment(): MemberEnvironment<Message, Durable> {
-    const { id, around, timers } = this
+    const { id, around, timers, electionTimer } = this
     const { reports, stream } = around
     // The checks read these facts from the engine's status instead.
     const ignore = (): void => undefined
@@ -200,7 +202,17 @@ export class Contestant<Message, Durable, Node> {
       sendAhead: (to, message, isDeferrable = false) => {
         if (!isDeferrable) this.departureOf(to, message)()
       },
-      setTimer: (timer, min, max) => void timers.set(timer, around.now + min + random(stream) * (max - min)),
+      setTimer: (timer, min, max) => {
+        timers.set(timer, around.now + min + random(stream) * (max - min))
+        if (timer !== 'election') return
+
+        electionTimer.starts++
+        electionTimer.allowsForSyncs = false
+      },
+      // The syncs of a contest are too short to need that time, so the request is only noted.
+      allowForSyncs: (timer) => {
+        if (timer === 'election') electionTimer.allowsForSyncs = true
+      },
       clearTimer: (timer) => void timers.delete(timer),
       choose: (alternatives) => choose(stream, alternatives),
       roundTrip: () => around.roundTrip(),

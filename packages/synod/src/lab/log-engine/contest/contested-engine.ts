@@ -16,18 +16,28 @@ export interface Departure<Message, Node> {
   readonly to: NodeId
 }
 
+/** What an engine has done with its election timer. */
+export interface ElectionTimer {
+  /** How often it was set. */
+  starts: number
+  /** Whether it was extended by the time for disk syncs, since it was last set. */
+  allowsForSyncs: boolean
+}
+
 /** A message in the moment in which its engine hands it over, and so in the state that has caused it. */
 export interface Utterance<Message, Node> extends Departure<Message, Node> {
   /** The message that the engine is handling, if any. */
   readonly cause: Message | undefined
   readonly isSyncSlow: boolean
+  readonly electionTimer: ElectionTimer
 }
 
-/** A response that a member owes. */
+/** What a member owes in response to a message. */
 export interface Duty<Message> {
   /** Completes "The member does not …". */
   readonly text: string
-  isMetBy(response: Message): boolean
+  /** Called once the member has handled the message, with everything that it has said. */
+  isMetBy(responses: readonly Message[]): boolean
 }
 
 /** The rules of a protocol for what a member may say. Each returns a description of the violation, or undefined. */
@@ -36,7 +46,7 @@ export interface MessageRules<Message, Node> {
   arriving?(node: Node): void
   /** The member's state allows the message. */
   allowed(utterance: Utterance<Message, Node>): string | undefined
-  /** What the member must say, if it receives this message in its present state. */
+  /** What the member must do, if it receives this message in its present state. */
   duty(node: Node, message: Message, sender: NodeId): Duty<Message> | undefined
   /** Whatever the message promises is on the member's disk. */
   durable(departure: Departure<Message, Node>): string | undefined

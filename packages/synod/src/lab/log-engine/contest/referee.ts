@@ -1,12 +1,13 @@
 import { type Command, type Index, type NodeId, type ReadId, type SnapshotId, type Term } from '../../../core/index.ts'
 import { declareCheck, InvariantWatcher, type Check, type ContestContext } from '../../../simulator/index.ts'
 import { nothingUnwritten } from '../checks/durability-invariants.ts'
+import type { RepairView } from '../checks/repair-view.ts'
 import { DecidedMembership } from '../store/decided-membership.ts'
 import { contestChecks } from './check-names.ts'
 import type { Packet } from './contest-network.ts'
 import { ContestReads } from './contest-reads.ts'
 import type { Contestant, Reports } from './contestant.ts'
-import type { ContestedEngine, ContestNode, MessageRules } from './contested-engine.ts'
+import type { ContestedEngine, ContestNode, Duty, MessageRules } from './contested-engine.ts'
 import { DecidedLog } from './decided-log.ts'
 
 /** What the referee sees of its contest. */
@@ -23,6 +24,9 @@ export class Referee<Message, Durable, State, Node extends ContestNode<State>> i
   /** The message that an engine is handling. */
   cause: Message | undefined
   readonly rules: MessageRules<Message, Node>
+  /** The duty that the current message creates, and what its receiver has said so far. */
+  private owed: { readonly duty: Duty<Message>; readonly responses: Message[] } | undefined
+  private readonly view: RepairView<State, Node>
   private readonly arena: Refereed<Message, Durable, Node>
   private readonly watcher: InvariantWatcher<Node>
   private readonly allowedCheck: Check
@@ -34,6 +38,7 @@ export class Referee<Message, Durable, State, Node extends ContestNode<State>> i
     context: ContestContext,
   ) {
     this.rules = engine.messageRules()
+    this.view = engine.view
     this.arena = arena
     this.log = new DecidedLog(context)
     this.allowedCheck = declareCheck(context, contestChecks.allowed)
@@ -66,13 +71,20 @@ export class Referee<Message, Durable, State, Node extends ContestNode<State>> i
   delivering({ from, to, sentIn }: Packet<Message>, message: Message | undefined): void {
     this.cause = message
     this.rules.arriving?.(this.nodeOf(to))
+
+    const duty = message === undefined ? undefined : this.rules.duty(this.nodeOf(to), message, from)
+    this.owed = duty && { duty, responses: [] }
     this.reads.delivering(from, to, sentIn)
   }
 
   /** Called after each event at a member. */
   handled(member: Contestant<Message, Durable, Node>): void {
     const { id, observer, status } = member
+    const { owed } = this
     this.cause = undefined
+    this.owed = undefined
+    if (owed?.duty.isMetBy(owed.responses) === false) this.allowedCheck.fail(`${id} does not ${owed.duty.text}`)
+
     this.reads.handled(id)
     if (!observer.changed()) return
 
@@ -80,11 +92,25 @@ export class Referee<Message, Durable, State, Node extends ContestNode<State>> i
     this.log.handled(id, status)
     this.log.checkMembership(member)
     this.memberships.learnFrom(observer.known)
+    this.checkCompleteness(member)
+  }
+
+  /** After a restore, the members elect the one whose log reaches furthest without a gap. */
+  private checkCompleteness({ id, status, observer }: Contestant<Message, Durable, Node>): void {
+    const { decided, completeThrough = 0 } = status
+
+    for (let index = decided + 1; index <= completeThrough; index++) {
+      if (this.view.entry(observer.node.state, index) === undefined)
+        this.allowedCheck.fail(`${id} reports a complete log up to ${completeThrough}, but lacks entry ${index}`)
+    }
   }
 
   said(from: NodeId, to: NodeId, message: Message): void {
-    const { isSyncSlow } = this.arena.member(from)
-    const violation = this.rules.allowed({ from: this.nodeOf(from), to, message, cause: this.cause, isSyncSlow })
+    const { cause } = this
+    const { isSyncSlow, electionTimer } = this.arena.member(from)
+    this.owed?.responses.push(message)
+
+    const violation = this.rules.allowed({ from: this.nodeOf(from), to, message, cause, isSyncSlow, electionTimer })
     if (violation !== undefined) this.allowedCheck.fail(`${from} ${violation}`)
   }
 

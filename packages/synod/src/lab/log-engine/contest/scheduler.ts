@@ -345,7 +345,7 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
 
   private compact(): void {
     const { arena, stream } = this
-    const kept = pick(stream, [0, 0, 2])
+    const kept = pick(stream, [0, 0, 2, 100])
 
     for (const member of chance(stream, 0.4) ? arena.members : [this.anyMember()]) {
       if (!member.isUp) continue
@@ -399,7 +399,7 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
     const losesSnapshot = losesData && chance(stream, 0.3)
 
     if (losesSnapshot && frail.isUp && disk.snapshots.size === 0) {
-      arena.act(frail, () => frail.compact(0))
+      arena.act(frail, () => frail.compact(pick(stream, [0, 100])))
       arena.run()
     }
     this.cutPower(frail)

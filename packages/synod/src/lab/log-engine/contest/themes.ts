@@ -14,6 +14,7 @@ const themes = {
   snapshots: ['compact', 'changeMembership', 'recover', 'releaseHeld', 'toggleDisk'],
   repairs: ['damage', 'recover', 'recordDecided', 'fireTimers', 'elect'],
   journals: ['damage', 'compact', 'changeMembership', 'recover', 'restart'],
+  repairsBySnapshot: ['damage', 'compact', 'recover'],
   timeouts: ['passTime', 'breakLinks', 'unsettleLeader', 'toggleEligibility', 'toggleDisk'],
 } as const
 
