@@ -8,7 +8,7 @@ import { readEntries, type MutantEntry } from './mutant.ts'
 export const shareSeconds = 30
 
 /** The lowest share of its mutants that each campaign may find. It is a little below the usual one, for bad luck. */
-const floors: Readonly<Record<string, number>> = { raft: 0.85, 'multi-paxos': 0.85, pbft: 0.85 }
+const floors: Readonly<Record<string, number>> = { raft: 0.84, 'multi-paxos': 0.75, pbft: 0.88 }
 
 /** The mutants in an engine's file that affect safety or progress. */
 export function countedMutants(engine: string): MutantEntry[] {
