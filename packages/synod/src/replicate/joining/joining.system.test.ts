@@ -108,7 +108,13 @@ test('a second process does not take the place of a running member', async () =>
 
   const { log } = openWithLog({ ...configs.c, members, listen: spareAddress, data: folder() })
 
-  await expect.poll(log, patiently).toContain('the cluster already has a member c, with another directory')
+  // A newcomer does not ask its own name, so it gets no refusal while c leads.
+  const originalC = await clients[2]?.member
+  const expectedReason = (): string =>
+    originalC?.leads === true
+      ? 'If another process runs as c, it may be the leader'
+      : 'the cluster already has a member c, with another directory'
+  await vi.waitFor(() => expect(log()).toContain(expectedReason()), patiently)
 })
 
 test('a removed name stays out until it is added again', async () => {
