@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { bundledLibraryFlags } from '../scripts/bundled-library.ts'
 import { Subprocess } from '../scripts/subprocess.ts'
 import { freePorts } from '../verify/free-ports.ts'
 import type { Order } from './orders-machine.ts'
-import { flagsForKilledExample } from './run-example.ts'
 
 // Goal: the order service is upgraded while it serves, and loses or repeats no order. Method: three processes, which
 // are replaced one by one while clients place orders. Version 2 adds the shipping of orders.
@@ -29,7 +29,8 @@ class Service {
   }
 
   async start(name: string, version: string): Promise<void> {
-    const args = [...flagsForKilledExample, join(import.meta.dirname, 'orders.ts'), name, `${this.firstPort}`]
+    const flags = await bundledLibraryFlags()
+    const args = [...flags, join(import.meta.dirname, 'orders.ts'), name, `${this.firstPort}`]
     const env = { ...process.env, VERSION: version }
     const member = new Subprocess(process.execPath, args, {
       cwd: this.folder,

@@ -2,11 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { bundledLibraryFlags } from '../scripts/bundled-library.ts'
 import { Subprocess } from '../scripts/subprocess.ts'
 import { freePorts } from '../verify/free-ports.ts'
-import { flagsForKilledExample } from './run-example.ts'
 
 // Runs each `replicate` example as three processes, kills some, and checks what its header comment promises.
+
+const flags = await bundledLibraryFlags()
 
 let folder: string
 let firstPort: number
@@ -27,7 +29,7 @@ afterEach(async () => {
 class Process extends Subprocess {
   constructor(example: string, node: string, ...more: readonly string[]) {
     const file = join(import.meta.dirname, example)
-    const args = [...flagsForKilledExample, file, node, `${firstPort}`, ...more]
+    const args = [...flags, file, node, `${firstPort}`, ...more]
     super(process.execPath, args, { cwd: folder })
     running.push(this)
   }

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
+import { bundledLibraryFlags } from '../../scripts/bundled-library.ts'
 import { freePorts } from '../../verify/free-ports.ts'
-import { flagsForKilledExample } from '../run-example.ts'
 
 // Goal: the ledger does what its README shows, and leaves nothing behind. Method: run it with a temporary folder of its
 // own. The members inherit its output, which therefore ends only once all of them have exited.
@@ -14,7 +14,8 @@ import { flagsForKilledExample } from '../run-example.ts'
 async function startLedger(): Promise<{ child: ChildProcessWithoutNullStreams; folder: string }> {
   const folder = mkdtempSync(join(tmpdir(), 'synod-examples-'))
   const firstPort = await freePorts(9)
-  const args = [...flagsForKilledExample, join(import.meta.dirname, 'main.ts'), `${firstPort}`]
+  const flags = await bundledLibraryFlags()
+  const args = [...flags, join(import.meta.dirname, 'main.ts'), `${firstPort}`]
   const child = spawn(process.execPath, args, { env: { ...process.env, TMPDIR: folder } })
 
   onTestFinished(() => {

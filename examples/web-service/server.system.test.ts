@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { request, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { bundledLibraryFlags } from '../../scripts/bundled-library.ts'
 import { Subprocess } from '../../scripts/subprocess.ts'
 import { freePorts } from '../../verify/free-ports.ts'
 import { temporaryFolder } from '../run-example.ts'
@@ -12,7 +13,8 @@ import { temporaryFolder } from '../run-example.ts'
 const patiently = { timeout: 60_000 }
 
 async function start(port: number, variables: Readonly<Record<string, string>>): Promise<Subprocess> {
-  const args = ['--conditions=@synod/source', join(import.meta.dirname, 'server.ts')]
+  const flags = await bundledLibraryFlags()
+  const args = [...flags, join(import.meta.dirname, 'server.ts')]
   const env = { NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'], PORT: String(port), ...variables }
   const service = new Subprocess(process.execPath, args, { env })
   onTestFinished(async () => service.kill())

@@ -1,15 +1,17 @@
 import { expect, test } from 'vitest'
-import { runScenario } from './run.ts'
+import { bundledLibraryFlags } from '../../scripts/bundled-library.ts'
+import { runScenario, type Check } from './run.ts'
 
 // The other libraries need an installation of their own, so only main.ts runs them.
 
 test('Drizzle works unmodified on three processes, while the leader is killed', async () => {
   const passed: string[] = []
-
-  await runScenario('drizzle', async (title, run) => {
+  const check: Check = async (title, run) => {
     await run()
     passed.push(title)
-  })
+  }
+
+  await runScenario('drizzle', check, await bundledLibraryFlags())
 
   expect(passed).toContain('a transaction survives the death of the leader')
 })

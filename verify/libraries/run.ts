@@ -24,10 +24,12 @@ class Cluster implements AsyncDisposable {
   private readonly folder = mkdtempSync(join(tmpdir(), 'synod-libraries-'))
   private readonly processes = new Map<string, Subprocess>()
   private readonly library: string
+  private readonly nodeFlags: readonly string[]
   private readonly members: Readonly<Record<string, string>>
 
-  constructor(library: string, firstPort: number) {
+  constructor(library: string, firstPort: number, nodeFlags: readonly string[]) {
     this.library = library
+    this.nodeFlags = nodeFlags
     this.members = Object.fromEntries(nodes.map((node, index) => [node, `127.0.0.1:${firstPort + index}`]))
   }
 
@@ -43,7 +45,7 @@ class Cluster implements AsyncDisposable {
   async start(node: string, release: Release): Promise<void> {
     const config = { node, members: this.members, data: join(this.folder, node), transactionTimeLimit: timeLimitMs }
     const settings: Settings = { library: this.library, release, config }
-    const args = [...process.execArgv, join(import.meta.dirname, 'application.ts'), JSON.stringify(settings)]
+    const args = [...this.nodeFlags, join(import.meta.dirname, 'application.ts'), JSON.stringify(settings)]
 
     const stdio = ['ignore', 'pipe', 'pipe', 'ipc'] as const
     const started = new Subprocess(process.execPath, args, { stdio, waitTimeoutMs: timeLimitMs })
@@ -64,8 +66,12 @@ class Cluster implements AsyncDisposable {
 }
 
 /** Starts three members together, runs a library's steps on a follower, and then restarts the leader that it killed. */
-export async function runScenario(library: string, check: Check): Promise<void> {
-  await using cluster = new Cluster(library, await freePorts(nodes.length))
+export async function runScenario(
+  library: string,
+  check: Check,
+  nodeFlags: readonly string[] = process.execArgv,
+): Promise<void> {
+  await using cluster = new Cluster(library, await freePorts(nodes.length), nodeFlags)
 
   let leader: string | undefined
   await check('three members start together, and each runs the migrator', async () => {

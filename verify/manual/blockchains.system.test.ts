@@ -1,13 +1,14 @@
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
-import { build } from 'rolldown'
+import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { bundledLibraryFlags } from '../../scripts/bundled-library.ts'
 import { Subprocess } from '../../scripts/subprocess.ts'
 import { freePorts } from '../free-ports.ts'
 
 // Goal: the programs in docs/learn/blockchains.md work as the page says. Method: run them, with only the ports changed.
 
+const flags = await bundledLibraryFlags()
 const folder = mkdtempSync(join(tmpdir(), 'synod-manual-chain-'))
 const nodes: Subprocess[] = []
 
@@ -17,7 +18,7 @@ afterAll(async () => {
 })
 
 function startNode(...args: string[]): Subprocess {
-  const node = new Subprocess(process.execPath, ['bundle.mjs', ...args], { cwd: folder })
+  const node = new Subprocess(process.execPath, [...flags, 'run.mjs', ...args], { cwd: folder })
   nodes.push(node)
   return node
 }
@@ -30,18 +31,10 @@ test('four members make a payment, and a late joiner learns of it', { timeout: 4
   const withFreePorts = run.replaceAll(/localhost:700(\d)/g, (_, n) => `localhost:${firstPort + Number(n) - 1}`)
   writeFileSync(join(folder, 'setup.mjs'), setup)
   writeFileSync(join(folder, 'run.mjs'), withFreePorts)
-  symlinkSync(resolve('node_modules'), join(folder, 'node_modules'))
 
-  // A bundle starts with a fraction of the CPU time that the source needs.
-  await build({
-    input: join(folder, 'run.mjs'),
-    platform: 'node',
-    resolve: { conditionNames: ['@synod/source', 'node', 'import'] },
-    output: { file: join(folder, 'bundle.mjs'), codeSplitting: false },
-  })
   const paid = /^[1-9]\d* blocks are irreversible, and bob has 4$/m
 
-  await new Subprocess(process.execPath, ['setup.mjs'], { cwd: folder }).succeeded()
+  await new Subprocess(process.execPath, [...flags, 'setup.mjs'], { cwd: folder }).succeeded()
   for (const name of ['a', 'b', 'c']) startNode(name)
   const member = startNode('d')
   await expect.poll(() => member.output, { timeout: 180_000 }).toMatch(paid)

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { bundledLibraryFlags } from '../../scripts/bundled-library.ts'
 
 // Goal: the program under "Build your own model" in docs/learn/model-checker.md works. It prints each violated property
 // with the events that lead to it, and then the properties that are still unproven.
@@ -13,7 +14,8 @@ const [, recipe = ''] = /^## Build your own model$.+?^```ts\n(.+?)^```$/ms.exec(
 
 /** Runs a program as if it were saved in `examples`. */
 async function run(program: string): Promise<string> {
-  const args = ['-C', '@synod/source', '--input-type=module-typescript', '--eval', program]
+  const flags = await bundledLibraryFlags()
+  const args = [...flags, '--input-type=module-typescript', '--eval', program]
   const options = { cwd: join(repository, 'examples'), env: { ...process.env, NO_COLOR: '1', FORCE_COLOR: undefined } }
   return (await promisify(execFile)(process.execPath, args, options)).stdout
 }

@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { bundledLibraryFlags } from '../../scripts/bundled-library.ts'
 import { introductionOf } from '../../scripts/reference/api.ts'
 
 // Each protocol's API page opens with a program, whose last comment states what it prints. The programs are saved in a
@@ -34,9 +35,10 @@ for (const protocol of process.argv.slice(2)) {
 }`
 
 /** Returns what each program printed, including any error. */
-function runPrograms(): Map<string, string> {
+async function runPrograms(): Promise<Map<string, string>> {
   writeFileSync(join(project, 'runner.mjs'), runner)
-  const args = ['-C', '@synod/source', 'runner.mjs', ...protocols]
+  const flags = await bundledLibraryFlags()
+  const args = [...flags, 'runner.mjs', ...protocols]
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: project, encoding: 'utf8' })
   if (status !== 0) throw new Error(`the programs could not be run: ${stderr}`)
 
@@ -46,7 +48,7 @@ function runPrograms(): Map<string, string> {
 
 let printed: Map<string, string>
 
-beforeAll(() => {
+beforeAll(async () => {
   symlinkSync(join(repository, 'node_modules'), join(project, 'node_modules'))
   for (const protocol of protocols) {
     const program = programOf(protocol)
@@ -54,7 +56,7 @@ beforeAll(() => {
     writeFileSync(join(project, `${protocol}.mts`), program)
   }
 
-  printed = runPrograms()
+  printed = await runPrograms()
 })
 
 afterAll(() => rmSync(project, { recursive: true }))
@@ -79,7 +81,9 @@ test('the programs compile with the declarations of the last build', () => {
   const compilerOptions = { module: 'nodenext', strict: true, noEmit: true, skipLibCheck: true, types: ['node'] }
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['*.mts'] }))
 
-  const { status, stdout } = spawnSync(join(repository, 'node_modules/.bin/tsc'), { cwd: project, encoding: 'utf8' })
+  // Several threads would each check the same declarations.
+  const tsc = join(repository, 'node_modules/.bin/tsc')
+  const { status, stdout } = spawnSync(tsc, ['--singleThreaded'], { cwd: project, encoding: 'utf8' })
 
   expect(stdout).toBe('')
   expect(status).toBe(0)
