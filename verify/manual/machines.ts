@@ -22,23 +22,24 @@ export interface Run {
 /**
  * The machines of one page, as folders on this one. `10.0.0.N` becomes a loopback address, the manual's ports become
  * free ones, and each machine has its own `/etc`, `/var` and `/srv`. The programs in `bin` stand in for those that need
- * root or a network.
+ * root or a network, and for `npx`.
  */
 export class Machines {
   private readonly folder = mkdtempSync(join(tmpdir(), 'synod-manual-'))
   private readonly firstPort: number
   private readonly shells: Subprocess[] = []
 
-  static async create(): Promise<Machines> {
-    return new Machines(await freePorts(portRanges.length * portsInRange))
+  /** `library` is the folder of the package that programs import as `synod`. By default, it is the last build. */
+  static async create(library: string = root): Promise<Machines> {
+    return new Machines(library, await freePorts(portRanges.length * portsInRange))
   }
 
-  private constructor(firstPort: number) {
+  private constructor(library: string, firstPort: number) {
     this.firstPort = firstPort
 
     const modules = join(this.folder, 'node_modules')
     mkdirSync(join(modules, '.bin'), { recursive: true })
-    symlinkSync(root, join(modules, 'synod'))
+    symlinkSync(library, join(modules, 'synod'))
     symlinkSync(join(root, 'packages/server/bin/synod.js'), join(modules, '.bin/synod'))
     for (const name of ['@libsql', 'drizzle-orm', 'zod', '.bin/drizzle-kit'])
       symlinkSync(join(root, 'node_modules', name), join(modules, name))

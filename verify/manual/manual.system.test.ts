@@ -1,6 +1,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
+import { bundledLibrary } from '../../scripts/bundled-library.ts'
 import { Machines } from './machines.ts'
 import { runPage } from './run-page.ts'
 import { stepsOf } from './steps.ts'
@@ -17,11 +18,12 @@ const pages = globSync(
   .toSorted()
   .filter((page) => stepsOf(page, readFileSync(page, 'utf8')).length > 0)
 
-/** The pages that this one continues. It names them in `after` directives, and `runPage` runs them first. */
+/** The pages that this one continues with `after` directives, directly or not, in the order in which they run. */
 function prerequisitesOf(page: string): string[] {
   return stepsOf(page, readFileSync(page, 'utf8'))
     .filter(({ type }) => type === 'after')
     .map(({ path }) => join(dirname(page), path))
+    .flatMap((earlier) => [...prerequisitesOf(earlier), earlier])
 }
 
 // A page that another one continues runs in full as a part of that one.
@@ -32,7 +34,7 @@ const runs = pages
 
 for (const { page, title } of runs) {
   test(`the commands of ${title} work`, { timeout: 400_000 }, async () => {
-    using machines = await Machines.create()
+    using machines = await Machines.create(await bundledLibrary())
 
     // Throws at the first step that fails.
     const stepCount = await runPage(page, machines)

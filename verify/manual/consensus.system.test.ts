@@ -1,8 +1,9 @@
-import { readFileSync } from 'node:fs'
+import { mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { Machines } from './machines.ts'
-import { workstation } from './steps.ts'
+import { bundledCommand } from '../../scripts/build/fresh-bundle.ts'
+import { Subprocess } from '../../scripts/subprocess.ts'
 
 // Goal: the links and commands in docs/learn/consensus.md and README.zh-CN.md work. Each idea on those pages has a
 // heading and three lines, with labels in the page's language:
@@ -101,27 +102,38 @@ test('the Chinese page begins with the same commands and Node.js versions as the
 
 /** Makes a command that repeats random runs do fewer of them. Other tests run those simulations at length. */
 function shortened(command: string): string {
+  // The pages also run Raft with these flags, so one run serves both commands.
   const runsDefaultSeeds = /^synod simulate [\w-]+$/.test(command)
-  return runsDefaultSeeds ? `${command} --seed 2` : command.replace(/--runs \d+/, '--runs 100')
+  if (runsDefaultSeeds) return `${command} --seed 2 --quiet`
+
+  if (command.startsWith('synod chain attack double-spend')) return `${command} --races 1000`
+  if (command.startsWith('synod chain attack growth')) return `${command} --blocks 1000`
+  return command.replace(/--runs \d+/, '--runs 100')
 }
 
-// A command that both pages describe alike runs only once.
+// Commands that are equal once they are shortened, and have the same outcome, run only once.
 const commandsByTitle = new Map(
-  pages.flatMap(commandsOf).map((each) => [`${each.command} ends with ${each.outcome}`, each]),
+  pages
+    .flatMap(commandsOf)
+    .map(({ command, outcome }) => ({ command: shortened(command), outcome }))
+    .map((each) => [`${each.command} ends with ${each.outcome}`, each]),
 )
 
 for (const [title, { command, outcome }] of commandsByTitle) {
   test(title, async () => {
-    // `Machines` imitates the hosts that the manual speaks of. `workstation` is the reader's own.
-    using machines = await Machines.create()
-    const run = machines.start(workstation, shortened(command))
+    const [program, ...args] = command.split(' ')
+    expect(program).toBe('synod')
+    // A violation is saved in the working directory.
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'synod-manual-'))
+    const run = new Subprocess(process.execPath, [bundledCommand, ...args], { cwd: folder.path })
 
-    const code = await run.exited
+    const { code } = await run.ended()
+    const { output } = run
 
     // A crash also exits with 1, so recognize a violation by the hint on how to replay it.
     const violation = { code: 1, output: expect.stringMatching(/--artefact/) }
     const success = { code: 0, output: expect.stringMatching(/\S/) }
-    expect({ code, output: run.output() }).toEqual(outcome === 'a violation' ? violation : success)
-    if (outcome === 'Figure 8') expect(run.output()).toMatch(/^Reached:\n( {2}.*\n)* {2}.*Figure 8/m)
+    expect({ code, output }).toEqual(outcome === 'a violation' ? violation : success)
+    if (outcome === 'Figure 8') expect(output).toMatch(/^Reached:\n( {2}.*\n)* {2}.*Figure 8/m)
   })
 }
