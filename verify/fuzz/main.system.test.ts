@@ -1,6 +1,6 @@
-import { spawnSync, type SpawnSyncReturns } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { runCommand } from './command.ts'
 import { Draw, mutate } from './draw.ts'
 import { readOptions } from './options.ts'
 import { accepts, checkRoundTrip } from './target.ts'
@@ -10,8 +10,14 @@ import { protocolTargets } from './targets/protocols.ts'
 // Goal: the fuzzer covers every protocol, notices a bug, and can replay an input. `.ci/run` does the fuzzing itself.
 // A target is a decoder with a generator of inputs. `new Draw(seed, index)` is the random source for one input.
 
-function fuzz(...args: string[]): SpawnSyncReturns<string> {
-  return spawnSync(process.execPath, ['-C', '@synod/source', 'verify/fuzz/main.ts', ...args], { encoding: 'utf8' })
+/** Runs the command in this process, which has already loaded the targets. */
+async function fuzz(...args: string[]): Promise<{ status: number; stdout: string; stderr: string }> {
+  const printed = { stdout: '', stderr: '' }
+  const status = await runCommand(args, {
+    stdout: (text) => (printed.stdout += text),
+    stderr: (text) => (printed.stderr += text),
+  })
+  return { status, ...printed }
 }
 
 test('every codec that a protocol declares has a target', () => {
@@ -62,15 +68,15 @@ describe('the oracle', () => {
 })
 
 describe('the command', () => {
-  test('runs targets with and without checksums, and ends with a summary', () => {
-    const { status, stdout } = fuzz('raft', 'snapshot-file', '--minutes', '0.001', '--seed', '1')
+  test('runs targets with and without checksums, and ends with a summary', async () => {
+    const { status, stdout } = await fuzz('raft', 'snapshot-file', '--minutes', '0.001', '--seed', '1')
 
     expect(stdout).toMatch(/^raft: \d+ inputs, \d+ accepted\nsnapshot-file: .*\n2 passed, 0 failed, 0 skipped$/m)
     expect(status).toBe(0)
   })
 
-  test('runs a fixed number of inputs, and fewer for a slow target', () => {
-    const { stdout } = fuzz('raft', 'jwt', '--inputs', '1000', '--seed', '1')
+  test('runs a fixed number of inputs, and fewer for a slow target', async () => {
+    const { stdout } = await fuzz('raft', 'jwt', '--inputs', '1000', '--seed', '1')
 
     // `costOf` in targets.ts rates jwt as four times as slow as raft.
     expect(stdout).toMatch(/^raft: 1000 inputs.*\njwt: 250 inputs/m)
@@ -86,8 +92,8 @@ describe('the command', () => {
   test.each([
     [['nope'], 'there is no target nope'],
     [['--what'], "Unknown option '--what'"],
-  ])('exits with 2 for %j', (args, why) => {
-    const { status, stderr } = fuzz(...args)
+  ])('exits with 2 for %j', async (args, why) => {
+    const { status, stderr } = await fuzz(...args)
 
     expect(status).toBe(2)
     expect(stderr).toContain(why)

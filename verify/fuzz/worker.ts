@@ -6,6 +6,7 @@ import { registerHooks } from 'node:module'
 import { getHeapStatistics } from 'node:v8'
 import { inspect } from 'node:util'
 import { parentPort, workerData } from 'node:worker_threads'
+import { resolveSourceDirectly } from '../mutants/runner/direct-resolve.ts'
 import type { Target } from './target.ts'
 
 /** The thread's parameters. */
@@ -76,6 +77,8 @@ async function fuzz(
     }
   return { type: 'done', inputs, accepted }
 }
+
+resolveSourceDirectly()
 
 const job = workerData as Job
 if (job.withoutChecksums) {
