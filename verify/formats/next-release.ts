@@ -10,7 +10,12 @@ export function isolateNext(): () => void {
   const hooks = registerHooks({
     resolve: (specifier, context, nextResolve) => {
       const isInCopy = context.parentURL?.endsWith(query) === true && specifier.startsWith('.')
-      return nextResolve(isInCopy && !specifier.endsWith(query) ? specifier + query : specifier, context)
+      if (!isInCopy) return nextResolve(specifier, context)
+
+      // The source imports its files by their full names, so Node.js need not look for them.
+      const url = new URL(specifier, context.parentURL)
+      url.search = query
+      return { url: url.href, format: 'module-typescript', shortCircuit: true }
     },
   })
   return () => hooks.deregister()

@@ -1,6 +1,7 @@
-import { expect, onTestFinished, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import * as current from '../../packages/synod/src/api/index.ts'
 import { formatVersions, present, type Codec, type Reader } from '../../packages/synod/src/core/index.ts'
+import { defaultMemberOptions } from '../../packages/synod/src/member/base/options.ts'
 import { freePorts } from '../free-ports.ts'
 import { MixedCluster, type Engine, type Release } from './mixed-cluster.ts'
 import { importNext, isolateNext, nextVersion } from './next-release.ts'
@@ -16,6 +17,14 @@ const next = await importNext<Release>('src/api/index.ts')
 const currentVersion = formatVersions.highest
 /** The value of the new field. */
 const field = 0xf1e1d
+
+// A member writes or reads whole journal segments at each start, and `replicate()` has no option for their size.
+const nextOptions = await importNext<{ defaultMemberOptions: object }>('src/member/base/options.ts')
+const usualSegments = { segmentBytes: defaultMemberOptions.segmentBytes }
+const smallSegments = { segmentBytes: 256 * 1024 }
+Object.assign(defaultMemberOptions, smallSegments)
+Object.assign(nextOptions.defaultMemberOptions, smallSegments)
+afterAll(() => void Object.assign(defaultMemberOptions, usualSegments))
 
 /**
  * Patches an engine's codec in the next release, so that it appends the field to each record and message. Returns a set

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { resolveSourceDirectly } from './direct-resolve.ts'
 import { readExploredMutants, rowOf, writeExploredMutants, type Caught } from './explored-mutants.ts'
 import { mutate, mutantNamed } from './mutant.ts'
 
@@ -23,6 +24,8 @@ const maxStates = 8_000_000
 
 /** The output of a process that explores one mutant. */
 type Explored = Omit<Caught, 'model' | 'bounds'> | { readonly states: number }
+
+resolveSourceDirectly()
 
 // The program starts itself with `--one NAME` for each mutant. The control runs share the first process.
 const [first, ...rest] = process.argv.slice(2)

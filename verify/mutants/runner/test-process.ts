@@ -1,5 +1,6 @@
 /** The child process of test-pool.ts. It runs each job in a thread, in which mutant-setup.ts applies the mutant. */
 import { on } from 'node:events'
+import { flushCompileCache } from 'node:module'
 import { resolve } from 'node:path'
 import { BaseSequencer, createVitest, type Reporter, type TestSpecification } from 'vitest/node'
 import { SharedThread } from './shared-thread.ts'
@@ -61,6 +62,9 @@ const vitest = await createVitest({
   configLoader: 'native',
 })
 await vitest.standalone()
+
+// Node.js saves its compile cache only at a normal exit, but the pool kills this process.
+flushCompileCache()
 
 const project = vitest.getRootProject()
 let shared: SharedThread | undefined
