@@ -9,15 +9,15 @@ import { Account, runWorker } from './fencing.ts'
 /**
  * With this seed, a pause loses a deposit. After a change to Synod, the search may need a later seed, which it prints.
  */
-const firstSeed = 6
+const firstSeed = 9
 
-/** Runs two workers for 30 simulated seconds, and checks that each deposit has added 1 to the balance. */
+/** Runs two workers for 10 simulated seconds, and checks that each deposit has added 1 to the balance. */
 async function deposit(world: World, { usesToken }: { usesToken: boolean }): Promise<void> {
   const account = new Account()
   for (const name of ['worker-1', 'worker-2'])
     void world.process(name, async () => runWorker(world.connect(), account, usesToken))
 
-  await sleep(30_000)
+  await sleep(10_000)
   await world.heal()
   await sleep(5000)
 

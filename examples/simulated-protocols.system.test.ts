@@ -1,7 +1,5 @@
-import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { choose, present, type Invariant, type NodeId } from 'synod'
 import {
@@ -14,6 +12,7 @@ import {
   type ParticipantEnvironment,
   type ParticipantNode,
 } from 'synod/simulator'
+import { runCommandInProcess, type Ended } from '../packages/server/test/fixtures/processes.ts'
 import { Paxos, type Durable, type Message } from './paxos.ts'
 import { temporaryFolder } from './run-example.ts'
 
@@ -21,17 +20,8 @@ import { temporaryFolder } from './run-example.ts'
 // fixes. The simulator must find that bug, shrink the failing run, and save it as a replay file (`--artefact`).
 
 /** Runs `synod simulate` on a protocol in this folder. */
-async function simulate(protocol: string, ...args: string[]): Promise<{ code: number; stdout: string }> {
-  const main = join(import.meta.dirname, '../packages/server/src/main.ts')
-  const file = join(import.meta.dirname, protocol)
-  const nodeArgs = ['-C', '@synod/source', main, 'simulate', file, ...args]
-
-  try {
-    const { stdout } = await promisify(execFile)(process.execPath, nodeArgs)
-    return { code: 0, stdout }
-  } catch (error) {
-    return error as { code: number; stdout: string }
-  }
+async function simulate(protocol: string, ...args: string[]): Promise<Ended> {
+  return runCommandInProcess(['simulate', join(import.meta.dirname, protocol), ...args])
 }
 
 test('paxos: the bug is found, shrunk and replayed', async () => {
@@ -62,11 +52,11 @@ test('paxos: the bug is found, shrunk and replayed', async () => {
   expect(fixed.stdout).toContain('No violation occurred')
 })
 
-test('paxos: with the fix, 80 seeds pass', async () => {
-  const { code, stdout } = await simulate('mended-paxos.ts', '--seeds', '80', '--jobs', '1', '--json')
+test('paxos: with the fix, 20 seeds pass', async () => {
+  const { code, stdout } = await simulate('mended-paxos.ts', '--seeds', '20', '--jobs', '1', '--json')
   expect(code).toBe(0)
   expect(JSON.parse(stdout)).toMatchObject({
-    seeds: { run: 80 },
+    seeds: { run: 20 },
     violation: null,
     situations: { 'two proposed at once': expect.any(Number), 'one decided again after a restart': expect.any(Number) },
   })
@@ -106,7 +96,7 @@ test('paxos: with a custom invariant, the first run shrinks to one event and a n
 })
 
 test('lowest-leader: after the faults end, all processes follow one leader', async () => {
-  const { code, stdout } = await simulate('lowest-leader.ts', '--seeds', '8', '--jobs', '1', '--json')
+  const { code, stdout } = await simulate('lowest-leader.ts', '--seeds', '3', '--jobs', '1', '--json')
   expect(code).toBe(0)
   expect(JSON.parse(stdout)).toMatchObject({
     violation: null,

@@ -10,8 +10,8 @@ import type { Report } from './node-messages.ts'
 // Goal: each blockchain converges after a long partition, kills and a late joiner. Method: one process for each node,
 // with real disks and sockets. Each step waits for a state of the chain, so a busy machine only slows the test down.
 
-/** The length of each side's branch. A response has at most 8 blocks, so fetching a branch takes more than two. */
-const forkLength = 20
+/** The length of each side's branch. A response has at most 4 blocks, so fetching a branch takes more than two. */
+const forkLength = 10
 
 const root = mkdtempSync(join(tmpdir(), 'synod-chains-'))
 const program = join(root, 'node-process.mjs')

@@ -11,7 +11,7 @@ import type { NodeSettings, Report, Request } from './node-messages.ts'
 /** The nodes that start the chain. Node e joins later. */
 export const founders: readonly string[] = ['a', 'b', 'c', 'd']
 /** A node that catches up gets at most this many blocks in one response. */
-const responseBlocksMax = 8
+const responseBlocksMax = 4
 
 const pollMs = 200
 const pollsMax = 600

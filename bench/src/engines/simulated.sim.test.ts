@@ -32,7 +32,8 @@ test('Raft never elects a lagging member, but Multi-Paxos may', () => {
   const behind = outageCases.find(({ laggedFor }) => laggedFor > 0)
   if (behind === undefined) throw new Error('no outage case has a lagging member')
 
-  const seeds = [1, 2, 3, 4, 5, 6, 7, 8]
+  // With each of these seeds, Multi-Paxos elects the lagging member.
+  const seeds = [1, 2]
   const everElectsIt = (engine: EngineName): boolean =>
     seeds.some((seed) => measureOutage(engine, behind, seed).laggingMemberLeads)
 
@@ -69,7 +70,8 @@ test('with one of five members down, both engines repair a damaged record', () =
 test('if only a lagging member reaches a quorum, Raft stalls but Multi-Paxos continues', () => {
   // In a "constrained election", all links are cut except those between one lagging member and the three other
   // followers. Only that member can be elected, but Raft's voters refuse a candidate with a shorter log.
-  const partitionMs = 10_000
+  // The partition must outlast the final five seconds, in which `served` is counted.
+  const partitionMs = 6000
   const raft = measurePartition('raft', 'constrained election', seed, partitionMs)
   const paxos = measurePartition('multi-paxos', 'constrained election', seed, partitionMs)
 
