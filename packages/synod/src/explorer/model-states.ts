@@ -82,7 +82,7 @@ export class ModelStates<Process, Shared, Message> {
       const [index, value] = process
       this.next[index] = this.processes.cachedNumber(value)
     }
-    if (shared !== undefined) this.next[this.sharedSlot] = this.shared.number(shared)
+    if (shared !== undefined) this.next[this.sharedSlot] = this.shared.cachedNumber(shared)
     this.markAsSent(sends)
   }
 

@@ -1,18 +1,35 @@
-import type { ModelRenaming } from '../../src/explorer/model.ts'
-import { permutations } from '../../src/explorer/symmetry.ts'
+import { ModelSpace, type Model } from '../../src/explorer/index.ts'
 
-/** The symmetry of a model in which `count` processes from `first` on are alike, and no state refers to a process. */
-export function interchangeable<Process, Shared>(
-  first: number,
-  count: number,
-): ModelRenaming<Process, Shared, never>[] {
-  return permutations(count)
-    .slice(1)
-    .map((order) => ({
-      number: (process) =>
-        process >= first && process < first + count ? first + (order[process - first] ?? 0) : process,
-      process: (process) => process,
-      shared: (shared) => shared,
-      message: (message) => message,
-    }))
+/**
+ * The space of a model in which the processes from index `start` to before `end` are alike, and no state refers to a
+ * process. States that differ only in the order of those processes count as one.
+ *
+ * A search stores a state as an array that begins with the ID of each process's value. Sorting those IDs merges the
+ * same states as a model's `symmetry` would, without trying every permutation.
+ */
+export class SpaceWithInterchangeable<Process, Shared> extends ModelSpace<Process, Shared, never> {
+  private readonly start: number
+  private readonly end: number
+  /** The result of `representative`. The array is reused. */
+  private readonly sorted = new Int32Array(this.width)
+
+  constructor(model: Model<Process, Shared, never>, { start, end }: { start: number; end: number }) {
+    super(model)
+    this.start = start
+    this.end = end
+  }
+
+  override readonly representative = (state: Int32Array): Int32Array => {
+    const { sorted, start, end } = this
+    sorted.set(state)
+
+    // An insertion sort, which is much faster than the built-in one for so few IDs.
+    for (let next = start + 1; next < end; next++) {
+      const id = sorted[next] ?? 0
+      let place = next
+      for (; place > start && (sorted[place - 1] ?? 0) > id; place--) sorted[place] = sorted[place - 1] ?? 0
+      sorted[place] = id
+    }
+    return sorted
+  }
 }

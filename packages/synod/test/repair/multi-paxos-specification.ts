@@ -1,6 +1,6 @@
 import { majority, present } from '../../src/core/index.ts'
-import type { Model, ModelState, Take } from '../../src/explorer/index.ts'
-import { interchangeable } from './interchangeable.ts'
+import type { Model, ModelState, Space, Take } from '../../src/explorer/index.ts'
+import { SpaceWithInterchangeable } from './interchangeable.ts'
 import { remembered } from './remembered.ts'
 
 // A model of how Multi-Paxos repairs a member that has lost records (see protocols/multi-paxos/README.md), for one
@@ -55,7 +55,7 @@ interface Shared {
   readonly repair: Repair
 }
 
-type State = ModelState<Member, Shared, never>
+type State = Omit<ModelState<Member, Shared, never>, 'messages'>
 
 /** The arguments of every action. */
 interface Step extends State {
@@ -66,25 +66,24 @@ interface Step extends State {
 /** The member that loses its records. */
 const damaged = 0
 
-export function multiPaxosRepair(bounds: Bounds): Model<Member, Shared, never> {
+export function multiPaxosRepair(bounds: Bounds): Space {
   const member: Member = { promised: 0, accepted: undefined, hasReported: false, promises: [], acceptances: [] }
   const processes = Array.from({ length: bounds.voters }, () => member)
   const shared: Shared = { ballots: [{ round: 1, value: 0, endsWithLoss: false }], repair: { stage: 'intact' } }
 
-  return {
+  const model: Model<Member, Shared, never> = {
     initial: [{ processes, shared, messages: [] }],
-    actions: (state, take) => takeActions({ ...state, bounds, take }),
-    symmetry: interchangeable(1, bounds.voters - 1),
+    actions: (state, take) => takeActions({ processes: state.processes, shared: state.shared, bounds, take }),
     properties: [
       { kind: 'always', name: 'one value a slot', broken: twoChosenValues },
       { kind: 'always', name: 'one leader a round', broken: twoLeadersInARound },
       { kind: 'sometimes', name: 'repaired', seen: ({ shared: { repair } }) => repair.stage === 'repaired' },
     ],
   }
+  return new SpaceWithInterchangeable(model, { start: damaged + 1, end: bounds.voters })
 }
 
-const rememberedPromise = remembered<Member, Shared, Step>(promise)
-const rememberedAccept = remembered<Member, Shared, Step>(accept)
+const rememberedLocalActions = remembered<Member, Shared, Step>(takeLocalActions)
 
 function takeActions(step: Step): void {
   const { stage } = step.shared.repair
@@ -96,21 +95,27 @@ function takeActions(step: Step): void {
   }
 
   for (const [id, member] of step.processes.entries()) {
-    const isAsking = id === damaged && stage === 'asking'
-    const isRepairing = isAsking || (id === damaged && stage === 'learning')
-
-    if (!isRepairing) {
-      campaign(step, id, member)
-      rememberedPromise(step, id, member)
-    }
-    if (!isAsking) rememberedAccept(step, id, member)
+    if (!isRepairing(step, id)) campaign(step, id, member)
+    rememberedLocalActions(step, id, member)
     if (id !== damaged) report(step, id, member)
   }
 
   propose(step)
-  lose(step)
   stopAsking(step)
   endRepair(step)
+}
+
+/** The actions that read no member other than their own. */
+function takeLocalActions(step: Step, id: number, member: Member): void {
+  const isAsking = id === damaged && step.shared.repair.stage === 'asking'
+
+  if (!isRepairing(step, id)) promise(step, id, member)
+  if (!isAsking) accept(step, id, member)
+  if (id === damaged) lose(step, member)
+}
+
+function isRepairing({ shared: { repair } }: State, id: number): boolean {
+  return id === damaged && (repair.stage === 'asking' || repair.stage === 'learning')
 }
 
 // Paxos
@@ -180,9 +185,8 @@ function accept(step: Step, id: number, member: Member): void {
 
 // The repair
 
-function lose({ processes, shared, take }: Step): void {
+function lose({ shared, take }: Step, member: Member): void {
   if (shared.repair.stage !== 'intact') return
-  const member = present(processes[damaged], 'the member')
 
   take(`${damaged} loses its promises and its value`, {
     process: [damaged, { ...member, promised: 0, accepted: undefined }],

@@ -1,6 +1,6 @@
 import { majority, present } from '../../src/core/index.ts'
-import type { Model, ModelState, Take } from '../../src/explorer/index.ts'
-import { interchangeable } from './interchangeable.ts'
+import type { Model, ModelState, Space, Take } from '../../src/explorer/index.ts'
+import { SpaceWithInterchangeable } from './interchangeable.ts'
 import { remembered } from './remembered.ts'
 
 // A model of how Raft repairs a member that has lost records (see protocols/raft/README.md). arguments.sim.test.ts
@@ -72,7 +72,7 @@ interface Shared {
   readonly reportedTerm: number
 }
 
-type State = ModelState<Member, Shared, never>
+type State = Omit<ModelState<Member, Shared, never>, 'messages'>
 
 /** The arguments of every action. */
 interface Step extends State {
@@ -84,23 +84,23 @@ interface Step extends State {
 const damaged = 0
 const intact: Repair = { stage: 'intact' }
 
-export function raftRepair(bounds: Bounds): Model<Member, Shared, never> {
+export function raftRepair(bounds: Bounds): Space {
   const leader = bounds.damagesLeader === true ? damaged : 1
   const count = bounds.voters + (bounds.hasRemoved === true ? 1 : 0)
   const processes = Array.from({ length: count }, (_, id) => afterFirstElection(bounds, id === leader))
   const first = { term: 1, log: [], isWon: true, candidate: kindOf(leader, bounds, intact) }
   const shared: Shared = { elections: [first], entries: 0, repair: intact, reportedTerm: 0 }
 
-  return {
+  const model: Model<Member, Shared, never> = {
     initial: [{ processes, shared, messages: [] }],
-    actions: (state, take) => takeActions({ ...state, bounds, take }),
-    symmetry: interchangeable(leader + 1, bounds.voters - leader - 1),
+    actions: (state, take) => takeActions({ processes: state.processes, shared: state.shared, bounds, take }),
     properties: [
       { kind: 'always', name: 'election safety', broken: twoLeadersInATerm },
       { kind: 'always', name: 'leader completeness', broken: (state) => incompleteLeader(state, bounds) },
       { kind: 'sometimes', name: 'repaired', seen: ({ shared: { repair } }) => repair.stage === 'repaired' },
     ],
   }
+  return new SpaceWithInterchangeable(model, { start: leader + 1, end: bounds.voters })
 }
 
 function kindOf(id: number, { voters }: Bounds, { stage }: Repair): Election['candidate'] {
@@ -121,8 +121,7 @@ function afterFirstElection({ elections }: Bounds, isLeader: boolean): Member {
   }
 }
 
-const rememberedVote = remembered<Member, Shared, Step>(vote)
-const rememberedFollow = remembered<Member, Shared, Step>(follow)
+const rememberedLocalActions = remembered<Member, Shared, Step>(takeLocalActions)
 
 function takeActions(step: Step): void {
   // Once the reports have served their purpose, dropping them before anything else saves most of the states.
@@ -132,22 +131,32 @@ function takeActions(step: Step): void {
   }
 
   for (const [id, member] of step.processes.entries()) {
-    const { stage } = step.shared.repair
-    const isAsking = id === damaged && stage === 'asking'
-    const isRepairing = isAsking || (id === damaged && stage === 'fetching')
-
-    if (!isRepairing) {
-      campaign(step, id, member)
-      rememberedVote(step, id, member)
-      lead(step, id, member)
-    }
-    if (!isAsking || step.bounds.mistake === 'acknowledges without knowing its term') rememberedFollow(step, id, member)
-    if (id !== damaged) report(step, id, member)
+    rememberedLocalActions(step, id, member)
+    win(step, id, member)
   }
 
-  lose(step)
   stopAsking(step)
-  endRepair(step)
+}
+
+/** The actions that read no member other than their own. */
+function takeLocalActions(step: Step, id: number, member: Member): void {
+  const { stage } = step.shared.repair
+  const isAsking = id === damaged && stage === 'asking'
+  const isRepairing = isAsking || (id === damaged && stage === 'fetching')
+
+  if (!isRepairing) {
+    campaign(step, id, member)
+    vote(step, id, member)
+    append(step, id, member)
+  }
+  if (!isAsking || step.bounds.mistake === 'acknowledges without knowing its term') follow(step, id, member)
+
+  if (id === damaged) {
+    lose(step, member)
+    endRepair(step, member)
+  } else {
+    report(step, id, member)
+  }
 }
 
 // Raft
@@ -180,21 +189,24 @@ function vote({ shared, bounds, take }: Step, id: number, member: Member): void 
   }
 }
 
-/** A candidate with a quorum of votes wins. A leader appends an entry. */
-function lead(step: Step, id: number, member: Member): void {
+/** A candidate with a quorum of votes wins. A member under repair is never a candidate. */
+function win(step: Step, id: number, { own }: Member): void {
   const { shared, bounds, take } = step
+  if (own === undefined) return
+  const election = present(shared.elections[own], 'the election')
+  if (election.isWon || !isQuorum(step, bounds, ({ sentVotes }) => sentVotes.includes(own))) return
+
+  const elections = shared.elections.with(own, { ...election, isWon: true })
+  take(`${id} wins term ${election.term}`, { shared: { ...shared, elections } })
+}
+
+/** A leader appends an entry. */
+function append({ shared, bounds, take }: Step, id: number, member: Member): void {
   const { own } = member
   if (own === undefined) return
   const election = present(shared.elections[own], 'the election')
+  if (!election.isWon || shared.entries === bounds.entries) return
 
-  if (!election.isWon) {
-    if (!isQuorum(step, bounds, ({ sentVotes }) => sentVotes.includes(own))) return
-    const elections = shared.elections.with(own, { ...election, isWon: true })
-    take(`${id} wins term ${election.term}`, { shared: { ...shared, elections } })
-    return
-  }
-
-  if (shared.entries === bounds.entries) return
   const log = [...election.log, election.term]
   take(`${id} appends entry ${log.length}`, {
     process: [id, { ...member, log, acknowledged: member.acknowledged.with(own, log.length) }],
@@ -229,9 +241,8 @@ function follow({ shared, take }: Step, id: number, member: Member): void {
 
 // The repair
 
-function lose({ processes, shared, take }: Step): void {
+function lose({ shared, take }: Step, member: Member): void {
   if (shared.repair.stage !== 'intact') return
-  const member = present(processes[damaged], 'the member')
 
   for (let kept = 0; kept <= member.log.length; kept++) {
     const log = member.log.slice(0, kept)
@@ -305,10 +316,9 @@ function haveAllReported({ processes, bounds: { voters, mistake } }: Step): bool
   return excuses >= (mistake === 'one report excuses a removed member' ? 1 : peers.length)
 }
 
-function endRepair({ processes, shared, bounds, take }: Step): void {
+function endRepair({ shared, bounds, take }: Step, member: Member): void {
   const { repair, elections } = shared
   if (repair.stage !== 'fetching') return
-  const member = present(processes[damaged], 'the member')
   const number = elections.findIndex(({ term, isWon }) => isWon && term === member.term)
   const leader = elections[number]
   if (leader === undefined || leader.candidate === 'damaged') return
@@ -335,8 +345,10 @@ function incompleteLeader(state: State, bounds: Bounds): string | undefined {
   const { elections } = state.shared
 
   for (const [number, earlier] of elections.entries()) {
-    const committed = commitIndexOf(state, bounds, number)
     const later = elections.filter(({ term, isWon }) => isWon && term > earlier.term)
+    if (later.length === 0) continue
+
+    const committed = commitIndexOf(state, bounds, number)
     const incomplete = later.find(({ log }) => commonPrefixLength(log, earlier.log) < committed)
     if (incomplete !== undefined) return `the leader of term ${incomplete.term} lacks the committed entry ${committed}`
   }

@@ -10,7 +10,7 @@ type Transitions<Member, Shared> = (readonly [action: string, change: Change<Mem
 
 /**
  * Caches the transitions of an action that reads only its own member and the shared value. A search meets each such
- * pair in many states, always as the same two objects. The new members are frozen, so that each is encoded only once.
+ * pair in many states, always as the same two objects. The new values are frozen, so that each is encoded only once.
  */
 export function remembered<Member extends object, Shared extends object, Step extends LocalStep<Member, Shared>>(
   action: (step: Step, id: number, member: Member) => void,
@@ -21,6 +21,7 @@ export function remembered<Member extends object, Shared extends object, Step ex
     const transitions: Transitions<Member, Shared> = []
     const take: Take<Member, Shared, never> = (name, change) => {
       Object.freeze(change.process?.[1])
+      Object.freeze(change.shared)
       transitions.push([name, change])
     }
 
@@ -29,10 +30,17 @@ export function remembered<Member extends object, Shared extends object, Step ex
   }
 
   return (step, id, member) => {
-    const byMember = cache.get(step.shared) ?? new Map<Member, Transitions<Member, Shared>[]>()
-    cache.set(step.shared, byMember)
-    const byId = byMember.get(member) ?? []
-    byMember.set(member, byId)
+    let byMember = cache.get(step.shared)
+    if (byMember === undefined) {
+      byMember = new Map()
+      cache.set(step.shared, byMember)
+    }
+
+    let byId = byMember.get(member)
+    if (byId === undefined) {
+      byId = []
+      byMember.set(member, byId)
+    }
 
     const transitions = byId[id] ?? transitionsOf(step, id, member)
     byId[id] = transitions
