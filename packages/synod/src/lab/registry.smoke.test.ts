@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { withoutFinalPhase } from '../../test/fixtures/simulator/cheap-runs.ts'
 import { drawPlan, simulate } from '../simulator/index.ts'
 import { ownSubjects } from './registry.ts'
 
@@ -11,7 +12,7 @@ const seeds = [2, 3]
 const duration = 3000
 
 test.each(ownSubjects.map(({ subject }) => subject))('$name survives short runs with random faults', (subject) => {
-  const plans = seeds.map((seed) => drawPlan(subject, seed, { duration }))
+  const plans = seeds.map((seed) => withoutFinalPhase(drawPlan(subject, seed, { duration })))
 
   const outcomes = plans.map((plan) => simulate(subject, plan))
 

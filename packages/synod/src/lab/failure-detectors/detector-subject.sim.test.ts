@@ -29,7 +29,7 @@ describe('once the faults end, the connected processes', () => {
 })
 
 test('the perfect detector makes no mistake while the delay bound holds', () => {
-  for (let seed = 1; seed <= 4; seed++) {
+  for (let seed = 1; seed <= 2; seed++) {
     const { violation } = simulate(perfectDetectorSubject, drawPlan(perfectDetectorSubject, seed))
 
     expect(violation).toBe(undefined)

@@ -66,7 +66,14 @@ test('a slow state machine yields with a backlog, and shrinking keeps only that 
   const bottlenecks = [fastLink, slow, { type: 'apply', node: 'a', time: 1 }] as const
   const settings = { member: { segmentBytes: 16 * 1024 } }
 
-  const shrunk = shrink(failsOnBacklog, { ...quiet, settings, faults, operations, bottlenecks }, 'no backlog')
+  // To save time, shrinking stops once a single bottleneck is left.
+  let smallest: Plan = { ...quiet, settings, faults, operations, bottlenecks }
+  const shrunk = shrink(failsOnBacklog, smallest, 'no backlog', {
+    progress: (smaller) => {
+      smallest = smaller
+    },
+    enough: () => smallest.bottlenecks?.length === 1,
+  })
 
   const { plan } = present(shrunk, 'the planted check fails')
   expect(plan.bottlenecks).toEqual([slow])

@@ -6,10 +6,10 @@ import { ownSubjects } from '../index.ts'
 import { settingsOf } from './old-replay-files.ts'
 
 // Goal: replay files from earlier releases still run. A replay file (an "artefact" in the API) stores the plan of a
-// simulated run. Method: read each file in testdata, and run it both as it is and after saving it again.
+// simulated run. Method: read each file in testdata, run it, and check that saving it again keeps its plan.
 //
 // Earlier releases wrote these files, so never regenerate them. Today's members may take another course through them,
-// so the runs are compared with each other, and not with the trace in the file.
+// so the runs are not compared with the trace in the file.
 const folder = new URL('testdata/', import.meta.url)
 
 /** Simulates a plan with the built-in system under test (the "subject") that it names. */
@@ -26,7 +26,6 @@ test.each(readdirSync(folder))(
     const savedAgain = readArtefact(writeArtefact(read))
 
     const outcome = replay(read.plan)
-    const outcomeAfterSaving = replay(savedAgain.plan)
 
     expect(read.plan, 'reading loses no part of the plan').toMatchObject(JSON.parse(text).plan)
     // Watermarks, with which a member notices lost journal files, are on by default today. Version 3 predates them.
@@ -34,6 +33,7 @@ test.each(readdirSync(folder))(
     expect(settingsOf(savedAgain.plan)).toMatchObject(impliedSettings)
     // `judged` means that the run reached its end and the final checks.
     expect(outcome).toMatchObject({ violation: undefined, judged: true })
-    expect(outcomeAfterSaving.trace.hash).toBe(outcome.trace.hash)
+    // A plan determines its run, so an equal plan need not be run again.
+    expect(savedAgain.plan).toEqual(read.plan)
   },
 )

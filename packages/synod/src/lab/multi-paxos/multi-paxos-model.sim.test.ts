@@ -62,7 +62,7 @@ const instances: readonly Partial<MultiPaxosBounds>[] = [
   { elections: 2, crashes: 1 },
   { crashes: 1, lateDisk: true },
   { duplicates: 1 },
-  { servers: 2, ballots: 2, elections: 2, rounds: 1, crashes: 1, lateDisk: true },
+  { servers: 2, ballots: 2, elections: 2, crashes: 1, lateDisk: true },
 ]
 
 const modelOf = (bounds: Partial<MultiPaxosBounds>): Model => multiPaxosModel({ ...small, ...bounds })
@@ -81,7 +81,7 @@ describe('an exhaustive search', () => {
   })
 
   test('reaches a second ballot that proposes the value of the first again', () => {
-    const { findings } = explore(modelOf({ servers: 2, ballots: 2, elections: 2, rounds: 1, proposals: 1 }))
+    const { findings } = explore(modelOf({ servers: 2, ballots: 2, elections: 2, proposals: 1 }))
 
     expect(findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining([

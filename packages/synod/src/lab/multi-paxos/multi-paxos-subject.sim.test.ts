@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { drawPlan, simulate } from '../../simulator/index.ts'
+import { knownSeedsFirst, withoutFinalPhase } from '../../../test/fixtures/simulator/cheap-runs.ts'
+import { drawPlan, simulate, type Plan } from '../../simulator/index.ts'
 import { multiPaxosSubject } from './index.ts'
 
 /** The coverage goals that some run must reach. The rare ones are left to longer campaigns. */
@@ -16,14 +17,14 @@ const situations = [
   'a change of voters waited for α slots',
 ]
 
-// Goal: random simulation of production's Multi-Paxos finds no violation, and has enough coverage. Method: run the
-// first seeds with all faults and admin operations, and continue until all but the rare coverage goals are reached.
+// Goal: random simulation of production's Multi-Paxos finds no violation, and has enough coverage. Method: short
+// runs of three members with all faults and admin operations, until all but the rare coverage goals are reached.
 test('random runs violate no invariant and reach the coverage goals', () => {
   const missing = new Set(situations)
 
-  // Run at least three seeds, and up to fifty while a goal is missing.
-  for (let seed = 1; seed <= 3 || (missing.size > 0 && seed <= 50); seed++) {
-    const { violation, reached } = simulate(multiPaxosSubject, drawPlan(multiPaxosSubject, seed))
+  for (const seed of knownSeedsFirst([1, 6, 8], { last: 100, isGoalMissing: () => missing.size > 0 })) {
+    const plan = drawPlan(multiPaxosSubject, seed, { nodes: 3, duration: 15_000 })
+    const { violation, reached } = simulate(multiPaxosSubject, withoutFinalPhase(plan))
     expect(violation, `seed ${seed}`).toBeUndefined()
     for (const name of reached) missing.delete(name)
   }
@@ -32,7 +33,8 @@ test('random runs violate no invariant and reach the coverage goals', () => {
 })
 
 test('the same seed produces the same run', () => {
-  const run = (): unknown => simulate(multiPaxosSubject, drawPlan(multiPaxosSubject, 7, { duration: 5000 })).trace
+  const plan = (): Plan => withoutFinalPhase(drawPlan(multiPaxosSubject, 7, { nodes: 3, duration: 5000 }))
+  const run = (): unknown => simulate(multiPaxosSubject, plan()).trace
 
   expect(run()).toEqual(run())
 })

@@ -8,7 +8,8 @@ import { playPowerCut } from '../../../test/fixtures/member/power-cut.ts'
 // Method: run a script of puts and two elections many times, and cut the power right after one of the disk
 // operations, on one member or on all.
 
-const script = { seed: 1, puts: 40, engine: 'multi-paxos', member: tinyMemberOptions } as const
+// This many puts make each member take snapshots, and begin a second journal segment.
+const script = { seed: 1, puts: 24, engine: 'multi-paxos', member: tinyMemberOptions } as const
 /** A run without a power failure. Its `operations` are the number of disk operations of each member. */
 const uninterrupted = playPowerCut({ ...script, cut: undefined })
 
@@ -17,7 +18,7 @@ function diskOperationsOf(node: string): number {
 }
 
 test('without a power failure, every put is acknowledged across two elections', () => {
-  expect(uninterrupted).toMatchObject({ violations: [], acknowledged: 40, unknown: 0, elections: 2 })
+  expect(uninterrupted).toMatchObject({ violations: [], acknowledged: 24, unknown: 0, elections: 2 })
 })
 
 test.each(['a', 'b', 'c'])('%s survives a power failure after any of its disk operations', (node) => {

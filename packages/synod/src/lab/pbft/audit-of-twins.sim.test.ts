@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { forkIn, playWithTwins } from '../../../test/fixtures/pbft/random-twins-run.ts'
+import { knownSeedsFirst } from '../../../test/fixtures/simulator/cheap-runs.ts'
 import { sha256, type NodeId } from '../../core/index.ts'
 import { Audit, type Contradiction } from '../../protocols/pbft/audit.ts'
 import { faultsOf, type Message } from '../../protocols/pbft/index.ts'
@@ -93,53 +94,54 @@ function areConflictingVotes(first: Message, second: Message): boolean {
   return first.sequence === second.sequence && viewOf(first) === viewOf(second) && first.digest !== second.digest
 }
 
-/** Checks the audit after each run. Returns the kinds of forks and contradictions that occurred. */
-function checkAuditOfRuns(names: string, liarCount: number, seeds: number): ReadonlySet<string> {
-  const occurred = new Set<string>()
-  for (let seed = 1; seed <= seeds; seed++) {
-    const world = playWithTwins(names, liarCount, seed)
-    const fork = forkIn(world)
-    const accusations = auditOf(world)
+/** Checks the audit after a run. Returns the kinds of forks and contradictions that occurred. */
+function checkAuditOfRun(names: string, liarCount: number, seed: number): string[] {
+  const world = playWithTwins(names, liarCount, seed)
+  const fork = forkIn(world)
+  const accusations = auditOf(world)
 
-    for (const accusation of accusations) {
-      expect(world.liars, `seed ${seed}`).toContain(accusation.signer)
-      const kind = contradictionIn(world, accusation)
-      if (kind === undefined)
-        expect.unreachable(`seed ${seed}: "${accusation.first}" and "${accusation.second}" prove nothing`)
-      else occurred.add(kind)
-    }
-
-    if (fork === undefined) continue
-    const f = faultsOf(world)
-    expect(accusations.length, `seed ${seed}: a fork ${fork}`).toBeGreaterThan(f)
-    occurred.add(fork)
+  const occurred: string[] = []
+  for (const accusation of accusations) {
+    expect(world.liars, `seed ${seed}`).toContain(accusation.signer)
+    const kind = contradictionIn(world, accusation)
+    if (kind === undefined)
+      expect.unreachable(`seed ${seed}: "${accusation.first}" and "${accusation.second}" prove nothing`)
+    else occurred.push(kind)
   }
-  return occurred
+
+  if (fork === undefined) return occurred
+  const f = faultsOf(world)
+  expect(accusations.length, `seed ${seed}: a fork ${fork}`).toBeGreaterThan(f)
+  return [...occurred, fork]
 }
 
+// In the seeds 1, 4 and 6 of four replicas, an honest one omits a commit that its stable checkpoint covers.
 const clusters = [
-  { names: 'abcd', liarCount: 2, seeds: 100 },
-  { names: 'abcde', liarCount: 3, seeds: 30 },
-  { names: 'abcdef', liarCount: 2, seeds: 40 },
-  { names: 'abcdefg', liarCount: 3, seeds: 40 },
-  { names: 'abcdefg', liarCount: 4, seeds: 30 },
-  { names: 'abcdefghij', liarCount: 6, seeds: 15 },
+  { names: 'abcd', liarCount: 2, seeds: [1, 4, 6, 45, 89] },
+  { names: 'abcde', liarCount: 3, seeds: [1, 2, 6, 28] },
+  { names: 'abcdef', liarCount: 2, seeds: [1, 2, 36, 40] },
+  { names: 'abcdefg', liarCount: 3, seeds: [1, 2, 12, 22] },
+  { names: 'abcdefg', liarCount: 4, seeds: [1, 2, 5, 8] },
+  { names: 'abcdefghij', liarCount: 6, seeds: [1, 2, 10, 15] },
 ]
 
 for (const { names, liarCount, seeds } of clusters)
   test(`${liarCount} faulty replicas of ${names.length}: after each fork, the audit proves that f + 1 are faulty`, () => {
     // Together, the runs must show both kinds of fork (the two decisions were made within a view, or across views), and
     // both kinds of contradiction.
-    expect(checkAuditOfRuns(names, liarCount, seeds)).toEqual(
-      new Set(['within a view', 'across views', 'two votes', 'a hidden commit']),
-    )
+    const missing = new Set(['within a view', 'across views', 'two votes', 'a hidden commit'])
+
+    for (const seed of knownSeedsFirst(seeds, { last: 100, isGoalMissing: () => missing.size > 0 }))
+      for (const kind of checkAuditOfRun(names, liarCount, seed)) missing.delete(kind)
+
+    expect([...missing]).toEqual([])
   })
 
 test('2 faulty replicas of 5 cannot cause a fork, because two quorums share three replicas', () => {
   const liarCount = 2
-  const seeds = 20
+  const seeds = Array.from({ length: 20 }, (_, i) => i + 1)
 
-  const occurred = checkAuditOfRuns('abcde', liarCount, seeds)
+  const occurred = seeds.flatMap((seed) => checkAuditOfRun('abcde', liarCount, seed))
 
   expect(occurred).not.toContain('within a view')
   expect(occurred).not.toContain('across views')

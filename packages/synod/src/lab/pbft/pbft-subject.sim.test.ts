@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { drawPlan, simulate, type Plan } from '../../simulator/index.ts'
+import { knownSeedsFirst, withoutFinalPhase } from '../../../test/fixtures/simulator/cheap-runs.ts'
+import type { MembershipChange } from '../../core/index.ts'
+import { drawPlan, simulate, type AdminOperation, type Plan } from '../../simulator/index.ts'
 import { pbftSubject, type PbftSettings } from './index.ts'
 
 // Goal: despite network, clock, disk and machine faults, and arbitrary messages from up to f replicas, the honest
@@ -23,9 +25,9 @@ const withoutAimedFaults = { without: ['strikes'] } as const
 test('random runs violate no invariant and reach the coverage goals', () => {
   const unreached = new Set(goals)
 
-  // Run at least five seeds, and up to thirty while a goal is missing.
-  for (let seed = 1; seed <= 5 || (unreached.size > 0 && seed <= 30); seed++) {
-    const run = simulate(pbftSubject, drawPlan(pbftSubject, seed, { duration: 3000, ...withoutAimedFaults }))
+  for (const seed of knownSeedsFirst([1, 2, 6], { last: 60, isGoalMissing: () => unreached.size > 0 })) {
+    const plan = drawPlan(pbftSubject, seed, { nodes: 4, duration: 3000, ...withoutAimedFaults })
+    const run = simulate(pbftSubject, withoutFinalPhase(plan))
     expect(run.violation, `seed ${seed}`).toBe(undefined)
     for (const situation of run.reached) unreached.delete(situation)
   }
@@ -62,21 +64,53 @@ test('progress is not required of initial members that have not connected', () =
   expect(run.progress).toBe(undefined)
 })
 
+/** An admin operation that asks all of a, b, c and d for their consent to a change. */
+function consentAt(at: number, change: MembershipChange): AdminOperation {
+  const newcomers = change.type === 'addLearner' ? [{ id: change.id, after: 0 }] : []
+  return { at, nodes: ['a'], type: change.type, newcomers, operation: { change, few: false } }
+}
+
+/** A plan for four honest replicas without faults, in which every message takes `latency` milliseconds. */
+function quietPlan({ duration, latency }: { duration: number; latency: number }): Plan {
+  const plan = drawPlan(pbftSubject, 1, { nodes: 4, without: 'all', duration, load: 2 })
+  const settings = { ...(plan.settings as PbftSettings), liars: {} }
+  return { ...plan, settings, latency: { kind: 'uniform', min: latency, max: latency }, patience: 8000 }
+}
+
 test('progress is not required of a learner that is removed after the faults end', () => {
-  const plan = drawPlan(pbftSubject, 1_311_000_189, withoutAimedFaults)
+  // The liveness check cuts all links until it has chosen its `core`, so the removal is decided only after that.
+  const errands = [
+    consentAt(1000, { type: 'addLearner', id: 'n1', contact: '{"v":1}' }),
+    consentAt(2995, { type: 'remove', id: 'n1' }),
+  ]
 
-  // The seed's outage would come only after the liveness check.
-  expect(simulate(pbftSubject, { ...plan, outage: [] }).violation).toBe(undefined)
-})
-
-test('a damaged member fetches 700 decisions, one per message, within the fixed time limit', () => {
-  // The seed's slowdown of all disks would come only after the liveness check.
-  const { slowdown: _, ...plan } = drawPlan(pbftSubject, 1_450_300_421, withoutAimedFaults)
-
-  const { violation, progress } = simulate(pbftSubject, plan)
+  const { violation, progress } = simulate(pbftSubject, { ...quietPlan({ duration: 3000, latency: 5 }), errands })
 
   expect(violation).toBe(undefined)
-  expect(progress?.took).toBeLessThan(40_000)
+  expect(progress?.core).toContain('n1')
+})
+
+test('a damaged member fetches its missing decisions, one per message, without pausing between them', () => {
+  const quiet = quietPlan({ duration: 5000, latency: 20 })
+  const drawn = quiet.settings as PbftSettings
+  // A message holds only one decision, and there is no snapshot to fetch instead.
+  const pbft = { ...drawn.pbft, checkpointInterval: 16, window: 48, maxMessageBytes: 64, snapshotInterval: 100_000 }
+  const puts = Array.from({ length: 100 }, (_, i) => ({
+    at: 500 + 40 * i,
+    client: `client ${i}`,
+    node: 'a',
+    operation: { type: 'put', key: 'a', value: String(i) },
+  }))
+  // Member d is down from before the first put until the liveness check.
+  const faults = [{ type: 'truncation', node: 'd', at: 300, for: 5000 }] as const
+
+  // The seed selects the `core`, the members that must make progress in that check.
+  const run = simulate(pbftSubject, { ...quiet, seed: 2, settings: { ...drawn, pbft }, operations: puts, faults })
+
+  expect(run.violation).toBe(undefined)
+  expect(run.progress?.core).toContain('d')
+  // It needs 2 s. If it waited for the others' next status in between, it would need almost 5 s.
+  expect(run.progress?.took).toBeLessThan(3000)
 })
 
 test('on healthy links, a backup that withholds its requests from the primary causes no view change', () => {

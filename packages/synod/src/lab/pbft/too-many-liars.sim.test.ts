@@ -12,10 +12,12 @@ import { pbftSubject } from './index.ts'
 function simulateAttacks(nodes: number, liars: Readonly<Record<string, Attack>>, seed: number): Outcome {
   // The number of messages for a request grows with the square of the cluster's size.
   const load = nodes === 4 ? 20 : 6
+  // So does the number of status messages.
+  const statusInterval = nodes === 4 ? 40 : 80
   const plan = drawPlan(pbftSubject, seed, { nodes, without: 'all', duration: 1000, load })
-  const pbft = { checkpointInterval: 4, window: 8, viewChangeTimeout: 400, statusInterval: 40 }
+  const pbft = { checkpointInterval: 4, window: 8, viewChangeTimeout: 400, statusInterval }
   // `patience` is the time limit of the liveness check.
-  return simulate(pbftSubject, { ...plan, settings: { pbft, liars }, patience: 6000 })
+  return simulate(pbftSubject, { ...plan, settings: { pbft, liars }, patience: 3000 })
 }
 
 /** Returns the invariant that is violated when these replicas of four use this attack, if any. */

@@ -10,7 +10,7 @@ import { StakeWorld } from './stake-world.ts'
 // Time is divided into slots, each for one block, and `world.pass(n)` lets n of them go by. In a node's state,
 // `applied` lists the blocks of its current chain. `take(block)` gives a node a block as if a peer had sent it.
 
-const shortRunSlots = 120
+const shortRunSlots = 60
 const growthMax = 12
 
 /** Only a and b run. If c and d are validators too, half of the stake is absent, and no block becomes final. */

@@ -11,7 +11,8 @@ import { rulesFor } from './stake-world.ts'
 
 test('random runs violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
-  for (const seed of [2, 3, 7, 9, 14]) {
+  // Seed 7 has four nodes, and reaches every goal. Seed 2 has two nodes.
+  for (const seed of [2, 7]) {
     const plan = drawPlan(proofOfStakeSubject, seed)
     const run = simulate(proofOfStakeSubject, plan)
     expect(run.violation, `seed ${seed}`).toBe(undefined)

@@ -12,6 +12,9 @@ import { raftSubject } from './index.ts'
 // A _subject_ describes a system under test to the simulator. Its method `play` sets up one run, so the tests wrap that
 // method to inject their bugs.
 
+/** `movingCluster` without client operations, and ending soon after its last admin operation. */
+const shortMove = { ...movingCluster, operations: [], duration: 9000 }
+
 describe('the checks of admin operations', () => {
   test('report a violation if a running node never responds', () => {
     // `administer` passes an admin operation to a node. This version drops it.
@@ -20,9 +23,9 @@ describe('the checks of admin operations', () => {
       play: (plan, stage) => Object.assign(raftSubject.play(plan, stage), { administer: () => undefined }),
     }
 
-    expect(simulate(deaf, movingCluster).violation).toMatchObject({
+    expect(simulate(deaf, { ...shortMove, patience: 4000 }).violation).toMatchObject({
       invariant: 'progress',
-      message: 'a running node did not respond to an admin operation within 40000 ms',
+      message: 'a running node did not respond to an admin operation within 4000 ms',
     })
   })
 
@@ -48,7 +51,7 @@ describe('the checks of admin operations', () => {
       },
     }
 
-    const plan = { ...movingCluster, errands: movingCluster.errands.slice(0, 1) }
+    const plan = { ...shortMove, errands: shortMove.errands.slice(0, 1) }
 
     expect(simulate(lying, plan).violation).toMatchObject({
       invariant: 'changes are answered truly',
@@ -59,7 +62,7 @@ describe('the checks of admin operations', () => {
 
 describe('the admin operations of a plan', () => {
   test('appear in the timeline', () => {
-    const story = storyOf(raftSubject, movingCluster)
+    const story = storyOf(raftSubject, { ...shortMove, patience: 0 })
 
     expect(story).toContain(
       '   3000.0 ms  administrator asks the first of a, b, c that is up: add d as a voter; d is a new machine, started 50 ms later',
@@ -82,7 +85,15 @@ describe('the admin operations of a plan', () => {
     const subject = raftWithInvariant(planted)
 
     // With some seeds, removing an unrelated operation changes the random draws and hides the failure.
-    const shrunk = shrink(subject, { ...movingCluster, seed: 2 }, planted.name)
+    const failing = { ...shortMove, seed: 2 }
+    // To save time, shrinking stops once a single event is left.
+    let size = Infinity
+    const shrunk = shrink(subject, failing, planted.name, {
+      progress: (smaller) => {
+        size = sizeOf(smaller)
+      },
+      enough: () => size === 1,
+    })
 
     const { plan, outcome } = present(shrunk, 'the planted invariant is violated')
     expect(plan.errands.map(({ operation }) => operation)).toEqual([{ type: 'addVoter', id: 'e' }])

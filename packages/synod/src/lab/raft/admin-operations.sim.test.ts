@@ -29,6 +29,8 @@ describe('admin operations', () => {
 
   test('reach the rare goals: a leader change in a joint phase, and a change that is rolled back', () => {
     const reached = new Set<string>()
+    const hasRareGoal = (): boolean => [...rareMembershipGoals].some((name) => reached.has(name))
+
     // At 4000 ms, a and b are removed, which takes a joint phase. Leadership is transferred `delay` ms later. Messages
     // take 20 ms, so with some delays the joint phase is still in progress. A `patience` of 0 skips the liveness check.
     const withTransferAfter = (delay: number): Plan => ({
@@ -40,7 +42,8 @@ describe('admin operations', () => {
       latency: { kind: 'uniform', min: 20, max: 20 } as const,
       errands: [errandAt(4000, removeAAndB), errandAt(4000 + delay, { type: 'transfer', of: ['c', 'd', 'e'] })],
     })
-    for (let delay = 5; delay < 150; delay += 20)
+    // The first delay that reaches the goal is enough.
+    for (let delay = 5; delay < 150 && !hasRareGoal(); delay += 20)
       for (const name of simulate(raftSubject, withTransferAfter(delay)).reached) reached.add(name)
 
     // A change is rolled back if the leader is isolated just before it accepts the change. Any node may be the leader,
@@ -51,7 +54,7 @@ describe('admin operations', () => {
       const partition = { type: 'partition', shape: 'isolated', at: 3990, for: 5000, links } as const
       // The operation is sent to the isolated node alone, 10 ms after the partition begins.
       const errands = [{ ...errandAt(4000, { type: 'addVoter', id: 'd' }, ['d']), nodes: [node] }]
-      const plan = { ...withoutFaults, faults: [partition], errands, duration: 12_000 }
+      const plan = { ...withoutFaults, operations: [], faults: [partition], errands, duration: 12_000, patience: 0 }
       for (const name of simulate(raftSubject, plan).reached) reached.add(name)
     }
 

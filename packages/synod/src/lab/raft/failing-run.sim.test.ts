@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { raftWithInvariant, seeds, type RaftSubject } from '../../../test/fixtures/raft/simulated-runs.ts'
+import { withoutFinalPhase } from '../../../test/fixtures/simulator/cheap-runs.ts'
 import { present, type Invariant } from '../../core/index.ts'
 import type { RaftNode } from '../../protocols/raft/index.ts'
 import { drawPlan, readArtefact, shrink, simulate, sizeOf, writeArtefact, type Plan } from '../../simulator/index.ts'
@@ -27,7 +28,8 @@ describe('a failing run', () => {
 
   function findFailingPlan(): Plan {
     for (const seed of seeds(50)) {
-      const plan = drawPlan(subject, seed, { nodes: 5, duration: 20_000, without: ['strikes'] })
+      // A `patience` of 0 skips the liveness check, so the election must be due to the plan's faults.
+      const plan = { ...drawPlan(subject, seed, { nodes: 3, duration: 20_000, without: ['strikes'] }), patience: 0 }
       if (simulate(subject, plan).violation?.invariant === planted.name) return plan
     }
     throw new Error('no seed violates the planted invariant')
@@ -66,7 +68,8 @@ describe('a failing run', () => {
       },
     }
 
-    const plans = [failing, ...seeds(3).map((seed) => drawPlan(subject, seed, { duration: 20_000 }))]
+    const randomPlans = seeds(3).map((seed) => drawPlan(subject, seed, { nodes: 3, duration: 10_000 }))
+    const plans = [failing, ...randomPlans.map(withoutFinalPhase)]
 
     for (const plan of plans) {
       const usual = simulate(subject, plan)
@@ -97,7 +100,7 @@ describe('a run in progress', () => {
     // A run calls `beat` now and then, as a sign of life. `unjudged` skips the check of the history.
     const countBeats = ({ unjudged }: { unjudged: boolean }): number => {
       let count = 0
-      simulate(raftSubject, plan, { unjudged, beat: () => void count++ })
+      simulate(raftSubject, { ...plan, patience: 0 }, { unjudged, beat: () => void count++ })
       return count
     }
 

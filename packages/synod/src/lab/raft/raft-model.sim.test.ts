@@ -43,9 +43,9 @@ const instances: readonly Partial<RaftBounds>[] = [
   { elections: 2, crashes: 1 },
   { servers: 2, elections: 1, proposals: 1, change: removeLastServer, snapshots: 1 },
   { elections: 1, change: removeFirstServer },
-  { elections: 2, lateDisk: true },
-  { servers: 2, terms: 2, proposals: 1, elections: 2, crashes: 1, lateDisk: true },
-  { elections: 2, duplicates: 1 },
+  { elections: 1, lateDisk: true },
+  { servers: 2, terms: 2, elections: 2, crashes: 1, lateDisk: true },
+  { elections: 1, duplicates: 1 },
 ]
 
 const modelOf = (bounds: Partial<RaftBounds>): Model => raftModel({ ...small, ...bounds })
@@ -86,13 +86,14 @@ test.each(prefixes)('each predefined prefix can be replayed, and violates no pro
 test('entries committed before a removal are checked against the previous membership', () => {
   const space = new ActorSpace(modelOf({ elections: 1, proposals: 1, change: removeLastServer }))
 
-  const report = search(space, { maxStates: 45_000 })
+  // Such a state is many steps away. A depth-first search reaches one within a hundred states.
+  const report = search(space, { order: 'depth', maxStates: 2000 })
 
   expect(firstViolation(report)).toBe(undefined)
 })
 
 test('symmetry reduction gives the same findings with fewer states', () => {
-  const bounds = { elections: 2, crashes: 1 }
+  const bounds = { elections: 2 }
 
   // `symmetric` merges the states that differ only in the servers' names. Three names have six permutations.
   const all = explore(modelOf(bounds))
@@ -148,10 +149,13 @@ describe('omitting a rule yields a shortest counterexample', () => {
       steps: 12,
     },
   ])('$what', ({ bounds, bug, property, steps }) => {
-    // Do not stop at the first violation, which may be of another property.
-    const { findings } = explore({ ...modelOf(bounds), ...bug }, 'never')
+    // The search stops at the first violation, so leave out the other properties, which the bug may violate sooner.
+    const model = modelOf(bounds)
+    const properties = model.properties?.filter(({ name }) => name === property) ?? []
 
-    const finding = findings.find((found) => found.property === property)
+    const finding = firstViolation(explore({ ...model, ...bug, properties }))
+
+    expect(finding?.property).toBe(property)
     expect(finding?.path.map(({ event }) => event)).toHaveLength(steps)
   })
 })

@@ -1,6 +1,7 @@
-import { describe, expect, test } from 'vitest'
-import { rareMembershipGoals, seeds } from '../../../test/fixtures/raft/simulated-runs.ts'
-import { drawPlan, simulate, type FaultName } from '../../simulator/index.ts'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { rareMembershipGoals } from '../../../test/fixtures/raft/simulated-runs.ts'
+import { knownSeedsFirst, withoutFinalPhase } from '../../../test/fixtures/simulator/cheap-runs.ts'
+import { drawPlan, simulate, type FaultName, type Outcome } from '../../simulator/index.ts'
 import type { EngineAdminOperation } from '../log-engine/store/admin-operations.ts'
 import { adminOperationTypes } from '../log-engine/store/draw-admin-operations.ts'
 import { raftSubject } from './index.ts'
@@ -14,7 +15,7 @@ import { raftSituations } from './situations.ts'
 // that occurred. `progress` is set if the liveness check at the end of the run has succeeded.
 
 /** Adds a learner, promotes it, and removes it while it is down. Short random runs rarely do all three. */
-function runWithLearner(): ReturnType<typeof simulate> {
+function runWithLearner(): Outcome {
   const quiet = drawPlan(raftSubject, 5, { nodes: 3, duration: 12_000, without: 'all' })
   const schedule: { at: number; operation: EngineAdminOperation }[] = [
     { at: 3000, operation: { type: 'addLearner', id: 'd' } },
@@ -33,79 +34,93 @@ function runWithLearner(): ReturnType<typeof simulate> {
   return simulate(raftSubject, { ...quiet, operations: [], errands, faults: [crash] })
 }
 
+// A record, so that the compiler demands every name.
+const faultNames: Record<FaultName, true> = {
+  flapping: true,
+  truncation: true,
+  revert: true,
+  partition: true,
+  loss: true,
+  duplication: true,
+  corruption: true,
+  reordering: true,
+  latency: true,
+  drift: true,
+  jump: true,
+  skew: true,
+  slow: true,
+  stall: true,
+  crash: true,
+  powerCut: true,
+  blackout: true,
+  tornWrite: true,
+  lostWrite: true,
+  wipe: true,
+  bitFlip: true,
+  misdirectedWrite: true,
+  unreadable: true,
+  failingSync: true,
+  fullDisk: true,
+  noDescriptors: true,
+  stalledDisk: true,
+  slowDisk: true,
+}
+
+const faults = Object.keys(faultNames)
+const goals = raftSituations.map(({ name }) => name)
+const membershipGoals = membershipSituations.map(({ name }) => name).filter((name) => !rareMembershipGoals.has(name))
+
+/** Together, these seeds have every fault, goal and admin operation that the tests ask for. */
+const knownSeeds = [12, 14, 21, 28, 38, 40, 44, 52, 57]
+
 describe('random runs of Raft with the store', () => {
-  // These runs are short: use `synod simulate` for a campaign. Seeds 87 and 183 reach rare goals and complete
-  // rare admin operations. `strikes`, the faults that are aimed at particular moments, are left out.
-  const outcomes = [...seeds(60), 87, 183].map((seed) => {
-    const outcome = simulate(raftSubject, drawPlan(raftSubject, seed, { duration: 20_000, without: ['strikes'] }))
-    return { seed, outcome }
+  /** The faults and admin operations that have taken effect in some run, and the goals that some run has reached. */
+  const met = new Set<string>()
+  const unmet = (names: readonly string[]): string[] => names.filter((name) => !met.has(name))
+  const runs: { seed: number; outcome: Outcome }[] = []
+
+  beforeAll(() => {
+    const withLearner = runWithLearner()
+    for (const type of adminOperationTypes) if (withLearner.fired.has(type)) met.add(type)
+
+    const isGoalMissing = (): boolean =>
+      unmet([...faults, ...goals, ...membershipGoals, ...adminOperationTypes]).length > 0
+    for (const seed of knownSeedsFirst(knownSeeds, { last: 200, isGoalMissing })) {
+      // These runs are short: use `synod simulate` for a campaign. `strikes`, the faults that are aimed at particular
+      // moments, are left out.
+      const plan = drawPlan(raftSubject, seed, { duration: 20_000, without: ['strikes'] })
+      const outcome = simulate(raftSubject, withoutFinalPhase(plan))
+
+      runs.push({ seed, outcome })
+      for (const name of [...outcome.fired.keys(), ...outcome.reached]) met.add(name)
+    }
   })
 
   test('violate no invariant', () => {
-    const violations = outcomes.map(({ seed, outcome }) => ({ seed, violation: outcome.violation }))
+    const violations = runs.map(({ seed, outcome }) => ({ seed, violation: outcome.violation }))
 
     expect(violations.filter(({ violation }) => violation !== undefined)).toEqual([])
   })
 
   test('every fault takes effect in some run', () => {
-    const fired = new Set(outcomes.flatMap(({ outcome }) => [...outcome.fired.keys()]))
-    // A record, so that the compiler demands every name.
-    const names: Record<FaultName, true> = {
-      flapping: true,
-      truncation: true,
-      revert: true,
-      partition: true,
-      loss: true,
-      duplication: true,
-      corruption: true,
-      reordering: true,
-      latency: true,
-      drift: true,
-      jump: true,
-      skew: true,
-      slow: true,
-      stall: true,
-      crash: true,
-      powerCut: true,
-      blackout: true,
-      tornWrite: true,
-      lostWrite: true,
-      wipe: true,
-      bitFlip: true,
-      misdirectedWrite: true,
-      unreadable: true,
-      failingSync: true,
-      fullDisk: true,
-      noDescriptors: true,
-      stalledDisk: true,
-      slowDisk: true,
-    }
-
-    expect(Object.keys(names).filter((name) => !fired.has(name as FaultName))).toEqual([])
+    expect(unmet(faults)).toEqual([])
   })
 
   test('every coverage goal is reached in some run', () => {
-    const reached = new Set(outcomes.flatMap(({ outcome }) => outcome.reached))
-
-    expect(raftSituations.map(({ name }) => name).filter((name) => !reached.has(name))).toEqual([])
+    expect(unmet(goals)).toEqual([])
   })
 
   test('all but the rare membership coverage goals are reached', () => {
-    const reached = new Set(outcomes.flatMap(({ outcome }) => outcome.reached))
-    const unreached = membershipSituations.map(({ name }) => name).filter((name) => !reached.has(name))
-
-    expect(unreached.filter((name) => !rareMembershipGoals.has(name))).toEqual([])
+    expect(unmet(membershipGoals)).toEqual([])
   })
 
   test('every kind of admin operation succeeds in some run', () => {
-    const runs = outcomes.map(({ outcome }) => outcome).concat(runWithLearner())
-
-    expect(adminOperationTypes.filter((type) => !runs.some(({ fired }) => fired.has(type)))).toEqual([])
+    expect(unmet(adminOperationTypes)).toEqual([])
   })
 
   test('most runs end with a successful liveness check', () => {
-    const lively = outcomes.filter(({ outcome }) => outcome.progress !== undefined)
+    const lively = runs.filter(({ outcome }) => outcome.progress !== undefined)
 
-    expect(lively.length).toBeGreaterThan(0.7 * outcomes.length)
+    expect(lively.length).toBeGreaterThan(0.7 * runs.length)
   })
 })

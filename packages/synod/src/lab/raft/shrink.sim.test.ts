@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { drawPlan, shrink, type Plan, type Subject } from '../../simulator/index.ts'
+import { drawPlan, shrink, sizeOf, type Plan, type Subject } from '../../simulator/index.ts'
 import { raftSubject } from './index.ts'
 
 // A _plan_ lists everything that happens in a simulated run. When a run fails, `shrink` removes parts of its plan for
@@ -29,7 +29,7 @@ const failingRaft: RaftSubject = {
 /** Returns a plan that begins with the nodes a, b and c, and adds d, e and f. A link is written as `from>to`. */
 function planWithManyMentions(): Plan {
   const seed = 3
-  const withoutFaults = drawPlan(raftSubject, seed, { nodes: 3, duration: 1000, without: 'all' })
+  const withoutFaults = drawPlan(raftSubject, seed, { nodes: 3, duration: 200, load: 20, without: 'all' })
   const period = { at: 50, for: 100 }
   const addVoter = (id: string): unknown => ({ type: 'addVoter', id })
   // A new machine, which starts 1 ms after its admin operation.
@@ -37,6 +37,8 @@ function planWithManyMentions(): Plan {
 
   return {
     ...withoutFaults,
+    // Skips the liveness check, which every smaller plan that does not fail would run.
+    patience: 0,
     // Each node's initial clock reading.
     skew: { a: 1, b: 2, c: 3 },
     faults: [
@@ -83,12 +85,16 @@ function mentionedNodes({ errands, faults, operations, deviations, skew }: Plan)
 
 test('removing a node or an admin operation also removes the events that refer to it', () => {
   let checkedPlans = 0
+  let isSmallest = false
   const checkIntermediatePlan = (plan: Plan): void => {
     checkedPlans++
+    isSmallest = plan.nodes.length === 2 && sizeOf(plan) === 2
     expect(existingNodes(plan)).toEqual(expect.arrayContaining(mentionedNodes(plan)))
   }
 
-  const result = shrink(failingRaft, planWithManyMentions(), 'planted', { progress: checkIntermediatePlan })
+  // To save time, shrinking stops once two nodes and two events are left.
+  const options = { progress: checkIntermediatePlan, enough: () => isSmallest }
+  const result = shrink(failingRaft, planWithManyMentions(), 'planted', options)
 
   // The check above has really run on several plans.
   expect(checkedPlans).toBeGreaterThan(3)

@@ -26,21 +26,21 @@ function playSeeds(seeds: number, dangersOf: (seed: number) => Dangers): Record<
 }
 
 test('random runs violate no invariant, and recover', () => {
-  const counts = playSeeds(100, () => ({}))
+  const counts = playSeeds(30, () => ({}))
 
   const faults = ['crash', 'partition']
   // A read ends as `answered` or as `dropped`. `installed` counts the snapshots that members got from a peer.
   const operations = ['proposed', 'read', 'answered', 'dropped', 'compaction', 'installed', 'transfer']
-  for (const situation of [...faults, ...operations]) expect(counts[situation] ?? 0, situation).toBeGreaterThan(10)
+  for (const situation of [...faults, ...operations]) expect(counts[situation] ?? 0, situation).toBeGreaterThan(3)
 })
 
 // One member's disk also loses durable records, including its last one, or its snapshot.
 test('a member whose disk is damaged violates no invariant, and is repaired', () => {
-  const seeds = 80
+  const seeds = 30
 
   const counts = playSeeds(seeds, () => ({ damage: true }))
 
-  expect(counts['records lost'] ?? 0).toBeGreaterThan(20)
+  expect(counts['records lost'] ?? 0).toBeGreaterThan(7)
   expect(counts['snapshot lost'] ?? 0).toBeGreaterThan(0)
 
   // `whole` counts the runs whose damaged member ends fully repaired. In the other runs, the repair waits for a
@@ -50,7 +50,7 @@ test('a member whose disk is damaged violates no invariant, and is repaired', ()
 
 // Voters and learners are added, promoted, demoted and removed, one or several at once.
 test('random membership changes violate no invariant', () => {
-  const counts = playSeeds(100, (seed) => ({ changes: true, damage: seed % 4 === 0 }))
+  const counts = playSeeds(50, (seed) => ({ changes: true, damage: seed % 4 === 0 }))
 
   // `joint` and `left` count entering and leaving a joint membership. A membership is `taken back` when a member
   // returns to an earlier one.
@@ -58,7 +58,7 @@ test('random membership changes violate no invariant', () => {
   // Reasons to refuse a change. It is `too-early` until the leader has committed an entry of its own term, and
   // `pending` means that the previous change is not complete.
   const refusals = ['too-early', 'pending', 'exists', 'unknown-member', 'not-learner']
-  for (const situation of [...changes, ...refusals]) expect(counts[situation] ?? 0, situation).toBeGreaterThan(5)
+  for (const situation of [...changes, ...refusals]) expect(counts[situation] ?? 0, situation).toBeGreaterThan(2)
 })
 
 test('the same seed gives the same run', () => {

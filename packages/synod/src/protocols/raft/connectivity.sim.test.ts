@@ -38,11 +38,16 @@ const seeds = [1, 2]
 const bothOn = { preVote: true, checkQuorum: true }
 
 /** A simulated cluster with this network fault. Its election timeout is 1000 ms. */
-function clusterWith(fault: LinkFault, { preVote, checkQuorum }: typeof bothOn, seed: number): FaultyRaft {
+function clusterWith(
+  fault: LinkFault,
+  { preVote, checkQuorum }: typeof bothOn,
+  seed: number,
+  invariants = raftInvariants,
+): FaultyRaft {
   const parts = {
     name: 'Raft',
     create: (env: RaftEnvironment) => new Raft(env, { ...defaultRaftOptions, preVote, checkQuorum }),
-    invariants: raftInvariants,
+    invariants,
     look: (node: EngineNode<RaftState>) => node,
   }
   return new FaultyCluster(parts, fault, seed)
@@ -53,7 +58,10 @@ describe("the README's table has the measured outcome for each setting", () => {
 
   test.each([...linkFaults, constrainedAndBehind].map((fault) => [fault.name, fault] as const))('%s', (_, fault) => {
     const measured = settings.map((setting) => {
-      const met = new Set(seeds.map((seed) => clusterWith(fault, setting, seed).outcome().outcome))
+      // The table is about progress, and checking invariants would take most of the time. The tests below check them
+      // under the same faults, and chaos.sim.test.ts does with every setting.
+      const clusters = seeds.map((seed) => clusterWith(fault, setting, seed, []))
+      const met = new Set(clusters.map((cluster) => cluster.outcome().outcome))
       // `outcomes` is ordered from best to worst.
       return outcomes.findLast((outcome) => met.has(outcome))
     })

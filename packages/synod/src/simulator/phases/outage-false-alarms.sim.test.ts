@@ -10,6 +10,12 @@ import { drawPlan, simulate } from '../index.ts'
 // `drawPlan(subject, seed, …)` draws the plan of a run, and `without: 'all'` leaves out its random faults. The plan's
 // `outage` has one fault for each member of the minority. A `mute` member cannot send, and a `deaf` one cannot receive.
 
+/**
+ * A run's time limit for progress. Health is checked for half of it, and those six seconds are long enough to contain a
+ * false alarm.
+ */
+const patience = 12_000
+
 /** Raft, except that every member's health check reports a problem during one second in four. */
 const falseAlarms: typeof raftSubject = {
   ...raftSubject,
@@ -35,27 +41,27 @@ test.each([
   const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 1000, without: 'all' })
   const outage = [{ type: 'mute', role: 'follower' }] as const
 
-  // `patience` is the run's time limit for progress. Health is checked for half of it, and those six seconds are long
-  // enough to contain a false alarm.
-  const { violation } = simulate(falseAlarms, { ...quiet, settings: { member: {} }, latency, outage, patience: 12_000 })
+  const { violation } = simulate(falseAlarms, { ...quiet, settings: { member: {} }, latency, outage, patience })
 
   expect(violation?.message).toMatch(/^a healthy member reports a problem/)
 })
 
-// Three of seven members have stalled disks, so every commit needs all four healthy ones. Some of their messages take a
-// whole election timeout.
+// Three of seven members have stalled disks, so every commit needs all four healthy ones. Some of their messages take
+// longer than an election timeout.
 test('a bare majority with delayed messages may report a problem briefly', () => {
   const outage = [
     { type: 'stalledDisk', role: 'leader' },
     { type: 'stalledDisk', role: 'follower' },
     { type: 'stalledDisk', role: 'follower' },
   ] as const
-  const latency = { kind: 'stragglers', min: 0.1, max: 5, straggle: 200 } as const
+  const latency = { kind: 'stragglers', min: 0.1, max: 5, straggle: 300 } as const
+  // The first seed draws an election timeout of 200 ms. With the second, a healthy member does report a problem.
+  const drawn = drawPlan(multiPaxosSubject, 267, { nodes: 7, duration: 2000, without: 'all' })
 
-  for (const seed of [253, 267]) {
-    const drawn = drawPlan(multiPaxosSubject, seed, { nodes: 7, duration: 2000, without: 'all' })
-    expect(simulate(multiPaxosSubject, { ...drawn, outage, latency }).violation).toBeUndefined()
-  }
+  const { violation, minority } = simulate(multiPaxosSubject, { ...drawn, seed: 1, outage, latency, patience })
+
+  expect(violation).toBeUndefined()
+  expect(minority).toHaveLength(3)
 })
 
 // Five of seven members are healthy, which is one more than a quorum. Their leader steps down when two of its
@@ -68,7 +74,7 @@ test('members with a spare voter may report a problem briefly if delays exceed t
   const latency = { kind: 'stragglers', min: 0.1, max: 5, straggle: 250 } as const
   const drawn = drawPlan(raftSubject, 2, { nodes: 7, duration: 2000, without: 'all' })
 
-  const { violation, minority } = simulate(raftSubject, { ...drawn, outage, latency })
+  const { violation, minority } = simulate(raftSubject, { ...drawn, outage, latency, patience })
 
   expect(violation).toBeUndefined()
   expect(minority).toHaveLength(2)

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { StoreSettings } from '../../lab/log-engine/tested-engine.ts'
 import { multiPaxosSubject } from '../../lab/multi-paxos/index.ts'
 import { pbftSubject } from '../../lab/pbft/index.ts'
 import { raftSubject } from '../../lab/raft/index.ts'
@@ -10,8 +11,14 @@ import type { LastingFault, SimulatedNode, Subject } from '../index.ts'
 // go away. A `deaf` member receives nothing, a `mute` one sends nothing, and a `partial` one reaches only one healthy
 // member, and the rest of the minority. A run returns the members that got these faults as `minority`.
 
-/** That of a drawn plan. A single fault is overcome much sooner, so most tests use a shorter one. */
+/** That of a drawn plan. */
 const usualPatience = 40_000
+/** Enough for most single faults. */
+const shortPatience = 8000
+/** For the faults that make a member's writes fail. It takes longer to recover from those. */
+const patienceAfterFailedWrites = 16_000
+/** The outage's writes are large enough to fill a journal segment, so large segments make a run slow. */
+const segmentBytesMax = 128 * 1024
 
 /**
  * Runs the outage in an otherwise healthy cluster of `nodes` members. Each fault must hit a member, and no check may
@@ -21,11 +28,13 @@ function expectSurvival<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   nodes: number,
   outage: readonly LastingFault[],
-  { seed = 1, patience = 16_000 } = {},
+  { seed = 1, patience = shortPatience } = {},
 ): void {
   const drawn = drawPlan(subject, seed, { nodes, duration: 2000, without: 'all' })
+  const drawnSettings = drawn.settings as StoreSettings
+  const segmentBytes = Math.min(drawnSettings.member.segmentBytes ?? Infinity, segmentBytesMax)
   // PBFT's settings may make members Byzantine (`liars`), in addition to the outage.
-  const settings = { ...(drawn.settings as object), liars: {} }
+  const settings = { ...drawnSettings, member: { ...drawnSettings.member, segmentBytes }, liars: {} }
 
   const { violation, minority } = simulate(subject, { ...drawn, settings, outage, patience })
 
@@ -35,10 +44,11 @@ function expectSurvival<Simulated extends SimulatedNode, Node>(
 
 for (const type of lastingFaultTypes) {
   const outage = [{ type, role: 'leader' }] as const
+  const patience = type === 'fullDisk' || type === 'noDescriptors' ? patienceAfterFailedWrites : shortPatience
   const title = `survives a leader with the lasting fault ${type}`
-  test(`Raft ${title}`, () => expectSurvival(raftSubject, 3, outage))
-  test(`Multi-Paxos ${title}`, () => expectSurvival(multiPaxosSubject, 3, outage))
-  test(`PBFT ${title}`, () => expectSurvival(pbftSubject, 4, outage))
+  test(`Raft ${title}`, () => expectSurvival(raftSubject, 3, outage, { patience }))
+  test(`Multi-Paxos ${title}`, () => expectSurvival(multiPaxosSubject, 3, outage, { patience }))
+  test(`PBFT ${title}`, () => expectSurvival(pbftSubject, 4, outage, { patience }))
 }
 
 test('a follower that cannot send reports a problem', () => {
@@ -53,8 +63,11 @@ test('a leader that depends on a follower with a full disk is replaced', () => {
     { type: 'fullDisk', role: 'follower' },
   ] as const
 
-  expectSurvival(raftSubject, 5, outage, { patience: usualPatience })
-  expectSurvival(multiPaxosSubject, 5, outage, { patience: usualPatience })
+  // The leader steps down only after five election timeouts.
+  const patience = 24_000
+
+  expectSurvival(raftSubject, 5, outage, { patience })
+  expectSurvival(multiPaxosSubject, 5, outage, { patience })
 })
 
 // The two `partial` members reach each other, one healthy member and the member with the full disk. These four of seven

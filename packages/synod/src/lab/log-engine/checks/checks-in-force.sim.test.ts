@@ -74,12 +74,12 @@ function shortPlan<Simulated extends SimulatedNode, Node>(subject: Subject<Simul
 }
 
 /**
- * Returns the checks that were in force in none of the runs. `firstSeeds` are known to reach rare checks, so they are
- * tried first. If this file becomes slow, print the seeds whose runs shorten `missing`, and list those.
+ * Returns the checks that were in force in none of the runs. `firstSeeds` are known to reach all checks, so they are
+ * run first. If this file becomes slow, print the seeds whose runs shorten `missing`, and list those.
  */
 function neverInForce<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
-  firstSeeds: readonly number[] = [],
+  firstSeeds: readonly number[],
 ): string[] {
   const allSeeds = Array.from({ length: seeds }, (_, seed) => seed)
   let missing = checksOf(subject)
@@ -89,7 +89,7 @@ function neverInForce<Simulated extends SimulatedNode, Node>(
     if (runs === runsMax || missing.length === 0) break
 
     const plan = shortPlan(subject, seed)
-    if (!isWorthRunning(plan, missing)) continue
+    if (!firstSeeds.includes(seed) && !isWorthRunning(plan, missing)) continue
 
     const { checks } = simulate(subject, plan)
     missing = missing.filter((name) => checks?.get(name) !== true)
@@ -114,13 +114,13 @@ test('the plans of each engine give every check something to do', () => {
 })
 
 test('every check of Raft is in force in some run', () => {
-  expect(neverInForce(raftSubject)).toEqual([])
+  expect(neverInForce(raftSubject, [7, 9, 15, 17])).toEqual([])
 })
 
 test('every check of Multi-Paxos is in force in some run', () => {
-  expect(neverInForce(multiPaxosSubject, [35, 9])).toEqual([])
+  expect(neverInForce(multiPaxosSubject, [10, 16, 17, 35])).toEqual([])
 })
 
 test('every check of PBFT is in force in some run', () => {
-  expect(neverInForce(pbftSubject, [40, 25, 20, 13, 6])).toEqual([])
+  expect(neverInForce(pbftSubject, [13, 20, 25, 30, 387])).toEqual([])
 })

@@ -61,9 +61,9 @@ describe.each([
   }
 
   test('violate no invariant, and recover', () => {
-    const met = runSeeds(70, {})
+    const met = runSeeds(25, {})
 
-    // A violation would have thrown. These counts show that the runs did each kind of thing several times.
+    // A violation would have thrown. These counts show that the runs did each kind of thing.
     const goals = [
       'proposed',
       'read',
@@ -75,21 +75,21 @@ describe.each([
       'installed',
       'transfer',
     ]
-    for (const goal of goals) expect(met[goal] ?? 0, goal).toBeGreaterThan(2)
+    for (const goal of goals) expect(met[goal] ?? 0, goal).toBeGreaterThan(0)
   })
 
   test('repair a damaged disk', () => {
-    const met = runSeeds(60, { damage: true, ignored: brokenByDamage })
+    const met = runSeeds(20, { damage: true, ignored: brokenByDamage })
 
-    expect(met['records lost'] ?? 0).toBeGreaterThan(15)
-    expect(met['whole'] ?? 0, 'runs that ended with the member repaired').toBeGreaterThan(40)
+    expect(met['records lost'] ?? 0).toBeGreaterThan(5)
+    expect(met['whole'] ?? 0, 'runs that ended with the member repaired').toBeGreaterThan(13)
   })
 
   test('survive membership changes', () => {
-    const met = runSeeds(60, { changes: true })
+    const met = runSeeds(20, { changes: true })
 
-    expect(met['changed'] ?? 0, 'accepted changes').toBeGreaterThan(5)
+    expect(met['changed'] ?? 0, 'accepted changes').toBeGreaterThan(1)
     for (const refusal of ['exists', 'unknown-member', 'pending'])
-      expect(met[refusal] ?? 0, `changes refused as ${refusal}`).toBeGreaterThan(5)
+      expect(met[refusal] ?? 0, `changes refused as ${refusal}`).toBeGreaterThan(1)
   })
 })

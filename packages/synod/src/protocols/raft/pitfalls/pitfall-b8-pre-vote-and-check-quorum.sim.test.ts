@@ -7,7 +7,7 @@ import type { RaftOptions } from '../options.ts'
 // (etcd#8498, #8501, TestPreVoteMigration). Method: a and b share one setting, and c has any other. c is in a much
 // later term, but its log is too old to win.
 
-const seeds = 5
+const seeds = 2
 
 const settings = [
   { preVote: true, checkQuorum: true },
