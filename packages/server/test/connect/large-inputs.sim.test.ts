@@ -9,6 +9,8 @@ import type { JournalMember } from '../fixtures/signed-journal.ts'
 // view-change timeouts. Method: the simulated CPUs or links need time in proportion to the size.
 
 const largeText = 'x'.repeat(3_000_000)
+/** As in production, the input fits into one journal segment. */
+const conditions = { latency: 0.5, syncTime: 2, hasDefaultSegments: true }
 
 /** The number of the member's log entries, decided or not, that are large enough to hold the input. */
 function countCopies(member: JournalMember): number {
@@ -43,7 +45,7 @@ async function sendLargeInput(
 
       outcome = members.map((member) => ({ view: member['replica'].local.status.term, copies: countCopies(member) }))
     },
-    { latency: 0.5, syncTime: 2, ...speeds },
+    { ...conditions, ...speeds },
   )
   return outcome
 }
@@ -85,6 +87,6 @@ test('a backup allows for a signed input while the primary is still reading it f
       expect(backup['replica'].local['member'].silenceAllowance()).toBeGreaterThan(4000)
       await large
     },
-    { latency: 0.5, syncTime: 2, ...speeds },
+    { ...conditions, ...speeds },
   )
 })

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import type { World } from '../../src/simulation/world.ts'
 import { members, names, noMembers } from '../fixtures/connect/volume-copies.ts'
 import { addresses, rejected, unknown, withLedger } from '../fixtures/ledger.ts'
-import { connectAs, hostOf, journal, signingOf } from '../fixtures/signed-journal.ts'
+import { connectAs, hostOf, journal, signingOf, withJournal } from '../fixtures/signed-journal.ts'
 
 // Goal: if all members come back with empty directories, neither a running client nor a receiver of effects takes their
 // new cluster for the old one. Method: simulated members, which are restarted with another `data` directory.
@@ -212,7 +212,7 @@ test('a signing client is denied by a new PBFT cluster', async () => {
     await replicate({ ...own, members: peers, engine: 'pbft', machine: journal })
   }
 
-  await withLedger(noMembers, async (world) => {
+  await withJournal(noMembers, async (world) => {
     for (const name of signers) void world.process(hostOf(name), async () => start(name))
     const running = connectAs('alice', 'abcd', { timeout: 60_000 })
     await running.commands.append('tea')

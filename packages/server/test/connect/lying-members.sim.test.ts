@@ -21,11 +21,17 @@ const authors = ['alice', 'bob']
 interface Setup {
   readonly members: string
   readonly liars: string
+  /** How many calls each caller makes while only the liars misbehave. */
+  readonly calls: number
   /** How long correct members and links fail, after the phase in which only the liars misbehave. */
   readonly faultsMs: number
 }
 
-async function scenario(world: World, cluster: JournalCluster, { members, liars, faultsMs }: Setup): Promise<void> {
+async function scenario(
+  world: World,
+  cluster: JournalCluster,
+  { members, liars, calls, faultsMs }: Setup,
+): Promise<void> {
   // `conspiracy` stands for the liars, who act together. `conspiracy.correct` names the other members.
   const conspiracy = await startWithLiars(cluster, members, liars)
   // This records the response to each call of the authors. Each author has one client, which several callers share.
@@ -46,7 +52,9 @@ async function scenario(world: World, cluster: JournalCluster, { members, liars,
   await reader.commands.reflect('subscribed')
 
   // First, only the liars misbehave.
-  await Promise.all(callers.map(async ({ author, client }) => callExpectingOutcomes(observations, author, client)))
+  await Promise.all(
+    callers.map(async ({ author, client }) => callExpectingOutcomes(calls, observations, author, client)),
+  )
 
   // Then correct members and links fail too, and callers give up.
   const end = performance.now() + faultsMs
@@ -80,12 +88,12 @@ async function expectTrueResponses(seed: number, setup: Setup): Promise<void> {
 const seeds = Array.from({ length: Number(process.env['LIAR_SEEDS'] ?? 1) }, (_, index) => index + 1)
 
 test('one liar among four members neither misleads nor stops a client', async () => {
-  await expectTrueResponses(1, { members: 'abcd', liars: 'd', faultsMs: 0 })
+  await expectTrueResponses(1, { members: 'abcd', liars: 'd', calls: 8, faultsMs: 0 })
 })
 
 // The liar changes with the seed. With seed 1 it is member a, the first primary.
 test.each(seeds)('one liar misleads no client while correct members and links fail (seed %i)', async (seed) => {
-  await expectTrueResponses(seed, { members: 'abcd', liars: 'abcd'.charAt((seed - 1) % 4), faultsMs: 6000 })
+  await expectTrueResponses(seed, { members: 'abcd', liars: 'abcd'.charAt((seed - 1) % 4), calls: 1, faultsMs: 6000 })
 })
 
 // Seven members are slow to simulate, so only every eighth seed runs: 1, 9, 17 and so on. The liars alternate between
@@ -96,6 +104,7 @@ test.each(everyEighthSeed)('two liars among seven mislead no client (seed %i)', 
   await expectTrueResponses(seed, {
     members: 'abcdefg',
     liars: seed % 16 === 1 ? 'ac' : 'fg',
+    calls: 3,
     faultsMs: seed === 1 ? 0 : 6000,
   })
 })

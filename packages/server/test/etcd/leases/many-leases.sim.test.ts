@@ -14,9 +14,10 @@ interface Leases {
   readonly ttl: number
 }
 
-// The test renews the `kept` leases, and lets the others expire. TTLs are in seconds.
-const kept: Leases = { name: 'kept', firstId: 1, count: 1000, ttl: 10 }
-const expiring: Leases = { name: 'expiring', firstId: 1001, count: 20_000, ttl: 5 }
+// The test renews the `kept` leases, and lets the others expire. TTLs are in seconds. A leader expires 1,000 leases at
+// a time, so 5,000 leave work for both leaders.
+const kept: Leases = { name: 'kept', firstId: 1, count: 200, ttl: 10 }
+const expiring: Leases = { name: 'expiring', firstId: 1001, count: 5000, ttl: 5 }
 
 function idsFrom(firstId: number, count: number): number[] {
   return Array.from({ length: count }, (_, i) => firstId + i)
@@ -60,7 +61,7 @@ async function renewKept(cluster: SimulatedCluster, member: number, signal: Abor
   }
 }
 
-test('20,000 leases expire, even if the leader changes midway, while puts and renewals continue', () =>
+test('thousands of leases expire, even if the leader changes midway, while puts and renewals continue', () =>
   simulateMembers(3, {}, async (cluster) => {
     const leader = await cluster.leader()
     const successor = (leader % 3) + 1

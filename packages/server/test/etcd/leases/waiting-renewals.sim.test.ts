@@ -67,7 +67,7 @@ describe('at a follower that is far behind', () => {
   // The links to m3 carry 50 KB per second.
   const speeds = { bandwidth: (_: string, to: string) => (to === 'm3' ? 0.4 : Infinity) }
 
-  /** Leaves m3 about 30 s behind. Returns a client of the leader. */
+  /** Leaves m3 about 15 s behind. Returns a client of the leader. */
   async function leaveBehind(trial: Trial): Promise<Cluster> {
     if ((await trial.world.leader()) === 'm3') {
       trial.world.inject('pause', 'm3', { duration: 4000 })
@@ -76,7 +76,7 @@ describe('at a follower that is far behind', () => {
 
     const admin = trial.connectAdmin(await trial.world.leader())
     const put = rpc('/etcdserverpb.KV/Put', { key: Buffer.from('bulk'), value: new Uint8Array(10_000) })
-    for (let i = 0; i < 150; i++) await admin.change(...put)
+    for (let i = 0; i < 75; i++) await admin.change(...put)
     return admin
   }
 
@@ -93,7 +93,8 @@ describe('at a follower that is far behind', () => {
       const id = await grant(admin, 5)
       holder.leases.add(id)
 
-      const silence = await longestSilence(trial, holder, id, 15_000)
+      // This outlasts the TTL, and ends before the follower has caught up.
+      const silence = await longestSilence(trial, holder, id, 7000)
 
       expect(silence).toBeLessThan(2500)
       expect([...holder.errors]).toEqual([])
@@ -196,7 +197,8 @@ test('renewals are acknowledged while all disks are full for longer than a check
 
     for (const name of trial.world.members) trial.world.inject('full-disk', name)
     await useUpJournal(admin)
-    const silence = await longestSilence(trial, holder, id, 75_000)
+    // A checkpoint allows renewals for 60 seconds.
+    const silence = await longestSilence(trial, holder, id, 70_000)
 
     expect(silence).toBeLessThan(2500)
   }))
@@ -244,13 +246,13 @@ test("Synod's client keeps a new lease although the log stalls before a third of
 
 test('a new lease outlasts a burst that fills the links of five members', () => {
   // Each member proposes as much as a link carries in half a second, so a checkpoint takes longer than the TTL leaves.
-  return simulate({ members: 5, speeds: { bandwidth: 10, latency: 30 } }, async (trial) => {
+  return simulate({ members: 5, speeds: { bandwidth: 2.5, latency: 30 } }, async (trial) => {
     const clients = trial.world.members.map((member) => trial.connectTo(member))
     const lease = await trial.connectTo('m1').lease(5)
     await sleep(1000)
 
     const value = new Uint8Array(50_000)
-    const burst = clients.flatMap((client) => Array.from({ length: 20 }, async () => client.put('burst', value)))
+    const burst = clients.flatMap((client) => Array.from({ length: 5 }, async () => client.put('burst', value)))
     await Promise.allSettled(burst)
     await sleep(2000)
 
