@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest'
-import { testSeed } from '../../../../scripts/seed.ts'
 import { isTimePlan, planOf, type Plan } from './plan.ts'
 import { runPlan } from './run.ts'
 
 // Goal: `replicate()` keeps its guarantees through faults and deployments.
-// Method: run the campaign of `synod simulate replicate` once for each kind of plan, from seeds that change with every
-// commit. So these tests demand only what holds for every seed.
+// Method: run the campaign of `synod simulate replicate` once for each kind of plan, under a light load. The
+// nightly workflow runs new seeds under the full load.
 
 /** Five members and slow commands make a run longer, so only one kind has them. */
 const short = { members: 3, hasSlowCommands: false } as const
@@ -18,32 +17,34 @@ const kinds: readonly Partial<Plan>[] = [
   { change: 'code', storage: 'collections', members: 5, hasSlowCommands: true },
 ]
 
-/** Returns the first plan of this kind from the test's seed on, so that the command can repeat it by its seed. */
-function freshPlan(kind: Partial<Plan>): Plan {
-  for (let seed = testSeed(); ; seed++) {
+/** Returns the plan of this kind that has the lowest seed, with one caller on each member. */
+function firstPlan(kind: Partial<Plan>): Plan {
+  for (let seed = 1; ; seed++) {
     const plan = planOf(seed)
     if (isTimePlan(plan)) continue
-    if (Object.entries(kind).every(([field, value]) => plan[field as keyof Plan] === value)) return plan
+
+    const isOfKind = Object.entries(kind).every(([field, value]) => plan[field as keyof Plan] === value)
+    if (isOfKind) return { ...plan, callersPerMember: 1 }
   }
 }
 
-test.each(kinds)('a fresh seed violates no guarantee: %j', async (kind) => {
-  const plan = freshPlan(kind)
+test.each(kinds)('a run violates no guarantee: %j', async (kind) => {
+  const plan = firstPlan(kind)
 
   const { failure, checks } = await runPlan(plan)
 
-  expect(failure, `npx synod simulate replicate --seed ${plan.seed}`).toBeUndefined()
+  expect(failure).toBeUndefined()
   expect(checks.inForce).toContain('a call gets the outcome of its command')
 })
 
 test('a seed gives the same run again, although its stack overflows at other points', async () => {
-  const plan = freshPlan({ ...short, change: 'code', storage: 'collections', hasOverflows: true })
+  const plan = firstPlan({ ...short, change: 'code', storage: 'collections', hasOverflows: true })
 
   // The first run has made the compiler optimize the code, which changes the sizes of its stack frames.
   const first = await runPlan(plan)
   const second = await runPlan(plan)
 
-  expect(first.failure, `npx synod simulate replicate --seed ${plan.seed}`).toBeUndefined()
+  expect(first.failure).toBeUndefined()
   expect(second).toEqual(first)
 })
 

@@ -17,6 +17,8 @@ export interface Plan {
   readonly hasJoin: boolean
   readonly hasOverflows: boolean
   readonly hasSlowCommands: boolean
+  /** Tests set this for a lighter load. The default depends on the number of members. */
+  readonly callersPerMember?: number
 }
 
 /** A Byzantine engine cannot run commands on the leader. */

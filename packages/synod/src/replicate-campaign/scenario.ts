@@ -8,7 +8,7 @@ import { operate } from './operator.ts'
 import { checkSlowCommands } from './slow-commands.ts'
 import { ignoreFailure, type Trial } from './trial.ts'
 
-const callersPerMember = { 3: 3, 5: 2 }
+const defaultCallersPerMember = { 3: 3, 5: 2 }
 /** How long the cluster may take to finish its timers, events and effects once the faults have ended. */
 const settlingMs = 20_000
 
@@ -31,7 +31,8 @@ export async function playScenario(trial: Trial): Promise<void> {
 }
 
 async function loadWithFaults(trial: Trial): Promise<void> {
-  const { replicas } = trial
+  const { plan, replicas } = trial
+  const { callersPerMember = defaultCallersPerMember[plan.members] } = plan
   const load = new AbortController()
 
   const operateAndHeal = async (): Promise<void> => {
@@ -40,7 +41,7 @@ async function loadWithFaults(trial: Trial): Promise<void> {
     await replicas.heal()
   }
   const callers = replicas.members.flatMap((member) =>
-    Array.from({ length: callersPerMember[trial.plan.members] }, async () => keepCalling(trial, member, load.signal)),
+    Array.from({ length: callersPerMember }, async () => keepCalling(trial, member, load.signal)),
   )
   const observers = [keepReading, keepCheckingNotes, keepBackingUp].map(async (observe) => observe(trial, load.signal))
   await Promise.all([operateAndHeal(), ...observers, ...callers])

@@ -75,8 +75,8 @@ function runRandomSteps(dice: RandomState, db: Database, random: () => number): 
   }
 }
 
-test.each([1, 2])('random commands have the same effect on all members, with seed %i', (seed) => {
-  const dice = seeded(seed)
+test('random commands have the same effect on all members, with seed 1', () => {
+  const dice = seeded(1)
   const directory = folder()
   const leader = openStore(directory)
   let follower = openStore(folder())

@@ -31,7 +31,7 @@ const busyStretch = { beginsBeforeEnd: 50, endsBeforeEnd: 16 }
 
 /**
  * With whole snapshots, a crash at this disk operation exposes pitfall A12, so it is tried with every seed. If that
- * pitfall's mutant survives, run it with `TEST_SEED` from 1 to 4, and take the operation from the test that catches it.
+ * pitfall's mutant survives, run it with `TEST_SEED` from 1 to 8, and take the operation from the test that catches it.
  */
 const killOfPitfallA12 = 111
 
@@ -78,7 +78,7 @@ describe.each([
       }
     })
 
-  // The four outcomes take turns, so that each disk operation is tried with one of them.
+  // Each of the four outcomes is tried at other disk operations.
   test.each(unsyncedOutcomes)('survives a power cut after any disk operation, with unsynced data %o', (unsynced) => {
     for (const after of someCrashPoints(1, operations, unsyncedOutcomes.indexOf(unsynced)))
       expect(play({ cut: { node: 'a', after }, disk: { unsynced } }), `cut after ${after}`).toEqual(recovers)

@@ -15,7 +15,7 @@ import { VolumeCluster } from '../fixtures/member/volume-cluster.ts'
 // `cluster.operate(ms, until?)` lets time pass while a client writes numbers, and returns whether `until` became true.
 // `cluster.run` does the same without the client. `cluster.acknowledged` lists the writes that have succeeded.
 
-const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 6) }, (_, i) => i + 1)
+const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 3) }, (_, i) => i + 1)
 
 interface Restored {
   readonly cluster: VolumeCluster

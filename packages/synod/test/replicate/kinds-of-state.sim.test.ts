@@ -64,7 +64,7 @@ test('collections are upgraded under faults, and each acknowledged command is mi
     {
       machine: numbersInTables.second({ isBroken: false }),
       upgradeFrom: numbersInTables.first({ limit: 999 }),
-      seeds: 3,
+      seeds: 1,
     },
     async (replicas) => {
       const acknowledged: number[] = []

@@ -124,12 +124,15 @@ function memberWithData(kind: Kind): Member {
 
 /** Returns how often the step has overflowed before it had enough stack. */
 function overflowEverywhere(kind: Kind, step: Step, isCaught: boolean): number {
+  // A call needs about 12 words of stack. All writes to a table share most of their code, so one gets a finer search.
+  const wordsPerStep = step === tableSteps['replacing a row'] ? 4 : 12
+
   memberWithData(kind).run(step)
   const member = memberWithData(kind)
   const reference = memberWithData(kind)
   let overflows = 0
 
-  for (const freeStack of growingStack(4)) {
+  for (const freeStack of growingStack(wordsPerStep)) {
     let error: unknown
     const finish: Step = (rows) => {
       if (error !== undefined && !isCaught) throw error

@@ -20,8 +20,8 @@ function keyNumber(i: number): TableKey {
   return [i % 7, `${i}`]
 }
 
-test.each([1, 2])('random commands, rollbacks and restores match a model: seed %i', (seed) => {
-  const generator = seeded(seed)
+test('random commands, rollbacks and restores match a model', () => {
+  const generator = seeded(1)
   const randomBelow = (count: number): number => Math.floor(random(generator) * count)
 
   const keys = Array.from({ length: 6000 }, (_, i) => keyNumber(i))

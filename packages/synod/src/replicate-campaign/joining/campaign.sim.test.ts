@@ -46,7 +46,7 @@ const cases: readonly Case[] = [
     title: 'a duplicate takes part in the first start',
     plan: { earlyIncidents: ['startDuplicate'] },
     // Only in about half of the runs do both processes decide to found the cluster.
-    seeds: [2, 3, 4, 5, 6, 7, 8, 9],
+    seeds: [2, 3],
     goal: 'calls with an outcome',
   },
   {

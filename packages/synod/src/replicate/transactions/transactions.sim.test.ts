@@ -54,11 +54,9 @@ describe.each(['raft', 'multi-paxos'] as const)('on %s', (engine) => {
     })
   })
 
-  test('no call on the other members fails when the leader crashes', async () => {
-    // On Raft, seed 21 crashes the leader while a transaction waits to repeat its steps.
-    const seeds = engine === 'raft' ? 21 : 6
-
-    await withCounter({ engine, seeds }, async ({ replicas, on }) => {
+  // On Raft, seed 21 crashes the leader while a transaction waits to repeat its steps.
+  test.each([1, 21])('no call on the other members fails when the leader crashes, with seed %i', async (seed) => {
+    await withCounter({ engine, seed }, async ({ replicas, on }) => {
       const incrementFiveTimes = async (member: string): Promise<number[]> => {
         const numbers = []
         while (numbers.length < 5) numbers.push(await increment(on(member)))

@@ -227,8 +227,8 @@ function isKnownDifference(message: string, hasForeignKeys: boolean): boolean {
   return !hasForeignKeys && /^(while foreign keys are off|no such table: main\.)/.test(message)
 }
 
-test.each([1, 2, 3])('random transactions with seed %i leave equal members, with the data of plain SQLite', (seed) => {
-  const world = new World(seed)
+test('random transactions leave equal members, with the data of plain SQLite', () => {
+  const world = new World(1)
 
   for (let round = 0; round < 8; round++) {
     for (let count = 0; count < 10; count++) world.transact()

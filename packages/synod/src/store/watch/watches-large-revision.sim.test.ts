@@ -16,10 +16,13 @@ import { Watches } from './watches.ts'
 // A watch's `reader` records the events that it has `received`, and the size of each batch in `batches`. If the watch
 // ends because its events were compacted, `reader.oldest` is the oldest revision that can still be watched.
 
-/** A watch has started to read a revision that deleted 20,000 keys, which takes more than two steps. */
+/** A step reads 4,096 changes, so a revision that deletes this many keys takes more than two steps. */
+const keyCount = 8500
+
+/** A watch has started to read such a revision. */
 function inLargeRevision(): { member: WatchedMember; reader: RecordingReader } {
   const member = new WatchedMember()
-  for (let i = 10_000; i < 30_000; i++) member.apply(put(`1${i}`))
+  for (let i = 10_000; i < 10_000 + keyCount; i++) member.apply(put(`1${i}`))
   // All keys begin with '1', so this deletion of the range from '1' to '2' removes them in one revision.
   member.apply(remove('1', '2'))
   const reader = member.watch('1', { rangeEnd: '2', from: member.store.revision })
@@ -35,7 +38,7 @@ function inLargeRevision(): { member: WatchedMember; reader: RecordingReader } {
 test('a large revision is read in steps and delivered at once', () => {
   const { member, reader } = inLargeRevision()
   catchUpAndExpectAllEvents(member)
-  expect(reader.batches).toEqual([20_000])
+  expect(reader.batches).toEqual([keyCount])
 })
 
 test.each<[string, (member: WatchedMember) => void]>([

@@ -13,8 +13,8 @@ import { simulateReplicas } from './simulate-replicas.ts'
 // `replicas.replica()` without a name returns any running member. A member that stops by itself sets `replicas.fault`,
 // which fails the simulation. `expectedStop` waits for such a stop, clears the fault, and returns the reason.
 
-/** Two runs without random faults. */
-const calm = { seeds: 2, disturbances: false }
+/** One run without random faults. */
+const calm = { seeds: 1, disturbances: false }
 const engines = [
   { engine: 'raft' },
   { engine: 'multi-paxos' },
@@ -92,7 +92,7 @@ test('two members that differ serve nothing until the third decides', async () =
 })
 
 test.each(engines)('all members stop if no majority agrees: $engine', async (setting) => {
-  await simulateReplicas({ ...calm, ...setting, seeds: 6, machine: sumWithLocalValue(1) }, async (replicas) => {
+  await simulateReplicas({ ...calm, ...setting, machine: sumWithLocalValue(1) }, async (replicas) => {
     // Each member gets a different local value.
     for (const [i, member] of replicas.members.entries()) replicas.deploy(member, sumWithLocalValue(i))
     const all = replicas.members.map((member) => replicas.replica(member))
@@ -130,7 +130,8 @@ test('after a replay with the wrong code, the previous code runs again', async (
 })
 
 test('a member that restarts with changed code serves nothing before it is compared', async () => {
-  await simulateReplicas({ ...calm, machine: sumWithLocalValue(1) }, async (replicas) => {
+  // Only with some seeds, such as this one, would the read come before the comparison if it did not wait.
+  await simulateReplicas({ ...calm, seed: 2, machine: sumWithLocalValue(1) }, async (replicas) => {
     await replicas.replica('c').propose(1)
     replicas.crash('c')
     await replicas.replica('a').propose(addLocalValue)

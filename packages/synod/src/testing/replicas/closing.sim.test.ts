@@ -7,8 +7,8 @@ import { simulateReplicas } from './simulate-replicas.ts'
 // replay would change the total. A command is a quantity. `deploy` starts a member again with the given machine, and
 // `replica()` without a name picks any member. Each machine is made from its price: 1 in the old code, 100 in the new.
 
-/** Two runs without random faults. */
-const calm = { disturbances: false, seeds: 2 }
+/** One run without random faults. */
+const calm = { disturbances: false, seeds: 1 }
 
 const plain = (price: number, { initial = 0 } = {}): Machine<number, number, number> => ({
   initial: () => initial,

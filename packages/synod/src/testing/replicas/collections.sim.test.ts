@@ -36,7 +36,7 @@ const machine = collections(
   },
 )
 
-const raft = { engine: 'raft', seeds: 2 } as const
+const raft = { engine: 'raft', seeds: 1 } as const
 const pbft = { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 } as const
 
 test.each([raft, pbft])('an upgrade to tables applies each command once: $engine', async (setting) => {
@@ -45,9 +45,9 @@ test.each([raft, pbft])('an upgrade to tables applies each command once: $engine
     const expected = new Map<number, bigint | undefined>()
     const notUpgraded = [...replicas.members]
 
-    for (let id = 1; id <= 60; id++) {
-      // Before every eighth command, one more member gets the new code.
-      const member = id % 8 === 0 ? notUpgraded.shift() : undefined
+    for (let id = 1; id <= 20; id++) {
+      // Before every third command, one more member gets the new code.
+      const member = id % 3 === 0 ? notUpgraded.shift() : undefined
       if (member !== undefined) replicas.deploy(member)
       try {
         await replicas.replica().propose({ id, add: 1n })

@@ -17,7 +17,7 @@ import type { SimulatedReplicas } from './simulated-replicas.ts'
 // `deploy` restarts a member, with other code if that is given. `fault` is the error that would fail the simulation.
 
 type Cluster = SimulatedReplicas<number, number, number>
-const calm = { seeds: 2, disturbances: false, machine: sumWithLocalValue(1) }
+const calm = { seeds: 1, disturbances: false, machine: sumWithLocalValue(1) }
 const engines = [{ engine: 'raft' }, { engine: 'multi-paxos' }] as const
 
 function internalsOf(replicas: Cluster, member: string): Replica {

@@ -8,6 +8,7 @@ import {
   type CallRecord,
   type Cluster,
 } from '../../../test/fixtures/replicate/forging-member.ts'
+import { runsWithFaults } from '../../../test/fixtures/replicate/runs-with-faults.ts'
 import { Rejected, Unknown, type Failure } from '../../core/index.ts'
 import type { ClientCall } from '../../machine/index.ts'
 import { systemLimits } from '../../machine/system/limits.ts'
@@ -119,11 +120,10 @@ async function scenario(cluster: Cluster, calls: number): Promise<unknown[]> {
   return records.map(({ response }) => response)
 }
 
-async function expectTrueOutcomes(runs: { seeds: number; calls: number; disturbances: boolean }): Promise<void> {
-  const { seeds, calls, disturbances } = runs
+async function expectTrueOutcomes({ calls, disturbances }: { calls: number; disturbances: boolean }): Promise<void> {
   // The members remember only one client, so d can make them forget the real one by posing as another.
   const limits = { ...systemLimits, clients: 1 }
-  const options = { machine, engine: 'pbft', members: ['a', 'b', 'c', 'd'], limits, seeds, disturbances } as const
+  const options = { ...runsWithFaults.pbft, machine, limits, disturbances }
   const responses: unknown[] = []
 
   await simulateReplicas(options, async (cluster) => {
@@ -136,10 +136,9 @@ async function expectTrueOutcomes(runs: { seeds: number; calls: number; disturba
 }
 
 test('a correct member reports only true outcomes despite forged commands', async () => {
-  await expectTrueOutcomes({ seeds: 1, calls: 4, disturbances: false })
+  await expectTrueOutcomes({ calls: 12, disturbances: false })
 })
 
-test('a correct member reports only true outcomes in longer runs, also with crashes and partitions', async () => {
-  await expectTrueOutcomes({ seeds: 1, calls: 25, disturbances: false })
-  await expectTrueOutcomes({ seeds: 1, calls: 15, disturbances: true })
+test('a correct member reports only true outcomes despite forged commands, crashes and partitions', async () => {
+  await expectTrueOutcomes({ calls: 6, disturbances: true })
 })

@@ -34,7 +34,7 @@ const machine = collections(
 )
 
 // `replicas.replica()` without a name picks any running member, and `heal()` ends the faults and starts every member.
-test.each([{ ...calm, members: ['a'] }, { ...calm, engine: 'multi-paxos' } as const, { seeds: 2, disturbances: true }])(
+test.each([{ ...calm, members: ['a'] }, { ...calm, engine: 'multi-paxos' } as const, { seeds: 1, disturbances: true }])(
   'a weekly timer fires on time for a month: %j',
   async (setting) => {
     await simulateReplicas({ machine, ...setting }, async (replicas) => {
@@ -109,8 +109,23 @@ test('a scenario that awaits something else fails once the cluster is idle', asy
 })
 
 test('a recurring timer does not hide a scenario that hangs', async () => {
-  const simulation = simulateReplicas({ machine, ...calm, members: ['a'] }, async (replicas) => {
-    await replicas.replica().commands.remind({ every: day, times: 1e9 })
+  // The hang is noticed after a minute of busy time. A slow command fills that minute with few firings.
+  let block = (_milliseconds: number): void => {}
+  const slowMachine = collections(
+    { unused: table() },
+    {
+      commands: {
+        repeatDaily(_, __: null, { now, schedule }) {
+          block(200)
+          schedule('daily', now + day, ['repeatDaily', null])
+        },
+      },
+    },
+  )
+
+  const simulation = simulateReplicas({ machine: slowMachine, ...calm, members: ['a'] }, async (replicas) => {
+    block = (milliseconds) => replicas.block(milliseconds)
+    await replicas.replica().commands.repeatDaily(null)
     await new Promise(() => undefined)
   })
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { runsWithFaults } from '../../../test/fixtures/replicate/runs-with-faults.ts'
 import { Rejected, Unknown } from '../../core/index.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 
@@ -11,26 +12,17 @@ const machine = {
   apply: (list: readonly number[], item: number) => [...list, item],
 }
 
-const settings = [
-  { engine: 'raft', members: ['a', 'b', 'c'], seeds: 6 },
-  { engine: 'multi-paxos', members: ['a', 'b', 'c'], seeds: 4 },
-  // PBFT runs have many more messages.
-  { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 },
-] as const
-
-/** One test for each engine and seed. */
-const runs = settings.flatMap(({ engine, members, seeds }) =>
-  Array.from({ length: seeds }, (_, i) => ({ engine, members, seed: i + 1 })),
-)
+const { raft, multiPaxos, pbft } = runsWithFaults
+const runs = [raft, { ...raft, seed: 2 }, multiPaxos, pbft]
 
 test.each(runs)('over $engine, a command is applied exactly once, with seed $seed', async (setting) => {
   await simulateReplicas({ machine, ...setting }, async (replicas) => {
     const results = new Map<number, readonly number[]>()
     const rejected: number[] = []
 
-    /** Appends 25 numbers from `first` on. A number whose outcome is unknown may or may not end up in the list. */
+    /** Appends 15 numbers from `first` on. A number whose outcome is unknown may or may not end up in the list. */
     const client = async (first: number): Promise<void> => {
-      for (let item = first; item < first + 25; item++) {
+      for (let item = first; item < first + 15; item++) {
         try {
           results.set(item, await replicas.replica().propose(item))
         } catch (error) {

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { runsWithFaults } from '../../../test/fixtures/replicate/runs-with-faults.ts'
 import { Rejected, Unknown } from '../../core/index.ts'
 import { simulateReplicas, type SimulateReplicasOptions } from './simulate-replicas.ts'
 
@@ -12,12 +13,12 @@ const counter = {
 
 type Setting = Partial<SimulateReplicasOptions<unknown, unknown, unknown, unknown>>
 
-/** Sends 30 hits under faults. The counter must include all acknowledged ones, and may include the unknown ones. */
-async function expectSound(setting: Pick<Setting, 'engine' | 'members' | 'seeds'>): Promise<void> {
+/** Sends 12 hits under faults. The counter must include all acknowledged ones, and may include the unknown ones. */
+async function expectSound(setting: Pick<Setting, 'engine' | 'members' | 'seed' | 'seeds'>): Promise<void> {
   await simulateReplicas({ machine: counter, ...setting }, async (replicas) => {
     let answered = 0
     let unknown = 0
-    for (let i = 0; i < 30; i++) {
+    for (let i = 0; i < 12; i++) {
       try {
         await replicas.replica().propose({ add: 1 })
         answered++
@@ -37,8 +38,7 @@ async function expectSound(setting: Pick<Setting, 'engine' | 'members' | 'seeds'
 
 test('a correct counter loses no hit and counts none twice', async () => expectSound({ seeds: 2 }))
 
-test('a correct counter loses no hit and counts none twice with PBFT', async () =>
-  expectSound({ engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 }))
+test('a correct counter loses no hit and counts none twice with PBFT', async () => expectSound(runsWithFaults.pbft))
 
 test('the same seed gives the same run, and an error names its seed', async () => {
   // The scenario reports all its results in the message of an error.

@@ -37,7 +37,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
 
     for (const id of cluster.members) cluster.kill(id)
     for (const id of cluster.members) cluster.start(id)
-    cluster.run(25 * slowSync)
+    cluster.run(25 * slowSync, () => cluster.leader() !== undefined)
 
     expect(cluster.leader()).toBeDefined()
     expectWritesAt(cluster, cluster.members)

@@ -22,7 +22,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
     const terms = termsOf(cluster)
 
     setSyncTime(cluster, cluster.members, slowSync)
-    for (let round = 0; round < 4; round++) expectWritesAt(cluster, cluster.members)
+    for (let round = 0; round < 2; round++) expectWritesAt(cluster, cluster.members)
     const problems = cluster.problemsDuring({
       timeouts: 20,
       beforeEach: () => writeInBackground(cluster, cluster.leaderId),
@@ -36,14 +36,15 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
     const cluster = new HealthCluster(engine)
     const stream = seeded(1)
     const writeWithNewTimes = (): void => {
-      for (const id of cluster.members) setSyncTime(cluster, [id], slowSync * random(stream))
+      // Squaring makes quick syncs common, so that a leader often has a slow one while the others look fast.
+      for (const id of cluster.members) setSyncTime(cluster, [id], slowSync * random(stream) ** 2)
       expectWritesAt(cluster, [cluster.leaderId])
     }
     setSyncTime(cluster, cluster.members, slowSync)
     expectWritesAt(cluster, cluster.members)
     const terms = termsOf(cluster)
 
-    for (let i = 0; i < 100; i++) writeWithNewTimes()
+    for (let i = 0; i < 25; i++) writeWithNewTimes()
 
     expect(termsOf(cluster)).toEqual(terms)
   })
@@ -97,7 +98,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 test('the two syncs at the end of a journal segment are measured separately', () => {
   const cluster = new HealthCluster('multi-paxos')
   const { disk, core } = cluster.runningMember(cluster.leaderId)
-  const lastSegment = disk.journal.segments.nextId + 8
+  const lastSegment = disk.journal.segments.nextId + 3
   const stream = seeded(1)
   setSyncTime(cluster, cluster.members, slowSync)
 

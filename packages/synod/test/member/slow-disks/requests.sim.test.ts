@@ -18,8 +18,9 @@ import {
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test('a write that takes longer than the request timeout succeeds if slow disks explain it', () => {
-    const cluster = new HealthCluster(engine)
-    const requestTimeout = cluster.runningMember('a').options.proposals.patience
+    // The default settings have the same ratio.
+    const requestTimeout = 7 * electionTimeout
+    const cluster = new HealthCluster(engine, { requestTimeout })
     setSyncTime(cluster, cluster.members, 0.7 * requestTimeout)
     // The members learn from this write how slow the disks are.
     writeInBackground(cluster, cluster.leaderId)

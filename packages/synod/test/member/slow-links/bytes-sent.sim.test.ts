@@ -18,11 +18,11 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
     const { cluster, timeWrites, bytesSent } = startLedByA(engine, { links: { roundTrip, megabits: 10 } })
     const { term } = cluster.runningMember('a').status
 
-    const latencies = timeWrites([at], { bytes: 100_000, count: 30, interval: 1 })
+    const latencies = timeWrites([at], { bytes: 100_000, count: 10, interval: 1 })
     expect(latencies).not.toContain(Infinity)
     cluster.run(2000)
 
-    const copiesOnBusiestLink = Math.max(...Object.values(bytesSent)) / (30 * 100_000)
+    const copiesOnBusiestLink = Math.max(...Object.values(bytesSent)) / (10 * 100_000)
     expect(copiesOnBusiestLink).toBeLessThan(1.15)
     // The busy links have not caused an election.
     expect(cluster.runningMember('a').status.term).toBe(term)

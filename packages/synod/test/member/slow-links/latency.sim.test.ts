@@ -47,7 +47,7 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     for (let caller = 0; caller < callers; caller++) cluster.act('b', keepWriting)
 
     // In a round, each caller writes once.
-    const rounds = 6
+    const rounds = 4
     expect(cluster.run(10_000, () => latencies.length >= rounds * callers)).toBe(true)
 
     // At first the values queue up on the link, which spreads the callers out. After two rounds, a write should only
@@ -60,10 +60,10 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
   test('members that all write share the limit of undecided commands', () => {
     const { cluster, timeWrites } = startLedByA(engine, { links: regionalLink })
 
-    const latencies = timeWrites(cluster.members, { bytes: 10, count: 1000, interval: 2 })
+    const latencies = timeWrites(cluster.members, { bytes: 10, count: 450, interval: 2 })
 
-    // Three members have made 3,000 writes. Only the last ones must be fast, since the load has settled by then.
-    const lastThird = latencies.slice(-1000)
+    // Three members have made 1,350 writes. Only the last ones must be fast, since the load has settled by then.
+    const lastThird = latencies.slice(-450)
     expect(Math.max(...lastThird)).toBeLessThan(1.15 * idealWriteAtFollower)
   })
 

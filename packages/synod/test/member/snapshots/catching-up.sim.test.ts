@@ -52,7 +52,12 @@ describe('a member', () => {
     cluster.startAll()
     const [away = 'b', writer = 'c'] = cluster.followers()
     cluster.kill(away)
-    cluster.putsAt(writer, 1, 1500)
+
+    // 1,500 numbers make a snapshot of a dozen chunks. They are written 15 at a time, which is quicker to simulate.
+    for (let last = 15; last <= 1500; last += 15) {
+      for (const value of numbersFromTo(last - 14, last - 1)) cluster.startPut(writer, value)
+      cluster.putsAt(writer, last, last)
+    }
 
     // Until it has installed the snapshot, the member is connected for only 4 ms at a time. Each interruption outlasts
     // its retry interval of 50 ms.

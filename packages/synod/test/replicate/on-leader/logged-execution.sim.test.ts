@@ -49,7 +49,8 @@ test.each(['raft', 'multi-paxos'] as const)(
           items.push(item)
           calls.push(replicas.replica(member).commands.sell(item))
         }
-        await replicas.sleep(1)
+        // A call takes at least two messages and a sync, each of up to 10 ms, so some are always in flight.
+        await replicas.sleep(4)
       }
       await Promise.all(calls)
 

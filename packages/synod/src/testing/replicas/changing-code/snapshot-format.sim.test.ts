@@ -45,9 +45,9 @@ test.each(allEngines)('a new snapshot format is rolled out one member at a time:
 
     for (const [i, member] of replicas.members.entries()) {
       deploy(storedAsObjects, member)
-      // The interval between two comparisons doubles each time. So does the number of commands here, in order that the
-      // members compare their states after every deployment.
-      await proposeSome(replicas, 8 * 2 ** i)
+      // Members compare their states after 4, 8, 16 and 32 commands. The total here reaches 6, 12, 24 and 48, so a
+      // comparison follows every deployment.
+      await proposeSome(replicas, 3 * 2 ** i)
     }
 
     // No member has stopped, and each has all five items.

@@ -36,7 +36,7 @@ test('a member stops if an acknowledged command throws on replay, and the previo
 test.each([...allEngines, singleMember])(
   'an acknowledged command survives a power loss and a stricter `apply`: %j',
   async (setting) => {
-    await simulateDeployments(lenient, { seeds: 2, ...setting }, async (replicas, deploy) => {
+    await simulateDeployments(lenient, setting, async (replicas, deploy) => {
       await replicas.replica().propose(1)
       await replicas.sleep(2000)
       await replicas.replica().propose(30)
@@ -63,7 +63,7 @@ test.each([...allEngines, singleMember])(
 )
 
 test('a member that is closed while it waits for a verdict stops, and loses nothing', async () => {
-  await simulateDeployments(lenient, { ...singleMember, seeds: 1 }, async (replicas, deploy) => {
+  await simulateDeployments(lenient, singleMember, async (replicas, deploy) => {
     await replicas.replica().propose(1)
     await replicas.sleep(2000)
     for (const amount of [0, 30]) await replicas.replica().propose(amount)

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import {
-  allEngines,
   distinctBalances,
   lenient,
   raft,
@@ -9,6 +8,7 @@ import {
   strictWithOtherSource,
   waitForStop,
 } from '../../../../test/fixtures/replicate/changing-code.ts'
+import { runsWithFaults } from '../../../../test/fixtures/replicate/runs-with-faults.ts'
 
 // When `apply` throws, the members vote on that command. The majority's decision is the _verdict_. These tests check
 // that a member whose own outcome contradicts it stops, and that no member stops without need.
@@ -50,7 +50,7 @@ test('a member that throws alone stops, and its caller does not hear Rejected', 
 })
 
 test('a member with changed code follows the verdict on a command that it had not applied yet', async () => {
-  await simulateDeployments(strict, { ...raft, seeds: 1 }, async (replicas, deploy) => {
+  await simulateDeployments(strict, raft, async (replicas, deploy) => {
     await replicas.replica().propose(1)
 
     // Restart c with other code while the cluster is rejecting a withdrawal. The delay grows with each round, so that
@@ -70,31 +70,34 @@ test('a member with changed code follows the verdict on a command that it had no
   })
 })
 
-test.each(allEngines)('with unchanged code, rejections stop no member under faults: $engine', async (setting) => {
-  await simulateDeployments(strict, { ...setting, disturbances: true }, async (replicas) => {
-    let certainlyWithdrawn = 0
-    let possiblyWithdrawn = 0
+test.each(Object.values(runsWithFaults))(
+  'with unchanged code, rejections stop no member under faults: $engine',
+  async (setting) => {
+    await simulateDeployments(strict, { ...setting, disturbances: true }, async (replicas) => {
+      let certainlyWithdrawn = 0
+      let possiblyWithdrawn = 0
 
-    for (let i = 0; i < 40; i++) {
-      // At random, withdraw either 1, which is allowed, or 30, which is always rejected.
-      const amount = replicas.choose(2) === 0 ? 1 : 30
-      const balanceOrErrorName = await replicas
-        .replica()
-        .propose(amount)
-        .catch((error: Error) => error.name)
+      for (let i = 0; i < 12; i++) {
+        // At random, withdraw either 1, which is allowed, or 30, which is always rejected.
+        const amount = replicas.choose(2) === 0 ? 1 : 30
+        const balanceOrErrorName = await replicas
+          .replica()
+          .propose(amount)
+          .catch((error: Error) => error.name)
 
-      if (typeof balanceOrErrorName === 'number') certainlyWithdrawn += amount
-      else if (balanceOrErrorName === 'Unknown' && amount === 1) possiblyWithdrawn += amount
-    }
+        if (typeof balanceOrErrorName === 'number') certainlyWithdrawn += amount
+        else if (balanceOrErrorName === 'Unknown' && amount === 1) possiblyWithdrawn += amount
+      }
 
-    // If any member had stopped by itself, the simulation would fail the run.
-    await replicas.heal()
-    const balances = await distinctBalances(replicas)
-    expect(balances.size).toBe(1)
+      // If any member had stopped by itself, the simulation would fail the run.
+      await replicas.heal()
+      const balances = await distinctBalances(replicas)
+      expect(balances.size).toBe(1)
 
-    const [balance = NaN] = balances
-    const withdrawn = 100 - balance
-    expect(withdrawn).toBeGreaterThanOrEqual(certainlyWithdrawn)
-    expect(withdrawn).toBeLessThanOrEqual(certainlyWithdrawn + possiblyWithdrawn)
-  })
-})
+      const [balance = NaN] = balances
+      const withdrawn = 100 - balance
+      expect(withdrawn).toBeGreaterThanOrEqual(certainlyWithdrawn)
+      expect(withdrawn).toBeLessThanOrEqual(certainlyWithdrawn + possiblyWithdrawn)
+    })
+  },
+)

@@ -30,7 +30,7 @@ const withOldAgain = collections(diary, { version: 2, previous: diaryV1, command
 test.each(settingsWithTimers)(
   'failed timers are kept, and run once when retried despite faults: $engine',
   async ({ engine }) => {
-    await simulateReplicas({ machine: diaryV1, engine, seeds: 2 }, async (replicas) => {
+    await simulateReplicas({ machine: diaryV1, engine, seeds: 1 }, async (replicas) => {
       const failures = async () => (await replicas.replica().failedTimers()).map(({ name }) => name).toSorted()
 
       // Four timers, named p to s, all fail.

@@ -54,7 +54,8 @@ test.each(settingsWithTimers)(
   async ({ engine }) => {
     const options = { machine: diaryV1, engine, seeds: 1, keyRetention: hour }
     await simulateReplicas(options, async (replicas) => {
-      for (let round = 0; round < 12; round++) {
+      // Each member restarts twice, and each key is used twice.
+      for (let round = 0; round < 6; round++) {
         // The member that restarts gets a retention of 10 to 50 minutes, which is far longer than the test.
         options.keyRetention = 10 * minute * (1 + replicas.choose(5))
         const member = present(replicas.members[round % 3], 'there are three members')

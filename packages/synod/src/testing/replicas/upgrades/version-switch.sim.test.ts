@@ -9,6 +9,7 @@ import {
   v1,
   type Log,
 } from '../../../../test/fixtures/replicate/item-versions.ts'
+import { runsWithFaults } from '../../../../test/fixtures/replicate/runs-with-faults.ts'
 import { Rejected, Unknown } from '../../../core/index.ts'
 import { versioned } from '../../../machine/plain/versioned.ts'
 import { simulateReplicas } from '../simulate-replicas.ts'
@@ -21,7 +22,7 @@ import { simulateReplicas } from '../simulate-replicas.ts'
 // `replicas.deploy(member, code)` kills a member and starts it with that code, by default the option `machine`.
 // `upgrade()` deploys `machine` on all members, and waits for the switch.
 
-test.each(engines)(
+test.each(Object.values(runsWithFaults))(
   'a rolling upgrade under faults applies each command once, by one version: $engine',
   async (setting) => {
     await simulateReplicas({ machine: v1, upgradeFrom: v0, ...setting }, async (replicas) => {
