@@ -126,3 +126,27 @@ test('a log that was rebuilt after the loss of its snapshot has its own membersh
   expect(state.memberships).toEqual([{ index: 2, membership: olderSnapshot.membership }])
   expect(state).toMatchObject({ compacted: { index: 2 }, snapshot: { index: 2 }, repair: { through: 6 } })
 })
+
+test('a log that was rebuilt after the loss of a snapshot that had compacted nothing needs no second repair', () => {
+  const lostSnapshot = { index: 2, term: 1, membership: simpleMembership(['a', 'b', 'c']) }
+  const emptyLog = head({ inTerm: 1, last: at(0, 0) })
+
+  const state = initialState()
+  for (const record of [
+    // The first log has two entries, which it keeps beside their snapshot.
+    emptyLog,
+    entries({ inTerm: 1, after: at(0, 0), terms: [1, 1] }),
+    { type: 'snapshot', ...hardState(1), snapshot: lostSnapshot, through: at(0, 0) },
+    // The snapshot was unreadable. The member got the entries again, and recorded its progress between the two.
+    { ...emptyLog, repair: repairThrough(2) },
+    entries({ inTerm: 1, after: at(0, 0), terms: [1] }),
+    { type: 'repairing', ...hardState(1), repair: repairThrough(2) },
+    entries({ inTerm: 1, after: at(1, 1), terms: [1] }),
+    { type: 'repaired', ...hardState(1), last: at(2, 1), snapshot: undefined },
+  ] as const)
+    restore(state, record)
+  connectLogToSnapshot(state)
+
+  expect(state).toMatchObject({ repair: undefined, snapshot: undefined, compacted: { index: 0 } })
+  expect(state.log).toHaveLength(2)
+})

@@ -251,9 +251,11 @@ function restoreCheckpoint(state: RaftState, record: CheckpointRecord): void {
  */
 function restoreHeadFromRepair(state: RaftState, record: CheckpointRecord, recorded: Repair): void {
   const { last } = record
-  // Compacted entries are never truncated. If the head's log ends before them, the member had lost its snapshot and
-  // started a new log. The log that was restored so far is then the lost one.
-  const isNewLog = last.index < state.compacted.index
+  // The entries that a snapshot covers are never truncated, whether or not they are compacted yet. If the head's log
+  // ends before them, the member had lost its snapshot and started a new log. The log that was restored so far is then
+  // the lost one.
+  const covered = Math.max(state.compacted.index, positionOf(state.snapshot).index)
+  const isNewLog = last.index < covered
   const through = Math.max(recorded.through, isNewLog ? lastIndex(state) : last.index)
   if (isNewLog) beginAtCheckpoint(state, record)
   restoreRepairing(state, { ...recorded, through, noted: true })
