@@ -1,9 +1,28 @@
 import { describe, expect, test } from 'vitest'
 import { cache, consumer, cron, producer } from '../../test/fixtures/planted-bugs.ts'
+import type { SimulateClusterOptions } from './options.ts'
 import { simulateCluster } from './simulate-cluster.ts'
+import type { World } from './world.ts'
 
 // Random faults find the bugs that were planted in small programs. `producer`, `consumer`, `cron` and `cache` return
 // such a program as a scenario. Their string argument names the bug to plant, and without it they are correct.
+
+/**
+ * Returns the report of a failure in one of the default seeds, which are 1 to 20. Searching and shrinking take dozens
+ * of runs, so this first replays the `known` result. It searches only if a change has altered that seed's run.
+ */
+async function findFailure(
+  options: SimulateClusterOptions,
+  known: Pick<SimulateClusterOptions, 'seed' | 'onlyFaults'>,
+  scenario: (world: World) => Promise<void>,
+  expected: RegExp,
+): Promise<string> {
+  const reportOf = async (seeds: SimulateClusterOptions): Promise<string> =>
+    simulateCluster({ members: 1, determinism: 'off', ...options, ...seeds }, scenario).then(() => 'passed', String)
+
+  const replayed = await reportOf(known)
+  return expected.test(replayed) ? replayed : reportOf({})
+}
 
 describe('planted bugs', () => {
   test('a blind retry of a single write is found, shrunk and replayed', async () => {
@@ -32,34 +51,37 @@ describe('planted bugs', () => {
     {
       bug: 'an acknowledgement in two calls',
       scenario: consumer('two calls'),
+      known: { seed: 6, onlyFaults: [1002, 1001, 1003] },
       report: /a job was lost[^]*consumer +restarted/,
     },
     {
       bug: 'a cursor from an earlier term',
       scenario: cron('old cursor'),
+      known: { seed: 8, onlyFaults: [6, 7] },
       report: /ran twice[^]*expired[^]*taking over from/,
     },
     {
       bug: 'a watch from now after an outage',
       scenario: cache('watch from now'),
+      known: { seed: 4, onlyFaults: [3] },
       report: /stale[^]*watch.*→ Rejected/,
     },
     {
       bug: 'a gap between list and watch',
       scenario: cache('gap after list'),
+      known: { seed: 1, onlyFaults: [] },
       report: /stale[^]*watch\(\{ prefix: "item\/" \}\) begins/,
     },
-  ])('the default seeds find $bug', async ({ scenario, report }) => {
-    const simulation = simulateCluster({ members: 1, determinism: 'off' }, scenario)
-
-    await expect(simulation).rejects.toThrow(report)
+  ])('a default seed finds $bug', async ({ scenario, known, report }) => {
+    expect(await findFailure({}, known, scenario, report)).toMatch(report)
   })
 
-  test('the default seeds find a merge after Compacted, if compactions are enabled', async () => {
+  test('a default seed finds a merge after Compacted, if compactions are enabled', async () => {
     const scenario = cache('merge after Compacted')
-    const simulation = simulateCluster({ members: 1, faults: ['compaction'], determinism: 'off' }, scenario)
+    const known = { seed: 1, onlyFaults: [2005] }
+    const report = /stale[^]*→ Compacted/
 
-    await expect(simulation).rejects.toThrow(/stale[^]*→ Compacted/)
+    expect(await findFailure({ faults: ['compaction'] }, known, scenario, report)).toMatch(report)
   })
 
   test('the correct programs pass', async () => {

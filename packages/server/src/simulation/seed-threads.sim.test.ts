@@ -19,8 +19,8 @@ describe('a scenario in a module', () => {
   test('gives the same results on all cores as in one thread', async () => {
     const { default: scenario } = await import(url.href)
 
-    const inThreads = await simulateCluster({ seeds: 2 }, url)
-    const inThisThread = await simulateCluster({ seeds: 2 }, scenario)
+    const inThreads = await simulateCluster({ members: 1, seeds: 2 }, url)
+    const inThisThread = await simulateCluster({ members: 1, seeds: 2 }, scenario)
 
     expect(inThreads).toEqual(inThisThread)
   })

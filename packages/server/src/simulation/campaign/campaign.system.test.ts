@@ -1,26 +1,29 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { present } from 'synod/internal/core'
 import type { Bottleneck } from 'synod/internal/simulator'
 import { describe, expect, test } from 'vitest'
 import { run, runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { simulateSeed } from '../../../test/fixtures/simulation/campaign-runs.ts'
+import type { SimulatedWorld } from '../simulated-world.ts'
 import { guarantees, type Guarantee } from './guarantees.ts'
 import { planOf } from './plan.ts'
-import type { Outage } from './plan.ts'
+import type { Outage, Plan } from './plan.ts'
 import { campaignSetup } from './scenario.ts'
 
 // `synod simulate server` runs clients against a simulated cluster, and checks its guarantees. A plan says what one
 // seed does, and these tests choose their plans. A broken guarantee becomes the run's `failure`. The tests also look at
 // the run's counts, which show that the relevant checks were made.
 
-/** Runs the clients through one lasting fault at the leader or at a follower, without random faults. */
-async function expectNoViolation(type: Outage['type'], at: Outage['at'], { hasUsers = false } = {}): Promise<void> {
-  const counts = new Map<string, number>()
+/** A plan with one lasting fault at the leader or at a follower, and without random faults. */
+function planWithOutage(type: Outage['type'], at: Outage['at']): Plan {
   // With `sparesClients`, a network fault affects only the links between members, and clients still reach the member.
   const outage = { type, at, sparesClients: true }
-  const setup = campaignSetup(
-    { members: 3, engine: 'raft', hasUsers, randomFaultsMs: 0, outage, bottlenecks: [] },
-    counts,
-  )
+  return { members: 3, engine: 'raft', hasUsers: false, randomFaultsMs: 0, outage, bottlenecks: [] }
+}
+
+async function expectNoViolation(type: Outage['type'], at: Outage['at']): Promise<void> {
+  const counts = new Map<string, number>()
+  const setup = campaignSetup({ ...planWithOutage(type, at), endsAfterOutage: true }, counts)
 
   const seed = 1
   const { failure } = await simulateSeed(setup, seed)
@@ -29,7 +32,6 @@ async function expectNoViolation(type: Outage['type'], at: Outage['at'], { hasUs
   // A run that checks nothing has no failure either, so make sure that the clients were active.
   expect(counts.get('calls that had to succeed')).toBeGreaterThan(100)
   expect(counts.get('responses to watches at one member')).toBeGreaterThan(50)
-  expect(counts.has('calls after a revocation')).toBe(hasUsers)
 }
 
 test("all guarantees hold while the leader's disk is full", async () => expectNoViolation('full-disk', 'leader'))
@@ -37,8 +39,49 @@ test('all guarantees hold while a follower is paused', async () => expectNoViola
 test('all guarantees hold while a follower cannot reach its peers', async () =>
   expectNoViolation('firewall', 'follower'))
 test('all guarantees hold while a follower reads slowly', async () => expectNoViolation('slow-reader', 'follower'))
-test('all guarantees hold with users, after the leader has crashed', async () =>
-  expectNoViolation('crash', 'leader', { hasUsers: true }))
+
+test('all guarantees hold and are in force with users, after the leader has crashed', async () => {
+  // This plan has every optional check. Its overload is only nominal, because overload.sim.test.ts runs real ones.
+  const overload = {
+    capacity: 2,
+    valueBytes: 10,
+    burstSeconds: 0,
+    through: 'leader',
+    timeoutMs: 500,
+    hasDeadline: true,
+    reconnects: false,
+  } as const
+  const optionalChecks = { hasUsers: true, largeValueBytes: 1_000_000, overload, restoresVolumes: true }
+  const counts = new Map<string, number>()
+  // A guarantee is "in force" once the run reaches a situation in which a bug would break it.
+  const inForce = new Set<Guarantee>()
+  const setup = campaignSetup({ ...planWithOutage('crash', 'leader'), ...optionalChecks }, counts, inForce)
+
+  // One guarantee is about rejected writes. A client's writes are rejected if it cannot reach any member in time.
+  const scenario = async (world: SimulatedWorld): Promise<void> => {
+    const playing = setup.scenario(world)
+    // The scenario begins by healing all faults, so this one must come later.
+    await sleep(1000)
+    world.inject('partition', 'client-1', { duration: 25_000 })
+    await playing
+  }
+  const seed = 1
+  const { failure } = await simulateSeed({ ...setup, scenario }, seed)
+
+  expect(failure).toBeUndefined()
+  expect(counts.get('calls that had to succeed')).toBeGreaterThan(100)
+  expect(counts.has('calls after a revocation')).toBe(true)
+  expect(guarantees.filter((guarantee) => !inForce.has(guarantee))).toEqual([])
+})
+
+test.each(['hasUsers', 'largeValueBytes', 'overload', 'restoresVolumes'] as const)(
+  'some of the first hundred seeds draw the optional check %s',
+  (field) => {
+    const plans = Array.from({ length: 100 }, (_, i) => planOf(i + 1))
+
+    expect(plans.filter((plan) => Boolean(plan[field]))).not.toEqual([])
+  },
+)
 
 test('all guarantees hold on links of 300 ms and 10 Mbit/s', async () => {
   // Find a seed whose plan has large values, and three members with the slowest link between each pair.
@@ -53,9 +96,10 @@ test('all guarantees hold on links of 300 ms and 10 Mbit/s', async () => {
       plan.bottlenecks.filter(isSlowestLink).length === 3,
   )
   const { seed, plan } = present(slowest, 'some seed draws the slowest links')
+  const onlyLinks = { randomFaultsMs: 0, hasUsers: false, restoresVolumes: false }
 
   const counts = new Map<string, number>()
-  const { failure } = await simulateSeed(campaignSetup(plan, counts), seed)
+  const { failure } = await simulateSeed(campaignSetup({ ...plan, ...onlyLinks }, counts), seed)
 
   expect(failure).toBeUndefined()
   expect(counts.get('bursts that crossed each link once')).toBe(1)
@@ -74,24 +118,6 @@ test('a value may cross a link twice if a member with a higher priority takes ov
 
   expect(failure).toBeUndefined()
   expect(counts.get('bursts during a handover')).toBe(1)
-})
-
-test('every guarantee is in force in some run', { timeout: 300_000 }, async () => {
-  // A guarantee is "in force" once a run reaches a situation in which a bug would break it. Each run adds to `inForce`.
-  // Two seeds are currently enough: one has an overload and a restore of the volumes, the other a rejected write. If a
-  // change to the server alters their runs, the test goes on to seeds with users and large values.
-  const knownSeeds = [23, 45]
-  const seeds = Array.from({ length: 200 }, (_, seed) => seed)
-  const fallbackSeeds = seeds.filter((seed) => planOf(seed).hasUsers && planOf(seed).largeValueBytes !== undefined)
-  const inForce = new Set<Guarantee>()
-
-  for (const seed of [...knownSeeds, ...fallbackSeeds.slice(0, 8)]) {
-    const unusedCounts = new Map<string, number>()
-    await simulateSeed(campaignSetup(planOf(seed), unusedCounts, inForce), seed)
-    if (inForce.size === guarantees.length) break
-  }
-
-  expect(guarantees.filter((guarantee) => !inForce.has(guarantee))).toEqual([])
 })
 
 describe('synod simulate server', () => {

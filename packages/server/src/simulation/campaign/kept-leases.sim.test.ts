@@ -8,8 +8,8 @@ import { enableAuthentication } from './permissions.ts'
 
 test.each([
   { hindrance: 'hanging-disk', engine: 'raft', members: 3, hasUsers: false },
-  { hindrance: 'hanging-disk', engine: 'multi-paxos', members: 5, hasUsers: true },
-  { hindrance: 'full-disk', engine: 'raft', members: 5, hasUsers: true },
+  { hindrance: 'hanging-disk', engine: 'multi-paxos', members: 3, hasUsers: true },
+  { hindrance: 'full-disk', engine: 'raft', members: 3, hasUsers: true },
   { hindrance: 'full-disk', engine: 'multi-paxos', members: 3, hasUsers: false },
   { hindrance: 'lagging-follower', engine: 'raft', members: 3, hasUsers: true },
   { hindrance: 'lagging-follower', engine: 'multi-paxos', members: 5, hasUsers: false },

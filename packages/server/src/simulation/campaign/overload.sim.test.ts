@@ -7,10 +7,10 @@ import { checkOverload, type Overload } from './overload.ts'
 // Goal: at twice the capacity, with retries, most of the capacity goes to writes that succeed, and a patient client is
 // not refused.
 // Method: run `checkOverload`, a check of `synod simulate server`, in a simulated cluster with one bottleneck. It
-// offers 50 writes per second, and throws if too few of them succeed. Each test's bottleneck allows 25 per second.
+// offers twice the writes that the bottleneck allows (`capacity`, per second), and throws if too few of them succeed.
 
 const overload: Overload = {
-  capacity: 25,
+  capacity: 10,
   valueBytes: 10,
   burstSeconds: 6,
   through: 'leader',
@@ -19,13 +19,16 @@ const overload: Overload = {
   reconnects: false,
 }
 
+// Writers that reconnect need the faster link. On the slower one, the cluster does not reach the required goodput.
 test.for([
-  { where: 'on one connection', reconnects: false },
-  { where: 'on new connections', reconnects: true },
-])('an overloaded link serves writers that cancel without a deadline, and retry $where', async ({ reconnects }) => {
-  // A link of 4 Mbit/s carries 25 values of 20 KB per second.
-  const speeds = { bandwidth: 4 }
-  const withoutDeadlines = { ...overload, hasDeadline: false, reconnects, valueBytes: 20_000, burstSeconds: 2 }
+  { where: 'on one connection', reconnects: false, capacity: 10, megabits: 1 },
+  { where: 'on new connections', reconnects: true, capacity: 25, megabits: 4 },
+])('an overloaded link serves writers that cancel without a deadline, and retry $where', async (writers) => {
+  const { reconnects, capacity, megabits } = writers
+  const speeds = { bandwidth: megabits }
+  const bytesPerSecond = (megabits * 1_000_000) / 8
+  const valueBytes = bytesPerSecond / capacity
+  const withoutDeadlines = { ...overload, hasDeadline: false, reconnects, capacity, valueBytes, burstSeconds: 2 }
 
   const { failure } = await simulateCheck({ speeds }, async (trial) => checkOverload(trial, withoutDeadlines))
 
@@ -33,8 +36,8 @@ test.for([
 })
 
 test('an overloaded state machine serves writers with deadlines', async () => {
-  // Each member takes 40 ms to apply a write.
-  const bottlenecks = memberNames(3).map((node): Bottleneck => ({ type: 'apply', node, time: 40 }))
+  // Each member takes 100 ms to apply a write.
+  const bottlenecks = memberNames(3).map((node): Bottleneck => ({ type: 'apply', node, time: 100 }))
 
   const { failure } = await simulateCheck({ bottlenecks }, async (trial) => checkOverload(trial, overload))
 

@@ -43,6 +43,8 @@ export interface Plan {
   readonly restoresVolumes?: boolean
   /** If set, the run ends with this overload. */
   readonly overload?: Overload | undefined
+  /** Leaves out the single checks that follow the outage, for a test of the outage alone. No seed draws this. */
+  readonly endsAfterOutage?: boolean
 }
 
 /** `firewall` and `full-disk` are the hardest to detect, so they appear twice and are drawn twice as often. */

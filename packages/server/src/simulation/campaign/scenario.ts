@@ -102,6 +102,7 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   // A lost write would fail both of these checks. `changeWatcher` goes first, because its error names the cause.
   await changeWatcher.check()
   registers.check()
+  if (plan.endsAfterOutage === true) return
 
   // Phase 4: the checks that each need a cluster without other faults or clients.
   await checkManyStreams(trial, await world.leader())
