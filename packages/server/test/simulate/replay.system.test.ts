@@ -1,12 +1,10 @@
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { writeArtefact, type Artefact } from 'synod/internal/simulator'
+import { planOf } from '../../src/study/simulate/files/scenario.ts'
+import { protocolNamed } from '../../src/study/simulate/protocols.ts'
 import { run, type Ended } from '../fixtures/processes.ts'
 import {
-  newFolder,
   oneCrashScenario,
-  scenarioFile,
   startWithFaultyProtocol,
   temporaryFile,
   timedOutRaftRun,
@@ -14,16 +12,13 @@ import {
 
 // `synod simulate --artefact FILE` runs the plan in a replay file again, and says whether the recorded violation
 // recurs. `timedOutRaftRun()` is the content of such a file, for a run that always violates the invariant `progress`.
-// The protocol `starts-once` is Raft with an invariant that any restart violates.
 
 describe('a replay', () => {
   test('of a violation that no longer occurs reports it as not reproduced', async () => {
-    const directory = newFolder()
-    const path = join(directory, 'kept.json')
-    const options = { seed: 1, quiet: true, scenario: scenarioFile(oneCrashScenario), artefact: path }
-    await startWithFaultyProtocol('starts-once', options, { directory }).ended()
-    // Real Raft stands in for the fixed protocol.
-    writeFileSync(path, readFileSync(path, 'utf8').replace('"protocol":"starts-once"', '"protocol":"raft"'))
+    // The file claims a violation that Raft does not have, as if its bug had been fixed since.
+    const plan = planOf(protocolNamed('raft'), 1, oneCrashScenario)
+    const violation = { invariant: 'a node starts once', message: 'b started again' }
+    const path = temporaryFile('a.json', writeArtefact({ ...timedOutRaftRun(), plan, violation }))
 
     const { code, stdout } = await run(['simulate', '--artefact', path, '--quiet'])
 

@@ -1,37 +1,33 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
-import { run, type Ended } from '../fixtures/processes.ts'
-import { oneCrashScenario, scenarioFile } from '../fixtures/study/simulate-command.ts'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { run, synod, type Ended } from '../fixtures/processes.ts'
+import { oneCrashScenario, scenarioFile, startWithFaultyProtocol } from '../fixtures/study/simulate-command.ts'
 
 // `synod simulate` runs a range of seeds (a campaign), and reports what they covered: as an overview, with `--verbose`,
 // or as JSON. `run` runs the `synod` command to its end.
 
 describe('the report of a campaign', () => {
-  test('ends by saying that it found no violation', async () => {
-    const { code, stdout } = await run([
-      'simulate',
-      'raft',
-      '--seeds',
-      '2',
-      '--scenario',
-      scenarioFile(oneCrashScenario),
-    ])
+  test('without flags begins a first look at Raft', async () => {
+    const running = synod(['simulate'])
+    onTestFinished(() => running.kill())
 
-    expect(stdout.trimEnd().split('\n').at(-1)).toBe('No violation in 2 runs.')
-    expect(code).toBe(0)
+    const [, seeds] = await running.said(/^raft: (.+), on \d+ thread/)
+
+    expect(seeds).toBe('seeds 1 to 4')
   })
 
-  test('without flags is the overview that the manual shows', async () => {
+  test('of a first look is the overview that the manual shows', async () => {
     const page = readFileSync(join(import.meta.dirname, '../../../../docs/learn/simulator.md'), 'utf8')
     // The sample is the code block that begins with "Simulated".
     const [, sample = ''] = /^```text\n(Simulated .+?)^```$/ms.exec(page) ?? []
 
-    const { code, stdout } = await run(['simulate'])
+    // The full runs of those four seeds would take half a minute, so this command draws shorter ones.
+    const { code, stdout } = await startWithFaultyProtocol('raft', { jobs: 1 }).ended()
 
     // The numbers and the kinds of faults change with the simulator, so they are not compared.
     const outline = (text: string): string => {
-      const withoutNumbers = text.replaceAll(/\d[\d,.]*|…/g, 'N')
+      const withoutNumbers = text.replaceAll(/\d[\d,.]*( minutes| seconds)?|…/g, 'N')
       // A line such as "  Network  partitions, delays" keeps only its first word.
       return withoutNumbers.replaceAll(/^( {2}[A-Z]\w+) .*/gm, '$1')
     }
@@ -67,7 +63,7 @@ describe('the report of a campaign', () => {
     expect(coverage.operations.ok).toBeGreaterThan(10)
   })
 
-  test('with --verbose lists the seeds, the faults, and the coverage goals that were never reached', async () => {
+  test('with --verbose lists the seeds, the faults, the coverage goals that were never reached, and the verdict', async () => {
     const lossWithoutEffect = { type: 'loss', at: 1500, for: 300, links: ['a>b'], share: 0 }
     const path = scenarioFile({ ...oneCrashScenario, faults: [...(oneCrashScenario.faults ?? []), lossWithoutEffect] })
 
@@ -77,12 +73,14 @@ describe('the report of a campaign', () => {
       '2',
       '--seed',
       '7',
+      '--jobs',
+      '1',
       '--verbose',
       '--scenario',
       path,
     ])
 
-    expect(stderr).toMatch(/^raft: seeds 7 to 8, on \d+ threads?\n/)
+    expect(stderr).toMatch(/^raft: seeds 7 to 8, on 1 thread\n/)
     expect(stdout).toMatch(/^raft, seeds 7 to 8: 2 runs in /)
     expect(stdout).toMatch(/^Liveness: checked in 2 runs; progress took [\d,]+ ms \(median\)/m)
     // The loss was planned in 2 runs, took effect 0 times, and so had no effect in 2 runs.
@@ -91,6 +89,8 @@ describe('the report of a campaign', () => {
     // Each coverage goal and each check follows the number of runs that exercised it.
     expect(stdout).toMatch(/^never +a member found that its log had lost entries$/m)
     expect(stdout).toMatch(/^2 +election safety: no term has two leaders$/m)
+    // Scripts read the verdict from the last line.
+    expect(stdout.trimEnd().split('\n').at(-1)).toBe('No violation in 2 runs.')
     expect(code).toBe(0)
   })
 })

@@ -10,7 +10,7 @@ describe('a campaign', () => {
     // 0.003 hours are 10.8 seconds. Each run simulates at least one second, so about 11 runs are enough.
     const path = scenarioFile({ ...oneCrashScenario, duration: 1000, faults: [] })
 
-    const { stdout } = await run(['simulate', '--hours', '0.003', '--scenario', path, '--json'])
+    const { stdout } = await run(['simulate', '--hours', '0.003', '--jobs', '1', '--scenario', path, '--json'])
 
     const { seeds, simulatedHours } = JSON.parse(stdout)
     expect(simulatedHours).toBeGreaterThanOrEqual(0.003)
@@ -28,7 +28,7 @@ describe('a campaign', () => {
       '1',
     ]
 
-    const { stdout } = await runCommandInProcess([...args, '--seed-index', '3', '--seed-count', '1', '--seed', '101'])
+    const { stdout } = await run([...args, '--seed-index', '3', '--seed-count', '1', '--seed', '101'])
 
     // Each machine gets one seed. Machine 0 gets 101, so machine 3 gets 104.
     expect(JSON.parse(stdout).seeds).toMatchObject({ run: 1, first: 104 })

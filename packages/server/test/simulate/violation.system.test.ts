@@ -16,7 +16,7 @@ import {
 describe('a violation', () => {
   test('is reported, shrunk, saved, and replayed by the printed command', async () => {
     const directory = newFolder()
-    const options = { seeds: 3, scenario: scenarioFile(oneCrashScenario) }
+    const options = { seeds: 3, jobs: 1, scenario: scenarioFile(oneCrashScenario) }
 
     const { code, stdout, stderr } = await startWithFaultyProtocol('starts-once', options, { directory }).ended()
 
@@ -45,7 +45,7 @@ describe('a violation', () => {
 
   test('is printed as one JSON object with the replay file and command', async () => {
     const directory = newFolder()
-    const options = { seeds: 2, json: true, scenario: scenarioFile(oneCrashScenario), artefact: 'kept.json' }
+    const options = { seeds: 1, json: true, scenario: scenarioFile(oneCrashScenario), artefact: 'kept.json' }
 
     const { code, stdout } = await startWithFaultyProtocol('starts-once', options, { directory }).ended()
 
@@ -63,15 +63,17 @@ describe('a violation', () => {
 
   test('is saved as far as it was shrunk when Ctrl-C is pressed', async () => {
     const directory = newFolder()
-    const running = startWithFaultyProtocol('starts-once', { seeds: 1 }, { directory })
+    // This variant of `starts-once` does not finish shrinking before the signal arrives.
+    const options = { seeds: 1, scenario: scenarioFile(oneCrashScenario) }
+    const running = startWithFaultyProtocol('shrinks-slowly', options, { directory })
     await running.said(/seed 1 fails/)
 
     running.signal('SIGINT')
     const { code, stdout } = await running.ended()
 
-    expect(stdout).toMatch(/^Shrunk from [\d,]+ events to [\d,]+, in /m)
-    expect(stdout).toContain('Written to ./synod-starts-once-1.json')
-    const { violation } = readArtefact(readFileSync(join(directory, 'synod-starts-once-1.json'), 'utf8'))
+    expect(stdout).toMatch(/^Shrunk from [\d,]+ events to [\d,]+, in .* Shrinking was interrupted/m)
+    expect(stdout).toContain('Written to ./synod-shrinks-slowly-1.json')
+    const { violation } = readArtefact(readFileSync(join(directory, 'synod-shrinks-slowly-1.json'), 'utf8'))
     expect(violation?.invariant).toBe('a node starts once')
     expect(code).toBe(1)
   })

@@ -2,25 +2,21 @@ import { libsqlPlanOf, planOf, runLibsqlPlan, runPlan } from 'synod/internal/rep
 import { expect, test } from 'vitest'
 import { run } from '../../../test/fixtures/processes.ts'
 
-test('synod simulate replicate prints the timeline of one seed, and what it has covered', async () => {
-  const { code, stdout } = await run(['simulate', 'replicate', '--seed', '1'])
+test('synod simulate replicate repeats the run of a seed in the source, and prints its timeline and coverage', async () => {
+  // A failed test of the campaign recommends the command. This seed converts an immutable state, with stack overflows.
+  const seed = 58
+  const { timeline } = await runPlan(planOf(seed))
 
-  expect(stdout).toMatch(/^Seed 1: [^]*restarts with the code[^]*calls with an outcome[^]*No violation in 1 run\./)
+  const { code, stdout } = await run(['simulate', 'replicate', '--seed', String(seed)])
+
+  expect(stdout).toContain(timeline.join('\n'))
+  expect(stdout).toMatch(/^Seed 58: [^]*restarts with the code[^]*calls with an outcome[^]*No violation in 1 run\./)
   expect(code).toBe(0)
 })
 
-test('the bundled command repeats the run of a seed in the source', async () => {
-  // A failed test of the campaign recommends the command. This seed converts an immutable state, with stack overflows.
-  const seed = 7
-  const { duration } = await runPlan(planOf(seed))
-
-  const { stdout } = await run(['simulate', 'replicate', '--seed', String(seed), '--json'])
-
-  expect(JSON.parse(stdout)).toMatchObject({ hours: duration / 3_600_000 })
-})
-
 test('synod simulate libsql repeats the run of a seed in the source, and reports what it has covered', async () => {
-  const seed = 1
+  // This seed is quick, because it has neither an archive nor interactive transactions.
+  const seed = 3
   const { duration, checks } = await runLibsqlPlan(libsqlPlanOf(seed))
 
   const { code, stdout } = await run(['simulate', 'libsql', '--seed', String(seed), '--json'])

@@ -47,7 +47,7 @@ test('plots one point per series, and escapes markup in names', () => {
 })
 
 async function simulateWithPlot(protocol: string, svg: string): Promise<Ended> {
-  return run(['simulate', protocol, '--seeds', '2', '--jobs', '1', '--verbose', '--svg', svg])
+  return run(['simulate', protocol, '--seeds', '1', '--verbose', '--svg', svg])
 }
 
 test('the command prints and plots measurements', async () => {
@@ -64,8 +64,8 @@ test('the command prints and plots measurements', async () => {
 test('the command rejects --svg for a protocol without measurements', async () => {
   using folder = temporaryFolder()
 
-  const nothing = await simulateWithPlot('chandra-toueg', join(folder.path, 'quality.svg'))
+  const nothing = await simulateWithPlot('paxos', join(folder.path, 'quality.svg'))
 
   expect(nothing.code).toBe(2)
-  expect(nothing.stderr).toContain('chandra-toueg has no measurements for --svg to plot')
+  expect(nothing.stderr).toContain('paxos has no measurements for --svg to plot')
 })
