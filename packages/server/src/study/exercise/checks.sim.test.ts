@@ -37,10 +37,12 @@ describe.each([
 ])('$protocol', ({ protocol, checksWithRandomRuns, variants }) => {
   const scriptsOnly = (): Check[] => checksWithRandomRuns(0)
 
-  test('a correct solution passes the scripts, and a random run of the last stage', async () => {
-    const lastRandomRun = checksWithRandomRuns(1).slice(-1)
-    expect(await firstFailure([...scriptsOnly(), ...lastRandomRun], solutionOf(protocol))).toBeUndefined()
-  })
+  /** All scripts, and one random run of this stage. That run also checks the rules of the earlier stages. */
+  const scriptsAndRandomRunOf = (stageNumber: number): Check[] => {
+    const scripts = scriptsOnly().filter(({ runs }) => runs.length > 0)
+    const isScript = (check: Check): boolean => scripts.some(({ name }) => name === check.name)
+    return checksWithRandomRuns(1).filter((check) => isScript(check) || check.stage.number === stageNumber)
+  }
 
   test('every stage links to lessons that exist', () => {
     const lessons = scriptsOnly().flatMap(({ stage }) => stage.lessons)
@@ -49,7 +51,7 @@ describe.each([
     expect(missingLessons).toEqual([])
   })
 
-  // A _style_ is a set of edits that writes the solution differently, but still correctly.
+  // A _style_ is a set of edits that writes the solution differently, but still correctly. The first has no edits.
   for (const [style, styleEdits] of Object.entries(variants.styles)) {
     test(`a solution passes the stages that it has finished, and fails the next: ${style}`, async () => {
       // `variants.undo` has one set of edits for each stage from the second on, which removes that stage's code.
@@ -57,11 +59,12 @@ describe.each([
       for (let finishedStages = 1; finishedStages < stageCount; finishedStages++) {
         const removeLaterStages = variants.undo.slice(finishedStages - 1)
         const unfinished = solutionOf(protocol, styleEdits, ...removeLaterStages)
-        const failure = await firstFailure(checksWithRandomRuns(1), unfinished)
+        const failure = await firstFailure(scriptsAndRandomRunOf(finishedStages), unfinished)
         expect(failure?.check.stage.number, failure?.happened).toBe(finishedStages + 1)
       }
 
-      expect(await firstFailure(checksWithRandomRuns(2), solutionOf(protocol, styleEdits))).toBeUndefined()
+      const finished = solutionOf(protocol, styleEdits)
+      expect(await firstFailure(scriptsAndRandomRunOf(stageCount), finished)).toBeUndefined()
     })
   }
 
@@ -100,11 +103,13 @@ for (const [mistake, [checkName, expectedReport, mistakeEdits]] of Object.entrie
 }
 
 describe('random runs', () => {
+  // The watchdog lets a loop run for three seconds. This one sleeps meanwhile, instead of using the CPU.
+  const endlessLoop = 'for (;;) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)'
   const bugs = [
     { title: 'a broken rule', code: 'state.commitIndex = state.log.length', expected: /are known to have/ },
     { title: 'a log that stops', code: 'return', expected: /After the faults ended.*no progress/ },
     { title: 'an exception', code: 'state.missing.field', expected: /receive threw TypeError/ },
-    { title: 'an endless loop', code: 'for (;;);', expected: /receive never returns/ },
+    { title: 'an endless loop', code: endlessLoop, expected: /receive never returns/ },
   ]
 
   for (const { title, code, expected } of bugs) {

@@ -2,13 +2,13 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { sourceOf } from '../../../test/fixtures/exercises/variants.ts'
-import { runCommandInProcess, Running, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, Running, temporaryFolder, type Ended } from '../../../test/fixtures/processes.ts'
 import { packagePath } from '../../base/package-files.ts'
 
 // Goal: `synod exercise` writes a skeleton, loads a solution, and explains what goes wrong without harming the
 // student's files. Method: run the command in temporary projects. checks.sim.test.ts tests the checks themselves.
-// `sourceOf` returns the text of a correct solution, with optional replacements. `exercise` starts the command as a new
-// process in the project's folder.
+// `sourceOf` returns the text of a correct solution, with optional replacements. `exercise` runs the command in the
+// project's folder.
 
 /** Creates a project with these files, in which synod is installed. */
 function project(files: Readonly<Record<string, string>> = {}): string {
@@ -20,12 +20,15 @@ function project(files: Readonly<Record<string, string>> = {}): string {
   return folder.path
 }
 
-/** Runs from source, so that the command and the solution share one copy of the library. */
-function exercise(directory: string, ...args: string[]): Running {
-  const command = ['-C', '@synod/source', packagePath('src/main.ts'), 'exercise', ...args]
-  const running = new Running(process.execPath, command, { directory })
-  onTestFinished(() => running.kill())
-  return running
+/** Runs the command in this process, where it shares one copy of the library with the solution. */
+async function exercise(directory: string, ...args: string[]): Promise<Ended> {
+  const previousDirectory = process.cwd()
+  process.chdir(directory)
+  try {
+    return await runCommandInProcess(['exercise', ...args])
+  } finally {
+    process.chdir(previousDirectory)
+  }
 }
 
 /** A correct Raft, except that `start` begins with this code. */
@@ -62,8 +65,8 @@ for (const [name, hint] of Object.entries({ raft: 'did not start an election', p
     const folder = project()
 
     // The first run finds no file, and writes the skeleton. The second checks it, and saves the failing run.
-    const written = await runCommandInProcess(['exercise', name, join(folder, `${name}.mts`)])
-    const checked = await exercise(folder, name).ended()
+    const written = await exercise(folder, name)
+    const checked = await exercise(folder, name)
 
     expect(written.code).toBe(0)
     expect(checked).toMatchObject({ code: 1, stdout: expect.stringContaining(hint) })
@@ -72,13 +75,13 @@ for (const [name, hint] of Object.entries({ raft: 'did not start an election', p
 }
 
 test('a correct solution exits with 0', async () => {
-  const ended = await exercise(project({ 'paxos.mts': sourceOf('paxos') }), 'paxos', '--seeds', '1').ended()
+  const ended = await exercise(project({ 'paxos.mts': sourceOf('paxos') }), 'paxos', '--seeds', '1')
 
   expect(ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/All \d+ checks passed/) })
 })
 
 test('a syntax error is reported with its line', async () => {
-  const ended = await exercise(project({ 'raft.mts': '\nconst = 1' }), 'raft').ended()
+  const ended = await exercise(project({ 'raft.mts': '\nconst = 1' }), 'raft')
 
   expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining('raft.mts:2') })
 })
@@ -86,7 +89,7 @@ test('a syntax error is reported with its line', async () => {
 test('a .ts file in a CommonJS project gets advice', async () => {
   const folder = project({ 'package.json': '{"type":"commonjs"}', 'raft.ts': sourceOf('raft') })
 
-  const { stderr } = await exercise(folder, 'raft', 'raft.ts').ended()
+  const { stderr } = await exercise(folder, 'raft', 'raft.ts')
 
   expect(stderr).toContain('Rename it to end in .mts')
 })
@@ -94,7 +97,7 @@ test('a .ts file in a CommonJS project gets advice', async () => {
 test('an exception is reported with its line, and the replay file replaces no other file', async () => {
   const folder = project({ 'raft.mts': startingWith('this.missing()'), 'synod-raft-exercise.json': 'notes' })
 
-  const { stdout } = await exercise(folder, 'raft').ended()
+  const { stdout } = await exercise(folder, 'raft')
 
   expect(stdout).toMatch(/start threw TypeError.*\n +at Raft.start \(raft.mts:\d+/)
   expect(stdout).toContain('The run was not saved')
@@ -103,8 +106,12 @@ test('an exception is reported with its line, and the replay file replaces no ot
 
 test('Ctrl-C stops a handler, and names the check', async () => {
   const folder = project({ 'raft.mts': startingWith("process.kill(process.pid, 'SIGINT'); for (;;);") })
+  // The signal needs a process of its own. It runs from source, like the library that the solution imports.
+  const command = ['-C', '@synod/source', packagePath('src/main.ts'), 'exercise', 'raft']
+  const running = new Running(process.execPath, command, { directory: folder })
+  onTestFinished(() => running.kill())
 
-  const ended = await exercise(folder, 'raft').ended()
+  const ended = await running.ended()
 
   expect(ended).toMatchObject({ code: 130, stderr: expect.stringContaining('during first-election') })
 })

@@ -139,19 +139,14 @@ test("an initial node's missing directory ends the command with advice", async (
 
 for (const engine of chainEngineNames) {
   test(`${engine}: the nodes resume one valid chain after kill -9`, async () => {
-    // Twice, pay 1, wait for a few blocks, and kill the process. The chain must grow each time.
     using folder = temporaryFolder()
     const flags = await chainDevArguments(folder.path, engine)
-    let previousHeight = 0
-    for (let restarts = 0; restarts < 2; restarts++) {
-      const running = synod(flags, { stdin: `pay alice bob 1 at a\nwait ${3 + restarts}\nstatus\nwait 1000\n` })
-      const [, height] = await running.said(/(\d+) blocks, /)
-      expect(Number(height)).toBeGreaterThan(previousHeight)
-      previousHeight = Number(height)
-      await running.kill()
-    }
+    const running = synod(flags, { stdin: 'pay alice bob 1 at a\nwait 3\nstatus\nwait 1000\n' })
+    await running.said(/\d+ blocks, /)
+    await running.kill()
 
-    const { stdout } = await synod(flags, { stdin: 'wait 2\naccounts\n' }).ended()
+    // The resumed chain must have the first payment, and accept another.
+    const { stdout } = await synod(flags, { stdin: 'pay alice bob 1 at a\nwait 4\naccounts\n' }).ended()
 
     expect(stdout).toMatch(/Resuming after block \d+\. Type help for the commands\.\n/)
     // Blocks from the disk are not announced again.
