@@ -3,6 +3,7 @@ import { chromium, type Browser, type Locator, type Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { chromiumOptions } from '../../../../../scripts/programs.ts'
 import { refreshPages } from '../../../test/fixtures/built-pages.ts'
+import { PagePool } from '../../../test/fixtures/page-pool.ts'
 import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
 import { pageTranslator } from '../../../test/fixtures/study/page-translator.ts'
 import { synodVersion } from '../../base/version.ts'
@@ -20,11 +21,13 @@ const hostile = '<img src="http://evil.example/x" onerror="alert(1)">'
 const config = '{"replicas":3,"id":12345678901234567890}'
 
 let browser: Browser
+let pages: PagePool
 let cluster: RealCluster
 
 beforeAll(async () => {
   await refreshPages('console')
   browser = await chromium.launch(chromiumOptions())
+  pages = new PagePool(browser)
 
   cluster = await new RealCluster({ console: 'write', bcryptCost: 4 }).start(3)
   await put('services/billing/production/config', config)
@@ -54,10 +57,8 @@ async function open({
   allowsRefusals = false,
   path = 'keys',
 }: { screen?: Screen; member?: number; allowsRefusals?: boolean; path?: string } = {}): Promise<Page> {
-  const { width, height, colorScheme } = screen
   const { url } = cluster.member(member)
-  const context = await browser.newContext({ viewport: { width, height }, colorScheme, reducedMotion: 'reduce' })
-  const page = await context.newPage()
+  const page = await pages.borrow({ ...screen, reducedMotion: 'reduce' })
 
   const unwanted: string[] = []
   page.on('request', (request) => {
@@ -71,7 +72,6 @@ async function open({
 
   onTestFinished(async () => {
     const width = await page.evaluate<number>('document.documentElement.scrollWidth')
-    await context.close()
     expect(unwanted).toEqual([])
     expect(width).toBe(screen.width)
   })

@@ -6,6 +6,7 @@ import { chromium } from 'playwright'
 import type { Browser, Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { chromiumOptions } from '../../../../../scripts/programs.ts'
+import { PagePool } from '../../../test/fixtures/page-pool.ts'
 import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 
 // Opens the timeline of `synod check --html` in a real browser, at phone and desktop sizes. The violation must be
@@ -18,10 +19,12 @@ const history = join(import.meta.dirname, '../../../../synod/testdata/histories/
 const folder = mkdtempSync(join(tmpdir(), 'synod-picture-'))
 const file = join(folder, 'picture.html')
 let browser: Browser
+let pages: PagePool
 
 beforeAll(async () => {
   await runCommandInProcess(['check', history, '--html', file])
   browser = await chromium.launch(chromiumOptions())
+  pages = new PagePool(browser)
 })
 
 afterAll(async () => {
@@ -31,7 +34,7 @@ afterAll(async () => {
 
 /** Opens the page. The test fails if the page makes a request, throws or logs anything. */
 async function open(width: number, height: number): Promise<Page> {
-  const page = await browser.newPage({ viewport: { width, height } })
+  const page = await pages.borrow({ width, height })
   const url = pathToFileURL(file).href
   const unwanted: string[] = []
   page.on('request', (request) => {
@@ -39,10 +42,7 @@ async function open(width: number, height: number): Promise<Page> {
   })
   page.on('pageerror', (error) => void unwanted.push(error.message))
   page.on('console', (message) => void unwanted.push(message.text()))
-  onTestFinished(async () => {
-    await page.close()
-    expect(unwanted).toEqual([])
-  })
+  onTestFinished(() => expect(unwanted).toEqual([]))
 
   await page.goto(url)
   return page
@@ -181,8 +181,7 @@ test("a client's back-to-back operations do not overlap, even with zero duration
   writeFileSync(adjacent, [header, ...lines].map((line) => JSON.stringify(line)).join('\n'))
 
   await runCommandInProcess(['check', adjacent, '--html', join(folder, 'adjacent.html')])
-  const page = await browser.newPage()
-  onTestFinished(() => page.close())
+  const page = await pages.borrow({ width: 1280, height: 720 })
   await page.goto(pathToFileURL(join(folder, 'adjacent.html')).href)
 
   const boxes = await page.evaluate<{ left: number; right: number }[]>(`[...document.querySelectorAll('.call .box')]

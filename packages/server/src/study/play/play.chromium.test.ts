@@ -9,6 +9,7 @@ import { chromiumOptions } from '../../../../../scripts/programs.ts'
 import { refreshPages } from '../../../test/fixtures/built-pages.ts'
 import { classicMistakes } from '../../../test/fixtures/exercises/raft-variants.ts'
 import { firstFailure, solutionOf } from '../../../test/fixtures/exercises/variants.ts'
+import { PagePool, type Screen } from '../../../test/fixtures/page-pool.ts'
 import { runCommandInProcess, synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
 import { pageTranslator } from '../../../test/fixtures/study/page-translator.ts'
 import { checksOf } from '../exercise/checks.ts'
@@ -32,6 +33,7 @@ const lessons = readdirSync(join(web, 'scenarios')).map((file) => file.replace('
 const axe = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8')
 
 let browser: Browser
+let pages: PagePool
 let address: string
 let server: Running
 
@@ -41,6 +43,7 @@ beforeAll(async () => {
   const [, url = ''] = await server.said(/at (http:\S+)/)
   address = url
   browser = await chromium.launch(chromiumOptions())
+  pages = new PagePool(browser)
 })
 
 afterAll(async () => {
@@ -59,17 +62,9 @@ const largeScreen = {
 const phone = { name: 'a phone', width: 390, height: 844, colorScheme: 'dark', reducedMotion: 'reduce' } as const
 const screens = [largeScreen, phone]
 
-interface Screen {
-  readonly width: number
-  readonly height: number
-  readonly colorScheme: 'light' | 'dark'
-  readonly reducedMotion: 'reduce' | 'no-preference'
-}
-
 /** Opens the playground. The test fails if the page throws, logs anything, or contacts another host. */
-async function open(hash: string, { width, height, ...options }: Screen = largeScreen): Promise<Page> {
-  const context = await browser.newContext({ viewport: { width, height }, ...options })
-  const page = await context.newPage()
+async function open(hash: string, screen: Screen = largeScreen): Promise<Page> {
+  const page = await pages.borrow(screen)
 
   const unwanted: string[] = []
   page.on('request', (request) => {
@@ -77,10 +72,7 @@ async function open(hash: string, { width, height, ...options }: Screen = largeS
   })
   page.on('pageerror', (error) => void unwanted.push(error.message))
   page.on('console', (message) => void unwanted.push(message.text()))
-  onTestFinished(async () => {
-    await context.close()
-    expect(unwanted).toEqual([])
-  })
+  onTestFinished(() => expect(unwanted).toEqual([]))
 
   await page.goto(`${address}${hash}`)
   await page.locator('h1').waitFor()
@@ -505,12 +497,11 @@ test.each([
 ])('synod play $file shows what is wrong', async ({ file, violation }) => {
   const command = synod(['play', join(web, 'testdata', file), '--no-open'])
   const [, url = ''] = await command.said(/at (http:\S+)#file/)
-  const page = await browser.newPage()
+  const page = await pages.borrow(largeScreen)
 
   await page.goto(`${url}#file`)
   await expect.poll(() => page.locator('h1').textContent()).toBe(violation)
 
-  await page.close()
   command.signal('SIGINT')
   await command.ended()
 })
@@ -551,7 +542,7 @@ test('synod play shows a run of a user’s protocol that shares its name with a 
 
   const command = synod(['play', file, '--protocol', module, '--no-open'])
   const [, url = ''] = await command.said(/at (http:\S+#file)/)
-  const page = await browser.newPage()
+  const page = await pages.borrow(largeScreen)
 
   await page.goto(url)
   await page.getByRole('rowheader', { name: 'promises' }).waitFor()
@@ -564,7 +555,6 @@ test('synod play shows a run of a user’s protocol that shares its name with a 
   await page.locator('input[type=file]').setInputFiles(file)
   await expect.poll(() => page.locator('.note').textContent()).toContain('npx synod play run.json --protocol')
 
-  await page.close()
   command.signal('SIGINT')
   await command.ended()
 
