@@ -10,11 +10,10 @@ import { tracedRun, tracedRuns } from './runs.ts'
 // `tracedRuns` simulates a fixed selection of plans for several protocols, one of which has a deliberate bug. For each
 // run it returns the events (`steps`), a hash of those events, and the violated invariant, if there is one.
 
-const seedCount = 3
-const firstRuns = tracedRuns(seedCount)
+const firstRuns = tracedRuns()
 
 test('the same plan produces the same events', () => {
-  const secondRuns = tracedRuns(seedCount)
+  const secondRuns = tracedRuns()
 
   for (const [i, first] of firstRuns.entries()) {
     const second = secondRuns[i]

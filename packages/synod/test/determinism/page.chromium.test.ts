@@ -12,8 +12,6 @@ import { tracedRuns, type TracedRun } from './runs.ts'
 // Goal: the portable modules load in a browser, and give the same results as on Node.js. Method: bundle them, run them
 // in Chromium, and compare with the same modules in this process.
 
-const seedCount = 2
-
 /** The public modules that need Node.js. */
 const nodeOnlyEntries = new Set(['index', 'runtime', 'grpc', 'sqlite', 'libsql', 'drizzle', 'kysely', 'jest'])
 
@@ -97,11 +95,11 @@ test.each(Object.keys(portableModules))('%s loads', async (name) => {
 // `tracedRuns` runs a fixed selection of simulations. For each it returns the events (`steps`), their hash, and the
 // violated invariant, if there is one.
 test('a plan produces the same events in Chromium and Node.js', async () => {
-  const runInPage = `import('/runs.js').then(({ tracedRuns }) => tracedRuns(${seedCount}))`
+  const runInPage = `import('/runs.js').then(({ tracedRuns }) => tracedRuns())`
   const inBrowser = await page.evaluate<Omit<TracedRun, 'steps'>[]>(
     `${runInPage}.then((runs) => runs.map(({ steps, ...rest }) => rest))`,
   )
-  const inNode = tracedRuns(seedCount)
+  const inNode = tracedRuns()
 
   expect(inBrowser.map(({ name }) => name)).toEqual(inNode.map(({ name }) => name))
   // The events are fetched only for a run whose hash differs, to report the first difference.

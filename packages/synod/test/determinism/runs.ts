@@ -32,11 +32,11 @@ export function tracedRun<Simulated extends SimulatedNode, Node>(
  * The same runs every time, on every platform: Raft with the store, and small protocols with and without a bug, under
  * all faults.
  */
-export function tracedRuns(seeds: number): TracedRun[] {
-  const firstSeeds = Array.from({ length: seeds }, (_, i) => i + 1)
-  const raft = firstSeeds.map((seed) => tracedRun(raftSubject, drawPlan(raftSubject, seed, { duration: 10_000 })))
+export function tracedRuns(): TracedRun[] {
+  // These seeds have two and five nodes. Seed 1 has seven, and three times as many events as both together.
+  const raft = [2, 3].map((seed) => tracedRun(raftSubject, drawPlan(raftSubject, seed, { duration: 10_000 })))
   const bare = [paxos, mendedPaxos].flatMap((subject) =>
-    firstSeeds.map((seed) => tracedRun(subject, drawPlan(subject, seed))),
+    [1, 2, 3].map((seed) => tracedRun(subject, drawPlan(subject, seed))),
   )
 
   // Two of these seeds use φ, with both distributions: arithmetic in which two JavaScript engines might differ.

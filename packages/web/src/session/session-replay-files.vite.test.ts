@@ -33,8 +33,10 @@ interface SavedRun {
 /** Simulates two seconds of a random plan for one of Synod's protocols, and writes its replay file. */
 function saveRandomRun({ subject }: (typeof ownSubjects)[number]): SavedRun {
   const seed = 3
+  // A small cluster with a light load shows a difference in the trace as well as a large one.
+  const nodes = Math.min(...subject.sizes.filter((size) => size >= 3))
   // `errands` are admin operations, and `patience: 0` ends the run without waiting for the cluster to recover.
-  const drawn = drawPlan(subject, seed, { without: ['errands'] })
+  const drawn = drawPlan(subject, seed, { nodes, load: 5, without: ['errands'] })
   const duration = 2000
   const isSoon = ({ at }: { readonly at: number }): boolean => at < duration
   const faults = drawn.faults.filter(isSoon)
