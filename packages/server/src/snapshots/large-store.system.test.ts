@@ -73,7 +73,9 @@ describe('a large store', () => {
   })
 
   test('is restored with a heap that is too small for one object per key', async () => {
-    const count = 400_000
+    // The command itself uses about a third of this heap. In a `Map`, each of these keys would take over 100 bytes.
+    const smallHeap = '--max-old-space-size=16 --max-semi-space-size=1'
+    const count = 140_000
     const kv = { createRevision: 2, modRevision: 2, version: 1, value: bytes('v'), lease: 9n }
     // All keys are from revision 2, at which the file is compacted. Their lease has expired: the file does not have it.
     const keys = Array.from({ length: count }, (_, i) => changeRow({ ...kv, key: bytes(`${i}`.padStart(60)) }, i))
@@ -82,7 +84,7 @@ describe('a large store', () => {
     writeFileSync(path, etcdFile({ key: keys, meta: [{ key: bytes('finishedCompactRev'), value: revisionKey(2, 0) }] }))
 
     const args = ['snapshot', 'restore', path, '--skip-hash-check', '--data-dir', join(folder.path, 'data')]
-    const { stdout, stderr } = await run(args, { env: { NODE_OPTIONS: '--max-old-space-size=32' } })
+    const { stdout, stderr } = await run(args, { env: { NODE_OPTIONS: smallHeap } })
 
     expect(stdout + stderr).toContain(`Restored ${count} keys`)
   })

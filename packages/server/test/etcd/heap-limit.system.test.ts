@@ -13,16 +13,19 @@ import { synod, temporaryFolder, type Running } from '../fixtures/processes.ts'
 const all = { key: btoa('\0'), rangeEnd: btoa('\0') }
 /** The most operations that a transaction may have by default. */
 const putsPerTxn = 128
+/**
+ * An empty member uses about half of this heap. The young generation is limited too, because by default it alone could
+ * hold an object for each key.
+ */
+const smallHeap = '--max-old-space-size=28 --max-semi-space-size=2'
 
 /** Starts a member's process, which serves clients on `port` and peers on the next one. */
-async function start(folder: string, port: number, { heapMebibytes }: { heapMebibytes: number }): Promise<Running> {
+async function start(folder: string, port: number): Promise<Running> {
   const urls = [
     `--listen-client-urls=http://127.0.0.1:${port}`,
     `--initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`,
   ]
-  const member = synod(['start', '--data-dir', folder, ...urls], {
-    env: { NODE_OPTIONS: `--max-old-space-size=${heapMebibytes}` },
-  })
+  const member = synod(['start', '--data-dir', folder, ...urls], { env: { NODE_OPTIONS: smallHeap } })
   onTestFinished(async () => member.kill())
   await member.said(/serves clients/)
   return member
@@ -36,20 +39,21 @@ async function fill(client: EtcdClient, keys: number): Promise<void> {
   }
 }
 
-test('many small keys fit into a small heap, also after a restart', { timeout: 120_000 }, async () => {
+test('many small keys fit into a small heap, also after a restart', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(2)
-  const member = await start(folder.path, port, { heapMebibytes: 80 })
+  const member = await start(folder.path, port)
   await member.said(/capacity for \d\.\d GiB of data .*, and for [\d,]+ small keys in/)
 
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
 
-  const keys = putsPerTxn * 600
+  // The free heap has about 850 bytes for each key.
+  const keys = putsPerTxn * 130
   await fill(client, keys)
 
   await member.kill()
-  await start(folder.path, port, { heapMebibytes: 80 })
+  await start(folder.path, port)
 
   expect(await client.call('KV/Range', { ...all, countOnly: true })).toMatchObject({
     count: String(keys),
@@ -61,11 +65,12 @@ test('many small keys fit into a small heap, also after a restart', { timeout: 1
 test('a small heap is enough to sort, watch and delete all keys', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(2)
-  const member = await start(folder.path, port, { heapMebibytes: 64 })
+  const member = await start(folder.path, port)
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
 
-  const keys = putsPerTxn * 1600
+  // The free heap has about 270 bytes for each key, and a key-value pair as an object takes about 500.
+  const keys = putsPerTxn * 400
   await fill(client, keys)
 
   // A sort is served with a limit, and refused without one.
@@ -97,7 +102,7 @@ test('a small heap is enough to sort, watch and delete all keys', async () => {
   expect(events).toHaveLength(keys)
 
   await member.kill()
-  await start(folder.path, port, { heapMebibytes: 64 })
+  await start(folder.path, port)
   // No key is left. The client omits a count of 0.
   expect(await client.call('KV/Range', { ...all, countOnly: true })).toEqual({ header: expect.anything() })
 })
