@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { EngineName } from 'synod/internal/assembly/names'
+import { useSmallPbftWindow } from '../../../synod/test/fixtures/pbft/small-window.ts'
 import {
   countAllKeys,
   createKey,
@@ -81,6 +82,7 @@ async function addVoter(
 
 for (const engine of ['raft', 'multi-paxos', 'pbft'] as const) {
   test(`the survivor of a ${engine} cluster serves its data, starts a new cluster, keeps the old members out, and grows back`, async () => {
+    useSmallPbftWindow()
     const cluster = await stoppedClusterWithThreeKeys(engine, { size: engine === 'pbft' ? 4 : 3 })
     const survivor = cluster.member(1)
     const lostMembers = cluster.members.slice(1)

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { present } from 'synod/internal/core'
+import { useSmallPbftWindow } from '../../../synod/test/fixtures/pbft/small-window.ts'
 import { key, startCluster } from '../fixtures/engines/engine-cluster.ts'
 import { runCommandInProcess } from '../fixtures/processes.ts'
 import type { RealCluster, RealMember } from '../fixtures/real-cluster.ts'
@@ -26,15 +27,18 @@ async function expectRepair(cluster: RealCluster, member: RealMember): Promise<v
 }
 
 test('a PBFT member with a damaged journal is repaired, and votes again', async () => {
-  const cluster = await startCluster(4, { engine: 'pbft', snapshotCount: 128 })
-  const puts = 150
+  useSmallPbftWindow()
+  const cluster = await startCluster(4, { engine: 'pbft', snapshotCount: 32 })
+  const puts = 40
   for (let i = 1; i <= puts; i++) await cluster.ask(1, 'KV/Put', { key, value: btoa(`number ${i}.`) })
+  // This read waits until member 4 has all puts.
+  await cluster.ask(4, 'KV/Range', { key })
 
   // Overwrite part of one record in member 4's journal. The record is newer than the snapshot, which is taken after
-  // 128 entries, so the member needs it.
+  // 32 entries, so the member needs it.
   const damaged = cluster.member(4)
   await damaged.stop()
-  damageJournalAt(damaged, 'number 140.')
+  damageJournalAt(damaged, 'number 35.')
 
   await damaged.start()
   await expectRepair(cluster, damaged)
@@ -58,7 +62,8 @@ test('a PBFT member with a damaged journal is repaired, and votes again', async 
 
 // A repair must reach peers whose addresses, and even names, the damaged disk does not know.
 test('a damaged PBFT member finds its peers at the addresses in --initial-cluster', async () => {
-  const cluster = await startCluster(4, { engine: 'pbft', snapshotCount: 128 })
+  useSmallPbftWindow()
+  const cluster = await startCluster(4, { engine: 'pbft', snapshotCount: 32 })
   await cluster.ask(1, 'KV/Put', { key, value: key })
   for (const member of cluster.members) await member.stop()
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { present } from 'synod/internal/core'
+import { useSmallPbftWindow } from '../../../synod/test/fixtures/pbft/small-window.ts'
 import { expectWritesAtEachMember, key, memberAfter, startCluster } from '../fixtures/engines/engine-cluster.ts'
 import { runCommandInProcess } from '../fixtures/processes.ts'
 
@@ -61,6 +62,7 @@ test('a former primary finds a leader again though no client writes', async () =
 // An operator replaces a PBFT member with the same commands as for any other engine. The members consent because the
 // command is given all their endpoints.
 test('a member joins with the consent of the others and survives a restart, and another one leaves', async () => {
+  useSmallPbftWindow()
   const cluster = await startCluster(4, { engine: 'pbft', electionTimeout: 2000, heartbeatInterval: 100 })
   const endpoints = ['--command-timeout', '60s', '--endpoints', cluster.members.map(({ url }) => url).join(',')]
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { useSmallPbftWindow } from '../fixtures/pbft/small-window.ts'
 import {
   HitCounterCluster,
   SigningKeys,
@@ -10,6 +11,7 @@ import {
 // membership takes effect only once a quorum has asked for it. `among` names a cluster's members, one letter each.
 
 test('four PBFT members count together, also while one is down, and add a fifth by consent', async () => {
+  useSmallPbftWindow()
   const cluster = await HitCounterCluster.create()
   const keys = new SigningKeys('abcde')
   const start = async (name: string, more: Partial<CounterOptions> & { among?: string } = {}): Promise<CounterMember> =>
@@ -46,6 +48,7 @@ test('four PBFT members count together, also while one is down, and add a fifth 
 })
 
 test('a quorum of PBFT members can remove a member, but one alone cannot', async () => {
+  useSmallPbftWindow()
   const cluster = await HitCounterCluster.create()
   const keys = new SigningKeys('abcde')
   const start = async (name: string, { timeout = 60_000 } = {}): Promise<CounterMember> =>
