@@ -6,14 +6,14 @@ import type { Running } from './fixtures/processes.ts'
 // Goal: the log of a leader that is stopped says whether another member took over. Method: members in processes.
 
 /**
- * Starts three members, and returns their processes with the leader first. The election timeout is long, so that a busy
+ * Starts two members, and returns their processes. The election timeout is long, so that a busy
  * machine does not cause another election.
  */
-async function startMembers(): Promise<[Running, ...Running[]]> {
+async function startMembers(): Promise<{ readonly leader: Running; readonly follower: Running }> {
   const folder = temporaryFolder()
-  const port = await freePorts(6)
-  const cluster = [0, 1, 2].map((i) => `m${i}=http://127.0.0.1:${port + 2 * i + 1}`).join(',')
-  const members = [0, 1, 2].map((i) =>
+  const port = await freePorts(4)
+  const cluster = [0, 1].map((i) => `m${i}=http://127.0.0.1:${port + 2 * i + 1}`).join(',')
+  const members = [0, 1].map((i) =>
     synod([
       'start',
       `--name=m${i}`,
@@ -39,12 +39,13 @@ async function startMembers(): Promise<[Running, ...Running[]]> {
   await expect.poll(allNameOneLeader).toBe(true)
 
   const leader = members.find((member, i) => leaderOf(member) === String(i))
-  if (leader === undefined) throw new Error('no member leads')
-  return [leader, ...members.filter((member) => member !== leader)]
+  const follower = members.find((member) => member !== leader)
+  if (leader === undefined || follower === undefined) throw new Error('no member leads')
+  return { leader, follower }
 }
 
 test('a leader that is stopped logs that it has transferred leadership', async () => {
-  const [leader] = await startMembers()
+  const { leader } = await startMembers()
 
   leader.signal('SIGTERM')
 
@@ -52,8 +53,8 @@ test('a leader that is stopped logs that it has transferred leadership', async (
 })
 
 test('a leader that is stopped without a quorum warns that it has no successor', async () => {
-  const [leader, ...followers] = await startMembers()
-  await Promise.all(followers.map(async (member) => member.kill()))
+  const { leader, follower } = await startMembers()
+  await follower.kill()
 
   leader.signal('SIGTERM')
 

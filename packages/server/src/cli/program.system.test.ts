@@ -1,15 +1,16 @@
 import { existsSync } from 'node:fs'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { sourceCommit } from '../../../../scripts/build/source-commit.ts'
-import { freePorts } from '../../test/fixtures/ports.ts'
-import { main, run, runCommandInProcess, Running, synod, temporaryFolder } from '../../test/fixtures/processes.ts'
+import { startCluster } from '../../test/fixtures/engines/engine-cluster.ts'
+import { main, run, runCommandInProcess, Running, temporaryFolder } from '../../test/fixtures/processes.ts'
 import type { Ended } from '../../test/fixtures/processes.ts'
+import { RealCluster } from '../../test/fixtures/real-cluster.ts'
 import { startMemberProcess } from '../../test/fixtures/start/member-process.ts'
 
-// Goal: the client commands work against a member process, and report failures correctly.
+// Goal: the client commands work against a real member, and report failures correctly.
 //
-// `run` runs a `synod` command in a process of its own. `synod` starts a process, and `said` waits until its output
-// matches. `startMemberProcess` starts a cluster of one, and returns its client URL.
+// `run` runs a `synod` command in a process of its own. `startMemberProcess` starts a cluster of one in another
+// process, and returns its client URL. `startCluster` and `RealCluster` run their members in this process.
 
 test('the bundled command knows its commit', async () => {
   const isKnown = sourceCommit() !== 'unknown'
@@ -36,8 +37,8 @@ describe('what commands print about one member', () => {
   test.skipIf(!existsSync('/dev/full'))(
     'a failure to print is reported, and is not mistaken for a failed write',
     async () => {
-      using folder = temporaryFolder()
-      const { url } = await startMemberProcess(folder.path)
+      const cluster = await startCluster(1, {})
+      const { url } = cluster.member(1)
       // Every write to /dev/full fails, as on a full disk.
       const toFullDisk = async (...args: string[]): Promise<Ended> => {
         const command = [process.execPath, main, ...args]
@@ -55,21 +56,13 @@ describe('what commands print about one member', () => {
   )
 
   test('status lists a member without a known client URL, and fails', async () => {
-    using folder = temporaryFolder()
-    const port = await freePorts(3)
-    // Member b is never started.
-    const initial = `a=http://127.0.0.1:${port},b=http://127.0.0.1:${port + 1}`
-    const flags = ['--data-dir', folder.path, '--name', 'a', '--initial-cluster', initial]
-    const server = synod(['start', ...flags, '--listen-client-urls', `http://127.0.0.1:${port + 2}`])
-    onTestFinished(() => server.kill())
-    await server.said(/serves clients on/)
+    const cluster = new RealCluster()
+    onTestFinished(async () => cluster.stop())
+    const started = await cluster.plan()
+    const neverStarted = await cluster.plan()
+    await started.start({ initialCluster: `m1=${started.peerUrl},m2=${neverStarted.peerUrl}` })
 
-    const { code, stdout, stderr } = await runCommandInProcess([
-      'status',
-      '--cluster',
-      '--endpoints',
-      `127.0.0.1:${port + 2}`,
-    ])
+    const { code, stdout, stderr } = await runCommandInProcess(['status', '--cluster', '--endpoints', started.url])
 
     expect(stdout + stderr).toMatch(/ does not respond: it has not published a client URL$/m)
     expect(code).toBe(1)

@@ -8,7 +8,7 @@ import {
   waitingToJoin,
   waitUntilSettled,
 } from '../fixtures/packaging/pod-cluster.ts'
-import { run, runCommandInProcess } from '../fixtures/processes.ts'
+import { runCommandInProcess } from '../fixtures/processes.ts'
 import { StatefulSet } from '../fixtures/stateful-set.ts'
 
 // Goal: pods that have lost their data or their quorum form a new cluster only when an operator asks for it. Method:
@@ -54,7 +54,7 @@ test('a backup is restored into a waiting pod, and its cluster is recorded', asy
   await set.start(0).said(waitingToJoin)
 
   const member = ['--name=synod-0', `--initial-advertise-peer-urls=${set.url('peer', 0)}`]
-  const restored = await run(['snapshot', 'restore', backup, ...member, '--data-dir', set.directory(0)])
+  const restored = await runCommandInProcess(['snapshot', 'restore', backup, ...member, '--data-dir', set.directory(0)])
   expect(restored).toMatchObject({ code: 0 })
   await expectStoredKeyAt(set, 0)
 

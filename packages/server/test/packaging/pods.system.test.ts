@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { exitCodes } from '../../src/base/exit.ts'
 import { expectStoredKeyAt, startCluster, waitingToJoin, waitUntilSettled } from '../fixtures/packaging/pod-cluster.ts'
 import { runCommandInProcess } from '../fixtures/processes.ts'
@@ -19,50 +19,59 @@ test('a first installation with pending pods starts when the replicas are reduce
   expect(await waitUntilSettled(set)).toHaveLength(1)
 })
 
-test('a pod that has lost its volume joins under a new ID, but not without a quorum', async () => {
-  await using set = await startCluster(3)
-  const [first, second, third] = await waitUntilSettled(set)
+// These tests share one cluster, and each begins by scaling it to three pods.
+describe('a cluster of three pods', () => {
+  let set: StatefulSet
+  beforeAll(async () => {
+    set = await startCluster(3)
+  })
+  afterAll(async () => set[Symbol.asyncDispose]())
 
-  await set.loseVolume(0)
-  await set.stop(1, 'SIGKILL')
-  await set.start(0).said(waitingToJoin)
+  test('a pod that has lost its volume joins under a new ID, but not without a quorum', async () => {
+    await set.scale(3)
+    const [first, second, third] = await waitUntilSettled(set)
 
-  // A pod with data needs no API server.
-  set.isApiDown = true
-  await set.start(1).said(/serves clients/)
-  set.isApiDown = false
+    await set.loseVolume(0)
+    await set.stop(1, 'SIGKILL')
+    await set.start(0).said(waitingToJoin)
 
-  const [replaced, ...others] = await waitUntilSettled(set)
-  expect(replaced).not.toBe(first)
-  expect(others).toEqual([second, third])
-  await expectStoredKeyAt(set, 0)
-})
+    // A pod with data needs no API server.
+    set.isApiDown = true
+    await set.start(1).said(/serves clients/)
+    set.isApiDown = false
 
-test('scaling from 3 to 1 keeps the quorum, and scaling up replaces the old volumes', async () => {
-  await using set = await startCluster(3)
-  const before = await waitUntilSettled(set)
+    const [replaced, ...others] = await waitUntilSettled(set)
+    expect(replaced).not.toBe(first)
+    expect(others).toEqual([second, third])
+    await expectStoredKeyAt(set, 0)
+  })
 
-  await set.scale(1)
-  await waitUntilSettled(set)
-  await set.scale(3)
-  const after = await waitUntilSettled(set)
+  test('scaling from 3 to 1 keeps the quorum, and scaling up replaces the old volumes', async () => {
+    await set.scale(3)
+    const before = await waitUntilSettled(set)
 
-  // Only pod 0 has kept its ID.
-  expect(after.filter((id) => before.includes(id))).toEqual([before[0]])
-  await expectStoredKeyAt(set, 2)
-})
+    await set.scale(1)
+    await waitUntilSettled(set)
+    await set.scale(3)
+    const after = await waitUntilSettled(set)
 
-test('scaling to 0 keeps all members, and a pod that was killed is removed after a scale-down', async () => {
-  await using set = await startCluster(3)
-  const before = await waitUntilSettled(set)
+    // Only pod 0 has kept its ID.
+    expect(after.filter((id) => before.includes(id))).toEqual([before[0]])
+    await expectStoredKeyAt(set, 2)
+  })
 
-  await set.scale(0)
-  await set.scale(3)
-  expect(await waitUntilSettled(set)).toEqual(before)
+  test('scaling to 0 keeps all members, and a pod that was killed is removed after a scale-down', async () => {
+    await set.scale(3)
+    const before = await waitUntilSettled(set)
 
-  await set.stop(2, 'SIGKILL')
-  await set.scale(2)
-  expect(await waitUntilSettled(set)).toEqual(before.slice(0, 2))
+    await set.scale(0)
+    await set.scale(3)
+    expect(await waitUntilSettled(set)).toEqual(before)
+
+    await set.stop(2, 'SIGKILL')
+    await set.scale(2)
+    expect(await waitUntilSettled(set)).toEqual(before.slice(0, 2))
+  })
 })
 
 test.each([

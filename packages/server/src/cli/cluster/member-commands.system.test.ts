@@ -1,12 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { startCluster } from '../../../test/fixtures/engines/engine-cluster.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { main, runCommandInProcess, Running, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { main, runCommandInProcess, Running, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import type { Ended } from '../../../test/fixtures/processes.ts'
 
-// Goal: the commands' output is enough to add, promote, move and remove members. Method: run the commands against
-// member processes, which exit when they are removed.
+// Goal: the commands' output is enough to add, promote, move and remove members. Method: the first member runs in
+// this process. The second one is started with the printed command, and its process exits when it is removed.
 //
-// `synod` starts a process, and `said` waits until its output matches.
+// `said` waits until the output of a process matches.
 
 /** The command that the output of `member add` tells the user to run. */
 function printedCommand({ stdout }: Ended): string {
@@ -23,23 +24,14 @@ function runPrinted(command: string, ...more: readonly string[]): Running {
 
 test('a member is added with the printed command, promoted, made leader, and exits with 0 when it is removed', async () => {
   using folder = temporaryFolder()
-  const port = await freePorts(5)
+  const cluster = await startCluster(1, { electionTimeout: 300, heartbeatInterval: 60 })
+  const first = cluster.member(1)
+  const port = await freePorts(3)
   const url = (offset: number): string => `http://127.0.0.1:${port + offset}`
   // The printed command picks the port after the peer port for clients.
-  const urls = { m1Client: url(0), m1Peer: url(1), unused: url(2), m2Peer: url(3), m2Client: url(4) }
-  const first = synod([
-    'start',
-    `--name=m1`,
-    `--data-dir=${folder.path}/m1`,
-    `--initial-advertise-peer-urls=${urls.m1Peer}`,
-    `--listen-client-urls=${urls.m1Client}`,
-    '--election-timeout=300',
-    '--heartbeat-interval=30',
-  ])
-  onTestFinished(() => first.kill())
-  await first.said(/serves clients on/)
+  const urls = { unused: url(0), m2Peer: url(1), m2Client: url(2) }
   const ask = async (...args: readonly string[]): Promise<Ended> =>
-    runCommandInProcess([...args, '--endpoints', urls.m1Client])
+    runCommandInProcess([...args, '--endpoints', first.url])
   const repeatUntilOutput = async (pattern: RegExp, ...args: readonly string[]): Promise<void> => {
     const output = async (): Promise<string> => {
       const { stdout, stderr } = await ask(...args)
@@ -64,7 +56,7 @@ test('a member is added with the printed command, promoted, made leader, and exi
   // Start it with the printed command, and promote it.
   const command = printedCommand(added)
   const start = (): Running =>
-    runPrinted(command, `--data-dir=${folder.path}/m2`, '--election-timeout=300', '--heartbeat-interval=30')
+    runPrinted(command, `--data-dir=${folder.path}/m2`, '--election-timeout=300', '--heartbeat-interval=60')
   const second = start()
   await second.said(/serves clients on/)
   await repeatUntilOutput(/m2 +learner/, 'member', 'list')
@@ -86,7 +78,7 @@ test('a member is added with the printed command, promoted, made leader, and exi
     code: 1,
     stderr: expect.stringMatching(/there is no member m3: the members are .*\(m[12]\), .*\(m[12]\)/),
   })
-  expect((await ask('member', 'update', 'm1', '--peer-urls', urls.m1Peer)).code).toBe(0)
+  expect((await ask('member', 'update', 'm1', '--peer-urls', first.peerUrl)).code).toBe(0)
   const taken = await ask('member', 'add', 'm2', '--peer-urls', urls.unused)
   expect(taken).toMatchObject({ code: 1, stderr: expect.stringContaining('a member named m2 already exists') })
 
@@ -111,29 +103,13 @@ test('a member is added with the printed command, promoted, made leader, and exi
 
 test('the start command is printed before the member votes, even with --strict-add', async () => {
   using folder = temporaryFolder()
-  const port = await freePorts(4)
-  const url = (offset: number): string => `http://127.0.0.1:${port + offset}`
+  const cluster = await startCluster(1, { strictAdd: true })
+  const port = await freePorts(2)
   // The printed command picks the port after the peer port for clients.
-  const urls = { firstClient: url(0), firstPeer: url(1), m2Peer: url(2), m2Client: url(3) }
-  const first = synod([
-    'start',
-    '--strict-add',
-    `--data-dir=${folder.path}/first`,
-    `--initial-advertise-peer-urls=${urls.firstPeer}`,
-    `--listen-client-urls=${urls.firstClient}`,
-  ])
-  onTestFinished(() => first.kill())
-  await first.said(/serves clients on/)
+  const urls = { m2Peer: `http://127.0.0.1:${port}`, m2Client: `http://127.0.0.1:${port + 1}` }
 
-  const added = await runCommandInProcess([
-    'member',
-    'add',
-    'm2',
-    '--peer-urls',
-    urls.m2Peer,
-    '--endpoints',
-    urls.firstClient,
-  ])
+  const endpoints = `--endpoints=${cluster.member(1).url}`
+  const added = await runCommandInProcess(['member', 'add', 'm2', '--peer-urls', urls.m2Peer, endpoints])
   expect(added).toMatchObject({
     code: 0,
     stdout: expect.stringContaining(`This example serves clients at ${urls.m2Client}`),
@@ -143,5 +119,5 @@ test('the start command is printed before the member votes, even with --strict-a
   await second.said(/serves clients on/)
   const list = async (): Promise<string> =>
     (await runCommandInProcess(['member', 'list', '--endpoints', urls.m2Client])).stdout
-  await expect.poll(list).toMatch(/m2 +voter/)
+  await expect.poll(list, { interval: 100 }).toMatch(/m2 +voter/)
 })

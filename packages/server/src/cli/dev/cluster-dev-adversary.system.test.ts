@@ -39,11 +39,11 @@ function idAtPeerPort(memberList: string, peerPort: number): string | undefined 
   return id?.padStart(16, '0')
 }
 
-test('an adversary is announced, the others keep serving puts, and an audit identifies it', async () => {
+test('an adversary is announced, the others keep serving puts, an audit identifies it, and its directory is refused', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(8)
-  const flags = ['--nodes', '4', '--engine', 'pbft', '--adversary', 'm2=equivocate']
-  const cluster = await startCluster(folder.path, port, flags)
+  const pbftFlags = ['--nodes', '4', '--engine', 'pbft']
+  const cluster = await startCluster(folder.path, port, [...pbftFlags, '--adversary', 'm2=equivocate'])
   expect(cluster.stdout.match(/UNSAFE.*/g)).toEqual(['UNSAFE: m2 is Byzantine (equivocate)'])
 
   const honest = [1, 3, 4]
@@ -85,4 +85,8 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
   // m2's name may be missing from the member list, because a Byzantine first primary never gets to publish it.
   const peerPortOfM2 = clientPortOf(2) + 1
   await expectAuditToConvictM2(directories, idAtPeerPort(members, peerPortOfM2))
+
+  // The cluster cannot be started again, even without the adversary.
+  const sameCluster = ['--base-port', String(port), '--data-dir', folder.path, ...pbftFlags]
+  expect((await runCommandInProcess(['cluster', 'dev', ...sameCluster])).stderr).toContain('m2 has equivocated')
 })

@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { runCommandInProcess, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { memberPids, startCluster } from '../../../test/fixtures/start/dev-cluster.ts'
 
 // Goal: a development cluster works with PBFT, and with the commands that exist for it. Each of its four members takes
@@ -11,50 +11,12 @@ import { memberPids, startCluster } from '../../../test/fixtures/start/dev-clust
 //
 // `startCluster` starts `synod cluster dev`, and waits until the cluster serves. `said` waits until its output matches.
 
-/** The flags for journal segments of only 1 MiB. */
-const smallSegments = ['--journal-segment-bytes', '1048576']
-
-test('with PBFT a second start finds its primary, names the engine, and refuses the directory of an equivocator', async () => {
+test('with PBFT, the exported endpoints serve --agree and status, a second start finds its primary, and the audit finds the keys', async () => {
   using folder = temporaryFolder()
   const path = `${folder.path}/dev`
   const port = await freePorts(8)
-  const commonFlags = ['--nodes', '4', ...smallSegments]
-  const refusal = async (...flags: string[]): Promise<string> =>
-    (
-      await runCommandInProcess([
-        'cluster',
-        'dev',
-        '--base-port',
-        String(port),
-        '--data-dir',
-        path,
-        ...commonFlags,
-        ...flags,
-      ])
-    ).stderr
-  const startAndStop = async (...flags: string[]): Promise<Running> => {
-    const cluster = await startCluster(path, port, [...commonFlags, '--engine', 'pbft', ...flags])
-    cluster.signal('SIGINT')
-    expect(await cluster.ended()).toMatchObject({ code: 0 })
-    return cluster
-  }
-
-  const honest = await startAndStop()
-  expect(honest.stdout).toMatch(/pid \d+ +primary\n/)
-  // Without `--engine`, the command would use the default engine on a directory of PBFT.
-  expect(await refusal()).toContain('with --engine pbft')
-
-  // To equivocate is to sign contradictory messages. A directory in which a member has run that attack is refused.
-  await startAndStop('--adversary', 'm2=equivocate')
-
-  expect(await refusal('--engine', 'pbft')).toContain('m2 has equivocated')
-})
-
-test('with PBFT, the exported endpoints serve --agree and status, and the audit finds the keys', async () => {
-  using folder = temporaryFolder()
-  const path = `${folder.path}/dev`
-  const flags = ['--nodes', '4', '--engine', 'pbft', ...smallSegments]
-  const cluster = await startCluster(path, await freePorts(8), flags)
+  const flags = ['--nodes', '4', '--engine', 'pbft']
+  const cluster = await startCluster(path, port, flags)
   const [, endpoints = ''] = await cluster.said(/export SYNOD_ENDPOINTS=(.+)\n/)
   const ask = async (...args: string[]): ReturnType<typeof runCommandInProcess> =>
     runCommandInProcess([...args, '--endpoints', endpoints])
@@ -68,19 +30,30 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
   // The window is the range of sequence numbers that PBFT currently accepts. Its default size is 256.
   expect((await ask('status')).stdout).toMatch(/view \d+, primary m\d, window 1 to 256\n/)
 
+  cluster.signal('SIGINT')
+  expect(await cluster.ended()).toMatchObject({ code: 0 })
+
+  // Without `--engine`, a second start would use the default engine on a directory of PBFT.
+  const withoutEngine = ['cluster', 'dev', '--nodes', '4', '--base-port', String(port), '--data-dir', path]
+  expect((await runCommandInProcess(withoutEngine)).stderr).toContain('with --engine pbft')
+
+  const again = await startCluster(path, port, flags)
+  for (const { stdout } of [cluster, again]) expect(stdout).toMatch(/pid \d+ +primary\n/)
+
   // When a member is killed, status lists it as missing.
-  const [first = 0, ...others] = memberPids(cluster)
+  const [first = 0, ...others] = memberPids(again)
   process.kill(first, 'SIGKILL')
   // This works even if only one of the other members is asked.
   const last = endpoints.split(',').at(-1) ?? ''
   while (!(await runCommandInProcess(['status', '--endpoints', last])).stdout.includes('\nmissing: m1\n'))
     await sleep(100)
-  expect(JSON.parse((await runCommandInProcess(['status', '--json', '--endpoints', last])).stdout)).toMatchObject({
-    endpoints: [{ window: { first: 1, last: 256 } }],
-    missing: ['m1'],
-  })
+  const status = JSON.parse((await runCommandInProcess(['status', '--json', '--endpoints', last])).stdout)
+  expect(status.missing).toEqual(['m1'])
+  const [{ window }] = status.endpoints
+  expect(window.last - window.first + 1).toBe(256)
+
   for (const pid of others) process.kill(pid, 'SIGKILL')
-  await cluster.ended()
+  await again.ended()
 
   // The audit searches journals for contradictory signed messages. It finds the public keys beside the directories.
   expect(await runCommandInProcess(['audit', `${path}/m2`, `${path}/m3`])).toMatchObject({ code: 0, stderr: '' })

@@ -1,14 +1,15 @@
+import { once } from 'node:events'
+import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { freePorts, isFree } from '../../../test/fixtures/ports.ts'
 import { run, runCommandInProcess, synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
-import { startMemberProcess } from '../../../test/fixtures/start/member-process.ts'
 
 // Goal: the supervisor (the process of `synod cluster dev`) stops on Ctrl-C, or if a member cannot start, but not when
 // a member is killed later.
 //
 // `run` runs a `synod` command in a process of its own. `synod` starts a process, and `said` waits until its output
-// matches. `startMemberProcess` starts a separate cluster of one.
+// matches.
 
 async function expectSecondCtrlCToStopAtOnce(supervisor: Running): Promise<void> {
   // Freeze a member, so that the graceful stop has to wait for it.
@@ -66,18 +67,13 @@ describe('cluster dev', () => {
     using folder = temporaryFolder()
     const port = await freePorts(4)
     const clientPortOfM2 = port + 2
-    const { server } = await startMemberProcess(
-      `${folder.path}/other`,
-      '--listen-client-urls',
-      `http://127.0.0.1:${clientPortOfM2}`,
-    )
+    await using otherProgram = createServer((socket) => socket.destroy())
+    await once(otherProgram.listen(clientPortOfM2, '127.0.0.1'), 'listening')
 
     const flags = ['--nodes', '2', '--base-port', String(port), '--data-dir', `${folder.path}/cluster`]
     const { code, stdout } = await run(['cluster', 'dev', ...flags])
 
     expect(code).toBe(1)
     expect(stdout).toMatch(new RegExp(`m2 .*port ${clientPortOfM2} .*in use`))
-    server.signal('SIGTERM')
-    await server.ended()
   })
 })

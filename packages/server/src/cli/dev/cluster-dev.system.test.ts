@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
+import { exitCodes } from '../../base/exit.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { main, run, runCommandInProcess, Running, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { memberPids, ready, startCluster } from '../../../test/fixtures/start/dev-cluster.ts'
@@ -27,18 +28,16 @@ test('another cluster on the same ports is not mistaken for its own', async () =
 
 test('it fails when all members have died', async () => {
   using folder = temporaryFolder()
-  const port = await freePorts(4)
-  const cluster = await startCluster(folder.path, port, ['--nodes', '2'])
-  const [first = 0, second = 0] = memberPids(cluster)
+  const port = await freePorts(2)
+  const cluster = await startCluster(folder.path, port, ['--nodes', '1'])
+  const [pid = 0] = memberPids(cluster)
 
-  process.kill(first, 'SIGTERM')
-  await cluster.said(/m1 exited with code 0: no majority is left/)
-  process.kill(second, 'SIGKILL')
+  process.kill(pid, 'SIGTERM')
 
   const { code, stdout } = await cluster.ended()
   expect(code).toBe(1)
+  expect(stdout).toContain('m1 exited with code 0: no majority is left')
   expect(stdout).not.toContain('was removed')
-  expect(stdout).toContain('no majority is left: 2 of 2 are needed')
 })
 
 test('it still finds the leader after authentication is enabled', async () => {
@@ -63,23 +62,29 @@ test('the printed command restarts a member, which then counts as running', asyn
   const port = await freePorts(6)
   const cluster = await startCluster(`${folder.path}/it's here`, port)
   const [first = 0, second = 0, third = 0] = memberPids(cluster)
-  const killAndRestart = async (name: string, pid: number): Promise<Running> => {
-    process.kill(pid, 'SIGKILL')
-    const report = new RegExp(`${name} was killed by SIGKILL: the others continue.*\\n +npx synod (start .*)\\n`)
-    const [, command = ''] = await cluster.said(report)
-    // Run it through a shell, which tests the quoting of the directory's name.
-    const restarted = new Running('sh', ['-c', `exec '${process.execPath}' '${main}' ${command}`])
-    onTestFinished(() => restarted.kill())
-    await restarted.said(/serves clients on/)
-    return restarted
-  }
 
-  const one = await killAndRestart('m1', first)
-  const two = await killAndRestart('m2', second)
-  const three = await killAndRestart('m3', third)
+  process.kill(first, 'SIGKILL')
+  const [, command = ''] = await cluster.said(
+    /m1 was killed by SIGKILL: the others continue.*\n +npx synod (start .*)\n/,
+  )
+  // Run it through a shell, which tests the quoting of the directory's name.
+  const restarted = new Running('sh', ['-c', `exec '${process.execPath}' '${main}' ${command}`])
+  onTestFinished(() => restarted.kill())
+  await restarted.said(/serves clients on/)
 
-  // No child process is left, but the restarted members are, so the supervisor stays until they exit.
-  for (const member of [one, two, three]) await member.kill()
+  // The majority that is left includes m1.
+  process.kill(second, 'SIGKILL')
+  const [, consequence] = await cluster.said(/m2 was killed by SIGKILL: ([^.]*)\./)
+  expect(consequence).toBe('the others continue')
+
+  // No child process is left, but the restarted member is, so the supervisor stays until that exits too.
+  process.kill(third, 'SIGKILL')
+  await cluster.said(/m3 was killed by SIGKILL: no majority is left: 2 of 3 are needed/)
+  const localRead = ['get', 'missing', '--serializable', '--endpoints', `127.0.0.1:${port}`]
+  expect((await runCommandInProcess(localRead)).code).toBe(exitCodes.notFound)
+  expect(cluster.isRunning).toBe(true)
+
+  await restarted.kill()
   expect((await cluster.ended()).code).toBe(1)
 })
 

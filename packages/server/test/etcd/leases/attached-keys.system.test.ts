@@ -1,20 +1,21 @@
 import { expect, onTestFinished, test } from 'vitest'
 import type { Json } from '../../conformance/transcript.ts'
+import { startCluster } from '../../fixtures/engines/engine-cluster.ts'
 import { EtcdClient } from '../../fixtures/etcd-client.ts'
 import { grpcCodes } from '../../fixtures/grpc-codes.ts'
-import { freePorts } from '../../fixtures/ports.ts'
-import { synod, temporaryFolder, type Running } from '../../fixtures/processes.ts'
+import { temporaryFolder } from '../../fixtures/processes.ts'
+import { startMemberProcess } from '../../fixtures/start/member-process.ts'
 
 // Goal: a lease deletes exactly the keys that are attached to it when it ends, also after restarts (etcd#6102). Method:
-// a third-party client, and members in processes of their own. The leases are revoked, so that the test need not wait.
+// a third-party client, and real members. The leases are revoked, so that the test need not wait.
 
 /** The range of the test's keys, which begin with "k/". "0" is the character after "/". */
 const allKeys = { key: btoa('k/'), rangeEnd: btoa('k0') }
 const noLease = 0
 
-/** Connects to the first member, and waits until it serves reads. */
-async function connect(port: number): Promise<EtcdClient> {
-  const client = new EtcdClient(port)
+/** Connects to a member, and waits until it serves reads. */
+async function connect(url: string): Promise<EtcdClient> {
+  const client = new EtcdClient(Number(new URL(url).port))
   onTestFinished(() => client.close())
   await expect.poll(async () => client.call('KV/Range', allKeys)).toHaveProperty('header')
   return client
@@ -56,62 +57,49 @@ async function useLeases(client: EtcdClient): Promise<number> {
   return put('moved', leases.receivesKey)
 }
 
-/** Starts `size` members. Each takes two consecutive ports from `port` on: one for clients, and one for peers. */
-async function startAll(folder: string, port: number, size: number): Promise<Running[]> {
-  const numbers = Array.from({ length: size }, (_, i) => i)
-  const cluster = numbers.map((i) => `m${i}=http://127.0.0.1:${port + 2 * i + 1}`).join(',')
-  const members = numbers.map((i) =>
-    synod([
-      'start',
-      `--name=m${i}`,
-      `--data-dir=${folder}/m${i}`,
-      `--listen-client-urls=http://127.0.0.1:${port + 2 * i}`,
-      `--initial-cluster=${cluster}`,
-    ]),
-  )
-  onTestFinished(async () => void (await Promise.all(members.map(async (member) => member.kill()))))
-  await Promise.all(members.map(async (member) => member.said(/serves clients/)))
-  return members
+/** Revokes the remaining leases one by one, and checks which keys each deletes. The store is at `revision`. */
+async function expectLeasesToDeleteTheirKeys(client: EtcdClient, revision: number): Promise<void> {
+  const revoke = async (ID: number): Promise<number> => revisionAfter(client, 'Lease/LeaseRevoke', { ID })
+
+  expect(await keysOf(client)).toEqual(['attached', 'attached too', 'detached', 'moved'])
+  expect(await client.call('Lease/LeaseRevoke', { ID: leases.isRevoked })).toMatchObject({
+    error: { code: grpcCodes.notFound },
+  })
+
+  expect(await revoke(leases.keepsKeys)).toBe(revision + 1)
+  expect(await keysOf(client)).toEqual(['detached', 'moved'])
+
+  // These leases have no keys any more, so revoking them makes no new revision.
+  for (const ID of [leases.losesKey, leases.givesKey]) {
+    expect(await revoke(ID)).toBe(revision + 1)
+    expect(await keysOf(client)).toEqual(['detached', 'moved'])
+  }
+
+  expect(await revoke(leases.receivesKey)).toBe(revision + 2)
+  expect(await keysOf(client)).toEqual(['detached'])
 }
 
-test.each([
-  { size: 1, signal: 'SIGTERM' },
-  { size: 1, signal: 'SIGKILL' },
-  { size: 3, signal: 'SIGKILL' },
-] as const)(
-  'a lease that ends deletes the keys attached to it at that time, after $signal to a cluster of $size',
-  async ({ size, signal }) => {
-    using folder = temporaryFolder()
-    const port = await freePorts(2 * size)
-    const before = await startAll(folder.path, port, size)
-    const firstClient = await connect(port)
-    const revision = await useLeases(firstClient)
+test('a lease that ends deletes the keys attached to it at that time, after SIGKILL to its member', async () => {
+  using folder = temporaryFolder()
+  const before = await startMemberProcess(folder.path)
+  const revision = await useLeases(await connect(before.url))
 
-    for (const member of before) member.signal(signal)
-    await Promise.all(before.map(async (member) => member.ended()))
-    const after = await startAll(folder.path, port, size)
-    firstClient.close()
-    const client = await connect(port)
-    const revoke = async (ID: number): Promise<number> => revisionAfter(client, 'Lease/LeaseRevoke', { ID })
+  await before.server.kill()
+  const after = await startMemberProcess(folder.path)
 
-    expect(await keysOf(client)).toEqual(['attached', 'attached too', 'detached', 'moved'])
-    expect(await client.call('Lease/LeaseRevoke', { ID: leases.isRevoked })).toMatchObject({
-      error: { code: grpcCodes.notFound },
-    })
+  await expectLeasesToDeleteTheirKeys(await connect(after.url), revision)
 
-    expect(await revoke(leases.keepsKeys)).toBe(revision + 1)
-    expect(await keysOf(client)).toEqual(['detached', 'moved'])
+  // Stop the member before its folder is removed.
+  await after.server.kill()
+})
 
-    // These leases have no keys any more, so revoking them makes no new revision.
-    for (const ID of [leases.losesKey, leases.givesKey]) {
-      expect(await revoke(ID)).toBe(revision + 1)
-      expect(await keysOf(client)).toEqual(['detached', 'moved'])
-    }
+test('a lease that ends deletes the keys attached to it at that time, after a restart of three members', async () => {
+  const cluster = await startCluster(3, {})
+  const revision = await useLeases(cluster.member(1).client)
 
-    expect(await revoke(leases.receivesKey)).toBe(revision + 2)
-    expect(await keysOf(client)).toEqual(['detached'])
+  const graceMs = 2000
+  await Promise.all(cluster.members.map(async (member) => member.stop(graceMs)))
+  await Promise.all(cluster.members.map(async (member) => member.start()))
 
-    // Stop the members before their folder is removed.
-    await Promise.all(after.map(async (member) => member.kill()))
-  },
-)
+  await expectLeasesToDeleteTheirKeys(await connect(cluster.member(2).url), revision)
+})

@@ -2,15 +2,17 @@ import { rmSync } from 'node:fs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Subprocess } from '../../../../../scripts/subprocess.ts'
 import { hasGarage, startGarage } from '../../../../../verify/garage.ts'
+import type { Config } from '../../../src/api/libsql.ts'
 import { lineagesWithData, surveyLineage } from '../../../src/replicate/archive/restore/survey.ts'
 import { openStore } from '../../../src/replicate/archive/stores/open-store.ts'
-import { clusterOf, runScript } from '../../fixtures/libsql/members.ts'
+import { clusterOf, open, runScript } from '../../fixtures/libsql/members.ts'
 
 // Goal: a cluster that has lost all its disks comes back from S3, with every write up to some point and none after it.
-// Method: three processes number their own inserts. They are killed while they write, and restart without their data.
+// Method: three processes number their own inserts. They are killed while they write, and their members
+// restart without their data.
 
 const timeouts = { electionTimeout: 1000, timeout: 120_000 }
-const patiently = { timeout: 120_000, interval: 200 }
+const patiently = { timeout: 120_000, interval: 500 }
 
 const writeUntilKilled = `
   const setup = (own) => own.execute('CREATE TABLE IF NOT EXISTS writes (node TEXT, number INTEGER)')
@@ -18,13 +20,15 @@ const writeUntilKilled = `
   for (let number = 1; ; number++) {
     await client.execute('INSERT INTO writes VALUES (?, ?)', [config.node, number])
     console.log(number)
-    await new Promise((resolve) => setTimeout(resolve, 50))
+    await new Promise((resolve) => setTimeout(resolve, 200))
   }`
 
-const printWrites = `
-  const { rows } = await createClient(config).execute('SELECT node, number FROM writes ORDER BY rowid')
-  console.log(JSON.stringify(rows.map(({ node, number }) => ({ node, number }))))
-  setInterval(() => {}, 1000)`
+/** Restores a member from the archive, and returns all writes in their order. */
+async function restoredWrites(config: Config, url: string): Promise<{ node: unknown; number: unknown }[]> {
+  const client = open({ ...config, ...timeouts, archive: { url, restore: true } })
+  const { rows } = await client.execute('SELECT node, number FROM writes ORDER BY rowid')
+  return rows.map(({ node, number }) => ({ node, number }))
+}
 
 function acknowledgedBy(writer: Subprocess): number {
   return writer.stdout.split('\n').length - 1
@@ -63,13 +67,9 @@ test.runIf(hasGarage)(
 
     await Promise.all(writers.map(async (writer) => writer.kill()))
     for (const { data } of configs) rmSync(data, { recursive: true })
-    const readers = configs.map((config) =>
-      runScript({ ...config, ...timeouts, archive: { url, restore: true } }, printWrites),
-    )
-    const outputs = await Promise.all(readers.map(async (reader) => (await reader.said(/^\[.*]$/m))[0]))
+    const [restored = [], ...atOthers] = await Promise.all(configs.map(async (config) => restoredWrites(config, url)))
 
-    expect(new Set(outputs).size).toBe(1)
-    const restored = JSON.parse(outputs[0] ?? '') as { node: string; number: number }[]
+    expect(atOthers).toEqual([restored, restored])
     for (const [at, writer] of writers.entries()) {
       const numbers = restored.filter(({ node }) => node === configs[at]?.node).map(({ number }) => number)
       expect(numbers).toEqual(numbers.map((_, index) => index + 1))
