@@ -1,10 +1,26 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { run, runCommandInProcess, synod } from '../../test/fixtures/processes.ts'
+import { addRegisteredProtocols } from '../study/program.ts'
+import { createProgram } from './program.ts'
 
 // Goal: the help is complete and fits a terminal. `run` and `synod` start the command as a process.
 
 function words(command: string): string[] {
   return command.split(' ').filter((word) => word !== '')
+}
+
+/** Defining all commands costs far more than printing a page, so the pages come from one program. */
+const program = createProgram([], {}, () => {})
+
+/** Returns what the command prints for `--help`. It must exit with 0. */
+async function helpOf(command: string): Promise<string> {
+  const argv = ['node', 'synod', ...words(command), '--help']
+  await addRegisteredProtocols(program, argv)
+
+  using write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  // The parser throws where it would exit.
+  await expect(program.parseAsync(argv), command).rejects.toMatchObject({ exitCode: 0 })
+  return write.mock.calls.map(([text]) => String(text)).join('')
 }
 
 /** The commands that have subcommands. The empty one is `synod` itself. */
@@ -31,9 +47,9 @@ const groups = [
 async function allCommands(): Promise<string[]> {
   const found: string[] = []
   for (const group of groups) {
-    const { stdout } = await runCommandInProcess([...words(group), '--help'])
+    const page = await helpOf(group)
     // The list of commands is between the options and the examples.
-    const list = stdout.replace(/^Examples?:[^]*/m, '').replace(/^[^]*?^Options:/m, '')
+    const list = page.replace(/^Examples?:[^]*/m, '').replace(/^[^]*?^Options:/m, '')
     // In that list, each command's name is indented by two spaces.
     for (const [, name = ''] of list.matchAll(/^ {2}([a-z][a-z-]*)/gm)) found.push(`${group} ${name}`.trim())
   }
@@ -75,10 +91,9 @@ describe('help', () => {
 
   test('every command has an example, and no page is wider than a terminal', async () => {
     for (const command of [...groups, ...(await allCommands())]) {
-      const { code, stdout } = await runCommandInProcess([...words(command), '--help'])
-      expect(code, command).toBe(0)
-      if (!groups.includes(command)) expect(stdout, command).toMatch(/Examples?:\n {2}.*synod/)
-      expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([])
+      const page = await helpOf(command)
+      if (!groups.includes(command)) expect(page, command).toMatch(/Examples?:\n {2}.*synod/)
+      expect(page.split('\n').filter((line) => line.length > 80)).toEqual([])
     }
   })
 

@@ -1,7 +1,6 @@
 import { parseArgs } from 'node:util'
+import { refreshCommand } from '../../../../scripts/build/fresh-bundle.ts'
 import { printLine } from '../../src/terminal/output.ts'
-import { ClusterHome } from './replay-home.ts'
-import { Replay } from './replay.ts'
 import type { Verdict } from './replay.ts'
 import { scenarios, transcripts } from './transcript.ts'
 import type { Scenario } from './transcript.ts'
@@ -72,6 +71,10 @@ interface Played {
 }
 
 async function play(file: string, scenario: Scenario): Promise<Played> {
+  // These modules load the whole server, which `--help` and a wrong command do not need.
+  const { ClusterHome } = await import('./replay-home.ts')
+  const { Replay } = await import('./replay.ts')
+
   const home = await ClusterHome.open(scenario)
   try {
     return { file, scenario, verdicts: await new Replay(scenario, home).run() }
@@ -86,6 +89,9 @@ async function playAll({ files, scenario }: Command): Promise<Played[]> {
       .filter((candidate) => candidate.scenario.includes(scenario))
       .map((match) => ({ file, scenario: match })),
   )
+
+  // Where the installed etcdctl is too old for a line, the bundled `synod` command takes its place.
+  if (files.includes('cli')) await refreshCommand()
 
   // The workers share one iterator, so each scenario is taken once.
   const queue = selected.entries()

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { bundledCommand } from '../../../../scripts/build/fresh-bundle.ts'
 import { Subprocess, type Ended } from '../../../../scripts/subprocess.ts'
 import type { Bindings, Line } from './transcript.ts'
 
@@ -92,7 +92,7 @@ export async function checkCommand(
   return { differences }
 }
 
-const synod = [process.execPath, '-C', '@synod/source', join(import.meta.dirname, '../../src/main.ts')]
+const synod = [process.execPath, bundledCommand]
 
 /** Runs the `synod` command, whose JSON field names differ from etcdctl's. */
 async function differencesOfSynod(url: string, args: readonly string[], line: Line): Promise<string[]> {

@@ -46,7 +46,9 @@ async function runScript({ data, url, ending = '', timerMs = 600_000, env = {} }
     globalThis.setTimeout = (ring, delay) => realSetTimeout(ring, delay >= 1000 && delay <= 5000 ? ${timerMs} : delay)
     ${ending}`
 
-  const { stderr } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script], { env })
+  // Of our own environment, the script gets only the compile cache, without which it would compile the whole library.
+  const options = { env: { NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'], ...env } }
+  const { stderr } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script], options)
   return stderr
 }
 
