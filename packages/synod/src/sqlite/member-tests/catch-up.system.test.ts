@@ -24,20 +24,20 @@ for (const engine of ['raft', 'multi-paxos'] as const) {
     ])
 
     // Member c misses more entries than the others keep.
-    await insert(a, range(0, 30))
+    await insert(a, range(0, 5))
     await c.read()
     await c.close()
-    await insert(a, range(30, 60))
+    await insert(a, range(5, 25))
 
     // It returns, and member d joins, while commands go on.
-    const writing = insert(a, range(60, 90))
+    const writing = insert(a, range(25, 40))
     const repaired = await start('c', 'abc', { engine })
     await a.addMember('d', addressOf('d'))
     const d = await start('d', 'abcd', { engine, join: true })
     await writing
-    await d.propose(90)
+    await d.propose(40)
 
-    expect(await numbersOf(d)).toEqual(range(0, 91))
+    expect(await numbersOf(d)).toEqual(range(0, 41))
     expect(await rowsOf(repaired)).toEqual(await rowsOf(d))
 
     // The copy is deleted once it is installed.

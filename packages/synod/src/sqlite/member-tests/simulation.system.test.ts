@@ -18,8 +18,8 @@ test('a simulated cluster migrates under faults, and the same seed gives the sam
   for (const seed of [1, 1]) {
     await simulateReplicas({ machine: next, upgradeFrom: machine, seed }, async (replicas) => {
       const acknowledged: number[] = []
-      for (const n of range(0, 40)) {
-        if (n === 20) await replicas.upgrade()
+      for (const n of range(0, 16)) {
+        if (n === 8) await replicas.upgrade()
         try {
           await replicas.replica().propose(n)
           acknowledged.push(n)

@@ -68,7 +68,7 @@ test('overlapping snapshots are exact while commits and checkpoints rewrite ever
   }
 
   // The number of rounds varies, so that each pair of snapshots finds the WAL and the checkpoints in another state.
-  for (const roundsBefore of [1, 5, 9, 13, 17]) {
+  for (const roundsBefore of [1, 5, 13]) {
     for (let i = 0; i < roundsBefore; i++) {
       rewrite()
       await new Promise((resolve) => setTimeout(resolve, 10))

@@ -4,6 +4,7 @@ import { type Garage, hasGarage, startGarage } from '../../../../../../../verify
 import { patient } from '../../../../../test/fixtures/replicate/scripted-s3.ts'
 import { listKeys, readObject, testStoreContract } from '../../../../../test/fixtures/replicate/store-contract.ts'
 import type { ArchiveStore } from '../store.ts'
+import { S3Client } from './client.ts'
 import { openS3Store } from './s3-store.ts'
 
 // Goal: a real S3 server accepts the store's requests and signatures.
@@ -67,11 +68,18 @@ describe.runIf(hasGarage)('an archive on Garage', () => {
 
   test('lists more objects than fit on a page', async () => {
     const store = await openEmpty()
-    const keys = Array.from({ length: 1001 }, (_, i) => `log/${String(i).padStart(4, '0')}`)
+    const keys = ['log/1', 'log/2', 'log/3', 'log/4', 'log/5']
     for (const key of keys) await store.put(key, new Uint8Array())
 
+    // By default, a page has 1,000 objects. Ask the server for pages of two.
+    const { send } = S3Client.prototype
+    using requests = vi.spyOn(S3Client.prototype, 'send').mockImplementation(function (this: S3Client, request) {
+      return send.call(this, { ...request, query: { ...request.query, 'max-keys': '2' } })
+    })
+
     expect(await listKeys(store, 'log/')).toEqual(keys)
-  }, 180_000)
+    expect(requests).toHaveBeenCalledTimes(3)
+  })
 
   test("works although this machine's clock is days behind, and lists the server's times", async () => {
     const store = await openEmpty()
