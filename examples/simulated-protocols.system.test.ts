@@ -12,6 +12,7 @@ import {
   type ParticipantEnvironment,
   type ParticipantNode,
 } from 'synod/simulator'
+// oxlint-disable-next-line no-restricted-imports -- a fixture has no package name
 import { runCommandInProcess, type Ended } from '../packages/server/test/fixtures/processes.ts'
 import { Paxos, type Durable, type Message } from './paxos.ts'
 import { temporaryFolder } from './run-example.ts'

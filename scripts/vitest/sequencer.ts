@@ -3,11 +3,7 @@ import { relative } from 'node:path'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /** These take about twice as long as the other files of their projects, or more. */
-const longest = new Set([
-  'packages/server/src/study/play/play.chromium.test.ts',
-  'verify/manual/manual.system.test.ts',
-  'packages/synod/test/repair/arguments.sim.test.ts',
-])
+const longest = new Set(['packages/server/src/study/play/play.chromium.test.ts', 'verify/manual/manual.system.test.ts'])
 
 /**
  * Runs one project after another, because a worker keeps its loaded modules only within a project. Within each, the

@@ -23,7 +23,7 @@ function prerequisitesOf(page: string): string[] {
   return stepsOf(page, readFileSync(page, 'utf8'))
     .filter(({ type }) => type === 'after')
     .map(({ path }) => join(dirname(page), path))
-    .flatMap((earlier) => [...prerequisitesOf(earlier), earlier])
+    .flatMap((earlier) => prerequisitesOf(earlier).concat(earlier))
 }
 
 // A page that another one continues runs in full as a part of that one.

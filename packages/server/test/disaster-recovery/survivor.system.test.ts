@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { EngineName } from 'synod/internal/assembly/names'
-import { useSmallPbftWindow } from '../../../synod/test/fixtures/pbft/small-window.ts'
+import { useSmallPbftWindow } from '../../../../verify/small-pbft-window.ts'
 import {
   countAllKeys,
   createKey,

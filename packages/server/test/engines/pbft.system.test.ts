@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { present } from 'synod/internal/core'
-import { useSmallPbftWindow } from '../../../synod/test/fixtures/pbft/small-window.ts'
+import { useSmallPbftWindow } from '../../../../verify/small-pbft-window.ts'
 import { expectWritesAtEachMember, key, memberAfter, startCluster } from '../fixtures/engines/engine-cluster.ts'
 import { runCommandInProcess } from '../fixtures/processes.ts'
 

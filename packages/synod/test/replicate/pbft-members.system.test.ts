@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { useSmallPbftWindow } from '../fixtures/pbft/small-window.ts'
+import { useSmallPbftWindow } from '../../../../verify/small-pbft-window.ts'
 import {
   HitCounterCluster,
   SigningKeys,

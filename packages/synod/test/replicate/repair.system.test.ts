@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { repairFromPeers } from '../../src/api/index.ts'
 import { Snapshots } from '../../src/member/snapshots/snapshots.ts'
-import { useSmallPbftWindow } from '../fixtures/pbft/small-window.ts'
+import { useSmallPbftWindow } from '../../../../verify/small-pbft-window.ts'
 import { prepareCluster } from '../fixtures/replicate/diverging-cluster.ts'
 
 // Goal: a diverged member stays out until it is repaired, and an operator can choose a state if no majority agrees.

@@ -72,6 +72,7 @@ describe.runIf(hasGarage)('an archive on Garage', () => {
     for (const key of keys) await store.put(key, new Uint8Array())
 
     // By default, a page has 1,000 objects. Ask the server for pages of two.
+    // oxlint-disable-next-line typescript/unbound-method -- the spy calls it with its client
     const { send } = S3Client.prototype
     using requests = vi.spyOn(S3Client.prototype, 'send').mockImplementation(function (this: S3Client, request) {
       return send.call(this, { ...request, query: { ...request.query, 'max-keys': '2' } })
