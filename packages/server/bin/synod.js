@@ -5,7 +5,11 @@ const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
 if (major > 22 || (major === 22 && minor >= 3) || (major === 20 && minor >= 18)) {
   const isMember = ['start', 'etcd'].includes(process.argv[2]) || String(process.argv[1]).endsWith('/etcd')
   // These commands can load a user's module. It must share the library with them, and the bundle has its own copy.
-  if (['simulate', 'explore', 'play', 'exercise', 'chain'].includes(process.argv[2])) void import('../dist/main.js')
+  const canLoadModule = ['simulate', 'explore', 'play', 'exercise', 'chain'].includes(process.argv[2])
+  // Help loads none, and the bundle starts several times faster.
+  const isHelp = process.argv[process.argv.length - 1] === '--help'
+
+  if (canLoadModule && !isHelp) void import('../dist/main.js')
   // oxlint-disable-next-line import/no-unassigned-import -- loading the command runs it
   else require(isMember ? '../dist/command/cached-main.cjs' : '../dist/command/main.cjs')
 } else {
