@@ -25,7 +25,7 @@ const isGuarded = (line: string): boolean => guarded.some((pattern) => pattern.t
 export function assertOnlyNode20Api(tools: Project): void {
   const sources = ['synod', 'client', 'server'].map((name) => join(root, 'packages', name, 'src'))
   const config = {
-    extends: join(root, 'tsconfig.base.json'),
+    extends: join(root, 'tsconfig.source.json'),
     compilerOptions: { composite: false, declaration: true, noEmit: true, types: ['node'] },
     include: sources,
     exclude: [join(root, 'packages/**/*.test.ts'), join(root, 'packages/server/test/fixtures')],

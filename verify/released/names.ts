@@ -46,13 +46,12 @@ export function assertExamplesCompile(released: Build, { root }: Build): void {
   using project = new Project()
   cpSync(join(released.root, 'examples'), project.folder, { recursive: true })
   symlinkSync(join(root, 'node_modules'), join(project.folder, 'node_modules'))
-  // Without the source condition, the compiler reads the declarations that users get.
+  // The base file lacks the source condition, so the compiler reads the declarations that users get.
   const compilerOptions = {
     noEmit: true,
     composite: false,
     declaration: true,
     isolatedDeclarations: false,
-    customConditions: [],
     lib: ['esnext'],
     types: ['node'],
   }
