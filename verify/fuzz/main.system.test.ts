@@ -37,6 +37,17 @@ test.each(Object.entries(targets))('the inputs of %s depend only on the seed and
   expect(inputs(1)).not.toEqual(inputs(2))
 })
 
+test.each(Object.entries(targets))('%s runs its first inputs without a failure', async (_, target) => {
+  const seed = 1
+
+  for (let index = 0; index < 10; index++) {
+    const draw = new Draw(seed, index)
+    const isAccepted = await target.run(target.input(draw), draw)
+
+    expect(isAccepted).toBeTypeOf('boolean')
+  }
+})
+
 test('edits are varied, and never change the original', () => {
   const original = Uint8Array.from({ length: 100 }, (_, i) => i)
   const seed = 3

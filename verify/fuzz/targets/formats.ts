@@ -2,6 +2,7 @@ import { Malformed, present } from '../../../packages/synod/src/core/index.ts'
 import { UnknownFormat } from '../../../packages/synod/src/journal/format.ts'
 import { StorageFailure } from '../../../packages/synod/src/machine/index.ts'
 import { DirectoryUnusable } from '../../../packages/synod/src/member/disk/directory.ts'
+import { DamagedObject } from '../../../packages/synod/src/replicate/archive/envelope.ts'
 import { allFormats } from '../../formats/all-formats.ts'
 import type { Format } from '../../formats/format.ts'
 import { joined, mutate } from '../draw.ts'
@@ -15,8 +16,11 @@ export function samplesOf(name: string): Uint8Array[] {
 }
 
 /** An input is the number of a sample, followed by that sample's edited bytes. */
-function targetOf({ name, samples, version }: Format): Target {
-  const corpus = samplesOf(name)
+function targetOf(format: Format): Target {
+  const { version } = format
+  const samples = format.samples.filter(({ decode }) => decode !== undefined)
+  const corpus = samples.map((sample) => sample.encode(version))
+
   return {
     withoutChecksums: true,
     input(draw) {
@@ -24,9 +28,9 @@ function targetOf({ name, samples, version }: Format): Target {
       return joined(Uint8Array.of(which), mutate(draw, present(corpus[which], 'a sample'), corpus))
     },
     run(input) {
-      const decode = present(samples[input[0] ?? 0]?.decode, 'every sample has a decoder')
+      const decode = present(samples[input[0] ?? 0]?.decode, 'the input begins with the number of a sample')
       // `StorageFailure` is how a replica refuses the snapshot of a later cluster level.
-      const refusals = [Malformed, DirectoryUnusable, UnknownFormat, StorageFailure]
+      const refusals = [Malformed, DirectoryUnusable, UnknownFormat, StorageFailure, DamagedObject]
 
       return accepts(() => decode(input.subarray(1), version), ...refusals)
     },

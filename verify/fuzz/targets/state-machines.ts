@@ -42,21 +42,25 @@ function commandTarget(make: () => Machine, operations: readonly Uint8Array[]): 
   idle.apply(100, new Uint8Array(0), undefined)
   const unchanged = snapshotBytes(idle.snapshot())
 
-  const operation = (draw: Draw): Uint8Array =>
-    draw.chance(0.7) ? draw.of(operations) : mutate(draw, draw.of(operations), operations)
-
-  return {
-    input(draw) {
-      const command = framed(Array.from({ length: 1 + draw.below(draw.of([3, 20])) }, () => operation(draw)))
-      return draw.chance(0.9) ? command : mutate(draw, command, operations)
-    },
-    run(input) {
-      const machine = make()
-      machine.apply(100, input, undefined)
-      checkSnapshot(machine, make)
-      return Buffer.compare(snapshotBytes(machine.snapshot()), unchanged) !== 0
-    },
+  function changesState(command: Uint8Array): boolean {
+    const machine = make()
+    machine.apply(100, command, undefined)
+    checkSnapshot(machine, make)
+    return Buffer.compare(snapshotBytes(machine.snapshot()), unchanged) !== 0
   }
+
+  // One forbidden operation may void the whole command, so half of the commands begin from those that work alone.
+  const effective = operations.filter((operation) => changesState(framed([operation])))
+
+  function input(draw: Draw): Uint8Array {
+    const pool = draw.chance(0.5) ? effective : operations
+    const operation = (): Uint8Array => (draw.chance(0.7) ? draw.of(pool) : mutate(draw, draw.of(pool), operations))
+
+    const command = framed(Array.from({ length: 1 + draw.below(draw.of([3, 20])) }, operation))
+    return draw.chance(0.9) ? command : mutate(draw, command, operations)
+  }
+
+  return { input, run: changesState }
 }
 
 function framed(parts: readonly Uint8Array[]): Uint8Array {

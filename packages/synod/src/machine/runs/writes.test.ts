@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Writes } from './writes.ts'
+import { forEachWrite, Writes } from './writes.ts'
 
 // A command's writes, result and requests may have 19 MiB together. `textIfFitsWith` takes the result and the requests,
 // and returns the writes, each with a line break. A euro sign has three bytes in UTF-8.
@@ -21,4 +21,16 @@ test('a command is interrupted at the write that exceeds the limit, and cannot r
 
   expect(() => writes.add('x'.repeat(10 * mebibyte))).toThrow('split the work into several commands')
   expect(() => writes.textIfFitsWith([])).toThrow('split the work into several commands')
+})
+
+test('writes that lack their last line break are refused', () => {
+  const lines: string[] = []
+  const visit = (line: string): void => {
+    // Ends a reader that has started again from the first line.
+    expect(lines).not.toContain(line)
+    lines.push(line)
+  }
+
+  expect(() => forEachWrite('first\nsecond', visit)).toThrow('the last write of a run is incomplete')
+  expect(lines).toEqual(['first'])
 })

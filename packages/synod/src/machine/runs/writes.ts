@@ -1,4 +1,4 @@
-import { encodeUtf8 } from '../../core/index.ts'
+import { encodeUtf8, Malformed } from '../../core/index.ts'
 
 /** How many bytes a command may write, return and request in all. A log entry has 1 MiB more for its other fields. */
 const runBytesMax = 19 * 2 ** 20
@@ -64,10 +64,12 @@ function tooLarge(bytes: number): RangeError {
   return Object.assign(new RangeError(message), { code: 'too-large' })
 }
 
-/** Calls `visit` with each line of a text that `Writes.textIfFitsWith` has returned. */
+/** Calls `visit` with each line of a text that `Writes.textIfFitsWith` has returned. Throws `Malformed`. */
 export function forEachWrite(writes: string, visit: (line: string) => void): void {
   for (let start = 0; start < writes.length;) {
     const end = writes.indexOf('\n', start)
+    if (end === -1) throw new Malformed('the last write of a run is incomplete')
+
     visit(writes.slice(start, end))
     start = end + 1
   }

@@ -9,8 +9,8 @@
  *
  * @module
  */
-import { isInstance, present } from '../../core/index.ts'
-import { forEachWrite, type Writes } from '../../machine/index.ts'
+import { isInstance, Malformed } from '../../core/index.ts'
+import { decodeValue, forEachWrite, type Writes } from '../../machine/index.ts'
 import type { SqlValue } from '../database.ts'
 
 const foreignKeysOff = 'foreign-keys-off'
@@ -54,7 +54,7 @@ export class StatementRecorder {
   }
 }
 
-/** Passes each of a transaction's recorded writes to one of the two functions. */
+/** Passes each of a transaction's recorded writes to one of the two functions. Throws `Malformed`. */
 export function readRecorded(
   writes: string,
   onStatement: (statement: RecordedStatement) => void,
@@ -63,17 +63,28 @@ export function readRecorded(
   const texts: string[] = []
 
   forEachWrite(writes, (text) => {
-    const line = JSON.parse(text) as Line | typeof foreignKeysOff
+    const line = decodeValue(text)
     if (line === foreignKeysOff) {
       onForeignKeysOff()
       return
     }
 
+    if (!isLine(line)) throw new Malformed('a recorded statement has no SQL or no values')
     const [reference, values, details] = line
+
     if (typeof reference === 'string') texts.push(reference)
-    const sql = typeof reference === 'string' ? reference : present(texts[reference], 'the SQL was recorded earlier')
+    const sql = typeof reference === 'string' ? reference : texts[reference]
+    if (sql === undefined) throw new Malformed('a recorded statement refers to SQL that was not recorded')
+
     onStatement({ sql, values: values.map(decodedValue), seed: details?.seed, code: details?.code })
   })
+}
+
+function isLine(line: unknown): line is Line {
+  if (!Array.isArray(line)) return false
+
+  const reference: unknown = line[0]
+  return (typeof reference === 'string' || typeof reference === 'number') && Array.isArray(line[1])
 }
 
 function encodedValue(value: SqlValue): EncodedValue {
@@ -89,7 +100,11 @@ function encodedValue(value: SqlValue): EncodedValue {
 function decodedValue(value: EncodedValue): SqlValue {
   if (typeof value !== 'object' || value === null) return value
 
-  const [tag, text] = value
-  if (tag === 'i') return BigInt(text)
-  return tag === 'b' ? Buffer.from(text, 'base64') : Number(text)
+  const { 0: tag, 1: text } = value
+  if (typeof text === 'string') {
+    if (tag === 'i' && /^-?\d+$/.test(text)) return BigInt(text)
+    if (tag === 'b') return Buffer.from(text, 'base64')
+    if (tag === 'f') return Number(text)
+  }
+  throw new Malformed('a recorded statement has a value of an unknown form')
 }
