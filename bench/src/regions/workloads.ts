@@ -21,7 +21,14 @@ export interface Workload {
 const warmUpMs = 1000
 const measuredMs = 3000
 const recoveryMaxMs = 60_000
-const small = 'x'.repeat(256)
+const smallBytes = 256
+
+let valuesMade = 0
+
+/** Each value differs, because execution on the leader does not replicate a write that changes nothing. */
+function newValue(bytes: number): string {
+  return String(valuesMade++).padEnd(bytes, 'x')
+}
 
 function roles({ leader, followers }: Cluster): Record<'the leader' | 'a follower', Member> {
   return { 'the leader': leader, 'a follower': present(followers.at(-1), 'a cluster has followers') }
@@ -56,7 +63,7 @@ async function puts(cluster: Cluster, { roundTrip, syncTime }: Conditions): Prom
   for (const [role, member] of Object.entries(roles(cluster))) {
     const minimum = (member === cluster.leader ? 1 : 2) * roundTrip + syncTime
     for (const rate of [100, 1000]) {
-      const latencies = await latenciesAt(rate, async () => member.put('small', small))
+      const latencies = await latenciesAt(rate, async () => member.put('small', newValue(smallBytes)))
       const name = `Put at ${role}, ${rate.toLocaleString('en')} per second`
       figures.push(
         { name: `${name}: median`, unit: 'multiple', value: quantile(latencies, 0.5) / minimum, target: 1.05 },
@@ -69,7 +76,7 @@ async function puts(cluster: Cluster, { roundTrip, syncTime }: Conditions): Prom
 
 async function gets(cluster: Cluster, { roundTrip }: Conditions): Promise<Figure[]> {
   const figures: Figure[] = []
-  await cluster.leader.put('small', small)
+  await cluster.leader.put('small', newValue(smallBytes))
   for (const [role, member] of Object.entries(roles(cluster))) {
     const value = quantile(await latenciesAt(100, async () => member.get()), 0.5) / roundTrip
     figures.push({ name: `Get at ${role}, 100 per second: median`, unit: 'multiple', value, target: 1.05 })
@@ -95,11 +102,13 @@ async function timeToSuccess(everyMs: number, attempt: (count: number) => Promis
 }
 
 async function failover({ leader, followers }: Cluster, { roundTrip, syncTime }: Conditions): Promise<Figure[]> {
-  await Promise.all(followers.map(async (member) => member.put('small', small)))
+  await Promise.all(followers.map(async (member) => member.put('small', newValue(smallBytes))))
   await sleep(warmUpMs + 100 * Math.random())
 
   await leader.kill()
-  const took = await timeToSuccess(5, async (count) => followers[count % followers.length]?.put('small', small))
+  const took = await timeToSuccess(5, async (count) =>
+    followers[count % followers.length]?.put('small', newValue(smallBytes)),
+  )
   const value = took / (3.5 * roundTrip + 3 * syncTime)
   return [{ name: 'Time without writes after `kill -9`', unit: 'multiple', value, target: 1.5 }]
 }
@@ -110,13 +119,13 @@ function shareOfLink(bytes: number, ms: number, { megabits }: Conditions): numbe
 
 /** Responses come in batches, so the measurement runs from the end of one batch to the end of another. */
 async function large({ leader }: Cluster, conditions: Conditions): Promise<Figure[]> {
-  const value = 'x'.repeat(100_000)
+  const valueBytes = 100_000
   const from = performance.now() + warmUpMs
   const until = from + measuredMs
   const responses: number[] = []
   const call = async (): Promise<void> => {
     while (performance.now() < until) {
-      await leader.put('large', value)
+      await leader.put('large', newValue(valueBytes))
       responses.push(performance.now())
     }
   }
@@ -124,7 +133,7 @@ async function large({ leader }: Cluster, conditions: Conditions): Promise<Figur
 
   const first = responses.findLast((at) => at < from) ?? from - warmUpMs
   const measured = responses.filter((at) => at > first && at < until)
-  const share = shareOfLink(measured.length * value.length, (measured.at(-1) ?? until) - first, conditions)
+  const share = shareOfLink(measured.length * valueBytes, (measured.at(-1) ?? until) - first, conditions)
   return [{ name: 'Link used by puts of 100 KB, 64 callers', unit: 'share', value: share, target: 0.95 }]
 }
 
