@@ -28,7 +28,7 @@ export interface RecordedStatement {
 /** An integer as decimal digits, a blob in base64, or a float that JSON cannot express. */
 type TaggedValue = readonly [tag: 'i' | 'b' | 'f', text: string]
 type EncodedValue = null | number | string | TaggedValue
-type Line = readonly [sql: string | number, values: EncodedValue[], details?: { seed?: string; code?: number }]
+type Line = readonly [sql: string | number, values: EncodedValue[], details?: unknown]
 
 /** Records the statements of one transaction. */
 export class StatementRecorder {
@@ -76,7 +76,7 @@ export function readRecorded(
     const sql = typeof reference === 'string' ? reference : texts[reference]
     if (sql === undefined) throw new Malformed('a recorded statement refers to SQL that was not recorded')
 
-    onStatement({ sql, values: values.map(decodedValue), seed: details?.seed, code: details?.code })
+    onStatement({ sql, values: values.map(decodedValue), ...decodedDetails(details) })
   })
 }
 
@@ -98,7 +98,7 @@ function encodedValue(value: SqlValue): EncodedValue {
 }
 
 function decodedValue(value: EncodedValue): SqlValue {
-  if (typeof value !== 'object' || value === null) return value
+  if (typeof value === 'string' || typeof value === 'number' || value === null) return value
 
   const { 0: tag, 1: text } = value
   if (typeof text === 'string') {
@@ -107,4 +107,15 @@ function decodedValue(value: EncodedValue): SqlValue {
     if (tag === 'f') return Number(text)
   }
   throw new Malformed('a recorded statement has a value of an unknown form')
+}
+
+function decodedDetails(details: unknown = {}): Pick<RecordedStatement, 'seed' | 'code'> {
+  if (typeof details === 'object' && details !== null) {
+    const { seed, code }: { seed?: unknown; code?: unknown } = details
+
+    const isSeedValid = seed === undefined || typeof seed === 'string'
+    const isCodeValid = code === undefined || typeof code === 'number'
+    if (isSeedValid && isCodeValid) return { seed, code }
+  }
+  throw new Malformed('a recorded statement has a seed or a result code of an unknown form')
 }
