@@ -72,6 +72,10 @@ test('the printed command restarts a member, which then counts as running', asyn
   onTestFinished(() => restarted.kill())
   await restarted.said(/serves clients on/)
 
+  // A member that was killed just after it joined may serve no local read until it has heard from a leader.
+  const read = ['get', 'missing', '--endpoints', `127.0.0.1:${port}`, '--command-timeout', '60s']
+  expect((await runCommandInProcess(read)).code).toBe(exitCodes.notFound)
+
   // The majority that is left includes m1.
   process.kill(second, 'SIGKILL')
   const [, consequence] = await cluster.said(/m2 was killed by SIGKILL: ([^.]*)\./)
@@ -80,8 +84,7 @@ test('the printed command restarts a member, which then counts as running', asyn
   // No child process is left, but the restarted member is, so the supervisor stays until that exits too.
   process.kill(third, 'SIGKILL')
   await cluster.said(/m3 was killed by SIGKILL: no majority is left: 2 of 3 are needed/)
-  const localRead = ['get', 'missing', '--serializable', '--endpoints', `127.0.0.1:${port}`]
-  expect((await runCommandInProcess(localRead)).code).toBe(exitCodes.notFound)
+  expect((await runCommandInProcess([...read, '--serializable'])).code).toBe(exitCodes.notFound)
   expect(cluster.isRunning).toBe(true)
 
   await restarted.kill()
