@@ -16,7 +16,9 @@ import type { SeedReply, SeedWorkerData } from './seed-threads.ts'
 const { options, module, beats } = workerData as SeedWorkerData & { readonly beats: Int32Array }
 
 // `beats` is a counter in shared memory, which the parent watches. If a callback of the scenario never returns, this
-// timer no longer runs, the counter stops, and the parent terminates the thread.
+// timer no longer runs, the counter stops, and the parent terminates the thread. The first beat comes at once,
+// because importing the scenario may hang too.
+Atomics.add(beats, 0, 1)
 setInterval(() => Atomics.add(beats, 0, 1), 1000)
 
 /** Imports the scenario, and puts this thread's timers, clocks and sockets under the control of the simulation. */

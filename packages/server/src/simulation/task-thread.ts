@@ -22,7 +22,8 @@ const idleChecksMax = 10
  * run their seeds in such threads.
  *
  * The thread's program gets `beats` in its `workerData`: a counter in shared memory. It must keep incrementing that
- * counter to show that it is alive.
+ * counter to show that it is alive. The thread is watched only from its first beat, so the program must beat once
+ * before it runs any code that might hang.
  */
 export class TaskThread<Task, Reply> {
   private readonly worker: Worker
@@ -81,6 +82,11 @@ export class TaskThread<Task, Reply> {
 
     return setInterval(() => {
       const beats = Atomics.load(this.beats, 0)
+
+      // The program cannot beat until its imports have loaded, which can take long on a busy machine.
+      const isStarting = beats === 0
+      if (isStarting) return
+
       idleChecks = beats === lastBeats ? idleChecks + 1 : 0
       lastBeats = beats
       if (idleChecks === idleChecksMax) this.terminateAsHung()

@@ -57,10 +57,25 @@ test('a thread that produces events may run longer than the timeout', async () =
 })
 
 test('a thread without events is reported as hung', async () => {
-  const doNothing = ''
-  const run = threadOf(doNothing).run(seed, withTimeline)
+  const hasStarted = 0
+  const signals = new Int32Array(new SharedArrayBuffer(8))
+  const beatOnce = `Atomics.add(beats, 0, 1)
+    Atomics.store(signals, ${hasStarted}, 1)
+    Atomics.notify(signals, ${hasStarted})`
+  const run = threadOf(beatOnce, signals).run(seed, withTimeline)
+  await Atomics.waitAsync(signals, hasStarted, 0).value
 
+  // The first check notices the beat, and the timeout counts from then.
+  vi.advanceTimersToNextTimer()
   vi.advanceTimersByTime(timeout)
 
   await expect(run).rejects.toThrow(new ThreadDied('it hung, with no event for 0.5 s'))
+})
+
+test('a thread may take longer than the timeout to start', async () => {
+  const reply = threadOf(`parentPort.postMessage({ type: 'ran', result: 'a reply' })`).run(seed, withTimeline)
+
+  vi.advanceTimersByTime(3 * timeout)
+
+  expect(await reply).toBe('a reply')
 })

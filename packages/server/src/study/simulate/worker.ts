@@ -13,6 +13,9 @@ import type { ThreadData } from './tasks.ts'
 // the thread, and the parent reports that.
 const data = workerData as ThreadData
 
+// The parent watches this thread from its first beat, and importing a user's protocol may already hang.
+Atomics.add(data.beats, 0, 1)
+
 if (isSystem(data.protocol)) {
   void serveSystem(data.protocol, data.beats)
 } else {
