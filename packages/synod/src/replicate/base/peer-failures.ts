@@ -3,10 +3,17 @@ import type { Failure, NodeId, Refusal } from '../../core/index.ts'
 import type { LocalMember } from './local-member.ts'
 import { nameOf } from './names.ts'
 
+interface ConnectionFailure {
+  readonly reason: string
+  readonly refusal?: Refusal | undefined
+  /** What the failure shows about the peer's process. Undefined if its machine may be off, or out of reach. */
+  readonly process?: 'ended' | 'blocked' | undefined
+}
+
 /** This member's connection to a peer. */
 export interface PeerConnection {
   /** Why the last connection has failed. Undefined while it is open, and before the first attempt has ended. */
-  readonly failure?: { readonly reason: string; readonly refusal?: Refusal | undefined } | undefined
+  readonly failure?: ConnectionFailure | undefined
 }
 
 interface PeerFailuresParts {
@@ -46,6 +53,11 @@ export class PeerFailures {
 
     if (hasMetOtherCluster) sentences.push(this.adviceForOtherCluster())
     return sentences.join('. ')
+  }
+
+  /** What the last attempt to connect has shown about the peer's process, if anything. */
+  processOf(peer: NodeId): ConnectionFailure['process'] {
+    return this.parts.connections?.().get(peer)?.failure?.process
   }
 
   /** Like `addTo`, for a call's failure. The class and the code stay the same. */

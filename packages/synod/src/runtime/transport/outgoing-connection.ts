@@ -17,7 +17,7 @@ import { ProbeSchedule } from './probe-schedule.ts'
 import { Probes } from './probes.ts'
 import { ReceiptTracker } from './receipts.ts'
 import { isSilenceExplained } from './silence.ts'
-import type { Traffic } from './traffic.ts'
+import type { PeerProcess, Traffic } from './traffic.ts'
 
 /** How long a member that stops waits for its last frames to leave, in milliseconds. */
 const closeTimeout = 500
@@ -189,7 +189,8 @@ export class OutgoingConnection {
 
     // The listeners ignore a socket that has since been replaced or closed.
     socket.on('connect', () => {
-      if (this.socket === socket) this.setStepTimeout(handshakeTimeout, `no handshake within ${handshakeTimeout} ms`)
+      if (this.socket === socket)
+        this.setStepTimeout(handshakeTimeout, `no handshake within ${handshakeTimeout} ms`, 'blocked')
     })
     // `ready` is 'secureConnect' only with certificates.
     socket.on(ready, () => {
@@ -215,7 +216,9 @@ export class OutgoingConnection {
       return
     }
 
-    this.reconnect(dialFailure(error, tls) ?? systemFailure(error).message)
+    const { code, message } = systemFailure(error)
+    const process = code === 'ECONNREFUSED' ? 'ended' : undefined
+    this.reconnect(dialFailure(error, tls) ?? message, 'if it lasts', process)
   }
 
   /** Checks the peer's certificate, if there is one, and starts the handshake. */
@@ -231,7 +234,7 @@ export class OutgoingConnection {
 
     const { handshakeTimeout } = this.context.limits
     this.state = 'greeting'
-    this.setStepTimeout(handshakeTimeout, `no handshake response within ${handshakeTimeout} ms`)
+    this.setStepTimeout(handshakeTimeout, `no handshake response within ${handshakeTimeout} ms`, 'blocked')
 
     const { cluster, id, diskId, protocol } = this.context.identity
     // The greeting tells the peer how far its disk had progressed when this member last heard from it. From that, the
@@ -254,9 +257,9 @@ export class OutgoingConnection {
   }
 
   /** Sets the deadline for the current step of connecting. If the step takes longer, the attempt fails. */
-  private setStepTimeout(timeout: number, reason: string): void {
+  private setStepTimeout(timeout: number, reason: string, process?: PeerProcess): void {
     clearTimeout(this.timer)
-    this.timer = startTimeout(() => this.reconnect(reason), timeout)
+    this.timer = startTimeout(() => this.reconnect(reason, 'if it lasts', process), timeout)
   }
 
   private receive(bytes: Uint8Array): void {
@@ -447,13 +450,13 @@ export class OutgoingConnection {
    * - `at once`: already for the first failed attempt.
    * - `always`: each time, on every channel. With the other two, only the urgent channel warns, and only once.
    */
-  private reconnect(reason: string, policy: WarningPolicy = 'if it lasts'): void {
+  private reconnect(reason: string, policy: WarningPolicy = 'if it lasts', process?: PeerProcess): void {
     const { limits, random } = this.context
     const wasOpen = this.state === 'open'
     if (wasOpen) this.traffic.disconnections++
     if (this.channel === 'urgent') {
       this.traffic.connected = false
-      this.traffic.failure = { reason }
+      this.traffic.failure = { reason, process }
     }
 
     clearTimeout(this.timer)

@@ -21,8 +21,18 @@ export interface PeerTraffic {
    *
    * @internal
    */
-  readonly failure?: { readonly reason: string; readonly refusal?: Refusal | undefined } | undefined
+  readonly failure?:
+    | { readonly reason: string; readonly refusal?: Refusal | undefined; readonly process?: PeerProcess | undefined }
+    | undefined
 }
+
+/**
+ * What a failed connection shows about the peer's process. Its machine refuses connections once it has `ended`. While it
+ * is `blocked`, its machine accepts them, but the handshake gets no response.
+ *
+ * @internal
+ */
+export type PeerProcess = 'ended' | 'blocked'
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] }
 

@@ -23,6 +23,16 @@ test('without a connection, a frame is dropped and send returns false', async ()
   expect(a.warnings.length).toBe(1)
 })
 
+test('a failed connection tells a process that has ended from one that does not respond', async () => {
+  const blocked = await start('b')
+  blocked.recorder.welcome = () => undefined
+
+  const a = await start('a', { b: blocked.port, c: unusedPort }, { handshakeTimeout: 100 })
+
+  const processOf = (peer: string): string | undefined => a.transport.traffic.peers.get(peer)?.failure?.process
+  await eventually(() => expect([processOf('b'), processOf('c')]).toEqual(['blocked', 'ended']))
+})
+
 test('a restarted peer is dialed again, and the member is notified', async () => {
   const b = await startAtPort(await freePorts(1), 'b')
   const a = await start('a', { b: b.port })

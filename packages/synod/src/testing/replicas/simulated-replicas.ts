@@ -21,6 +21,7 @@ import type { LocalMember, MachineMember } from '../../replicate/base/local-memb
 import type { MemberHost } from '../../replicate/base/member-host.ts'
 import type { MachineApi } from '../../machine/index.ts'
 import { nameIn } from '../../replicate/base/names.ts'
+import type { PeerConnection } from '../../replicate/base/peer-failures.ts'
 import { Replica } from '../../replicate/replica.ts'
 import { Replicated } from '../../replicate/replicated.ts'
 import { drawBottlenecks, Draws, VirtualSignatures, World } from '../../simulator/index.ts'
@@ -101,6 +102,10 @@ export class SimulatedReplicas<
   private readonly handles = new Map<NodeId, Replicated<State, Command, Result, Api>>()
   /** The incarnations with an archive that were closed. Their timers go on, as they may still wait for the store. */
   private readonly closedLives = new Set<string>()
+  /** The members whose computers have lost power, and have not started since. */
+  private readonly poweredOff = new Set<NodeId>()
+  /** When the last `pause` ends, and the members have had time to resume. No time is skipped before that. */
+  private pausedUntil = 0
   /** The members that `deploy` has given other code. */
   private readonly deployedMachines = new Map<NodeId, AnyMachineCode>()
   /** Set when a member logs that a migration has failed, so that `upgrade` can throw. */
@@ -138,7 +143,7 @@ export class SimulatedReplicas<
       activity: this.activity,
       world: this.world,
       running: () => this.runningReplicas().map(([, replica]) => replica),
-      isDisturbed: () => this.disturbances?.isDisturbing === true,
+      isDisturbed: () => this.disturbances?.isDisturbing === true || this.world.now < this.pausedUntil,
       clusterTime: () => this.wallClocks.majorityTime(),
     })
 
@@ -174,6 +179,7 @@ export class SimulatedReplicas<
       holdUpgrade: this.options.holding?.has(self),
       limits: this.options.limits,
       archive: this.options.archive,
+      connections: () => this.failedConnectionsOf(self),
       effectTimeout,
       commandTimeLimit,
       keyRetention,
@@ -188,6 +194,21 @@ export class SimulatedReplicas<
     this.replicas.set(self, replica)
     this.handles.set(self, this.handleOf(self, replica))
     return replica.member
+  }
+
+  /** Returns what a real transport would find out about the peers whose processes have ended, or are paused. */
+  private failedConnectionsOf(self: NodeId): Map<NodeId, PeerConnection> {
+    const { world } = this
+    const connections = new Map<NodeId, PeerConnection>()
+
+    for (const peer of this.members) {
+      if (peer === self || this.poweredOff.has(peer) || world.link(`${self}>${peer}`).isCut) continue
+
+      if (!world.isUp(peer)) connections.set(peer, { failure: { reason: 'it is not running', process: 'ended' } })
+      else if (world.node(peer).busyUntil > world.now)
+        connections.set(peer, { failure: { reason: 'it is busy or paused', process: 'blocked' } })
+    }
+    return connections
   }
 
   /** Small limits make even a short run take snapshots. Quick retries overlap with their first attempts. */
@@ -375,6 +396,7 @@ export class SimulatedReplicas<
 
   private endProcess(member: NodeId, power: boolean): void {
     if (!this.world.isUp(member)) return
+    if (power) this.poweredOff.add(member)
     if (power) this.world.powerCut(member)
     else this.world.kill(member)
     // Tell the replica, so that its pending calls fail. Only a member that stops by itself has a halt reason.
@@ -400,6 +422,14 @@ export class SimulatedReplicas<
     }
   }
 
+  /** @internal Keeps a member's process from handling any event for this long, as a slow statement does. */
+  pause(member: NodeId, milliseconds: number): void {
+    this.activity.changed()
+    const node = this.world.node(member)
+    node.busyUntil = Math.max(node.busyUntil, this.world.now + milliseconds)
+    this.pausedUntil = Math.max(this.pausedUntil, node.busyUntil + catchUpMs)
+  }
+
   /** Restarts a member. Does nothing if it is running. */
   start(member: NodeId): void {
     this.checkMember(member)
@@ -408,6 +438,7 @@ export class SimulatedReplicas<
   }
 
   private startProcess(member: NodeId): void {
+    this.poweredOff.delete(member)
     if (!this.world.isUp(member)) this.world.start(member)
   }
 
