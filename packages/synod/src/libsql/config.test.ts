@@ -70,6 +70,14 @@ test.each(['file:my%20app.db', 'file:./my app.db', pathToFileURL('my app.db').hr
   expect(readConfig({ data, url }).importedFile).toBe(resolve('my app.db'))
 })
 
+test('only the default time limit of a transaction is longer while nobody waits', () => {
+  const byDefault = readConfig({ data })
+  const chosen = readConfig({ data, transactionTimeLimit: 5000 })
+
+  expect(byDefault.transactionTimeLimits).toEqual({ contended: 5000, uncontended: 600_000 })
+  expect(chosen.transactionTimeLimits).toEqual({ contended: 5000, uncontended: 5000 })
+})
+
 test('a joining member imports nothing', () => {
   const settings = readConfig({ data, node: 'a', members, join: true, url: 'file:app.db' })
 

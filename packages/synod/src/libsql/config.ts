@@ -7,6 +7,7 @@ import { checkOptions as checkReplicateOptions } from '../replicate/startup/chec
 import { checkDataPath } from '../replicate/startup/data-path.ts'
 import { readJoin } from '../replicate/startup/join-option.ts'
 import { loneMember } from '../replicate/startup/lone-member.ts'
+import type { TimeLimits } from '../replicate/transactions/scheduler.ts'
 import { standardErrorLogger } from '../runtime/index.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
@@ -57,8 +58,9 @@ export interface Config extends Undefinable<SharedOptions> {
   /** The type in which integers are returned. Default: `number`. */
   readonly intMode?: IntMode | undefined
   /**
-   * Runs at every start, on one member at a time, while other calls wait. Run your migrator here. If it throws, the
-   * member stops, and every call fails with the code `SYNOD_SETUP_FAILED`.
+   * Runs at every start, while other calls wait. Run your migrator here. None of its writes is applied after another
+   * member's write that it has not seen. If such a write comes before its first commit, it is called again. If it comes
+   * later, or `setup` throws, the member stops, and every call fails with the code `SYNOD_SETUP_FAILED`.
    */
   readonly setup?: ((client: SqlClient) => unknown) | undefined
   /**
@@ -66,7 +68,10 @@ export interface Config extends Undefinable<SharedOptions> {
    * Default: `linearizable`.
    */
   readonly reads?: 'linearizable' | 'local' | undefined
-  /** How long a transaction may stay open, in milliseconds. Other writers wait for it. Default: 5,000. */
+  /**
+   * How long a transaction may stay open, in milliseconds. Other writers wait for it. By default, the limit is 5,000
+   * while one waits on any member, and 600,000 otherwise. A value that you set applies in both cases.
+   */
   readonly transactionTimeLimit?: number | undefined
   /** How long `setup` may take, in milliseconds. Default: 600,000. */
   readonly setupTimeLimit?: number | undefined
@@ -90,7 +95,7 @@ export interface Settings extends Pick<Config, 'setup' | 'signal'> {
   readonly importedFile: string | undefined
   readonly intMode: IntMode
   readonly reads: NonNullable<Config['reads']>
-  readonly transactionTimeLimit: number
+  readonly transactionTimeLimits: TimeLimits
   readonly setupTimeLimit: number
 }
 
@@ -167,12 +172,16 @@ export function readConfig(config: Config): Settings {
   checkOptions('createClient', given, rules, advice)
 
   const { url, setup, signal, intMode = 'number', reads = 'linearizable' } = config
-  const { transactionTimeLimit = 5000, setupTimeLimit = 600_000 } = config
+  const { transactionTimeLimit, setupTimeLimit = 600_000 } = config
+  const transactionTimeLimits = {
+    contended: transactionTimeLimit ?? 5000,
+    uncontended: transactionTimeLimit ?? 600_000,
+  }
   const file = url === undefined ? undefined : pathInFileUrl(url)
   const member = memberConfigOf(given)
   const importedFile = readJoin(config.join) === true ? undefined : file
 
-  return { member, importedFile, setup, signal, intMode, reads, transactionTimeLimit, setupTimeLimit }
+  return { member, importedFile, setup, signal, intMode, reads, transactionTimeLimits, setupTimeLimit }
 }
 
 function hasEffect(name: string, value: unknown): boolean {

@@ -14,6 +14,8 @@ import { claimDirectory, releaseDirectory, type Claimant } from './directory-cla
 import { Gate } from './gate.ts'
 import { clientMember, type ClientMember } from './member.ts'
 import { PendingCalls } from './pending-calls.ts'
+import { runSetup } from './setup.ts'
+import type { SqlSource } from './source.ts'
 import { startDatabase } from './start-database.ts'
 
 /** How often the calls that wait for the start or for a setup are checked for their timeout, in milliseconds. */
@@ -83,11 +85,11 @@ export class Incarnation implements Claimant {
   }
 
   private async start(): Promise<Running> {
-    const { member, transactionTimeLimit: timeLimit, reads } = this.settings
+    const { member, transactionTimeLimits: timeLimits, reads } = this.settings
     await claimDirectory(member.data, this).catch(throwWithCode)
 
     const replicated = await this.launch().catch(throwWithCode)
-    return { replicated, transactions: new Transactions<SqlState, SqlChange>(replicated, { timeLimit, reads }) }
+    return { replicated, transactions: new Transactions<SqlState, SqlChange>(replicated, { timeLimits, reads }) }
   }
 
   /** Calls time out while the start waits for something, but not while it works, as during an import. */
@@ -131,14 +133,17 @@ export class Incarnation implements Claimant {
 
   /** Runs `setup`, if there is one, and then lets the calls through. It never rejects. */
   private async openGate(running: Running): Promise<void> {
-    const { setup } = this.settings
-    if (setup === undefined) return this.gate.open(running.transactions)
+    const { setup, setupTimeLimit: timeLimit } = this.settings
+    const { transactions } = running
+    if (setup === undefined) return this.gate.open(transactions)
 
     const quorumCheck = startInterval(() => this.checkQuorum(running), checkPeriod)
     try {
+      const finished = runSetup({ transactions, timeLimit, log: this.log }, (source) => this.callSetup(setup, source))
+
       // A setup that never ends must not outlast the member.
-      await Promise.race([this.runSetup(running, setup), this.stopRequest.promise])
-      this.gate.open(running.transactions)
+      await Promise.race([finished, this.stopRequest.promise])
+      this.gate.open(transactions)
     } catch (cause) {
       const error = setupError(cause)
       if (!this.isStopping) this.log.error(error.message, { error: cause })
@@ -150,18 +155,16 @@ export class Incarnation implements Claimant {
     }
   }
 
-  private async runSetup({ transactions }: Running, setup: NonNullable<Settings['setup']>): Promise<void> {
-    const { intMode, setupTimeLimit } = this.settings
-    const source = this.pendingCalls.trackSource(transactions)
+  private async callSetup(setup: NonNullable<Settings['setup']>, exclusiveSource: SqlSource): Promise<void> {
+    if (this.isStopping) return
+    const source = this.pendingCalls.trackSource(exclusiveSource)
 
     // A migrator may close its argument when it is done. That must affect neither the member nor the outer client.
-    const options = { intMode, close: async () => {} }
+    const options = { intMode: this.settings.intMode, close: async () => {} }
     const argument = new LibsqlClient(source, options)
     const outerSubstitute = new LibsqlClient(source, options)
 
-    await transactions.exclusively(setupTimeLimit, async () => {
-      if (!this.isStopping) await this.setupClient.run(outerSubstitute, setup, argument)
-    })
+    await this.setupClient.run(outerSubstitute, setup, argument)
   }
 
   private checkQuorum({ replicated }: Running): void {

@@ -152,7 +152,7 @@ export class Replica {
     // parts run on signals alone, so nothing needs to refer to them.
     const { perform, concurrentEffects = 16, effectTimeout = defaultEffectTimeoutMs } = parts
     const leading = { ...serving, events: this.events }
-    new LockWatch(shared).start()
+    new LockWatch(serving).start()
     new Timers({ ...leading, execution, code, clock }).start()
     if (perform === undefined) warnOfUnperformedEffects(leading)
     else new Effects({ ...leading, perform, concurrency: concurrentEffects, timeout: effectTimeout }).start()

@@ -7,13 +7,16 @@ import { runLibsqlPlan } from './run.ts'
 // Goal: transactions are strictly serializable through faults, and succeed without them.
 // Method: run the campaign of `synod simulate libsql`, from seeds that change with every commit.
 
-/** Returns the first plan of this kind from the test's seed on, so that the command can repeat it by its seed. */
+/**
+ * Returns the first plan of this kind from the test's seed on, so that the command can repeat it by its seed. A plan with
+ * an archive has migrations too.
+ */
 function freshPlan(faults: LibsqlPlan['faults'], timeLimit: number, hasArchive: boolean): LibsqlPlan {
   for (let seed = testSeed(); ; seed++) {
     const plan = libsqlPlanOf(seed)
     const isOfKind = plan.timeLimit === timeLimit && plan.members === 3 && plan.faults === faults
     const hasRightArchive = hasArchive ? plan.archive?.skewMs === 0 : plan.archive === undefined
-    if (isOfKind && hasRightArchive) return plan
+    if (isOfKind && hasRightArchive && plan.hasMigrations === hasArchive) return plan
   }
 }
 

@@ -23,6 +23,8 @@ export interface LibsqlPlan {
   readonly keepsLog: boolean
   /** Undefined if the cluster has no archive. */
   readonly archive: ArchivePlan | undefined
+  /** Whether members are restarted with migrations in `setup`, after the other faults. */
+  readonly hasMigrations: boolean
 }
 
 export interface ArchivePlan {
@@ -66,6 +68,7 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
     faults,
     keepsLog: chance(stream, faults === 'failovers' ? 0.5 : 0.2),
     archive: chance(stream, 0.5) ? drawArchivePlan(stream) : undefined,
+    hasMigrations: chance(stream, 0.4),
   }
 }
 
@@ -82,6 +85,7 @@ export function libsqlPlanText(plan: LibsqlPlan): string {
   parts.push(`a time limit of ${plan.timeLimit} ms`)
   if (plan.keepsLog) parts.push('a long log')
   if (plan.archive !== undefined) parts.push(archiveText(plan.archive))
+  if (plan.hasMigrations) parts.push('migrations')
   return parts.join('; ')
 }
 

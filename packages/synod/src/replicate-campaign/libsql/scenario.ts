@@ -5,6 +5,7 @@ import { ignoreFailure, pause } from '../trial.ts'
 import { chooseFrom, failureOf, recordCall } from './caller.ts'
 import { checkHistory } from './history.ts'
 import { createSchema, readDatabase, type FinalState } from './ledger.ts'
+import { playMigrations } from './migrations.ts'
 import { checkProgress } from './progress.ts'
 import type { LibsqlTrial } from './trial.ts'
 import { mixes } from './workload.ts'
@@ -19,6 +20,7 @@ export async function playLibsqlScenario(trial: LibsqlTrial): Promise<void> {
   const { plan, checks, calls } = trial
   await createTables(trial)
   if (plan.faults !== 'failovers') await loadWithFaults(trial)
+  if (plan.hasMigrations) await playMigrations(trial)
 
   await checkProgress(trial, async () => backUpAndRestore(trial))
   const states = await finalStates(trial)

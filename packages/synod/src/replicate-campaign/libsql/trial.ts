@@ -1,4 +1,9 @@
+import { Rejected } from '../../core/index.ts'
 import { LibsqlClient } from '../../libsql/client/client.ts'
+import { Gate } from '../../libsql/gate.ts'
+import { runSetup } from '../../libsql/setup.ts'
+import type { SqlSource } from '../../libsql/source.ts'
+import { replicaOf } from '../../replicate/replicated.ts'
 import { Transactions } from '../../replicate/transactions/transactions.ts'
 import type { SqlChange, SqlState } from '../../sqlite/interactive/contract.ts'
 import type { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
@@ -25,7 +30,11 @@ interface TrialParts {
 /** The caller of one incarnation of a member. */
 interface SimulatedCaller extends Caller {
   readonly client: LibsqlClient
+  readonly transactions: Transactions<SqlState, SqlChange>
 }
+
+/** It is well above the 30 seconds after which the leader takes the lock from a member that is out of reach. */
+export const setupTimeLimit = 90_000
 
 const callersPerMember = { 3: 3, 5: 2 }
 /** How long the calls in progress may take once the load has ended. Each of them may keep the lock for a while. */
@@ -70,21 +79,48 @@ export class LibsqlTrial {
     return caller
   }
 
-  private newCaller(member: string): SimulatedCaller {
+  /** Restarts a member as `createClient` does with the option `setup`. Throws if that fails. */
+  async restartWithSetup(member: string, setup: (client: LibsqlClient) => Promise<void>): Promise<void> {
+    await this.callerOf(member).client.close()
+    this.replicas.start(member)
+
+    const handle = this.replicas.replica(member)
+    const gate = new Gate()
+    const caller = this.newCaller(member, gate)
+    this.callers.set(handle, caller)
+
+    const { transactions } = caller
+    const { log } = replicaOf(handle).parts
+    const callSetup = async (source: SqlSource): Promise<void> =>
+      setup(new LibsqlClient(source, { intMode: 'number', close: async () => {} }))
+
+    try {
+      await runSetup({ transactions, timeLimit: setupTimeLimit, log }, callSetup)
+      gate.open(transactions)
+    } catch (error) {
+      gate.shut(new Rejected('the setup has failed', { code: 'stopping' }))
+      throw error
+    }
+  }
+
+  /** With a `gate`, the caller's calls wait for that. */
+  private newCaller(member: string, gate?: Gate): SimulatedCaller {
     const { replicas } = this
     const { timeLimit } = this.plan
     const handle = replicas.replica(member)
     const readsLocally = replicas.choose(4) === 0
 
+    const timeLimits = { contended: timeLimit, uncontended: timeLimit }
     const reads = readsLocally ? 'local' : 'linearizable'
-    const source = new Transactions<SqlState, SqlChange>(handle, { timeLimit, reads })
+    const transactions = new Transactions<SqlState, SqlChange>(handle, { timeLimits, reads })
     const close = async (): Promise<void> => {
-      await source.drain()
+      await transactions.drain()
       await handle.close()
     }
 
     return {
-      client: new LibsqlClient(source, { intMode: 'number', close }),
+      client: new LibsqlClient(gate ?? transactions, { intMode: 'number', close }),
+      transactions,
       name: `${member}${this.callers.size}`,
       readsLocally,
       timeLimit,

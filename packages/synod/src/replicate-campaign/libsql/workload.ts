@@ -56,10 +56,11 @@ const otherTransactions = [
   ...calls(1, 'forget', inTransaction(transactions.forget)),
 ]
 
-export const mixes: Readonly<Record<'all' | 'lone' | 'hot row', Mix>> = {
+export const mixes: Readonly<Record<'all' | 'lone' | 'beside setups' | 'hot row', Mix>> = {
   all: [...loneCalls, ...increments, ...otherTransactions, ...times(6, writeAndRead({ isOrdered: false }))],
   // A read overtakes a write that waits for an open transaction, so only this mix can demand their order.
   lone: [...loneCalls, ...times(16, writeAndRead({ isOrdered: true }))],
+  'beside setups': loneCalls,
   'hot row': increments,
 }
 

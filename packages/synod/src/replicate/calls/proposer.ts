@@ -65,6 +65,8 @@ export interface ProposalOptions {
   readonly isRetry?: boolean | undefined
   /** Gets the call into the log in place of the usual `Execution`. A transaction makes its own run. */
   readonly via?: Pick<Execution, 'send'> | undefined
+  /** Replaces the member's timeout, in milliseconds. */
+  readonly timeout?: number | undefined
 }
 
 /** The replicated state remembers the outcomes of a session's commands, and so recognizes one that is sent again. */
@@ -154,7 +156,7 @@ export class Proposer {
       this.hasSeenKey ||= key !== undefined
       const began = this.member.now()
       const text = encodeValue(command, 'command')
-      const until = began + this.parts.timeout
+      const until = began + (options.timeout ?? this.parts.timeout)
       const pending = new PendingCommand(text, began, until, this.member.now, this.stats, resolve, reject)
 
       if (key !== undefined) pending.key = { name: key, fingerprint: fingerprintOf(unvalidated ?? pending.text) }

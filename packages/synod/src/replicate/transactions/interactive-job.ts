@@ -60,6 +60,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   perform<Result>(step: (change: Change) => Result): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.checkOpen()
+      this.exclusive?.noteActivity()
       this.pending.push({ step, resolve, reject })
       this.interactiveParts.wake()
     })

@@ -3,6 +3,7 @@ import { StorageFailure } from '../../machine/index.ts'
 import type { CallIdentity, ChangeInputs, CommandOperation, RunOperation, Speculation } from '../../machine/index.ts'
 import type { Proposer } from '../calls/proposer.ts'
 import type { SentCommand } from '../execution/execution.ts'
+import type { ExclusiveWork } from './exclusive-work.ts'
 
 /** What a callback has returned or thrown. */
 export type Settlement = { readonly result: unknown } | { readonly error: unknown }
@@ -31,6 +32,8 @@ export interface JobParts {
   readonly enqueue: (job: TransactionJob) => void
   readonly now: () => number
   readonly seed: () => string
+  /** The work to which the job belongs, if any. */
+  readonly exclusive?: ExclusiveWork
 }
 
 /**
@@ -73,6 +76,12 @@ export abstract class TransactionJob {
     return this.time !== undefined
   }
 
+  /** The exclusive work whose rules apply to the job. Undefined for an ordinary job. */
+  get exclusive(): ExclusiveWork | undefined {
+    const { exclusive } = this.parts
+    return exclusive?.isCompleted === true ? undefined : exclusive
+  }
+
   /** Whether the job may keep the scheduler waiting for its program. */
   abstract get isInteractive(): boolean
 
@@ -88,7 +97,7 @@ export abstract class TransactionJob {
   // The job's way through the proposer
 
   submit(): void {
-    this.parts.proposer.propose(null, { via: this }).then(
+    this.parts.proposer.propose(null, { via: this, timeout: this.exclusive?.timeLimit }).then(
       (attempt) => this.end(attempt as number, this.settlements[attempt as number] ?? { result: undefined }),
       (failure: Failure) => this.end(undefined, { error: this.forCaller(failure) }),
     )
@@ -124,6 +133,17 @@ export abstract class TransactionJob {
     if (this.phase === 'numbering') this.earlyFailure = failure
     else this.numbered?.sent.failed(failure)
     this.phase = 'ended'
+  }
+
+  /** Returns why the job's exclusive work allows it no attempt on the applied state, which has this stamp. */
+  refusalAt(stamp: number): Rejected | undefined {
+    const { exclusive } = this
+    if (exclusive === undefined) return undefined
+
+    exclusive.checkState(stamp)
+    // The session has no outcome for the job, and the states on which its attempts were made are gone for good.
+    if (exclusive.isOvertaken) this.isInDoubt = false
+    return exclusive.refusal
   }
 
   /** Whatever became of a job that has written nothing, nothing was applied. */
@@ -184,13 +204,14 @@ export abstract class TransactionJob {
     this.attempts++
     this.settlements[this.attempts] = settlement
     this.hasWritten ||= run.writes !== ''
+    this.exclusive?.noteRun(run.stamp)
 
     for (const listener of this.listeners ?? []) listener.ran(this.attempts)
     return run
   }
 }
 
-/** A transaction that is one function. Its caller sees no result before the commit, so it can never conflict. */
+/** A transaction that is one function. Its caller sees no result before the commit, so it can simply run again. */
 export class SingleWrite<Change> extends TransactionJob {
   readonly isInteractive = false
   readonly hasWork = true

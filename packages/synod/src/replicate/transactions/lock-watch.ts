@@ -3,6 +3,7 @@ import type { LockTicket, MachineState } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { nameOf } from '../base/names.ts'
+import type { PeerFailures } from '../base/peer-failures.ts'
 import type { Signals } from '../base/signals.ts'
 
 interface LockWatchParts {
@@ -11,6 +12,7 @@ interface LockWatchParts {
     'self' | 'status' | 'now' | 'electionTimeout' | 'alarm' | 'enter' | 'submit' | 'linkTo' | 'sendNewsNow'
   >
   readonly machine: Pick<MachineState, 'writeLock' | 'stamp'>
+  readonly peerFailures: Pick<PeerFailures, 'processOf'>
   readonly signals: Signals
   readonly log: Logger
 }
@@ -19,21 +21,24 @@ interface LockWatchParts {
 interface Holding {
   readonly ticket: LockTicket
   readonly term: Term
-  /** The state's stamp, and when it last changed. */
+  /** The state's stamp. */
   stamp: number
+  /** When the stamp last changed, or nobody waited for the lock. */
   progressAt: number
   /** When the holder last responded. */
   aliveAt: number
-  /** Whether it had stopped responding while it was still connected. */
-  wasSilent: boolean
+  /** Whether its machine has accepted a connection since then. It stops doing that once too many are pending. */
+  isBlocked: boolean
 }
 
 /** The time that a holder gets beyond its limit, to commit its run, in election timeouts. */
 const commitAllowance = 3
 /** For this share of an election timeout, a connection may be missing, for example while it is opened again. */
 const absenceAllowance = 0.25
+/** The most silence that a ticket allows while nothing shows that the holder's process exists. That takes about 10 s. */
+const unexplainedSilenceMaxMs = 30_000
 
-/** On the leader: takes the write lock from a member that is gone, or that commits nothing for too long. */
+/** On the leader: takes the write lock from a member that is gone, or that lets others wait too long for its commit. */
 export class LockWatch {
   private readonly parts: LockWatchParts
   private readonly alarm: Alarm
@@ -87,7 +92,7 @@ export class LockWatch {
     if (this.holding?.ticket === ticket && this.holding.term === term) return this.holding
 
     const now = member.now()
-    this.holding = { ticket, term, stamp: machine.stamp, progressAt: now, aliveAt: now, wasSilent: false }
+    this.holding = { ticket, term, stamp: machine.stamp, progressAt: now, aliveAt: now, isBlocked: false }
     return this.holding
   }
 
@@ -96,13 +101,16 @@ export class LockWatch {
     const { ticket } = holding
     const now = member.now()
 
-    if (machine.stamp !== holding.stamp) holding.progressAt = now
+    const hasCommitted = machine.stamp !== holding.stamp
+    const isAwaited = machine.writeLock.queue.length > 1
     holding.stamp = machine.stamp
-    if (this.isResponding(holding)) holding.aliveAt = now
+    if (hasCommitted || !isAwaited) holding.progressAt = now
 
-    // A process that has ended closes its connection at once. One that is blocked by a slow statement falls silent first,
-    // and is disconnected only later.
-    const allowedAbsence = absenceAllowance * member.electionTimeout + (holding.wasSilent ? ticket.silence : 0)
+    // A commit counts as a response, because its replay may have blocked the leader itself for a long time.
+    const isResponding = ticket.member === member.self || member.linkTo(ticket.member) === 'working'
+    if (isResponding || hasCommitted) holding.aliveAt = now
+    if (isResponding) holding.isBlocked = false
+    const allowedAbsence = absenceAllowance * member.electionTimeout + (isResponding ? 0 : this.allowedSilence(holding))
 
     if (!membersOf(member.status.membership).includes(ticket.member)) return 'it is no longer a member'
     if (now - holding.aliveAt > allowedAbsence) return 'it does not respond'
@@ -111,14 +119,14 @@ export class LockWatch {
     return undefined
   }
 
-  private isResponding(holding: Holding): boolean {
-    const { member } = this.parts
-    const { ticket } = holding
-    if (ticket.member === member.self) return true
+  /** The silence in a ticket is meant for a process that a slow statement blocks, and not for one that is gone. */
+  private allowedSilence(holding: Holding): number {
+    const { member, silence } = holding.ticket
+    const process = this.parts.peerFailures.processOf(member)
+    if (process === 'ended') return 0
 
-    const link = member.linkTo(ticket.member)
-    if (link !== 'closed') holding.wasSilent = link === 'silent'
-    return link === 'working'
+    holding.isBlocked ||= process === 'blocked'
+    return holding.isBlocked ? silence : Math.min(silence, unexplainedSilenceMaxMs)
   }
 
   private async remove({ member: holder, id }: LockTicket, reason: string): Promise<void> {

@@ -27,6 +27,14 @@ import type { TransactionJob } from './job.ts'
 import { OwnLock, type LockTerms } from './own-lock.ts'
 import type { ReadOrder } from './read-order.ts'
 
+/** How long a transaction may be open, in milliseconds. */
+export interface TimeLimits {
+  /** The limit while another writer waits, on any member. */
+  readonly contended: number
+  /** The limit otherwise. It is not below the other one. */
+  readonly uncontended: number
+}
+
 export interface SchedulerParts {
   readonly member: LocalMember
   readonly machine: Pick<ReplicatedMachine, 'state' | 'canSpeculate' | 'speculate' | 'endSpeculation'>
@@ -39,8 +47,7 @@ export interface SchedulerParts {
   readonly log: Logger
   /** Whether the member has caught up, and reaches a quorum. */
   readonly isReady: () => boolean
-  /** How long a transaction may be open, in milliseconds. */
-  readonly timeLimit: number
+  readonly timeLimits: TimeLimits
   /** How long a job waits for a quorum. */
   readonly timeout: number
   /** Called inside the member at the end of each `advance`. */
@@ -53,8 +60,6 @@ const timeSliceMs = 10
 const lingerMs = 5
 /** After a replay, the time slice lasts this many times as long as that took. Otherwise replays could take all the time. */
 const sliceFactor = 3
-/** How long exclusive work, such as a migration, may keep the member from responding to its peers. */
-const exclusiveSilenceMs = 30_000
 /** How often to check whether a busy storage has become ready. */
 const busyMs = 2
 
@@ -136,6 +141,15 @@ export class Scheduler {
     return this.open?.isInteractive === true || this.lock.isHeldForTransaction
   }
 
+  /** Whether only a call or a step of the program can give the scheduler more to do. */
+  get waitsForProgram(): boolean {
+    return this.chain.isEmpty && !this.hasWork
+  }
+
+  get waitsForLock(): boolean {
+    return !this.lock.isHeld && (this.waiting.length > 0 || this.exclusiveLimit !== undefined)
+  }
+
   private get hasWork(): boolean {
     return this.open === undefined ? this.waiting.length > 0 : this.open.hasWork
   }
@@ -169,7 +183,10 @@ export class Scheduler {
     const job = this.open
     if (!(job instanceof InteractiveJob)) return
 
-    const timeLimit = this.exclusiveLimit ?? this.parts.timeLimit
+    const refusal = job.phase === 'open' ? job.refusalAt(this.parts.machine.state.stamp) : undefined
+    if (refusal !== undefined) job.abort(refusal)
+
+    const { timeLimit } = this
     const deadline = this.openSince + timeLimit - job.openMs
     if (job.phase === 'open' && now >= deadline) this.abortOverdue(job, timeLimit)
     if (job.phase === 'open' && this.isClosing && job.isInteractive) job.abort(closed())
@@ -189,8 +206,17 @@ export class Scheduler {
     }
   }
 
+  /** The limit that applies to the open transaction at the moment. */
+  private get timeLimit(): number {
+    const { contended, uncontended } = this.parts.timeLimits
+    const delaysOthers = this.lock.isContended || this.next() !== undefined
+    return this.exclusiveLimit ?? (delaysOthers ? contended : uncontended)
+  }
+
   private abortOverdue(job: InteractiveJob<unknown>, timeLimit: number): void {
-    const problem = `a transaction was rolled back, because it was open for more than ${timeLimit} ms`
+    const { uncontended } = this.parts.timeLimits
+    const condition = this.exclusiveLimit === undefined && timeLimit < uncontended ? ', and another writer waited' : ''
+    const problem = `a transaction was rolled back, because it was open for more than ${timeLimit} ms${condition}`
     const advice =
       'its statements fail until you call `rollback` or run ROLLBACK. End it sooner, write through the transaction and ' +
       'not its client, or raise `transactionTimeLimit`'
@@ -217,6 +243,8 @@ export class Scheduler {
 
     // A job may wait for other transactions indefinitely. Only the time without a quorum counts toward its timeout.
     for (let job = this.next(); job !== undefined; job = this.next()) {
+      // Exclusive work has a limit of its own. Its migration may block the peers for longer than the timeout.
+      if (job.exclusive !== undefined) return
       if (now - Math.max(job.waitingSince, this.contactAt) < timeout) return
       job.fail(this.timedOut())
     }
@@ -231,6 +259,9 @@ export class Scheduler {
       const isDecided = job.phase === 'waiting' && job.attempts > 0 && !state.isNew(job.call)
       if (isDecided) job.report(state.sessions.outcomeOf(job.call))
       if (job.phase === 'waiting' && this.isClosing && job.isInteractive) job.fail(closed())
+
+      const refusal = job.phase === 'waiting' ? job.refusalAt(state.stamp) : undefined
+      if (refusal !== undefined) job.fail(refusal)
 
       if (job.phase === 'waiting') return job
       this.waiting.shift()
@@ -324,7 +355,7 @@ export class Scheduler {
 
     if (!(job instanceof InteractiveJob)) return
     this.openSince = this.member.now()
-    this.alarm.at(this.openSince + (this.exclusiveLimit ?? this.parts.timeLimit) - job.openMs)
+    this.alarm.at(this.openSince + (this.exclusiveLimit ?? this.parts.timeLimits.contended) - job.openMs)
   }
 
   // 3. The write lock
@@ -359,8 +390,9 @@ export class Scheduler {
 
   private termsFor(job: TransactionJob | undefined): LockTerms {
     const { exclusiveLimit } = this
-    const usualLimit = job instanceof InteractiveJob ? this.parts.timeLimit : 0
-    const usualSilence = exclusiveLimit === undefined ? 0 : exclusiveSilenceMs
+    const usualLimit = job instanceof InteractiveJob ? this.parts.timeLimits.contended : 0
+    // One statement of a migration may block the member for all of its time.
+    const usualSilence = Math.ceil(exclusiveLimit ?? 0)
 
     // A statement that was slow once may have cost the member its lock, and must not do so again and again.
     const slowAllowance = 3 * this.slowMs

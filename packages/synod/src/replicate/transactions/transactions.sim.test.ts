@@ -5,6 +5,7 @@ import {
   count,
   get,
   increment,
+  intrude,
   set,
   withCounter,
 } from '../../../test/fixtures/replicate/counter-transactions.ts'
@@ -145,40 +146,16 @@ describe('the write lock', () => {
       expect(await Promise.all([transaction, write])).toEqual([1, 2])
     })
   })
-
-  test('is held throughout exclusive work, across its transactions', async () => {
-    await withCounter({ timeLimit: 50 }, async ({ replicas, on }) => {
-      const numbers = await on('b').exclusively(10_000, async () => {
-        const other = on('c').write(add)
-        const first = await increment(on('b'), () => replicas.sleep(100))
-        await replicas.sleep(1000)
-        return { first, second: await on('b').write(add), other }
-      })
-
-      expect([numbers.first, numbers.second, await numbers.other]).toEqual([1, 2, 3])
-    })
-  })
 })
 
 describe('a transaction that has lost the lock', () => {
-  /** Takes the lock from its holder, as a leader would, and lets member c write at that moment. */
-  async function intrude({ replicas, on }: CounterCluster, work: typeof add): Promise<void> {
-    const { local, machine } = replicaOf(replicas.replica('a'))
-    const { member = '', id = 0 } = machine.state.writeLock.holder ?? {}
-
-    const write = on('c').write(work)
-    while (machine.state.writeLock.queue.length < 2) await replicas.sleep(5)
-    await local.submit({ type: 'unlock', member, id, stamp: undefined })
-    await write
-  }
-
   test('commits with the same random values if its results still hold', async () => {
     await withCounter({}, async (cluster) => {
       const transaction = await begin(cluster.on('b'))
       const sql = `UPDATE counter SET n = hex(randomblob(8)) || datetime('subsec') RETURNING n`
       const seen = await transaction.perform((change) => change.execute(sql, []))
 
-      await intrude(cluster, add)
+      await intrude(cluster)
       await transaction.commit()
 
       const stored = await cluster.on('a').read((state) => state.query('SELECT n FROM counter', []))
@@ -195,7 +172,7 @@ describe('a transaction that has lost the lock', () => {
       })
       await cluster.replicas.sleep(1)
 
-      await intrude(cluster, add)
+      await intrude(cluster)
       sendRun()
 
       await expect(refusal).rejects.toMatchObject(rejected('conflict'))
@@ -207,7 +184,7 @@ describe('a transaction that has lost the lock', () => {
       const transaction = await begin(cluster.on('b'))
       await transaction.perform(set((await transaction.perform(get)) + 10))
 
-      await intrude(cluster, add)
+      await intrude(cluster)
 
       await expect(transaction[end]()).rejects.toMatchObject(rejected('conflict'))
       expect(await cluster.on('b').read(count)).toBe(1)
@@ -284,6 +261,40 @@ describe('the time limit', () => {
       await expect(forgotten.commit()).rejects.toMatchObject(rejected('too-slow'))
       await forgotten.rollback()
       expect(warnings).toEqual(['a transaction was rolled back, because it was open for more than 300 ms'])
+    })
+  })
+
+  const timeLimits = { contended: 300, uncontended: 20_000 }
+
+  test('is longer for a transaction that delays nobody, whose member keeps the lock', async () => {
+    await withCounter({ timeLimits }, async ({ replicas, on, warnings }) => {
+      const stored = await increment(on('b'), () => replicas.sleep(10_000))
+
+      expect(stored).toBe(1)
+      expect(warnings).toEqual([])
+    })
+  })
+
+  test.each(['b', 'c'])('ends a slow transaction on b as soon as a writer waits on %s', async (member) => {
+    await withCounter({ timeLimits }, async ({ replicas, on, warnings }) => {
+      const slow = await begin(on('b'))
+      await slow.perform(set(100))
+      await replicas.sleep(2000)
+
+      expect(await on(member).write(add)).toBe(1)
+
+      await expect(slow.commit()).rejects.toMatchObject(rejected('too-slow'))
+      expect(warnings).toEqual([expect.stringContaining('more than 300 ms, and another writer waited')])
+    })
+  })
+
+  test('ends a forgotten transaction even if it delays nobody', async () => {
+    await withCounter({ timeLimits }, async ({ replicas, on }) => {
+      const forgotten = await begin(on('b'))
+
+      await replicas.sleep(21_000)
+
+      await expect(forgotten.commit()).rejects.toMatchObject(rejected('too-slow'))
     })
   })
 

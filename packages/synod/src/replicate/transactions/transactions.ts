@@ -2,17 +2,21 @@ import { Rejected } from '../../core/index.ts'
 import { withResolvers } from '../../platform/with-resolvers.ts'
 import type { Replica } from '../replica.ts'
 import { replicaOf, type Replicated } from '../replicated.ts'
+import { ExclusiveWork } from './exclusive-work.ts'
 import { InteractiveJob, type InteractiveParts } from './interactive-job.ts'
 import { SingleWrite, type Settlement } from './job.ts'
 import { ReadOrder, type Hold } from './read-order.ts'
-import { closed, Scheduler } from './scheduler.ts'
+import { closed, Scheduler, type TimeLimits } from './scheduler.ts'
+import { StallWatch } from './stall-watch.ts'
 import type { OpenTransaction, TransactionSource } from './transaction-source.ts'
 
 export interface TransactionsOptions {
-  /** How long a transaction may be open, in milliseconds. */
-  readonly timeLimit: number
+  readonly timeLimits: TimeLimits
   readonly reads: 'linearizable' | 'local'
 }
+
+/** Work is `interrupted` if another member's write has made it fail, or one of its calls. */
+type ExclusiveOutcome = { readonly type: 'completed' } | { readonly type: 'interrupted'; readonly error: unknown }
 
 /** How long `drain` waits. */
 const drainMs = 3000
@@ -28,6 +32,9 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   private readonly readOrder = new ReadOrder()
   private readonly scheduler: Scheduler
   private readonly jobParts: InteractiveParts
+  private readonly stallWatch: StallWatch
+  /** Set while the work of `exclusively` runs. */
+  private exclusive: ExclusiveWork | undefined
   private lastOrder = 0
   /** The reads and single writes that have no outcome yet. */
   private calls = 0
@@ -42,7 +49,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     this.handle = replicated
     this.replica = replica
     this.options = options
-    transactionsOf.set(replica, this)
+    transactionsOf.set(replica, { write: (work) => this.writeForOperator(work) })
 
     const scheduler = new Scheduler({
       member,
@@ -56,10 +63,17 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       log,
       timeout,
       isReady: () => events.isReady,
-      timeLimit: options.timeLimit,
+      timeLimits: options.timeLimits,
       advanced: () => this.review(),
     })
     this.scheduler = scheduler
+    this.stallWatch = new StallWatch({
+      member,
+      machine: machine.state,
+      scheduler,
+      exclusive: () => this.exclusive,
+      log,
+    })
     this.jobParts = {
       proposer,
       now: member.now,
@@ -76,10 +90,14 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   // Writes
 
   write<Result>(work: (change: Change) => Result): Promise<Result> {
+    return this.submitWrite(this.jobParts, work)
+  }
+
+  private submitWrite<Result>(parts: InteractiveParts, work: (change: Change) => Result): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.checkNotClosing()
 
-      const job = new SingleWrite(this.jobParts, ++this.lastOrder, work, (settlement) => {
+      const job = new SingleWrite(parts, ++this.lastOrder, work, (settlement) => {
         this.callEnded()
         if ('error' in settlement) reject(settlement.error)
         else resolve(settlement.result as Result)
@@ -91,10 +109,21 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     })
   }
 
-  async begin(origin: Error): Promise<OpenTransaction<Change>> {
+  /** Exclusive work would not see this write, so the write waits for it, as the program's other calls do. */
+  private async writeForOperator<Result>(work: (change: Change) => Result): Promise<Result> {
+    const isAllowed = (): boolean => this.scheduler.exclusiveLimit === undefined
+    while (!isAllowed() && this.replica.local.refusal === undefined) await this.until(isAllowed)
+    return this.write(work)
+  }
+
+  begin(origin: Error): Promise<OpenTransaction<Change>> {
+    return this.submitTransaction(this.jobParts, origin)
+  }
+
+  private async submitTransaction(parts: InteractiveParts, origin: Error): Promise<OpenTransaction<Change>> {
     this.checkNotClosing()
 
-    const job = new InteractiveJob<Change>(this.jobParts, ++this.lastOrder, origin)
+    const job = new InteractiveJob<Change>(parts, ++this.lastOrder, origin)
     job.submit()
     return job.begun
   }
@@ -105,7 +134,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
 
   private callEnded(): void {
     this.calls--
-    if (this.scheduler.isClosing) this.review()
+    if (this.watchers.size > 0) this.review()
   }
 
   // Reads
@@ -144,9 +173,12 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     return { result: await this.handle.read(select, { consistency: needsBarrier ? 'local' : this.consistency }) }
   }
 
-  /** A migrator must not act on an old state, even if it has lost the lock in between. */
+  /**
+   * Exclusive work needs no quorum to read, which its own migration may have blocked. It began on a recent state, and if
+   * this member has missed a later write, none of the work's own is applied.
+   */
   private get consistency(): TransactionsOptions['reads'] {
-    return this.scheduler.exclusiveLimit === undefined ? this.options.reads : 'linearizable'
+    return this.exclusive === undefined ? this.options.reads : 'local'
   }
 
   private review(): void {
@@ -155,10 +187,12 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     if (readOrder.hasWaiting) {
       // A local read needs no quorum, so it does not wait for writes that lack one.
       const isCutOff = !replica.events.isReady || replica.local.status.leader === undefined
-      if (isCutOff && this.consistency === 'local') readOrder.overtakeAll()
+      const mayOvertake = this.options.reads === 'local' && this.exclusive === undefined
+      if (isCutOff && mayOvertake) readOrder.overtakeAll()
       else if (scheduler.isObstructed) readOrder.overtakeWaiting(scheduler.chain.newest)
     }
 
+    this.stallWatch.review()
     for (const isDone of this.watchers) if (isDone()) this.watchers.delete(isDone)
   }
 
@@ -177,24 +211,74 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   // Holding the lock, and closing
 
   /**
-   * Waits for the write lock for as long as that takes, and holds it until `work` has ended. Throws `Rejected` if
-   * `work` takes longer than `timeLimit`, which also replaces the limit of each transaction.
+   * Waits for the write lock for as long as that takes, and holds it until `work` has ended. The caller must hold back
+   * the member's other calls meanwhile. Throws the error of `work`, or `Rejected` if it takes longer than `timeLimit`,
+   * which also replaces the limit of each transaction.
+   *
+   * No write through `source` is applied after another member's write.
    */
-  async exclusively<Result>(timeLimit: number, work: () => Promise<Result>): Promise<Result> {
+  async exclusively(
+    timeLimit: number,
+    work: (source: TransactionSource<State, Change>) => Promise<unknown>,
+  ): Promise<ExclusiveOutcome> {
     const { scheduler } = this
-    const { local: member } = this.replica
+    const { local: member, machine } = this.replica
     scheduler.exclusiveLimit = timeLimit
     scheduler.wake()
 
     try {
-      await this.until(() => scheduler.lock.isHeld || scheduler.isClosing)
+      await this.until(() => (scheduler.lock.isHeld && this.isQuiet) || scheduler.isClosing)
       if (member.refusal !== undefined) throw member.refusal
       this.checkNotClosing()
 
+      const exclusive = new ExclusiveWork(timeLimit, machine.state.stamp)
+      this.exclusive = exclusive
+      this.stallWatch.review()
+
       const tooSlow = (): Rejected => new Rejected(`it took longer than ${timeLimit} ms`, { code: 'too-slow' })
-      return await this.within(timeLimit, work(), () => Promise.reject(tooSlow()))
+      return await this.within(timeLimit, this.runExclusive(exclusive, work), () => Promise.reject(tooSlow()))
     } finally {
+      this.exclusive?.end()
+      this.exclusive = undefined
       scheduler.endExclusive()
+    }
+  }
+
+  private get isQuiet(): boolean {
+    return this.calls === 0 && this.scheduler.isIdle
+  }
+
+  private async runExclusive(
+    exclusive: ExclusiveWork,
+    work: (source: TransactionSource<State, Change>) => Promise<unknown>,
+  ): Promise<ExclusiveOutcome> {
+    try {
+      await work(this.sourceFor(exclusive))
+    } catch (error) {
+      // The other member's write may be what has made it fail.
+      exclusive.checkState(this.replica.machine.state.stamp)
+      if (exclusive.isOvertaken) return { type: 'interrupted', error }
+      throw error
+    }
+
+    // A migrator may ignore the error of a call.
+    if (exclusive.refusal !== undefined) return { type: 'interrupted', error: exclusive.refusal }
+
+    exclusive.isCompleted = true
+    return { type: 'completed' }
+  }
+
+  private sourceFor(exclusive: ExclusiveWork): TransactionSource<State, Change> {
+    const parts = { ...this.jobParts, exclusive }
+
+    const enter = <Result>(call: () => Promise<Result>): Promise<Result> => {
+      exclusive.noteActivity()
+      return exclusive.refusal === undefined ? call() : Promise.reject(exclusive.refusal)
+    }
+    return {
+      read: (select) => enter(() => this.read(select)),
+      write: (work) => enter(() => this.submitWrite(parts, work)),
+      begin: (origin) => enter(() => this.submitTransaction(parts, origin)),
     }
   }
 
@@ -204,7 +288,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     scheduler.isClosing = true
     scheduler.endExclusive()
 
-    const drained = this.until(() => this.calls === 0 && scheduler.isIdle && !scheduler.lock.isInvolved)
+    const drained = this.until(() => this.isQuiet && !scheduler.lock.isInvolved)
     await this.within(drainMs, drained, async () => undefined)
   }
 

@@ -1,0 +1,260 @@
+/**
+ * Restarts members with a migrator in `setup`, under load. Its migrations are not idempotent, and each commits together
+ * with its row in a journal.
+ *
+ * @module
+ */
+import { messageOf, present, Rejected, Unknown } from '../../core/index.ts'
+import type { LibsqlClient } from '../../libsql/client/client.ts'
+import type { InStatement } from '../../libsql/client/client-interface.ts'
+import { LibsqlError } from '../../libsql/client/errors.ts'
+import { replicaOf } from '../../replicate/replicated.ts'
+import { pause } from '../trial.ts'
+import { chooseFrom, failureOf } from './caller.ts'
+import { setupTimeLimit, type LibsqlTrial } from './trial.ts'
+import { mixes } from './workload.ts'
+
+/** A row has its migration and its run of `setup`. It also has the ledger's length, as that run read it and as it was. */
+const createJournal = 'CREATE TABLE IF NOT EXISTS journal (migration, run, seen_length, actual_length)'
+const addToJournal = 'INSERT INTO journal SELECT ?, ?, ?, count(*) FROM ledger'
+
+const migrationsPerDeployment = 2
+/** Each migration has two steps. Only an incident at the very first can come before any commit, so that is likelier. */
+const incidentSteps = [0, 0, 0, 1, 2, 3]
+const faultyDeployments = 2
+/** A statement, its replay on the other members, and an election must fit into the time limit. */
+const slowStatementMsMax = setupTimeLimit / 2 - 5000
+/** Some faults outlast the time limit. */
+const faultMsMax = 1.2 * setupTimeLimit
+
+/** Happens on a member whose migrator is at one of its steps. Resolves when it is over. */
+type Incident = (trial: LibsqlTrial, member: string) => Promise<void>
+
+/** One call of `setup`. */
+interface SetupRun {
+  readonly id: string
+  /** `stopped` stands for a crash, and for the time limit. */
+  ending: 'completed' | 'repeated' | 'interrupted' | 'stopped' | undefined
+}
+
+export async function playMigrations(trial: LibsqlTrial): Promise<void> {
+  const { replicas, checks } = trial
+  const setups = new Setups(trial)
+  await createTables(trial)
+
+  await setups.deploy([chooseFrom(replicas, replicas.members)], slowStatement)
+  const [first, ...later] = setups.runs
+  const hasFinished = first?.ending === 'completed' && later.length === 0
+  checks.demand('a slow migration on a healthy member finishes', hasFinished, () => JSON.stringify(setups.runs))
+
+  for (let left = faultyDeployments; left > 0; left--) {
+    const fault = chooseFrom(replicas, [pauseMember, cutOff, cutOff, takeLock, takeLock, crash])
+    await setups.deploy(replicas.members, fault)
+  }
+
+  await replicas.heal()
+  await checkJournal(trial, setups)
+}
+
+async function createTables(trial: LibsqlTrial): Promise<void> {
+  const statements = [createJournal, 'CREATE TABLE IF NOT EXISTS prices AS SELECT 7 AS cents']
+
+  for (const member of trial.replicas.members) {
+    const creation = trial.callerOf(member).client.batch(statements, 'write')
+    if ((await creation.then(() => undefined, failureOf)) === undefined) return
+  }
+  throw new Error('no member can create the tables of the migrations')
+}
+
+/** Deploys new migrations, and records the runs of `setup`. */
+class Setups {
+  readonly runs: SetupRun[] = []
+  migrationCount = 0
+  private readonly trial: LibsqlTrial
+  /** The current deployment's incident, until it has begun. */
+  private incident: Incident | undefined
+  private stepsUntilIncident = 0
+  private incidentEnd: Promise<void> | undefined
+
+  constructor(trial: LibsqlTrial) {
+    this.trial = trial
+  }
+
+  /** Restarts these members together, and again until the setup of each has completed. */
+  async deploy(members: readonly string[], incident: Incident): Promise<void> {
+    this.migrationCount += migrationsPerDeployment
+    this.incident = incident
+    this.stepsUntilIncident = chooseFrom(this.trial.replicas, incidentSteps)
+
+    await this.trial.underLoad(mixes['beside setups'], async () => {
+      await Promise.all(members.map(async (member) => this.restartUntilSetUp(member)))
+      await this.incidentEnd
+    })
+  }
+
+  private async restartUntilSetUp(member: string): Promise<void> {
+    let run: SetupRun | undefined
+    const setup = async (client: LibsqlClient): Promise<void> => {
+      if (run !== undefined) run.ending = 'repeated'
+      run = { id: this.trial.newId(member), ending: undefined }
+      this.runs.push(run)
+      await this.migrate(client, member, run.id)
+    }
+
+    for (;;) {
+      const ending = await this.trial.restartWithSetup(member, setup).then(() => 'completed' as const, endingOf)
+      if (run !== undefined) run.ending = ending
+      if (ending === 'completed') return
+
+      run = undefined
+      await pause(this.trial, 500)
+    }
+  }
+
+  /** Like Drizzle's migrator, it reads the journal outside the transactions of its migrations. */
+  private async migrate(client: LibsqlClient, member: string, run: string): Promise<void> {
+    await client.execute(createJournal)
+    const { rows } = await client.execute('SELECT (SELECT max(migration) FROM journal), count(*) FROM ledger')
+    const { 0: newestApplied, 1: ledgerLength } = present(rows[0], 'a count has a row')
+
+    for (let migration = Number(newestApplied) + 1; migration <= this.migrationCount; migration++) {
+      const statements = [
+        'UPDATE prices SET cents = cents * 10',
+        { sql: addToJournal, args: [migration, run, Number(ledgerLength)] },
+      ]
+
+      // The incident strikes before the migration, or while it is on its way.
+      this.step(member)
+      await Promise.all([this.apply(client, statements), pause(this.trial, 30).then(() => this.step(member))])
+    }
+  }
+
+  private async apply(client: LibsqlClient, statements: InStatement[]): Promise<void> {
+    if (this.trial.replicas.choose(2) === 0) {
+      await client.batch(statements, 'write')
+      return
+    }
+
+    const transaction = await client.transaction('write')
+    try {
+      for (const statement of statements) {
+        await transaction.execute(statement)
+        await pause(this.trial, 10)
+      }
+      await transaction.commit()
+    } finally {
+      transaction.close()
+    }
+  }
+
+  private step(member: string): void {
+    const { incident } = this
+    if (incident === undefined || this.stepsUntilIncident-- > 0) return
+
+    this.incident = undefined
+    this.incidentEnd = incident(this.trial, member)
+  }
+}
+
+/** Throws any error that no fault can have caused. */
+function endingOf(error: unknown): 'interrupted' | 'stopped' {
+  if (messageOf(error).includes('lost the write lock after')) return 'interrupted'
+
+  // The client wraps the errors of its calls.
+  const failure = error instanceof LibsqlError ? error.cause : error
+  const code = failure instanceof Rejected || failure instanceof Unknown ? failure.detail.code : undefined
+  if (code === 'stopping' || code === 'too-slow') return 'stopped'
+  throw error
+}
+
+// Incidents
+
+/** Returns a duration. Each order of magnitude is as likely as any other, apart from the largest, which is likelier. */
+function anyLength({ replicas }: LibsqlTrial, millisecondsMax: number): number {
+  const divisor = chooseFrom(replicas, [1, 1, 10, 100, 1000])
+  return 1 + replicas.choose(Math.ceil(millisecondsMax / divisor))
+}
+
+/** Blocks the member, and then the others, as their replay does. */
+async function slowStatement(trial: LibsqlTrial, member: string): Promise<void> {
+  const { replicas, noteFault } = trial
+  const milliseconds = anyLength(trial, slowStatementMsMax)
+
+  noteFault(member, `runs a migration for ${milliseconds} ms`)
+  replicas.pause(member, milliseconds)
+  await replicas.sleep(milliseconds + replicas.choose(100))
+
+  for (const other of replicas.members) if (other !== member) replicas.pause(other, milliseconds)
+  await replicas.sleep(milliseconds)
+}
+
+async function pauseMember(trial: LibsqlTrial, member: string): Promise<void> {
+  const milliseconds = anyLength(trial, faultMsMax)
+
+  trial.noteFault(member, `is paused for ${milliseconds} ms in its setup`)
+  trial.replicas.pause(member, milliseconds)
+  await trial.replicas.sleep(milliseconds)
+}
+
+async function cutOff(trial: LibsqlTrial, member: string): Promise<void> {
+  const { replicas, noteFault } = trial
+  const milliseconds = anyLength(trial, faultMsMax)
+  const canSend = replicas.choose(2) === 0
+
+  noteFault(member, `${canSend ? 'stops receiving' : 'is cut off'} for ${milliseconds} ms in its setup`)
+  const reconnect = replicas.isolate(member, { canSend })
+  await replicas.sleep(milliseconds)
+  reconnect()
+}
+
+/** A leader may take the lock at any time. The member learns of that late, because it is briefly paused. */
+async function takeLock(trial: LibsqlTrial, member: string): Promise<void> {
+  const { replicas, noteFault } = trial
+  const ticket = replicaOf(replicas.replica(member)).machine.state.writeLock.ticketOf(member)
+  if (ticket === undefined) return
+
+  noteFault(member, 'loses the write lock in its setup')
+  replicas.pause(member, anyLength(trial, 3000))
+
+  const others = replicas.members.filter((other) => other !== member)
+  const { id } = ticket
+  await replicas.localMember(chooseFrom(replicas, others)).submit({ type: 'unlock', member, id, stamp: undefined })
+}
+
+async function crash({ replicas, noteFault }: LibsqlTrial, member: string): Promise<void> {
+  noteFault(member, 'crashes in its setup')
+  replicas.crash(member, replicas.choose(2) === 0)
+}
+
+// Checks
+
+async function checkJournal({ replicas, checks }: LibsqlTrial, { runs, migrationCount }: Setups): Promise<void> {
+  const query = 'SELECT migration, run, seen_length, actual_length, cents FROM journal, prices'
+  const outcome = await replicas.replica().read((state) => state.query(query, []))
+  if (outcome.type === 'failure') throw new Error(outcome.message)
+
+  const journal = outcome.rows.map(([migration, run, seen, actual, cents]) => ({
+    migration: Number(migration),
+    run: String(run),
+    seenLength: Number(seen),
+    actualLength: Number(actual),
+    cents: Number(cents),
+  }))
+  const details = (): string => JSON.stringify({ journal, runs })
+
+  const hasEachOnce = journal.length === migrationCount && journal.every(({ migration }, at) => migration === at + 1)
+  const hasRightPrice = journal[0]?.cents === 7 * 10 ** migrationCount
+  checks.demand('a migration is applied once', hasEachOnce && hasRightPrice, details)
+
+  const hasSeenAll = journal.every(({ seenLength, actualLength }) => seenLength === actualLength)
+  checks.demand('a setup writes after no write that it has not seen', hasSeenAll, details)
+
+  for (const { id, ending } of runs) {
+    const hasCommitted = journal.some(({ run }) => run === id)
+    const isWrong = ending === (hasCommitted ? 'repeated' : 'interrupted')
+    checks.demand('an interrupted setup runs again unless it has committed', !isWrong, details)
+
+    if (ending === 'repeated') checks.count('setups that ran again')
+    if (ending === 'interrupted') checks.count('setups that failed after a commit')
+  }
+}
