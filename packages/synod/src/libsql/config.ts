@@ -73,7 +73,7 @@ export interface Config extends Undefinable<SharedOptions> {
    * while one waits on any member, and 600,000 otherwise. A value that you set applies in both cases.
    */
   readonly transactionTimeLimit?: number | undefined
-  /** How long `setup` may take, in milliseconds. Default: 600,000. */
+  /** How long `setup` may take, in milliseconds. The members' repetitions of its SQL do not count. Default: 600,000. */
   readonly setupTimeLimit?: number | undefined
   /** Ignored. It is accepted because `@libsql/client` has it. */
   readonly concurrency?: number | undefined

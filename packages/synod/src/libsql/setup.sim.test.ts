@@ -232,6 +232,35 @@ describe('the lock of a setup', () => {
   })
 })
 
+describe('the time limit of a setup', () => {
+  /** Blocks member b for this long in a statement, and then its peers, as their replay does. */
+  function slowSetup({ replicas }: CounterCluster, milliseconds: number): Setup {
+    return async (source) => {
+      let hasRun = false
+      await source.write((change) => {
+        if (!hasRun) {
+          replicas.pause('b', milliseconds)
+          for (const peer of ['a', 'c']) replicas.pause(peer, 2 * milliseconds)
+        }
+        hasRun = true
+        return add(change)
+      })
+    }
+  }
+
+  test('does not count the replay of its statements', async () => {
+    await withCounter({}, async (cluster) => {
+      expect(await setUp(cluster, slowSetup(cluster, 2500), 3000)).toBe(1)
+    })
+  })
+
+  test('counts the statements themselves', async () => {
+    await withCounter({}, async (cluster) => {
+      await expect(setUp(cluster, slowSetup(cluster, 3500), 3000)).rejects.toThrow('longer than 3000 ms')
+    })
+  })
+})
+
 describe('a warning', () => {
   test('comes within seconds from a setup that does nothing, and from a member that waits for it', async () => {
     await withCounter({}, async (cluster) => {

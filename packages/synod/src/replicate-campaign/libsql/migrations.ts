@@ -21,10 +21,9 @@ const addToJournal = 'INSERT INTO journal SELECT ?, ?, ?, count(*) FROM ledger'
 const migrationsPerDeployment = 2
 /** Each migration has two steps. Only an incident at the very first can come before any commit, so that is likelier. */
 const incidentSteps = [0, 0, 0, 1, 2, 3]
-const faultyDeployments = 2
 /** A statement, its replay on the other members, and an election must fit into the time limit. */
 const slowStatementMsMax = setupTimeLimit / 2 - 5000
-/** Some faults outlast the time limit. */
+/** Some faults outlast the setup's time limit. */
 const faultMsMax = 1.2 * setupTimeLimit
 
 /** Happens on a member whose migrator is at one of its steps. Resolves when it is over. */
@@ -47,9 +46,10 @@ export async function playMigrations(trial: LibsqlTrial): Promise<void> {
   const hasFinished = first?.ending === 'completed' && later.length === 0
   checks.demand('a slow migration on a healthy member finishes', hasFinished, () => JSON.stringify(setups.runs))
 
-  for (let left = faultyDeployments; left > 0; left--) {
-    const fault = chooseFrom(replicas, [pauseMember, cutOff, cutOff, takeLock, takeLock, crash])
-    await setups.deploy(replicas.members, fault)
+  // If all members restart, another migrator waits for the lock. If only one does, the application's writes do.
+  for (const members of [replicas.members, [chooseFrom(replicas, replicas.members)]]) {
+    const fault = chooseFrom(replicas, [pauseMember, cutOff, cutOff, takeLock, takeLock, takeLock, takeLock, crash])
+    await setups.deploy(members, fault)
   }
 
   await replicas.heal()
@@ -124,7 +124,10 @@ class Setups {
       ]
 
       // The incident strikes before the migration, or while it is on its way.
-      this.step(member)
+      const isStruck = this.step(member)
+      // A simulated pause stops only the member. A real one would stop the migrator too.
+      if (isStruck && this.trial.replicas.choose(2) === 0) await this.incidentEnd
+
       await Promise.all([this.apply(client, statements), pause(this.trial, 30).then(() => this.step(member))])
     }
   }
@@ -147,12 +150,14 @@ class Setups {
     }
   }
 
-  private step(member: string): void {
+  /** Returns whether the incident has begun at this step. */
+  private step(member: string): boolean {
     const { incident } = this
-    if (incident === undefined || this.stepsUntilIncident-- > 0) return
+    if (incident === undefined || this.stepsUntilIncident-- > 0) return false
 
     this.incident = undefined
     this.incidentEnd = incident(this.trial, member)
+    return true
   }
 }
 
@@ -178,7 +183,7 @@ function anyLength({ replicas }: LibsqlTrial, millisecondsMax: number): number {
 /** Blocks the member, and then the others, as their replay does. */
 async function slowStatement(trial: LibsqlTrial, member: string): Promise<void> {
   const { replicas, noteFault } = trial
-  const milliseconds = anyLength(trial, slowStatementMsMax)
+  const milliseconds = replicas.choose(2) === 0 ? slowStatementMsMax : anyLength(trial, slowStatementMsMax)
 
   noteFault(member, `runs a migration for ${milliseconds} ms`)
   replicas.pause(member, milliseconds)
@@ -207,18 +212,20 @@ async function cutOff(trial: LibsqlTrial, member: string): Promise<void> {
   reconnect()
 }
 
-/** A leader may take the lock at any time. The member learns of that late, because it is briefly paused. */
+/** A leader may take the lock at any time. The member is paused meanwhile, so the others get to write. */
 async function takeLock(trial: LibsqlTrial, member: string): Promise<void> {
   const { replicas, noteFault } = trial
   const ticket = replicaOf(replicas.replica(member)).machine.state.writeLock.ticketOf(member)
   if (ticket === undefined) return
 
   noteFault(member, 'loses the write lock in its setup')
-  replicas.pause(member, anyLength(trial, 3000))
+  const milliseconds = 500 + replicas.choose(2000)
+  replicas.pause(member, milliseconds)
 
   const others = replicas.members.filter((other) => other !== member)
   const { id } = ticket
   await replicas.localMember(chooseFrom(replicas, others)).submit({ type: 'unlock', member, id, stamp: undefined })
+  await replicas.sleep(milliseconds)
 }
 
 async function crash({ replicas, noteFault }: LibsqlTrial, member: string): Promise<void> {

@@ -60,13 +60,15 @@ const timeSliceMs = 10
 const lingerMs = 5
 /** After a replay, the time slice lasts this many times as long as that took. Otherwise replays could take all the time. */
 const sliceFactor = 3
+/** How often a slow statement may run in a row, while its member does not get to respond to its peers. */
+const consecutiveRunsMax = 3
 /** How often to check whether a busy storage has become ready. */
 const busyMs = 2
 
 export class Scheduler {
   readonly lock: OwnLock
   readonly chain: AttemptChain
-  /** While this is set, the member keeps the lock, and this time limit replaces the usual one. */
+  /** While this is set, the member keeps the lock, for work that has this time limit. */
   exclusiveLimit: number | undefined
   /** Once this is set, no transaction stays open, and the lock is released as soon as possible. */
   isClosing = false
@@ -206,16 +208,18 @@ export class Scheduler {
     }
   }
 
-  /** The limit that applies to the open transaction at the moment. */
+  /** The limit that applies to the open transaction at the moment. Exclusive work has a limit only as a whole. */
   private get timeLimit(): number {
+    if (this.exclusiveLimit !== undefined) return Infinity
+
     const { contended, uncontended } = this.parts.timeLimits
     const delaysOthers = this.lock.isContended || this.next() !== undefined
-    return this.exclusiveLimit ?? (delaysOthers ? contended : uncontended)
+    return delaysOthers ? contended : uncontended
   }
 
   private abortOverdue(job: InteractiveJob<unknown>, timeLimit: number): void {
     const { uncontended } = this.parts.timeLimits
-    const condition = this.exclusiveLimit === undefined && timeLimit < uncontended ? ', and another writer waited' : ''
+    const condition = timeLimit < uncontended ? ', and another writer waited' : ''
     const problem = `a transaction was rolled back, because it was open for more than ${timeLimit} ms${condition}`
     const advice =
       'its statements fail until you call `rollback` or run ROLLBACK. End it sooner, write through the transaction and ' +
@@ -329,11 +333,13 @@ export class Scheduler {
       if (job !== this.open) this.begin(job, speculation)
 
       const mustReplay = job.hasBegun && speculation.openChange === undefined
+      const advanceBegan = this.member.now()
       const run = job.advance(speculation)
       if (run !== undefined) this.chain.propose(job, run)
       if (job.phase !== 'open') this.open = undefined
 
       const now = this.member.now()
+      job.exclusive?.noteStatements(now - advanceBegan, now)
       if (mustReplay && job.phase === 'open') this.extendSlice(now, now - began)
       if (now >= (this.sliceEnd ?? now)) return
     }
@@ -355,7 +361,7 @@ export class Scheduler {
 
     if (!(job instanceof InteractiveJob)) return
     this.openSince = this.member.now()
-    this.alarm.at(this.openSince + (this.exclusiveLimit ?? this.parts.timeLimits.contended) - job.openMs)
+    this.alarm.at(this.openSince + this.parts.timeLimits.contended - job.openMs)
   }
 
   // 3. The write lock
@@ -389,15 +395,13 @@ export class Scheduler {
   }
 
   private termsFor(job: TransactionJob | undefined): LockTerms {
-    const { exclusiveLimit } = this
     const usualLimit = job instanceof InteractiveJob ? this.parts.timeLimits.contended : 0
-    // One statement of a migration may block the member for all of its time.
-    const usualSilence = Math.ceil(exclusiveLimit ?? 0)
 
-    // A statement that was slow once may have cost the member its lock, and must not do so again and again.
-    const slowAllowance = 3 * this.slowMs
-    const limit = Math.ceil(Math.max(exclusiveLimit ?? usualLimit, slowAllowance))
-    return { limit, silence: Math.max(usualSilence, slowAllowance) }
+    // A statement that was slow once may have cost the member its lock, and must not do so again and again. One
+    // statement of exclusive work may take all of that work's time.
+    const longestStatementMs = Math.max(this.slowMs, this.exclusiveLimit ?? 0)
+    const silence = Math.min(Math.ceil(consecutiveRunsMax * longestStatementMs), Number.MAX_SAFE_INTEGER)
+    return { limit: Math.ceil(Math.max(usualLimit, silence)), silence }
   }
 
   /** Gives up the current ticket. If jobs are waiting, the member asks for another. */

@@ -231,12 +231,18 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       if (member.refusal !== undefined) throw member.refusal
       this.checkNotClosing()
 
-      const exclusive = new ExclusiveWork(timeLimit, machine.state.stamp)
+      const exclusive = new ExclusiveWork(timeLimit, machine.state.stamp, member.now())
       this.exclusive = exclusive
       this.stallWatch.review()
 
-      const tooSlow = (): Rejected => new Rejected(`it took longer than ${timeLimit} ms`, { code: 'too-slow' })
-      return await this.within(timeLimit, this.runExclusive(exclusive, work), () => Promise.reject(tooSlow()))
+      // The deadline may move while the work runs.
+      const running = this.runExclusive(exclusive, work)
+      do {
+        const outcome = await this.within(exclusive.deadline - member.now(), running)
+        if (outcome !== undefined) return outcome
+      } while (member.now() < exclusive.deadline)
+
+      throw new Rejected(`it took longer than ${timeLimit} ms`, { code: 'too-slow' })
     } finally {
       this.exclusive?.end()
       this.exclusive = undefined
@@ -289,13 +295,13 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     scheduler.endExclusive()
 
     const drained = this.until(() => this.isQuiet && !scheduler.lock.isInvolved)
-    await this.within(drainMs, drained, async () => undefined)
+    await this.within(drainMs, drained)
   }
 
-  /** Settles like the promise, or like `overdue` if the time is up first. */
-  private async within<Result>(ms: number, promise: Promise<Result>, overdue: () => Promise<Result>): Promise<Result> {
-    const late = withResolvers<Result>()
-    const cancel = this.replica.parts.host.startTimer(ms, () => late.resolve(overdue()))
+  /** Settles like the promise, or resolves with undefined if the time is up first. */
+  private async within<Result>(ms: number, promise: Promise<Result>): Promise<Result | undefined> {
+    const late = withResolvers<undefined>()
+    const cancel = this.replica.parts.host.startTimer(Math.max(0, Math.ceil(ms)), () => late.resolve(undefined))
 
     try {
       return await Promise.race([promise, late.promise])

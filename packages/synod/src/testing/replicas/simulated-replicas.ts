@@ -425,9 +425,8 @@ export class SimulatedReplicas<
   /** @internal Keeps a member's process from handling any event for this long, as a slow statement does. */
   pause(member: NodeId, milliseconds: number): void {
     this.activity.changed()
-    const node = this.world.node(member)
-    node.busyUntil = Math.max(node.busyUntil, this.world.now + milliseconds)
-    this.pausedUntil = Math.max(this.pausedUntil, node.busyUntil + catchUpMs)
+    this.world.spend(member, milliseconds)
+    this.pausedUntil = Math.max(this.pausedUntil, this.world.node(member).busyUntil + catchUpMs)
   }
 
   /** Restarts a member. Does nothing if it is running. */
