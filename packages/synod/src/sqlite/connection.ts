@@ -1,6 +1,7 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { standaloneRules, type RulesInForce } from '../machine/index.ts'
 import { addToCache, BaseConnection, refuse } from './base-connection.ts'
+import { DetachedTables } from './detached-tables.ts'
 import type { Disk } from './error-causes.ts'
 import { checkForeignKeys, MigrationForeignKeys } from './statements/foreign-keys.ts'
 import type { Inputs } from './statements/functions.ts'
@@ -37,6 +38,7 @@ export class Connection extends BaseConnection {
   private readonly rowids = new VirtualRowids((sql) => this.runInternal(sql, (query) => query.get() !== undefined))
   /** The checksum of the rows that a migration has written. */
   private readonly migrationChecksum: MigrationChecksum
+  private readonly detachedTables = new DetachedTables()
   private readonly rules: RulesInForce
   /** The prepared statements by their SQL, separately for each role. */
   private readonly cached: Record<Role, Map<string, StatementSync>> = {
@@ -70,10 +72,11 @@ export class Connection extends BaseConnection {
 
   /** SQLite calls the authorizer for each part of a statement while it prepares that. */
   private installAuthorizer(): void {
-    const { SQLITE_OK, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = sqliteConstants()
+    const { SQLITE_OK, SQLITE_IGNORE, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = sqliteConstants()
     const writes = new Set([SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE])
 
     this.db.setAuthorizer((action, ...names) => {
+      if (this.detachedTables.hides(action, names[0])) return SQLITE_IGNORE
       if (this.role === undefined) return SQLITE_OK
 
       // The meaning of the first two names depends on the action. For a write, `first` is the table. `inside` is the
@@ -140,9 +143,11 @@ export class Connection extends BaseConnection {
   }
 
   override commit(finish: (db: DatabaseSync) => void): void {
+    if (this.detachedTables.mayBreakCommit) this.reload()
+
     super.commit((db) => {
       this.virtualChecksum.commit()
-      finish(db)
+      this.detachedTables.commit(() => finish(db))
     })
   }
 

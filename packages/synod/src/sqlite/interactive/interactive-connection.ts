@@ -6,6 +6,7 @@ import { createOwnTables } from '../bookmark.ts'
 import { MigrationChecksum } from '../checksums/migration-checksum.ts'
 import { VirtualChecksum } from '../checksums/virtual-checksum.ts'
 import type { SqlValue } from '../database.ts'
+import { DetachedTables } from '../detached-tables.ts'
 import type { ConnectionMark } from '../draft.ts'
 import type { Disk } from '../error-causes.ts'
 import { sqliteConstants } from '../node-sqlite.ts'
@@ -50,6 +51,7 @@ export class InteractiveConnection extends BaseConnection {
   private readonly schema: LiveSchema
   private readonly probe: ViolationProbe
   private readonly tableChecksum: MigrationChecksum
+  private readonly detachedTables = new DetachedTables()
   private readonly statements = new Map<string, Statement>()
   /** The statement that SQLite is preparing or running. */
   private current: Statement | undefined
@@ -68,6 +70,7 @@ export class InteractiveConnection extends BaseConnection {
     createSchemaViews(db)
 
     db.setAuthorizer((action, ...names) => {
+      if (this.detachedTables.hides(action, names[0])) return sqliteConstants().SQLITE_IGNORE
       if (this.role === undefined) return sqliteConstants().SQLITE_OK
 
       const [first = '', second = '', database = '', inside = ''] = names.map((name) => foldCase(name ?? ''))
@@ -153,7 +156,9 @@ export class InteractiveConnection extends BaseConnection {
   }
 
   override commit(finish: (db: DatabaseSync) => void): void {
-    super.commit(finish)
+    if (this.detachedTables.mayBreakCommit) this.reload()
+
+    super.commit((db) => this.detachedTables.commit(() => finish(db)))
     this.schema.hasUnsavedChanges = false
   }
 
