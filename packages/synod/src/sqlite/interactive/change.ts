@@ -2,7 +2,7 @@ import { assert, present } from '../../core/index.ts'
 import type { ChangeInputs, RulesInForce } from '../../machine/index.ts'
 import { refuse } from '../base-connection.ts'
 import type { SqlValue } from '../database.ts'
-import { foldCase } from '../statements/sql-tokens.ts'
+import { firstWordOf, foldCase } from '../statements/sql-tokens.ts'
 import { SqlError, type SqlArguments, type SqlChange, type SqlFailure, type SqlOutcome } from './contract.ts'
 import type { InteractiveConnection, Statement } from './interactive-connection.ts'
 import { slotValuesOf } from './parameters.ts'
@@ -29,6 +29,9 @@ const largestRowid: SqlFailure = {
   endsTransaction: true,
 }
 
+/** SQLite reloads its schema when it rolls back to a savepoint in a transaction that has changed the schema. */
+const schemaReload = ['SAVEPOINT reload', 'ROLLBACK TO reload', 'RELEASE reload']
+
 /** What only the member that makes a transaction has. */
 interface Maker {
   readonly recorder: StatementRecorder
@@ -40,6 +43,9 @@ interface Maker {
  *
  * A statement is recorded once it has begun to run, even if it fails. Everything else must leave no trace in this class
  * or in the database, because neither a replay nor a rebuilt draft repeats it.
+ *
+ * What a recorded statement does is fixed, because old logs and members of earlier releases depend on it. Where that
+ * differs from a local file, the maker records other statements than it was given.
  */
 export class Change implements SqlChange {
   private readonly connection: InteractiveConnection
@@ -54,6 +60,8 @@ export class Change implements SqlChange {
    * transaction may have dropped the table since, or ROLLBACK TO may have brought the count back.
    */
   private mayHaveDeferred = false
+  /** Whether the maker has dropped something since it last reloaded the schema. */
+  private hasDropped = false
   /** The failure after which the transaction can only be rolled back. */
   private fatal: SqlFailure | undefined
 
@@ -76,6 +84,7 @@ export class Change implements SqlChange {
   execute(sql: string, given: SqlArguments): SqlOutcome {
     this.checkOpen()
     if (this.fatal !== undefined) return this.fatal
+    if (this.hasDropped && firstWordOf(sql) === 'CREATE') this.reloadAfterDrop()
 
     let statement: Statement
     let values: SqlValue[]
@@ -99,6 +108,7 @@ export class Change implements SqlChange {
 
     const code = outcome.type === 'failure' ? outcome.code : undefined
     this.maker?.recorder.add({ sql, values, seed: inputs.seed, code })
+    if (this.maker !== undefined && statement.verb === 'DROP') this.hasDropped = true
     return outcome
   }
 
@@ -107,6 +117,7 @@ export class Change implements SqlChange {
     if (this.fatal !== undefined) throw new SqlError(this.fatal)
 
     const { connection } = this
+    if (this.hasDropped) this.reloadAfterDrop()
     this.releaseFrom(0)
 
     // A violation that stayed counted would make the member's next save fail.
@@ -119,6 +130,18 @@ export class Change implements SqlChange {
 
   private checkOpen(): void {
     assert(this.connection.isChanging, 'a transaction is not used after its draft was discarded')
+  }
+
+  /**
+   * After a DROP, SQLite still remembers the columns of the views and FTS4 tables that were based on the dropped object,
+   * but a member that has restarted does not. This makes every member forget them. It is needed before the name is used
+   * again, and before the transaction ends.
+   */
+  private reloadAfterDrop(): void {
+    this.hasDropped = false
+    if (!this.connection.hasViewsOrVirtualTables()) return
+
+    for (const sql of schemaReload) this.execute(sql, [])
   }
 
   private read(statement: Statement, given: SqlArguments): SqlOutcome {

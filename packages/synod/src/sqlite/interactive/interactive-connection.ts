@@ -1,6 +1,6 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { crc32 } from 'node:zlib'
-import { present } from '../../core/index.ts'
+import { messageOf, present } from '../../core/index.ts'
 import { addToCache, BaseConnection } from '../base-connection.ts'
 import { createOwnTables } from '../bookmark.ts'
 import { MigrationChecksum } from '../checksums/migration-checksum.ts'
@@ -182,7 +182,16 @@ export class InteractiveConnection extends BaseConnection {
 
   /** Throws unless a write can be tried. Up to here, the statement has left nothing behind that a later one sees. */
   prepareWrite(statement: Statement, hasForeignKeys: boolean): void {
-    this.runWithoutRedo(() => this.planOfWrite(statement, hasForeignKeys))
+    try {
+      this.runWithoutRedo(() => this.planOfWrite(statement, hasForeignKeys))
+    } catch (error) {
+      // An FTS4 table may take its columns from its content table. SQLite cannot even drop it without that one.
+      const lacksOtherTable = statement.verb === 'DROP' && messageOf(error).startsWith('no such table: main.')
+      if (!lacksOtherTable || !this.hasViewsOrVirtualTables()) throw error
+
+      const advice = 'To drop a table that depends on it, create the missing table first, with any columns'
+      throw new Error(`${messageOf(error)}. ${advice}`, { cause: error })
+    }
   }
 
   /** Returns why a write must not be tried for the first time. A replay does not ask, because its outcome is settled. */
@@ -377,6 +386,11 @@ export class InteractiveConnection extends BaseConnection {
     // Creating, renaming or dropping something also changes which statistics apply.
     const hasStatistics = this.runInternal('PRAGMA table_info(sqlite_stat1)', (query) => query.all().length > 0)
     if (hasStatistics) this.noteSettingsChange()
+  }
+
+  hasViewsOrVirtualTables(): boolean {
+    // Of the objects without a root page, only triggers are neither.
+    return this.ownValue(`SELECT 1 FROM sqlite_master WHERE rootpage = 0 AND type <> 'trigger'`) !== null
   }
 
   /** Called after `write`, even if that has thrown. Once a table has the largest rowid, SQLite picks others at random. */

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest'
-import { contentsOf, Pair, runAll } from '../../../test/fixtures/sqlite/interactive.ts'
+import { contentsOf, inputsOf, openStorage, Pair, runAll } from '../../../test/fixtures/sqlite/interactive.ts'
+import { Writes } from '../../machine/index.ts'
 import { nodeSqlite } from '../node-sqlite.ts'
 
 const setup = [
@@ -164,4 +165,38 @@ test('a migration prepares as many statements beside many tables as beside few',
   }
 
   expect(statementsBeside(12)).toBe(statementsBeside(2))
+})
+
+test.each([
+  { replaced: 'VIEW', before: 'AS SELECT a, b FROM t', after: 'AS SELECT b, a FROM t' },
+  { replaced: 'TABLE', before: '(a, b)', after: 'AS SELECT b, a FROM t' },
+])('a view has the new columns of a replaced $replaced', ({ replaced, before, after }) => {
+  const pair = filledPair()
+  pair.run(`CREATE ${replaced} base ${before}`, 'CREATE VIEW everything AS SELECT * FROM base')
+
+  const rows = pair.run(
+    `DROP ${replaced} base`,
+    `CREATE ${replaced} base ${after}`,
+    'INSERT INTO t (a) SELECT a FROM everything RETURNING a',
+  )
+
+  expect(rows).toEqual([[1n], [2n]])
+})
+
+test('an FTS4 table that has lost its columns with its content table can be dropped only in that transaction', () => {
+  const storage = openStorage()
+  const run = (...statements: string[]): void => {
+    const change = storage.writeRecorder.beginChange(inputsOf('seed'), new Writes())
+    runAll(change, statements)
+    change.finish()
+    storage.commit()
+  }
+  run('CREATE TABLE a (text)', 'CREATE VIRTUAL TABLE first USING fts4(content=a)')
+  run('CREATE TABLE b (text)', 'CREATE VIRTUAL TABLE second USING fts4(content=b)')
+
+  run('DROP TABLE a', 'DROP TABLE first')
+  run('DROP TABLE b')
+
+  // A member that has restarted could not repeat this.
+  expect(() => run('DROP TABLE second')).toThrow('create the missing table first')
 })
