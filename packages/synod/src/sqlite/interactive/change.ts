@@ -95,6 +95,7 @@ export class Change implements SqlChange {
 
       values = slotValuesOf(statement.slots, given)
       this.prepare(statement, values)
+      if (this.maker !== undefined && !this.hasForeignKeys) statement = this.connection.withLastingFilter(statement)
     } catch (error) {
       return failureOf(error)
     }
@@ -107,7 +108,7 @@ export class Change implements SqlChange {
     }
 
     const code = outcome.type === 'failure' ? outcome.code : undefined
-    this.maker?.recorder.add({ sql, values, seed: inputs.seed, code })
+    this.maker?.recorder.add({ sql: statement.sql, values, seed: inputs.seed, code })
     if (this.maker !== undefined && statement.verb === 'DROP') this.hasDropped = true
     return outcome
   }

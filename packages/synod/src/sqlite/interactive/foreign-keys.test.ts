@@ -23,6 +23,24 @@ const clauses = ['', 'ON DELETE CASCADE', 'ON DELETE SET NULL', 'ON DELETE RESTR
 const violation = 'FOREIGN KEY constraint failed'
 
 describe('with foreign keys off', () => {
+  test.each([
+    { condition: 'name LIKE ?', values: ['a%'] },
+    { condition: 'id IN (SELECT id FROM parent ORDER BY id LIMIT :count)', values: { count: 1n } },
+    { condition: "name = ?2 AND name <> '?'", values: [null, 'a'] },
+    { condition: 'id = -?', values: [-1n] },
+  ])('a DELETE runs no action if its plan could depend on a value: $condition', ({ condition, values }) => {
+    const pair = family('ON DELETE CASCADE')
+    pair.run("CREATE INDEX named ON parent (id) WHERE name = 'b'", 'CREATE INDEX odd ON parent (name) WHERE id = -1')
+
+    const outcome = pair.transact((change) => {
+      change.suspendForeignKeys()
+      return change.execute(`DELETE FROM parent WHERE ${condition}`, values)
+    })
+
+    expect(outcome).toMatchObject({ changes: 1 })
+    expect(pair.select('SELECT * FROM child')).toEqual([[1n]])
+  })
+
   test.each(clauses)('a rebuild keeps the rows that refer to the table: %s', (clause) => {
     const pair = family(clause)
 

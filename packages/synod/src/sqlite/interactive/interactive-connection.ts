@@ -20,7 +20,7 @@ import type { SqlResult } from './contract.ts'
 import { ActionFilter, isReferringDefaultError, ReferringDefaultFilter, ViolationProbe } from './foreign-keys.ts'
 import type { AccessFilter } from './foreign-keys.ts'
 import { LiveSchema } from './live-schema.ts'
-import { bytesOf, nativeArgumentsOf } from './parameters.ts'
+import { bytesOf, nativeArgumentsOf, withOpaqueParameters } from './parameters.ts'
 import { parseStatement, type ParsedStatement } from './parsed-statement.ts'
 import { Plan, prepareOne, Usage } from './plan.ts'
 import { isNativePragma } from './pragmas.ts'
@@ -206,6 +206,18 @@ export class InteractiveConnection extends BaseConnection {
     if (!isAmongDialects) return undefined
     const floatColumns = this.orFailStorage(() => this.schema.floatColumns())
     return refusalAmongDialects(statement.sql, nativeArgumentsOf(statement.slots, values), floatColumns)
+  }
+
+  /**
+   * Returns the prepared statement that takes the place of a new write while foreign keys are off. If SQLite prepared a
+   * DELETE again for the values of its parameters, it would do so without the `ActionFilter`.
+   */
+  withLastingFilter(statement: Statement): Statement {
+    if (!canFilterActions(statement) || statement.slots.names.length === 0) return statement
+
+    const replacement = this.parse(withOpaqueParameters(statement.sql))
+    this.prepareWrite(replacement, false)
+    return replacement
   }
 
   private planOfWrite(statement: Statement, hasForeignKeys: boolean): Plan {
