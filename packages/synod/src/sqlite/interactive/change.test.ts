@@ -178,3 +178,39 @@ describe('the conflict resolution ROLLBACK', () => {
     expect(pair.select('SELECT a FROM t')).toEqual([['earlier']])
   })
 })
+
+describe('a failed write to a full-text table', () => {
+  test.each([
+    { module: 'fts5', options: 'title, content = titles, content_rowid = id' },
+    { module: 'fts4', options: 'title, content=titles' },
+  ])('changes nothing, and its transaction goes on: $module', ({ module, options }) => {
+    const pair = new Pair()
+    const rebuild = "INSERT INTO search (search) VALUES ('rebuild')"
+    pair.run(
+      'CREATE TABLE docs (id INTEGER PRIMARY KEY, doc)',
+      `INSERT INTO docs VALUES (2, '{"title":"fox"}')`,
+      "CREATE VIEW titles AS SELECT id, id AS rowid, doc ->> 'title' AS title FROM docs",
+      `CREATE VIRTUAL TABLE search USING ${module}(${options})`,
+      rebuild,
+    )
+
+    const outcomes = pair.transact((change) =>
+      ["INSERT INTO docs VALUES (1, 'not JSON')", rebuild, 'DELETE FROM docs WHERE id = 1'].map(
+        (sql) => change.execute(sql, []).type,
+      ),
+    )
+
+    expect(outcomes).toEqual(['result', 'failure', 'result'])
+    const search = "SELECT rowid FROM search WHERE search MATCH 'fox'"
+    for (const { state } of [pair.maker, pair.follower]) expect(rowsOf(state.query(search, []))).toEqual([[2n]])
+  })
+
+  test('keeps the earlier rows of OR FAIL', () => {
+    const pair = new Pair()
+    pair.run('CREATE VIRTUAL TABLE search USING fts5(title)')
+
+    pair.transact((change) => change.execute("INSERT OR FAIL INTO search (rowid, title) VALUES (1, 'a'), (1, 'b')", []))
+
+    expect(pair.select('SELECT * FROM search')).toEqual([['a']])
+  })
+})

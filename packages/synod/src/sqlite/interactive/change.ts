@@ -2,13 +2,14 @@ import { assert, present } from '../../core/index.ts'
 import type { ChangeInputs, RulesInForce } from '../../machine/index.ts'
 import { refuse } from '../base-connection.ts'
 import type { SqlValue } from '../database.ts'
+import { isConstraintCode } from '../node-sqlite.ts'
 import { firstWordOf, foldCase } from '../statements/sql-tokens.ts'
 import { SqlError, type SqlArguments, type SqlChange, type SqlFailure, type SqlOutcome } from './contract.ts'
 import type { InteractiveConnection, Statement } from './interactive-connection.ts'
 import { slotValuesOf } from './parameters.ts'
 import { integerOf, isOn, settingOf } from './pragmas.ts'
 import { failureOf, refuseCounters, runQuery } from './queries.ts'
-import { readRecorded, type StatementRecorder } from './recorded-statements.ts'
+import { readRecorded, type RecordedStatement, type StatementRecorder } from './recorded-statements.ts'
 import { refusalOfVerb } from './rules.ts'
 import { SeededInputs } from './seeded-inputs.ts'
 import type { Pragma } from './statement-kind.ts'
@@ -100,6 +101,10 @@ export class Change implements SqlChange {
       return failureOf(error)
     }
 
+    // Within a transaction, SQLite does not undo a failed statement that writes one row of a virtual table.
+    const needsSavepoint = this.maker !== undefined && this.connection.writesVirtualTable(statement)
+    if (needsSavepoint) this.connection.nested('begin')
+
     const inputs = new SeededInputs(this.inputs, false)
     const outcome = this.run(statement, values, inputs)
     if (outcome.type === 'failure' && outcome.endsTransaction) {
@@ -108,9 +113,27 @@ export class Change implements SqlChange {
     }
 
     const code = outcome.type === 'failure' ? outcome.code : undefined
-    this.maker?.recorder.add({ sql: statement.sql, values, seed: inputs.seed, code })
+    const recorded = { sql: statement.sql, values, seed: inputs.seed, code }
+    if (needsSavepoint) this.endStatementSavepoint(recorded)
+    else this.maker?.recorder.add(recorded)
+
     if (this.maker !== undefined && statement.verb === 'DROP') this.hasDropped = true
     return outcome
+  }
+
+  /** Undoes a write to a virtual table if it has failed, and records it. Only then does a replay need the savepoint. */
+  private endStatementSavepoint(recorded: RecordedStatement): void {
+    const { recorder } = present(this.maker, 'only the maker adds a savepoint')
+
+    // SQLite handles a violated constraint by itself, and keeps the earlier rows of OR FAIL on purpose.
+    const isKept = recorded.code === undefined || isConstraintCode(recorded.code)
+    this.connection.nested(isKept ? 'keep' : 'undo')
+    if (isKept) return recorder.add(recorded)
+
+    recorder.addPlain('SAVEPOINT statement')
+    recorder.add(recorded)
+    recorder.addPlain('ROLLBACK TO statement')
+    recorder.addPlain('RELEASE statement')
   }
 
   finish(): void {

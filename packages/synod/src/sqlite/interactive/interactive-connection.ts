@@ -400,6 +400,11 @@ export class InteractiveConnection extends BaseConnection {
     if (hasStatistics) this.noteSettingsChange()
   }
 
+  /** Whether a prepared statement writes rows of a virtual table, also through a trigger. */
+  writesVirtualTable({ kind, plan }: Statement): boolean {
+    return kind === 'write' && plan !== undefined && plan.shadows.length > 0
+  }
+
   hasViewsOrVirtualTables(): boolean {
     // Of the objects without a root page, only triggers are neither.
     return this.ownValue(`SELECT 1 FROM sqlite_master WHERE rootpage = 0 AND type <> 'trigger'`) !== null

@@ -44,6 +44,11 @@ export class StatementRecorder {
     this.writes.add(JSON.stringify(foreignKeysOff))
   }
 
+  /** Adds a statement that has succeeded, and has neither parameters nor random numbers. */
+  addPlain(sql: string): void {
+    this.add({ sql, values: [], seed: undefined, code: undefined })
+  }
+
   add({ sql, values, seed, code }: RecordedStatement): void {
     const index = this.indexBySql.get(sql)
     if (index === undefined) this.indexBySql.set(sql, this.indexBySql.size)
