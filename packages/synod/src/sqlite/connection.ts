@@ -9,7 +9,8 @@ import { MigrationChecksum } from './checksums/migration-checksum.ts'
 import { sqliteConstants } from './node-sqlite.ts'
 import { holdsSettings } from './settings.ts'
 import { refusalOfAccess, refusalOfClauses, refusalOfKind } from './statements/sql-rules.ts'
-import { firstWordOf, withoutByteOrderMark } from './statements/sql-tokens.ts'
+import { firstWordOf, scanTokens, withoutByteOrderMark } from './statements/sql-tokens.ts'
+import { isTableCopy, newestObjectOf, renameRandomColumns } from './statements/table-copy.ts'
 import type { Access, Role, SpecialTables } from './statements/sql-rules.ts'
 import { cascadingTablesQuery, floatColumnsQuery, shadowTablesQuery, tablesOf } from './tables.ts'
 import { VirtualChecksum } from './checksums/virtual-checksum.ts'
@@ -256,7 +257,12 @@ export class Connection extends BaseConnection {
     // While foreign keys are off, their ON DELETE and ON UPDATE actions must not run. `beforeStatement` throws if one
     // would, and `afterStatement` if one has.
     this.runMigrationChore(inputs, () => foreignKeys.beforeStatement(statement.sourceSQL))
+    const isCopy = isTableCopy([...scanTokens(statement.sourceSQL)])
+    const newestBefore = isCopy ? this.orFailStorage(() => newestObjectOf(this.db)) : undefined
     this.runAs('migration', inputs, () => statement.all())
+
+    // A refusal would keep a new cluster from running a migration that earlier releases have accepted.
+    if (isCopy) this.runMigrationChore(inputs, () => renameRandomColumns(this.db, statement.sourceSQL, newestBefore))
 
     // The migrations of a new cluster are exempt from this check, because they cannot be rejected.
     if (this.rules.cluster.virtualRowidLimit && inputs.isInitial !== true) refuse(this.rowids.refusalAfter(statement))

@@ -15,6 +15,7 @@ import { mayRunAction } from '../statements/foreign-keys.ts'
 import type { Inputs } from '../statements/functions.ts'
 import { isReserved, type Access, type Role } from '../statements/sql-rules.ts'
 import { foldCase } from '../statements/sql-tokens.ts'
+import { refusalOfCopy } from '../statements/table-copy.ts'
 import { identifier, tablesOf } from '../tables.ts'
 import type { SqlResult } from './contract.ts'
 import { ActionFilter, isReferringDefaultError, ReferringDefaultFilter, ViolationProbe } from './foreign-keys.ts'
@@ -203,7 +204,10 @@ export class InteractiveConnection extends BaseConnection {
     if (mayLoseChanges)
       return 'the transaction is too large for the conflict resolution ROLLBACK: split it into several, or use ABORT'
 
-    if (!isAmongDialects) return undefined
+    const isCopy = statement.kind === 'schema' && statement.storesReads
+    const refusal = isCopy ? this.inspect(() => refusalOfCopy(this.db, statement.nativeSql)) : undefined
+    if (refusal !== undefined || !isAmongDialects) return refusal
+
     const floatColumns = this.orFailStorage(() => this.schema.floatColumns())
     return refusalAmongDialects(statement.sql, nativeArgumentsOf(statement.slots, values), floatColumns)
   }
@@ -285,6 +289,11 @@ export class InteractiveConnection extends BaseConnection {
   /** Runs Synod's own SQL on behalf of a statement. The authorizer allows it, but an error fails only the statement. */
   private runChore<Result>(work: () => Result): Result {
     return this.runAs(undefined, noInputs, work)
+  }
+
+  /** Like `runChore`, for SQL that is no step of the transaction. */
+  private inspect<Result>(work: () => Result): Result {
+    return this.runWithoutRedo(() => this.runChore(work))
   }
 
   /** Passes the plan of a statement that changes nothing to `use`. */

@@ -5,6 +5,7 @@
  */
 import { refuse } from '../base-connection.ts'
 import { foldCase, scanTokens, type Token } from '../statements/sql-tokens.ts'
+import { isTableCopy } from '../statements/table-copy.ts'
 import { slotsOf, type Slots } from './parameters.ts'
 import { refusalOfDefinition, refusalOfNames, type AccessContext } from './rules.ts'
 import { withSchemaViews } from './schema-views.ts'
@@ -73,12 +74,6 @@ export function parseStatement(sql: string): ParsedStatement {
     pragma,
     savepoint: kind === 'savepoint' ? tokens.at(-1)?.name : undefined,
   }
-}
-
-/** Whether the statement is a CREATE TABLE … AS SELECT. Any other CREATE TABLE has a parenthesis before its first AS. */
-function isTableCopy(tokens: readonly Token[]): boolean {
-  if (tokens[0]?.word !== 'CREATE' || tokens[1]?.word !== 'TABLE') return false
-  return tokens.find(({ word }) => word === 'AS' || word === '(')?.word === 'AS'
 }
 
 function readsCounters(tokens: readonly Token[]): boolean {
