@@ -5,6 +5,8 @@ import { DetachedTables } from './detached-tables.ts'
 import type { Disk } from './error-causes.ts'
 import { checkForeignKeys, MigrationForeignKeys } from './statements/foreign-keys.ts'
 import type { Inputs } from './statements/functions.ts'
+import { refusalOfLocale } from './statements/locale.ts'
+import { StatementParts } from './statements/statement-parts.ts'
 import { MigrationChecksum } from './checksums/migration-checksum.ts'
 import { sqliteConstants } from './node-sqlite.ts'
 import { holdsSettings } from './settings.ts'
@@ -33,6 +35,12 @@ export class Connection extends BaseConnection {
    * finish its upgrade of Synod before it may run them.
    */
   readonly scriptsNeedingUpgrade: Set<string> = new Set()
+  /** The migrations that have run here, but that must not be proposed, each with the reason. */
+  readonly refusedScripts: Map<string, string> = new Map()
+  /** The reason for each prepared statement that may be replayed, but must not go into the log anew. */
+  private readonly refusalsOfNewWrites = new WeakMap<StatementSync, string>()
+  /** Collects what the statement does, while `prepareFirst` prepares it. */
+  private parts: StatementParts | undefined
   /** The checksum of the virtual tables, such as full-text indexes. It records changes from `watch` to `unwatch`. */
   private readonly virtualChecksum: VirtualChecksum
   /** Detects that a virtual table has reached the largest rowid, after which SQLite would pick rowids at random. */
@@ -87,7 +95,9 @@ export class Connection extends BaseConnection {
       if (action === SQLITE_INSERT || action === SQLITE_UPDATE) this.rowids.noteWrite(first)
       if (writes.has(action) && holdsSettings(first, this.tables)) this.hasChangedSettings = true
 
-      return this.authorize({ action, first, second, database, inside }, this.role)
+      const access = { action, first, second, database, inside }
+      this.parts?.note(access)
+      return this.authorize(access, this.role)
     })
   }
 
@@ -189,6 +199,12 @@ export class Connection extends BaseConnection {
     return this.rowids.refusalAfter(statement)
   }
 
+  /** Called after `write` on the leader. Returns a reason to reject the command, so that no member has to replay it. */
+  refusalOfNewWrite(sql: string): string | undefined {
+    const statement = this.cached.apply.get(sql)
+    return statement && this.refusalsOfNewWrites.get(statement)
+  }
+
   /** Passes the prepared statement for `sql` to `use`. It is taken from the cache, or else checked and prepared. */
   private run<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
     return this.runAs(role, inputs, () => {
@@ -235,7 +251,7 @@ export class Connection extends BaseConnection {
         // Pragmas for foreign keys do not work inside a transaction, so `runPragma` emulates them, and returns the
         // length of the pragma's text. For any other statement, it does nothing and returns 0.
         const pragmaLength = this.orFailStorage(() => foreignKeys.runPragma(rest))
-        const length = pragmaLength > 0 ? pragmaLength : this.runMigrationStatement(rest, inputs, foreignKeys)
+        const length = pragmaLength > 0 ? pragmaLength : this.runMigrationStatement(sql, rest, inputs, foreignKeys)
         rest = rest.slice(length)
       }
 
@@ -251,9 +267,17 @@ export class Connection extends BaseConnection {
     this.orFailStorage(() => this.virtualChecksum.watch())
   }
 
-  /** Runs the next statement of a migration, and returns its length. */
-  private runMigrationStatement(sql: string, inputs: Inputs, foreignKeys: MigrationForeignKeys): number {
-    const statement = this.runAs('migration', inputs, () => this.prepareFirst(sql, 'migration'))
+  /** Runs the first statement in the `rest` of a migration's `script`, and returns its length. */
+  private runMigrationStatement(
+    script: string,
+    rest: string,
+    inputs: Inputs,
+    foreignKeys: MigrationForeignKeys,
+  ): number {
+    const statement = this.runAs('migration', inputs, () => this.prepareFirst(rest, 'migration'))
+    const refusal = this.refusalsOfNewWrites.get(statement)
+    if (refusal !== undefined) this.refusedScripts.set(script, refusal)
+
     // While foreign keys are off, their ON DELETE and ON UPDATE actions must not run. `beforeStatement` throws if one
     // would, and `afterStatement` if one has.
     this.runMigrationChore(inputs, () => foreignKeys.beforeStatement(statement.sourceSQL))
@@ -300,8 +324,19 @@ export class Connection extends BaseConnection {
   private prepareFirst(sql: string, role: Role): StatementSync {
     // This check comes first, because some pragmas take effect when they are prepared.
     refuse(refusalOfKind(sql, role))
-    const statement = this.rowids.track(() => this.db.prepare(sql))
+
+    const parts = new StatementParts()
+    let statement: StatementSync
+    this.parts = parts
+    try {
+      statement = this.rowids.track(() => this.db.prepare(sql))
+    } finally {
+      this.parts = undefined
+    }
     refuse(refusalOfClauses(statement.sourceSQL))
+
+    const refusal = refusalOfLocale(statement.sourceSQL, parts, (table) => this.tables.shadows.has(table))
+    if (refusal !== undefined) this.refusalsOfNewWrites.set(statement, refusal)
     return statement
   }
 }

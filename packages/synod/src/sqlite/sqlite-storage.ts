@@ -157,6 +157,7 @@ export class SqliteStorage<Command, Result, Effect>
       // If a virtual table has reached the largest rowid, SQLite picks rowids at random. The statement's result or
       // error may then differ between members, so the refusal replaces both.
       this.refusal = connection.refusalAfter(sql)
+      if (recording !== undefined) this.refusal ??= connection.refusalOfNewWrite(sql)
       this.checkNotRefused()
     }
   }
@@ -318,6 +319,14 @@ export class SqliteStorage<Command, Result, Effect>
    */
   needsAllMigrations(version: number): boolean {
     return this.migrations.slice(this.version, version).some((sql) => this.preview.scriptsNeedingUpgrade.has(sql))
+  }
+
+  refusalOfMigrations(version: number): string | undefined {
+    for (let done = this.version; done < version; done++) {
+      const refusal = this.preview.refusedScripts.get(this.migrations[done] ?? '')
+      if (refusal !== undefined) return `migration ${done + 1} is refused: ${refusal}`
+    }
+    return undefined
   }
 
   /** Whether a migration's text had other line ends when it ran than it has in this code. */

@@ -15,6 +15,12 @@ export interface DatabaseStorage {
   needsAllMigrations(version: number): boolean
 
   /**
+   * Returns the reason why the migrations to this version must not be proposed, if they would make members diverge. A
+   * switch that is already in the log runs them all the same.
+   */
+  refusalOfMigrations(version: number): string | undefined
+
+  /**
    * Whether a migration has different line endings (CRLF or LF) in this code than it had when it ran. SQLite stores the
    * text of a schema, so a new member that replayed the migration would end up with a different database.
    */

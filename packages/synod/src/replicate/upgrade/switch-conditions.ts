@@ -46,6 +46,7 @@ export class SwitchConditions {
   allowSwitchTo(version: number, kind: string): boolean {
     const { membership } = this.parts.member.status
 
+    if (this.whyMigrationIsRefused(version) !== undefined) return false
     if (this.whyAwaitsSynodUpgrade(version) !== undefined) return false
     if (this.awaitedLearners(version).length > 0) return false
 
@@ -60,6 +61,11 @@ export class SwitchConditions {
     if (!isMajorityKind(membership, version, kind)) return false
 
     return !this.checkForMismatch(version)
+  }
+
+  /** Returns why this member never proposes the switch to this version, or undefined if it may. */
+  whyMigrationIsRefused(version: number): string | undefined {
+    return databaseStorageOf(this.parts.machine.storage)?.refusalOfMigrations(version)
   }
 
   /** Returns why the switch to this version must wait for an upgrade of Synod, or undefined if it need not. */

@@ -57,11 +57,15 @@ export class SwitchObstacles {
       .map(nameIn)
     if (members.length > 0) return notDeployed(version, members)
 
-    // No member blocks the switch. It may still have to wait because the voters have different migrations, because
-    // their libraries are different dialects, or because the migration needs an upgrade of Synod itself.
-    // Each of these three is a text if it applies, and otherwise undefined.
+    // No member blocks the switch. It may still have to wait because the migration is refused, because the voters have
+    // different migrations, because their libraries are different dialects, or because the migration needs an upgrade
+    // of Synod itself. Each of these is a text if it applies, and otherwise undefined.
     const dialectMismatch = hasDialects(membership) ? differingLibraries(membership) : undefined
-    const reason = conditions.migrationMismatch ?? dialectMismatch ?? conditions.whyAwaitsSynodUpgrade(version)
+    const reason =
+      conditions.whyMigrationIsRefused(version) ??
+      conditions.migrationMismatch ??
+      dialectMismatch ??
+      conditions.whyAwaitsSynodUpgrade(version)
     return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
   }
 
@@ -100,8 +104,8 @@ export class SwitchObstacles {
     const blockers = blockersOf(membership, version).map(nameIn)
     if (blockers.length > 0) return `it is not supported by ${blockers.join(', ')}`
 
-    const { migrationMismatch } = this.conditions
-    if (migrationMismatch !== undefined) return migrationMismatch
+    const migrationProblem = this.conditions.whyMigrationIsRefused(version) ?? this.conditions.migrationMismatch
+    if (migrationProblem !== undefined) return migrationProblem
 
     // There are no blockers here, so `maySwitch` only tests whether a majority has the version. That majority may still
     // have another _kind_ of machine than this member, which is how it stores its state, such as `sqlite`. Otherwise,

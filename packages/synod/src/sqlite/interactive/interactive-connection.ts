@@ -13,8 +13,10 @@ import { sqliteConstants } from '../node-sqlite.ts'
 import { refusalAmongDialects } from '../statements/dialect.ts'
 import { mayRunAction } from '../statements/foreign-keys.ts'
 import type { Inputs } from '../statements/functions.ts'
+import { refusalOfLocale } from '../statements/locale.ts'
 import { isReserved, type Access, type Role } from '../statements/sql-rules.ts'
 import { foldCase } from '../statements/sql-tokens.ts'
+import { StatementParts } from '../statements/statement-parts.ts'
 import { refusalOfCopy } from '../statements/table-copy.ts'
 import { identifier, tablesOf } from '../tables.ts'
 import type { SqlResult } from './contract.ts'
@@ -32,6 +34,8 @@ import { readUserVersion, writeUserVersion } from './user-version.ts'
 /** A statement in the connection's cache. */
 export interface Statement extends ParsedStatement {
   plan?: Plan
+  /** It is set together with `plan`. */
+  parts?: StatementParts
 }
 
 /** A longer statement probably has its values in its text, and would only fill the cache's memory. */
@@ -94,8 +98,12 @@ export class InteractiveConnection extends BaseConnection {
 
     if (this.filter?.hides(access) === true) return SQLITE_IGNORE
 
-    if (this.usage !== undefined) this.usage.note(access)
-    else if (statement.plan?.usage.isNestedOptionWrite(access) === true) this.noteSettingsChange()
+    if (this.usage !== undefined) {
+      this.usage.note(access)
+      statement.parts?.note(access)
+    } else if (statement.plan?.usage.isNestedOptionWrite(access) === true) {
+      this.noteSettingsChange()
+    }
 
     const refusal = refusalOfAccess(access, statement)
     if (refusal === undefined) return SQLITE_OK
@@ -204,12 +212,22 @@ export class InteractiveConnection extends BaseConnection {
     if (mayLoseChanges)
       return 'the transaction is too large for the conflict resolution ROLLBACK: split it into several, or use ABORT'
 
-    const isCopy = statement.kind === 'schema' && statement.storesReads
-    const refusal = isCopy ? this.inspect(() => refusalOfCopy(this.db, statement.nativeSql)) : undefined
+    const refusal = this.inspect(() => this.refusalOfLocalValues(statement))
     if (refusal !== undefined || !isAmongDialects) return refusal
 
     const floatColumns = this.orFailStorage(() => this.schema.floatColumns())
     return refusalAmongDialects(statement.sql, nativeArgumentsOf(statement.slots, values), floatColumns)
+  }
+
+  /** Returns the reason to refuse a write that would store something else on each member. */
+  private refusalOfLocalValues(statement: Statement): string | undefined {
+    const { kind, storesReads, nativeSql } = statement
+    const parts = present(statement.parts, 'the statement is prepared')
+    const isShadow = (table: string): boolean =>
+      this.ownValue('SELECT type FROM pragma_table_list(?)', table) === 'shadow'
+
+    const isCopy = kind === 'schema' && storesReads
+    return refusalOfLocale(nativeSql, parts, isShadow) ?? (isCopy ? refusalOfCopy(this.db, nativeSql) : undefined)
   }
 
   /**
@@ -254,6 +272,7 @@ export class InteractiveConnection extends BaseConnection {
     const usage = new Usage()
     let native: StatementSync
     this.usage = usage
+    statement.parts = new StatementParts()
     try {
       native = this.runStatement(statement, noInputs, () => prepareOne(this.db, statement.nativeSql))
     } finally {

@@ -111,6 +111,10 @@ export class InteractiveStorage
     return false
   }
 
+  refusalOfMigrations(): undefined {
+    return undefined
+  }
+
   reset(): void {
     if (this.version === onlyVersion) return
 
