@@ -89,15 +89,19 @@ export class Change implements SqlChange {
 
     let statement: Statement
     let values: SqlValue[]
+    let restoreChangeCount: (() => void) | undefined
     try {
       statement = this.connection.parse(sql)
       if (!this.hasWritten) refuseCounters(statement)
       if (statement.isRead) return this.read(statement, given)
 
+      // While foreign keys are off, `prepare` may run an EXPLAIN. See change-count.ts.
+      if (this.maker !== undefined && !this.hasForeignKeys) restoreChangeCount = this.connection.saveChangeCount()
       values = slotValuesOf(statement.slots, given)
       this.prepare(statement, values)
       if (this.maker !== undefined && !this.hasForeignKeys) statement = this.connection.withLastingFilter(statement)
     } catch (error) {
+      restoreChangeCount?.()
       return failureOf(error)
     }
 
@@ -170,7 +174,10 @@ export class Change implements SqlChange {
 
   private read(statement: Statement, given: SqlArguments): SqlOutcome {
     const { connection } = this
+    const restoreChangeCount = statement.kind === 'explain' ? connection.saveChangeCount() : undefined
     const result = runQuery(connection, statement, given, new SeededInputs(this.inputs, true))
+    restoreChangeCount?.()
+
     if (result.columns.length === 0) return connection.emptyResult()
 
     // These two settings belong to the transaction.
@@ -188,7 +195,9 @@ export class Change implements SqlChange {
     if (kind === 'write' || kind === 'schema') {
       connection.prepareWrite(statement, this.hasForeignKeys)
       if (maker !== undefined)
-        refuse(connection.refusalOfNewWrite(statement, values, maker.rules.command.isAmongDialects))
+        refuse(
+          connection.refusalOfNewWrite(statement, values, this.hasForeignKeys, maker.rules.command.isAmongDialects),
+        )
       return
     }
 

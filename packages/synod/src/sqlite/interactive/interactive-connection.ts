@@ -19,6 +19,7 @@ import { foldCase } from '../statements/sql-tokens.ts'
 import { StatementParts } from '../statements/statement-parts.ts'
 import { refusalOfCopy } from '../statements/table-copy.ts'
 import { identifier, tablesOf } from '../tables.ts'
+import { refusalOfChangeCount, restoreChangeCount } from './change-count.ts'
 import type { SqlResult } from './contract.ts'
 import { ActionFilter, isReferringDefaultError, ReferringDefaultFilter, ViolationProbe } from './foreign-keys.ts'
 import type { AccessFilter } from './foreign-keys.ts'
@@ -204,7 +205,12 @@ export class InteractiveConnection extends BaseConnection {
   }
 
   /** Returns why a write must not be tried for the first time. A replay does not ask, because its outcome is settled. */
-  refusalOfNewWrite(statement: Statement, values: readonly SqlValue[], isAmongDialects: boolean): string | undefined {
+  refusalOfNewWrite(
+    statement: Statement,
+    values: readonly SqlValue[],
+    hasForeignKeys: boolean,
+    isAmongDialects: boolean,
+  ): string | undefined {
     // After the conflict resolution ROLLBACK, only the redo log can bring back the earlier changes.
     const mayLoseChanges =
       !this.redo.isComplete &&
@@ -212,22 +218,26 @@ export class InteractiveConnection extends BaseConnection {
     if (mayLoseChanges)
       return 'the transaction is too large for the conflict resolution ROLLBACK: split it into several, or use ABORT'
 
-    const refusal = this.inspect(() => this.refusalOfLocalValues(statement))
-    if (refusal !== undefined || !isAmongDialects) return refusal
+    const refusal = this.inspect(() => this.refusalOfLocalValues(statement, hasForeignKeys))
+    if (refusal !== undefined) return refusal
 
+    if (!isAmongDialects) return undefined
     const floatColumns = this.orFailStorage(() => this.schema.floatColumns())
     return refusalAmongDialects(statement.sql, nativeArgumentsOf(statement.slots, values), floatColumns)
   }
 
   /** Returns the reason to refuse a write that would store something else on each member. */
-  private refusalOfLocalValues(statement: Statement): string | undefined {
+  private refusalOfLocalValues(statement: Statement, hasForeignKeys: boolean): string | undefined {
     const { kind, storesReads, nativeSql } = statement
     const parts = present(statement.parts, 'the statement is prepared')
     const isShadow = (table: string): boolean =>
       this.ownValue('SELECT type FROM pragma_table_list(?)', table) === 'shadow'
-
     const isCopy = kind === 'schema' && storesReads
-    return refusalOfLocale(nativeSql, parts, isShadow) ?? (isCopy ? refusalOfCopy(this.db, nativeSql) : undefined)
+
+    let refusal = refusalOfLocale(nativeSql, parts, isShadow)
+    if (isCopy) refusal ??= refusalOfCopy(this.db, nativeSql)
+    if (needsActionCheck(statement, hasForeignKeys)) refusal ??= refusalOfChangeCount(this.db, parts)
+    return refusal
   }
 
   /**
@@ -244,7 +254,7 @@ export class InteractiveConnection extends BaseConnection {
 
   private planOfWrite(statement: Statement, hasForeignKeys: boolean): Plan {
     const plan = this.planOf(statement)
-    if (hasForeignKeys || statement.kind === 'schema' || canFilterActions(statement)) return plan
+    if (!needsActionCheck(statement, hasForeignKeys)) return plan
 
     plan.mayRunAction ??= this.runChore(() => mayRunAction(this.db, statement.nativeSql))
     if (!plan.mayRunAction) return plan
@@ -457,6 +467,16 @@ export class InteractiveConnection extends BaseConnection {
     return { type: 'result', columns: [], columnTypes: [], rows: [], changes: 0, lastInsertRowid }
   }
 
+  /** Returns a function that gives `changes()` its present value again. */
+  saveChangeCount(): () => void {
+    const currentCount = (): number => Number(this.ownValue('SELECT changes()'))
+    const count = currentCount()
+
+    return () => {
+      if (currentCount() !== count) this.orFailStorage(() => restoreChangeCount(this.db, count))
+    }
+  }
+
   // The pragmas that have an effect
 
   userVersion(): number {
@@ -496,6 +516,11 @@ export class InteractiveConnection extends BaseConnection {
 function roleOf({ isRead, kind }: Statement): Role {
   if (isRead) return 'read'
   return kind === 'schema' ? 'migration' : 'apply'
+}
+
+/** Whether the statement must be refused if it may run the action of a foreign key. */
+function needsActionCheck(statement: Statement, hasForeignKeys: boolean): boolean {
+  return !hasForeignKeys && statement.kind !== 'schema' && !canFilterActions(statement)
 }
 
 /** Whether `ActionFilter` works for this statement. */
