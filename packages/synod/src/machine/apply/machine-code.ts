@@ -49,6 +49,11 @@ export class MachineCode {
     }
   }
 
+  /** Whether this is the machine of `synod/libsql`, which has none of the user's code. */
+  get isLibsql(): boolean {
+    return this.kinds.get(1) === 'libsql'
+  }
+
   /**
    * Throws a `StorageFailure` unless this code can continue from a stored state. `head` has the state's version and
    * kind, and the number of commands that it contains. For example, if this code supports versions 2 and 3:

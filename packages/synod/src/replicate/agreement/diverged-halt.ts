@@ -1,5 +1,5 @@
 import type { Index } from '../../core/index.ts'
-import type { ReplicatedMachine, WayOfExecution } from '../../machine/index.ts'
+import type { MachineState, ReplicatedMachine } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { peersRespondToCompare } from './comparison-requests.ts'
 import type { Hints } from './hints.ts'
@@ -101,7 +101,7 @@ export class DivergedHalt {
    */
   haltForDifference(difference: Difference, tally: Tally | undefined, isUnproven: boolean): void {
     const { member, machine, guard, quarantine, hints } = this.parts
-    const message = differenceMessage(difference, machine.state.execution) + hints.text()
+    const message = differenceMessage(difference, machine.state) + hints.text()
 
     const hasChangedInRestart = tally?.logged === 'different'
     const hasNeverServed = isUnproven && difference.type === 'outvoted' && !this.isUnderRepair
@@ -133,12 +133,13 @@ export class DivergedHalt {
   }
 }
 
-function differenceMessage({ type, index }: Difference, execution: WayOfExecution): string {
+function differenceMessage({ type, index }: Difference, { code, execution }: MachineState): string {
   const finding =
     type === 'outvoted'
       ? `its state at index ${index} differs from the majority’s`
       : `no majority of the members has the same state at index ${index}`
 
+  if (code.isLibsql) return finding
   if (execution === 'leader')
     return `${finding}: commands run on the leader, so check that migrations are deterministic`
   return (

@@ -3,6 +3,7 @@ import { standaloneMachine } from '../../../test/fixtures/replicate/standalone-m
 import { simpleMembership } from '../../core/index.ts'
 import { collections, table, type AnyMachine } from '../../machine/index.ts'
 import { versioned } from '../../machine/plain/versioned.ts'
+import { libsqlMachine } from '../../libsql/machine.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { Signals } from '../base/signals.ts'
 import { Hints } from './hints.ts'
@@ -46,4 +47,11 @@ test('the hint also says how to rewrite a machine that cannot have the option', 
 test('the option is not suggested if it is set, or with PBFT', () => {
   expect(hintFor(collections(schema, { commands, execution: 'leader' }))).not.toContain('execution')
   expect(hintFor(collections(schema, { commands }), { isByzantine: true })).not.toContain('execution')
+})
+
+test('synod/libsql gets advice about what it has, and none about commands', () => {
+  const hint = hintFor(libsqlMachine())
+
+  expect(hint).toContain('the same versions of Synod and Node.js')
+  expect(hint).not.toMatch(/execution|commands/)
 })

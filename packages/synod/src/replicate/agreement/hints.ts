@@ -15,6 +15,11 @@ interface HintsParts {
   readonly signals: Signals
 }
 
+/** The members of `synod/libsql` run none of the user's code. They only repeat SQL. */
+const libsqlAdvice =
+  '. Check that all members have the same versions of Synod and Node.js, and that no other program has written to ' +
+  'state.sqlite. Otherwise, please report the SQL that ran last as a bug in Synod'
+
 /**
  * When a member's state differs from that of its peers, this class suggests why. Each member publishes its library
  * version (of SQLite, for example), a checksum of its code, and its JavaScript runtime in the membership. A difference
@@ -36,10 +41,11 @@ export class Hints {
 
   /** Returns sentences to append to a report of divergence, or '' if there is nothing to add. */
   text(): string {
+    if (this.parts.code.isLibsql) return sentencesOf([this.libraryCause()]) + libsqlAdvice
+
     // During a deployment the members' code is expected to differ, so that is not reported as a cause of its own.
     const causes = [this.libraryCause(), this.deploymentCause() ?? this.changedCodeCause(), this.runtimeCause()]
-    const sentences = causes.filter((cause) => cause !== undefined).map((cause) => `. A likely cause is ${cause}`)
-    return sentences.join('') + this.prevention()
+    return sentencesOf(causes) + this.prevention()
   }
 
   /** Advises `execution: 'leader'`. Returns '' if the machine has that option already, or cannot have it (PBFT). */
@@ -117,4 +123,8 @@ export class Hints {
       'results on another runtime'
     )
   }
+}
+
+function sentencesOf(causes: readonly (string | undefined)[]): string {
+  return causes.map((cause) => (cause === undefined ? '' : `. A likely cause is ${cause}`)).join('')
 }

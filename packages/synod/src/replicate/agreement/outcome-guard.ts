@@ -8,7 +8,8 @@ import {
   type VotesNote,
 } from '../../machine/index.ts'
 import { OutcomeFile, type OutcomePorts } from './outcome-file.ts'
-import { noVerdictMessage, nowThrowsMessage, overruledMessage, wrongSnapshotMessage } from './outcome-messages.ts'
+import { noVerdictMessage, nowThrowsMessage, overruledMessage } from './outcome-messages.ts'
+import { sqlDiffersMessage, wrongSnapshotMessage } from './outcome-messages.ts'
 import { SnapshotHistory } from './snapshot-history.ts'
 import { UnappliedNotes } from './unapplied-notes.ts'
 import { UnvotedCommands } from './unvoted-commands.ts'
@@ -18,6 +19,8 @@ export interface OutcomeGuardParts {
   readonly self: NodeId
   readonly ports: OutcomePorts
   readonly isByzantine: boolean
+  /** Whether the machine is that of `synod/libsql`. It affects only the messages. */
+  readonly isLibsql?: boolean
   /** A checksum of the user's source code for each version of the state machine. It shows when the code has changed. */
   readonly code: CodeSums
   /** Halts the member, because its disk has failed. */
@@ -210,7 +213,8 @@ export class OutcomeGuard implements Guard {
     // Rules 1 and 2: a command that this member or the cluster has applied must not throw now.
     if (thrown !== undefined && expected === 'applied') {
       const appliedWhere = recorded === undefined ? 'by the other members' : 'before this restart'
-      this.stop(nowThrowsMessage(command, appliedWhere, thrown))
+      const isLibsql = this.parts.isLibsql === true
+      this.stop(isLibsql ? sqlDiffersMessage(command, thrown) : nowThrowsMessage(command, appliedWhere, thrown))
       return errorAfterStop
     }
 
@@ -334,7 +338,8 @@ export class OutcomeGuard implements Guard {
 
     // If one of this member's snapshots already has the wrong outcome, a restart cannot undo it.
     const isSaved = this.snapshots.includes(command)
-    this.stop(overruledMessage(command, verdict, isSaved), isSaved)
+    const isLibsql = this.parts.isLibsql === true
+    this.stop(isLibsql ? sqlDiffersMessage(command) : overruledMessage(command, verdict, isSaved), isSaved)
     return true
   }
 

@@ -30,6 +30,15 @@ export function overruledMessage(command: number, verdict: Verdict, isSaved: boo
     : `${cause}. Restart this member with their version`
 }
 
+/** Takes the place of the two messages above for `synod/libsql`, which has no `apply`. */
+export function sqlDiffersMessage(command: number, thrown?: Thrown): string {
+  const error = thrown === undefined ? '' : `: ${JSON.stringify(thrown.message.slice(0, 200))}`
+  return (
+    `the SQL of transaction ${command} has succeeded in one place, and failed when a member repeated it${error}. If ` +
+    'this member stops again after a restart, use `repairFromPeers`'
+  )
+}
+
 export function noVerdictMessage(command: number, { name, message }: Thrown): string {
   return (
     `\`apply\` has changed, and throws ${name} ${JSON.stringify(message.slice(0, 200))} at command ${command}, which ` +

@@ -44,6 +44,7 @@ export function assembleMember(parts: ReplicaParts, outer: OuterParts): Assemble
     self: settings.self,
     ports,
     isByzantine,
+    isLibsql: code.isLibsql,
     code: code.sums,
     halt,
     contradicted: (message, isSaved) => outer.comparison.contradicted(message, isSaved),
