@@ -15,7 +15,7 @@ import { mayRunAction } from '../statements/foreign-keys.ts'
 import type { Inputs } from '../statements/functions.ts'
 import { refusalOfLocale } from '../statements/locale.ts'
 import { isReserved, type Access, type Role } from '../statements/sql-rules.ts'
-import { foldCase } from '../statements/sql-tokens.ts'
+import { foldCase, scanTokens } from '../statements/sql-tokens.ts'
 import { StatementParts } from '../statements/statement-parts.ts'
 import { refusalOfCopy } from '../statements/table-copy.ts'
 import { identifier, tablesOf } from '../tables.ts'
@@ -196,12 +196,19 @@ export class InteractiveConnection extends BaseConnection {
       this.runWithoutRedo(() => this.planOfWrite(statement, hasForeignKeys))
     } catch (error) {
       // An FTS4 table may take its columns from its content table. SQLite cannot even drop it without that one.
-      const lacksOtherTable = statement.verb === 'DROP' && messageOf(error).startsWith('no such table: main.')
-      if (!lacksOtherTable || !this.hasViewsOrVirtualTables()) throw error
+      if (!messageOf(error).startsWith('no such table') || !this.dropsVirtualTable(statement)) throw error
 
-      const advice = 'To drop a table that depends on it, create the missing table first, with any columns'
+      const advice = 'To drop this virtual table, create the missing table first, with any columns'
       throw new Error(`${messageOf(error)}. ${advice}`, { cause: error })
     }
+  }
+
+  private dropsVirtualTable({ verb, sql }: Statement): boolean {
+    if (verb !== 'DROP') return false
+
+    const name = [...scanTokens(sql)].findLast(({ word }) => word !== ';')?.name ?? ''
+    const query = `SELECT 1 FROM sqlite_master WHERE type = 'table' AND rootpage = 0 AND name = ? COLLATE NOCASE`
+    return this.ownValue(query, name) !== null
   }
 
   /** Returns why a write must not be tried for the first time. A replay does not ask, because its outcome is settled. */
