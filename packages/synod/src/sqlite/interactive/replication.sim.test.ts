@@ -3,7 +3,11 @@ import type { DatabaseSync } from 'node:sqlite'
 import { expect, onTestFinished, test } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { contentsOf, dataOf, inputsOf, now, openStorage, rowsOf } from '../../../test/fixtures/sqlite/interactive.ts'
-import { randomTransaction } from '../../../test/fixtures/sqlite/random-statements.ts'
+import {
+  initialSchema,
+  randomTransaction,
+  type RandomStatement,
+} from '../../../test/fixtures/sqlite/random-statements.ts'
 import { choose, messageOf, present, seeded, type RandomState } from '../../core/index.ts'
 import type { Draft } from '../../machine/index.ts'
 import { Writes } from '../../machine/runs/writes.ts'
@@ -28,21 +32,30 @@ class Reference {
     this.db.exec(`PRAGMA foreign_keys = ${hasForeignKeys}; BEGIN`)
   }
 
-  readonly select = (sql: string): SqlValue[][] => {
+  readonly select = (sql: string, values: readonly SqlValue[] = []): SqlValue[][] => {
     const statement = this.db.prepare(sql)
     statement.setReadBigInts(true)
     statement.setReturnArrays(true)
-    return statement.all() as unknown as SqlValue[][]
+    return statement.all(...values) as unknown as SqlValue[][]
   }
 
   /** Returns the fields that Synod's outcome must have. */
-  execute(sql: string): Partial<SqlOutcome> {
+  execute({ sql, values }: RandomStatement): Partial<SqlOutcome> {
+    // Plain SQLite undoes a failed rebuild only outside a transaction, but Synod always does.
+    const isRebuild = sql.includes("'rebuild'")
+    if (isRebuild) this.db.exec('SAVEPOINT rebuild')
+
     try {
-      const rows = this.select(sql)
+      const rows = this.select(sql, values)
+      if (sql.startsWith('EXPLAIN')) return { type: 'result' }
+
       const isCounted = /^(INSERT|REPLACE|UPDATE|DELETE)/.test(sql) && !sql.includes('RETURNING')
       return isCounted ? { changes: Number(this.select('SELECT changes()')[0]?.[0]) } : { rows }
     } catch (error) {
+      if (isRebuild) this.db.exec('ROLLBACK TO rebuild')
       return { message: messageOf(error), code: codeOf(error), endsTransaction: !this.db.isTransaction }
+    } finally {
+      if (isRebuild) this.db.exec('RELEASE rebuild')
     }
   }
 
@@ -159,6 +172,12 @@ class World {
 
   constructor(seed: number) {
     this.random = seeded(seed)
+
+    for (const sql of initialSchema) {
+      this.maker.perform((change) => change.execute(sql, []))
+      this.reference.select(sql)
+    }
+    this.maker.commit()
   }
 
   private oneIn(count: number): boolean {
@@ -174,7 +193,7 @@ class World {
     const isComplete = this.runStatements(hasForeignKeys)
     if (isComplete && !this.oneIn(8)) {
       const isCommitted = maker.commit()
-      strictEqual(isCommitted, 'rows' in reference.execute('COMMIT'))
+      strictEqual(isCommitted, 'rows' in reference.execute({ sql: 'COMMIT', values: [] }))
       if (isCommitted) return
     }
 
@@ -184,14 +203,15 @@ class World {
 
   /** Returns false if a statement has ended the transaction. */
   private runStatements(hasForeignKeys: boolean): boolean {
-    for (const sql of randomTransaction(this.random)) {
+    for (const statement of randomTransaction(this.random)) {
+      const { sql, values } = statement
       this.disturb()
-      const outcome = this.maker.perform((change) => change.execute(sql, []))
+      const outcome = this.maker.perform((change) => change.execute(sql, values))
 
       const message = outcome.type === 'failure' ? outcome.message : ''
       if (isKnownDifference(message, hasForeignKeys)) continue
 
-      const expected = this.reference.execute(sql)
+      const expected = this.reference.execute(statement)
       deepStrictEqual({ sql, ...outcome }, { sql, ...outcome, ...expected })
       if (outcome.type === 'failure' && outcome.endsTransaction) return false
     }
@@ -224,6 +244,7 @@ class World {
 function isKnownDifference(message: string, hasForeignKeys: boolean): boolean {
   // SQLite notices a malformed foreign key in more statements if the table has triggers, as it has for the checksum.
   if (message.startsWith('foreign key mismatch')) return true
+  if (message.startsWith('last_insert_rowid() and changes() work only after a write')) return true
   return !hasForeignKeys && /^(while foreign keys are off|no such table: main\.)/.test(message)
 }
 
@@ -236,6 +257,10 @@ test('random transactions leave equal members, with the data of plain SQLite', (
 
     const contents = contentsOf(world.maker.storage)
     expect(contentsOf(world.follower)).toEqual(contents)
-    expect(contents).toMatchObject(dataOf(world.reference.select))
+
+    // The counters must be the same on all members, but they differ from plain SQLite's after a full-text write.
+    const expected = dataOf(world.reference.select)
+    delete expected['table counters']
+    expect(contents).toMatchObject(expected)
   }
 })
