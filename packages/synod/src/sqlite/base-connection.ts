@@ -78,7 +78,7 @@ export abstract class BaseConnection implements DraftHost {
   constructor(db: DatabaseSync, disk: Disk) {
     this.db = db
     this.disk = disk
-    this.checksum = new ChangeChecksum(db)
+    this.checksum = new ChangeChecksum(db, (work) => this.runUnrestricted(work))
 
     replaceRandomFunctions(db, () => this.inputs)
     this.setDateHoisting(true)
@@ -135,6 +135,17 @@ export abstract class BaseConnection implements DraftHost {
       const statement = this.internal.get(sql) ?? addToCache(this.internal, sql, this.db.prepare(sql))
       return use(statement)
     })
+  }
+
+  /** Runs Synod's own SQL in the middle of a user's statement, whose role would not allow it. */
+  private runUnrestricted(work: () => void): void {
+    const { role } = this
+    this.role = undefined
+    try {
+      work()
+    } finally {
+      this.role = role
+    }
   }
 
   protected exec(sql: string): void {
@@ -356,17 +367,16 @@ export abstract class BaseConnection implements DraftHost {
     this.inputs = inputs
     this.refusal = undefined
 
+    let result: Result
     try {
-      return work()
+      result = work()
     } catch (error) {
       this.role = undefined
       const statementError = this.statementError(error, role)
 
       // After a report of corruption, the transaction may still be open, but SQLite refuses to commit it.
       this.isTransactionLost = wasInTransaction && (!this.db.isTransaction || isCorruption(error))
-      // Take the failed statement out of the checksums. `rewindStatement` allows for the rows that OR FAIL has kept.
-      if (this.isTransactionLost) this.checksum.rewind(sums)
-      else this.orFailStorage(() => this.checksum.rewindStatement(sums))
+      this.rewindFailedStatement(sums)
 
       // If the authorizer has caused the error, its reason is more helpful than SQLite's message.
       refuse(this.refusal)
@@ -374,6 +384,25 @@ export abstract class BaseConnection implements DraftHost {
     } finally {
       this.role = undefined
     }
+
+    this.orFailStorage(() => this.checksum.queue.endStatement())
+    return result
+  }
+
+  /** Takes a failed statement out of the checksums, which were `before` when it began. */
+  private rewindFailedStatement(before: RowSums): void {
+    const { checksum } = this
+    if (this.isTransactionLost) {
+      checksum.queue.forgetStatement()
+      checksum.rewind(before)
+      return
+    }
+
+    // `rewindStatement` allows for the rows that OR FAIL has kept, so all of them must have been hashed.
+    this.orFailStorage(() => {
+      checksum.queue.endStatement()
+      checksum.rewindStatement(before)
+    })
   }
 
   /** Returns the error to throw if only the statement has failed. If the storage itself has failed, this throws. */

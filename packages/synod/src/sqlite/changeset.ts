@@ -34,7 +34,12 @@ export interface RowChange {
 const operations = { delete: 9, insert: 18 }
 const types = { omitted: 0, text: 3, blob: 4, null: 5 }
 
-export function* changesIn(changeset: Uint8Array): Generator<RowChange> {
+/** Each iteration decodes the changes anew, because they would take much more memory than the changeset. */
+export function changesIn(changeset: Uint8Array): Iterable<RowChange> {
+  return { [Symbol.iterator]: () => decodeChanges(changeset) }
+}
+
+function* decodeChanges(changeset: Uint8Array): Generator<RowChange> {
   if (changeset.length === 0) return
 
   const reader = new ChangesetReader(changeset)

@@ -1,5 +1,6 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { groupsOf, hashed, hashedWhole, hasNul, isEmptyBlob, wholeValue } from './row-hash.ts'
+import { RowQueue, type HashingSql, type Unrestricted } from './row-queue.ts'
 import { columnsOf, identifier, tablesOf } from '../tables.ts'
 
 /** The three checksums of a `ChangeChecksum` at one moment. */
@@ -43,30 +44,35 @@ export class ChangeChecksum {
    * the second flaw, and the same on all Node.js versions.
    */
   correction = 0
+  /** The sums lack the rows in this queue. Its `endStatement` must follow each statement that may fire the triggers. */
+  readonly queue: RowQueue
   private readonly db: DatabaseSync
+  /** Whether Node.js passes a text with a NUL to a function completely. */
+  private readonly canSeeNul: boolean
 
-  constructor(db: DatabaseSync) {
+  constructor(db: DatabaseSync, unrestricted: Unrestricted) {
     this.db = db
+    this.canSeeNul = passesWholeText(db)
+    this.queue = new RowQueue(db, this.hashingSql, unrestricted)
     this.defineTriggerFunctions()
   }
 
   /**
    * Defines the SQL functions through which the triggers report rows. Their first argument is 1 for a new row, and -1
-   * for an old one. The others are a seed and the row's values, which `hashed` folds into the flawed hash, and
+   * for an old one. The second is the hash of a seed. The others are the row's values, which `hashed` folds into the flawed hash, and
    * `hashedWhole` into the whole one.
    */
   private defineTriggerFunctions(): void {
-    const { db } = this
-    const canSeeNul = passesWholeText(db)
+    const { db, canSeeNul } = this
 
-    // This is called for every row. It returns NULL if the row certainly has no text with a NUL. Otherwise it returns
-    // 1, and the trigger searches the row in SQL, which is much slower.
-    db.function('synod_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
-      const hash = Number(sign) * values.reduce(hashed, 0)
+    // This is called for every row. It returns NULL if the row certainly has no text with a NUL. Otherwise it returns 1.
+    db.function('synod_row', { varargs: true, useBigIntArguments: true }, (sign, seed, ...values) => {
+      const hash = Number(sign) * values.reduce(hashed, Number(seed))
       this.add(hash)
+      this.queue.noteHashed(values)
 
       if (values.some(isEmptyBlob)) {
-        const wholeHash = Number(sign) * values.reduce(hashedWhole, 0)
+        const wholeHash = Number(sign) * values.reduce(hashedWhole, Number(seed))
         this.wholeSum = (this.wholeSum + wholeHash) >>> 0
         this.correction = (this.correction + wholeHash - hash) >>> 0
       }
@@ -75,11 +81,21 @@ export class ChangeChecksum {
       return mayHaveNul ? 1 : null
     })
 
-    // This is called if that search finds a NUL. The trigger passes such texts as blobs, so that they arrive whole.
-    db.function('synod_whole_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
-      this.wholeSum = (this.wholeSum + Number(sign) * values.reduce(hashedWhole, 0)) >>> 0
+    // This is called for a row that has a text with a NUL. Such texts are passed as blobs, so that they arrive whole.
+    db.function('synod_whole_row', { varargs: true, useBigIntArguments: true }, (sign, seed, ...values) => {
+      this.wholeSum = (this.wholeSum + Number(sign) * values.reduce(hashedWhole, Number(seed))) >>> 0
       return null
     })
+  }
+
+  /** Calls `synod_row`, and for a row that has a text with a NUL, `synod_whole_row` too. */
+  private readonly hashingSql: HashingSql = (sign, seed, values) => {
+    const mayHaveNul = `synod_row(${sign}, ${seed}, ${values.join()})`
+    const hashWhole = `synod_whole_row(${sign}, ${seed}, ${values.map(wholeValue).join()})`
+
+    // A search in SQL is slow to prepare and to run, so it is left out if `synod_row` can tell.
+    const isConfirmed = this.canSeeNul ? '1' : values.map(hasNul).join(' OR ')
+    return `CASE WHEN ${mayHaveNul} IS NULL THEN NULL WHEN ${isConfirmed} THEN ${hashWhole} END`
   }
 
   /** Returns the current checksums, to which `rewind` can return. */
@@ -119,12 +135,13 @@ export class ChangeChecksum {
 
   watchTable(table: string, hasRowid: boolean): void {
     const columns = [...(hasRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table)]
+    for (const { values } of groupsOf(table, columns)) this.queue.createTable(values.length)
 
     // Once a table has the largest possible rowid, SQLite picks further rowids at random, and members would diverge.
     const refuseLargestRowid = `SELECT RAISE(ABORT, 'the largest 64-bit integer is not allowed as a rowid')
                    WHERE new._rowid_ = 9223372036854775807;`
-    const addNewRow = hashingSql(table, columns, 'new') + (hasRowid ? refuseLargestRowid : '')
-    const subtractOldRow = hashingSql(table, columns, 'old')
+    const addNewRow = this.triggerSql(table, columns, 'new') + (hasRowid ? refuseLargestRowid : '')
+    const subtractOldRow = this.triggerSql(table, columns, 'old')
 
     const bodies = { INSERT: addNewRow, UPDATE: subtractOldRow + addNewRow, DELETE: subtractOldRow }
     for (const [event, body] of Object.entries(bodies)) {
@@ -133,29 +150,27 @@ export class ChangeChecksum {
     }
   }
 
+  /** Returns the statements with which a trigger adds its new row to the checksums, or subtracts its old row. */
+  private triggerSql(table: string, columns: readonly string[], row: 'new' | 'old'): string {
+    const sign = row === 'new' ? 1 : -1
+    const fields = columns.map((column) => `${row}.${column}`)
+
+    // A wide row is hashed in several groups of columns, because SQLite limits the arguments of a function. A group's
+    // `seed` is hashed with its values, so that the same values give another hash in another table or group.
+    let sql = ''
+    for (const { seed, values } of groupsOf(table, fields)) {
+      // The seed is the same for all rows, so it is hashed only once.
+      const hashedSeed = hashed(0, BigInt(seed))
+      sql += this.queue.triggerSql(sign, hashedSeed, values)
+    }
+    return sql
+  }
+
   /** Drops the triggers, which would keep a migration from dropping columns. */
   unwatch(): void {
     for (const { name } of this.db.prepare(`SELECT name FROM temp.sqlite_master WHERE type = 'trigger'`).all())
       this.db.exec(`DROP TRIGGER temp.${identifier(String(name))}`)
   }
-}
-
-/** Returns the statements with which a trigger adds its new row to the checksums, or subtracts its old row. */
-function hashingSql(table: string, columns: readonly string[], row: 'new' | 'old'): string {
-  const sign = row === 'new' ? 1 : -1
-  const fields = columns.map((column) => `${row}.${column}`)
-
-  let sql = ''
-  // A wide row is hashed in several groups of columns, because SQLite limits the arguments of a function. A group's
-  // `seed` is hashed with its values, so that the same values give another hash in another table or group.
-  //
-  // Each statement calls `synod_row`. Unless that returns NULL, it looks for a text with a NUL, and if it finds one, it
-  // calls `synod_whole_row` too.
-  for (const { seed, values } of groupsOf(table, fields))
-    sql += `SELECT CASE WHEN synod_row(${sign}, ${seed}, ${values.join()}) IS NULL THEN NULL
-                WHEN ${values.map(hasNul).join(' OR ')}
-                THEN synod_whole_row(${sign}, ${seed}, ${values.map(wholeValue).join()}) END;`
-  return sql
 }
 
 function isTextWithNul(value: unknown): boolean {

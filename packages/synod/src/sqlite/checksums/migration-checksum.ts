@@ -1,5 +1,6 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { groupsOf, hashedWhole, wholeValue } from './row-hash.ts'
+import { discardRows } from '../statements/discard-rows.ts'
 import { columnsOf, identifier, shadowsAmong, tablesOf } from '../tables.ts'
 
 /**
@@ -83,15 +84,15 @@ export class MigrationChecksum {
   private scan(table: string, { withRowid, columnCount }: { withRowid: boolean; columnCount: number }): void {
     const columns = [...(withRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table).slice(0, columnCount)]
 
-    // The query is, in essence, `SELECT count(synod_scan(seed, a, b)) FROM t`.
-    // - `count()` makes SQLite call the function for every row, without returning the rows.
+    // The query is, in essence, `SELECT synod_scan(seed, a, b) FROM t`.
+    // - It returns a row for each row, so that Node.js frees the function's arguments as it goes.
     // - SQLite limits a function's arguments, so `groupsOf` splits a wide row into several calls. Each has its own
     //   `seed`, so that the same values give another hash in another table or group.
     // - `wholeValue` passes a text with a NUL as a blob, so that the part after the NUL is hashed too.
     // - `NOT INDEXED` makes SQLite read the table itself, and not an index.
     const calls = groupsOf(table, columns.map(wholeValue)).map(
-      ({ seed, values }) => `count(synod_scan(${seed}, ${values.join()}))`,
+      ({ seed, values }) => `synod_scan(${seed}, ${values.join()})`,
     )
-    this.db.exec(`SELECT ${calls.join()} FROM main.${identifier(table)} NOT INDEXED`)
+    discardRows(this.db.prepare(`SELECT ${calls.join()} FROM main.${identifier(table)} NOT INDEXED`))
   }
 }

@@ -11,7 +11,7 @@ import { columnsOf, identifier, type Shadow } from '../tables.ts'
 // A `RowChange` has the row's `key`, and the lists of its fields `before` and `after` the change. `before` is empty for
 // an insert, and `after` for a deletion. In an update, the unchanged fields are undefined.
 
-/** Returns the recorded changes to the rows of a table. */
+/** Returns the recorded changes to the rows of a table. They can be iterated repeatedly. */
 export type ChangesOf = (table: string) => Iterable<RowChange>
 
 /** Computes how much the recorded changes of one shadow table add to the checksum. */
@@ -97,15 +97,13 @@ export function treeSummand(db: DatabaseSync, { name: nodeTable, owner: tree }: 
    */
   const sumOfNode = (nodeNumber: Buffer, nodeRow: Fields, findLeaf: FindLeaf): number => {
     const [, data] = nodeRow
-    if (data === undefined) return 0
-
-    const count = data.bytes.readUInt16BE(entryCountOffset)
-    if (count === 0) return 0
+    const firstId = firstIdOf(nodeRow)
+    if (data === undefined || firstId === undefined) return 0
 
     // A node is a leaf if its first entry is a row that the `_rowid` table places in this node.
-    const firstId = data.bytes.readBigInt64BE(nodeHeaderBytes)
     if (findLeaf(firstId) !== nodeNumber.readBigInt64BE()) return 0
 
+    const count = data.bytes.readUInt16BE(entryCountOffset)
     let sum = 0
     for (let at = nodeHeaderBytes; at < nodeHeaderBytes + count * entryBytes; at += entryBytes)
       sum += hashedWhole(seed, data.bytes.subarray(at, at + entryBytes))
@@ -113,33 +111,46 @@ export function treeSummand(db: DatabaseSync, { name: nodeTable, owner: tree }: 
   }
 
   return (changesOf) => {
-    const rowidChanges = [...changesOf(rowidTable)]
-    const oldLeafOf = oldLeafFinder(rowidChanges, leafOf)
+    const rowidChanges = changesOf(rowidTable)
+    const nodeChanges = changesOf(nodeTable)
+
+    // Only the first entry of each node is looked up. The old leaves of all changed rows might not fit into memory.
+    const firstIds = new Set<bigint | undefined>()
+    for (const { before } of nodeChanges) firstIds.add(firstIdOf(before))
+    const oldLeafOf = oldLeafFinder(firstIds, rowidChanges, leafOf)
 
     // Hash the user's columns, and then the entries of the changed leaves.
     const firstUserColumn = 2
     let sum = sumOfValues(rowidTable, rowidChanges, firstUserColumn, Infinity)
-    for (const { key, before, after } of changesOf(nodeTable))
+    for (const { key, before, after } of nodeChanges)
       sum = (sum + sumOfNode(key, after, leafOf) - sumOfNode(key, before, oldLeafOf)) >>> 0
     return sum
   }
+}
+
+/** Returns the ID in the first entry of a node. Returns undefined if the node is empty, or did not exist. */
+function firstIdOf([, data]: Fields): bigint | undefined {
+  if (data === undefined || data.bytes.readUInt16BE(entryCountOffset) === 0) return undefined
+  return data.bytes.readBigInt64BE(nodeHeaderBytes)
 }
 
 /** Returns the leaf that has the row with this ID, or undefined if there is no such row. */
 type FindLeaf = (id: bigint) => unknown
 
 /**
- * Returns a function that tells in which leaf a row was before these changes to the `_rowid` table:
+ * Returns a function that tells in which leaf a row among `ids` was before these changes to the `_rowid` table:
  *
  * - A row that has been inserted was in none.
  * - For a row that has been moved or deleted, the change has the old leaf in its second column.
  * - Any other row is still in the same leaf, which `currentLeafOf` looks up.
  */
-function oldLeafFinder(changes: readonly RowChange[], currentLeafOf: FindLeaf): FindLeaf {
+function oldLeafFinder(ids: ReadonlySet<unknown>, changes: Iterable<RowChange>, currentLeafOf: FindLeaf): FindLeaf {
   const oldLeaves = new Map<bigint, bigint | undefined>()
   const inserted = new Set<bigint>()
   for (const { key, before } of changes) {
     const id = key.readBigInt64BE()
+    if (!ids.has(id)) continue
+
     const [, oldLeaf] = before
     oldLeaves.set(id, oldLeaf?.bytes.readBigInt64BE())
     if (before.length === 0) inserted.add(id)

@@ -6,7 +6,7 @@
 import type { DatabaseSync, StatementColumnMetadata, StatementSync } from 'node:sqlite'
 import type { SqlValue } from '../database.ts'
 import { sqliteConstants } from '../node-sqlite.ts'
-import type { Access } from '../statements/sql-rules.ts'
+import { isReserved, type Access } from '../statements/sql-rules.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
 import { identifier, type Table } from '../tables.ts'
 import type { SqlResult } from './contract.ts'
@@ -24,7 +24,10 @@ export class Usage {
 
   note(access: Access): void {
     const codes = sqliteConstants()
-    const { action, first: table } = access
+    const { action, first: table, inside } = access
+
+    // The checksum's triggers write only to Synod's own tables.
+    if (isReserved(inside)) return
 
     if (action === codes.SQLITE_CREATE_TABLE) this.createdTable ??= table
     if (action === codes.SQLITE_DROP_VTABLE) this.droppedVirtualTable = table

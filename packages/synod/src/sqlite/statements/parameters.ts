@@ -14,6 +14,7 @@ export interface NativeStatement {
   setReturnArrays(enabled: boolean): void
   get(...parameters: never[]): object | undefined
   all(...parameters: never[]): object[]
+  iterate(...parameters: never[]): Iterator<object>
   run(...parameters: never[]): { changes: number | bigint; lastInsertRowid: number | bigint }
 }
 
