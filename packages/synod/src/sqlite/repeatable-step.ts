@@ -4,6 +4,8 @@ import { redoBytesMax } from './redo-log.ts'
 
 /** The memory that is needed to keep one random number. */
 const bytesPerDraw = 8
+/** Random numbers move out of the JavaScript heap in blocks of this many, because the heap may be too small for all. */
+const drawsPerBlock = 8192
 
 /**
  * A statement or a migration that may have to run again, because SQLite has rolled back the transaction that contained
@@ -17,8 +19,9 @@ export class RepeatableStep<Result> {
   /** Whether this is one of the migrations that create a new cluster's database. It is only passed on to `work`. */
   private readonly isInitial: boolean
   private readonly work: (inputs: Inputs) => Result
-  /** The random numbers of the first run, in order. */
-  private readonly draws: number[] = []
+  /** The random numbers of the first run, in order: the full blocks, and then the rest. */
+  private readonly blocks: Float64Array[] = []
+  private lastDraws: number[] = []
   /** The error of the first run, or undefined if that has succeeded. */
   private firstError: string | undefined
 
@@ -30,7 +33,7 @@ export class RepeatableStep<Result> {
 
   /** The memory that the kept random numbers take. */
   get bytes(): number {
-    return bytesPerDraw * this.draws.length
+    return bytesPerDraw * (drawsPerBlock * this.blocks.length + this.lastDraws.length)
   }
 
   /** Runs the work for the first time, with numbers from `random`. */
@@ -38,7 +41,7 @@ export class RepeatableStep<Result> {
     const drawAndKeep = (): number => {
       const drawn = random()
       // Beyond this size, the redo log overflows anyway, and the step will never be repeated.
-      if (this.bytes <= redoBytesMax) this.draws.push(drawn)
+      if (this.bytes <= redoBytesMax) this.keep(drawn)
       return drawn
     }
 
@@ -50,11 +53,25 @@ export class RepeatableStep<Result> {
     }
   }
 
+  private keep(drawn: number): void {
+    this.lastDraws.push(drawn)
+    if (this.lastDraws.length < drawsPerBlock) return
+
+    this.blocks.push(Float64Array.from(this.lastDraws))
+    this.lastDraws = []
+  }
+
+  /** Returns the random number that the first run has drawn after this many others. */
+  private drawAt(position: number): number {
+    const block = this.blocks[Math.floor(position / drawsPerBlock)] ?? this.lastDraws
+    return present(block[position % drawsPerBlock], 'a repeated statement draws the same random numbers')
+  }
+
   /** Runs the work again. Throws unless it ends as the first run did: with the same error, or with none. */
   readonly repeat = (): void => {
     let nextDraw = 0
     try {
-      this.runWith(() => present(this.draws[nextDraw++], 'a repeated statement draws the same random numbers'))
+      this.runWith(() => this.drawAt(nextDraw++))
     } catch (error) {
       if (String(error) === this.firstError) return
       throw error

@@ -95,6 +95,21 @@ test("an R*Tree's checksum does not keep the changes that it has decoded", () =>
   expect(probe.growth).toBeLessThan(growthMax)
 })
 
+test('a statement keeps neither its random blobs nor its random numbers in the heap', () => {
+  const store = open()
+  const [rowCount, blobBytes] = [60_000, 16]
+  const probe = new HeapProbe(rowCount * blobBytes)
+  const random = (): number => {
+    probe.tick()
+    return 0.5
+  }
+
+  const sql = `${numbers(rowCount)} SELECT count(randomblob(${blobBytes})) FROM n`
+  tentatively(store, () => store.apply((db) => db.prepare(sql).run(), { ...context, random }))
+
+  expect(probe.growth).toBeLessThan(growthMax)
+})
+
 /** Returns the sizes of the temporary files that SQLite has in this directory. It deletes them as it opens them. */
 function temporaryFileSizes(directory: string): number[] {
   const descriptors = readdirSync('/proc/self/fd').map((name) => `/proc/self/fd/${name}`)

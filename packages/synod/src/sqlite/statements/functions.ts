@@ -66,9 +66,33 @@ export function replaceRandomFunctions(db: DatabaseSync, inputs: () => Inputs): 
   db.function('randomblob', (length) => {
     if (Number(length) > randomBytesMax) throw new RangeError(`randomblob() returns at most ${randomBytesMax} bytes`)
     const { random } = inputs()
+
     // Like SQLite's own function, this returns at least one byte.
-    return Uint8Array.from({ length: Math.max(1, Number(length) || 1) }, () => random() * 256)
+    const size = Math.trunc(Math.max(1, Number(length) || 1))
+    const blob = sharedBlobOf(size)
+    for (let at = 0; at < size; at++) blob[at] = random() * 256
+    return blob
   })
+}
+
+/** The memory for the results of `randomblob`. */
+let blobMemory: Uint8Array | undefined
+/** The views of `blobMemory`, by their length. */
+const sharedBlobs = new Map<number, Uint8Array>()
+const sharedBlobsMax = 1024
+
+/**
+ * Returns an array for a function's result, which is valid until the next call. Node.js keeps every result alive until
+ * the statement has ended, so a new array for each row would fill the heap. SQLite copies the bytes at once.
+ */
+function sharedBlobOf(length: number): Uint8Array {
+  const known = sharedBlobs.get(length)
+  if (known !== undefined) return known
+
+  blobMemory ??= new Uint8Array(randomBytesMax)
+  const blob = blobMemory.subarray(0, length)
+  if (sharedBlobs.size < sharedBlobsMax) sharedBlobs.set(length, blob)
+  return blob
 }
 
 /** Returns a date function's arguments with the command's time in place of 'now'. Throws if they use the time zone. */
