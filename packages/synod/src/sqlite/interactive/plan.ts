@@ -6,6 +6,7 @@
 import type { DatabaseSync, StatementColumnMetadata, StatementSync } from 'node:sqlite'
 import type { SqlValue } from '../database.ts'
 import { sqliteConstants } from '../node-sqlite.ts'
+import { discardRows } from '../statements/discard-rows.ts'
 import { isReserved, type Access } from '../statements/sql-rules.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
 import { identifier, type Table } from '../tables.ts'
@@ -65,6 +66,8 @@ export class Plan {
   readonly rowidSearches: readonly string[]
   /** Whether the statement may run an action of a foreign key. It is found out on first use. */
   mayRunAction: boolean | undefined
+  /** Whether `run` returns the statement's rows. Nobody reads them in a replay, and they might not fit into memory. */
+  returnsRows = true
   private readonly columns: readonly string[]
   private readonly columnTypes: readonly string[]
 
@@ -104,6 +107,11 @@ export class Plan {
         changes: Number(changes),
         lastInsertRowid: BigInt(lastInsertRowid),
       }
+    }
+
+    if (!this.returnsRows) {
+      discardRows(native, ...parameters)
+      return { type: 'result', columns, columnTypes, rows: [], changes: 0, lastInsertRowid: undefined }
     }
 
     native.setReturnArrays(true)

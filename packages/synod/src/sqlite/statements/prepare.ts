@@ -1,5 +1,6 @@
 import { isError, isInstance, isPlainObject } from '../../core/index.ts'
 import type { Database, PrepareOptions, Statement } from '../database.ts'
+import { discardRows } from './discard-rows.ts'
 import { checkParameters, type CheckedParameters, type NativeStatement } from './parameters.ts'
 
 // Implements `prepare` of the database that a user's commands and queries get, on top of Node.js's statements.
@@ -27,9 +28,14 @@ export interface Bound {
 
 /**
  * Returns the `prepare` method of a database whose statements go through `runner`. While `replacesEmptyBlobs` returns
- * false, an empty array is passed to Node.js as it is, as in earlier releases.
+ * false, an empty array is passed to Node.js as it is, as in earlier releases. While `isReplaying` returns true, `all`
+ * returns no rows, because nobody reads them, and they might not fit into memory.
  */
-export function databaseOn(runner: Runner, replacesEmptyBlobs = (): boolean => true): Pick<Database, 'prepare'> {
+export function databaseOn(
+  runner: Runner,
+  replacesEmptyBlobs = (): boolean => true,
+  isReplaying = (): boolean => false,
+): Pick<Database, 'prepare'> {
   return {
     prepare<Row>(sql: string, { readBigInts = false, returnArrays = false }: PrepareOptions = {}): Statement<Row> {
       // Prepare the statement without running it, so that invalid SQL throws now, and not at the first call.
@@ -66,8 +72,13 @@ export function databaseOn(runner: Runner, replacesEmptyBlobs = (): boolean => t
           const row = execute('get', parameters, (statement, values) => statement.get(...values))
           return row && ordinaryRow(row)
         },
-        all: (...parameters) =>
-          execute('all', parameters, (statement, values) => statement.all(...values)).map(ordinaryRow),
+        all(...parameters) {
+          if (!isReplaying())
+            return execute('all', parameters, (statement, values) => statement.all(...values)).map(ordinaryRow)
+
+          execute('all', parameters, (statement, values) => discardRows(statement, ...values))
+          return []
+        },
         run(...parameters) {
           const result = execute('run', parameters, (statement, values) => statement.run(...values))
           const fitsNumber = !readBigInts && Number.isSafeInteger(Number(result.lastInsertRowid))
