@@ -4,6 +4,7 @@ import { addToCache, BaseConnection, refuse } from './base-connection.ts'
 import { DetachedTables } from './detached-tables.ts'
 import type { Disk } from './error-causes.ts'
 import { checkForeignKeys, MigrationForeignKeys } from './statements/foreign-keys.ts'
+import { discardRows } from './statements/discard-rows.ts'
 import type { Inputs } from './statements/functions.ts'
 import { refusalOfLocale } from './statements/locale.ts'
 import { StatementParts } from './statements/statement-parts.ts'
@@ -283,7 +284,7 @@ export class Connection extends BaseConnection {
     this.runMigrationChore(inputs, () => foreignKeys.beforeStatement(statement.sourceSQL))
     const isCopy = isTableCopy([...scanTokens(statement.sourceSQL)])
     const newestBefore = isCopy ? this.orFailStorage(() => newestObjectOf(this.db)) : undefined
-    this.runAs('migration', inputs, () => statement.all())
+    this.runAs('migration', inputs, () => discardRows(statement))
 
     // A refusal would keep a new cluster from running a migration that earlier releases have accepted.
     if (isCopy) this.runMigrationChore(inputs, () => renameRandomColumns(this.db, statement.sourceSQL, newestBefore))

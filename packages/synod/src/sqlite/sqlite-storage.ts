@@ -126,7 +126,8 @@ export class SqliteStorage<Command, Result, Effect>
   }
 
   private createWriter(): Database {
-    const { prepare } = databaseOn(this.runStatement, () => this.rules.cluster.emptyBlobs || this.isRun)
+    const isReplaying = (): boolean => this.inputs instanceof CountedInputs
+    const { prepare } = databaseOn(this.runStatement, () => this.rules.cluster.emptyBlobs || this.isRun, isReplaying)
     const version = (): number => this.schemaVersion
 
     return {

@@ -226,7 +226,7 @@ export class Change implements SqlChange {
 
     let outcome: SqlOutcome
     try {
-      outcome = connection.write(statement, values, inputs, this.hasForeignKeys)
+      outcome = connection.write(statement, values, inputs, this.hasForeignKeys, this.maker !== undefined)
     } catch (error) {
       outcome = failureOf(error, connection.lostTransactions > lostBefore)
     }

@@ -341,10 +341,17 @@ export class InteractiveConnection extends BaseConnection {
   }
 
   /** Runs a statement that writes rows or changes the schema. `values` has the value of each slot. */
-  write(statement: Statement, values: readonly SqlValue[], inputs: Inputs, hasForeignKeys: boolean): SqlResult {
+  write(
+    statement: Statement,
+    values: readonly SqlValue[],
+    inputs: Inputs,
+    hasForeignKeys: boolean,
+    returnsRows: boolean,
+  ): SqlResult {
     return this.runWithRedo(inputs, bytesOf(values), (given) => {
       if (statement.verb === 'ALTER') this.orFailStorage(() => this.schema.unwatchAll())
       const plan = this.planOfWrite(statement, hasForeignKeys)
+      plan.returnsRows = returnsRows
 
       const run = (): SqlResult =>
         this.runStatement(statement, given, () => {
