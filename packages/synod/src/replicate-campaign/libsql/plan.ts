@@ -68,7 +68,7 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
     faults,
     keepsLog: chance(stream, faults === 'failovers' ? 0.5 : 0.2),
     archive: chance(stream, 0.5) ? drawArchivePlan(stream) : undefined,
-    hasMigrations: chance(stream, 0.4),
+    hasMigrations: chance(stream, 0.5),
   }
 }
 

@@ -59,8 +59,8 @@ export class ChangeChecksum {
 
   /**
    * Defines the SQL functions through which the triggers report rows. Their first argument is 1 for a new row, and -1
-   * for an old one. The second is the hash of a seed. The others are the row's values, which `hashed` folds into the flawed hash, and
-   * `hashedWhole` into the whole one.
+   * for an old one. The second is the hash of a seed. The others are the row's values, which `hashed` folds into the
+   * flawed hash, and `hashedWhole` into the whole one.
    */
   private defineTriggerFunctions(): void {
     const { db, canSeeNul } = this
