@@ -347,6 +347,11 @@ export interface EngineStatus {
   readonly membership: Membership
   /** The membership at index `decided`. It can never be rolled back. */
   readonly committedMembership: Membership
+  /**
+   * @internal The memberships in the log, oldest first, each with the index of its entry. After a restart, the list may
+   * begin only at the snapshot. It is not set by engines whose members agree on their snapshots.
+   */
+  readonly memberships?: readonly { readonly index: Index; readonly membership: Membership }[]
   /** The groups of voters whose votes an election needs. It is set only if they can differ from `membership`. */
   readonly electorates?: readonly Pick<Membership, 'voters' | 'outgoing'>[]
   /**

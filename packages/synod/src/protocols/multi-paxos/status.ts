@@ -10,6 +10,7 @@ import {
 import { openElectorates } from './configuration.ts'
 import { acceptedAt, lastIndex } from './log.ts'
 import { firstLostSlot } from './lost-slots.ts'
+import type { PlacedMembership } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { isRepairing, isUnrepairable, repairWaitsFor } from './repair.ts'
 
@@ -68,6 +69,10 @@ export class MultiPaxosStatus implements EngineStatus {
 
   get committedMembership(): Membership {
     return this.paxos.state.activeMembership.membership
+  }
+
+  get memberships(): readonly PlacedMembership[] {
+    return this.paxos.state.memberships
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { EngineStatus, Index, Membership, NodeId, SnapshotId, Term } from '../../core/index.ts'
 import { lastIndex, membershipAt, membershipOf } from './log.ts'
+import type { PlacedMembership } from './messages.ts'
 import type { RaftContext } from './raft-context.ts'
 import { isRepairing, repairWaitsFor } from './repair.ts'
 
@@ -51,6 +52,10 @@ export class RaftStatus implements EngineStatus {
 
   get committedMembership(): Membership {
     return membershipAt(this.raft.state, this.raft.state.commitIndex)
+  }
+
+  get memberships(): readonly PlacedMembership[] {
+    return this.raft.state.memberships
   }
 
   /** The removed members to which this leader still sends, so that they learn of their removal. */
