@@ -39,6 +39,7 @@ export function strictStorageMachine(
     keepsAllMigrations: machine.keepsAllMigrations === true,
     sourceOf: (version) => machine.sourceOf?.(version) ?? '',
     ...(machine.kindOf && { kindOf: machine.kindOf.bind(machine) }),
+    ...(machine.library !== undefined && { library: machine.library }),
     migrationOf: (version) => machine.migrationOf?.(version),
     open: (options) => new StrictStorage(machine, options, reportBug, spendTime),
   }
