@@ -26,7 +26,10 @@ export interface Format {
   /** The version that this release writes. */
   readonly version: number
   readonly samples: readonly Sample[]
-  /** The format gains kinds without a new version: they are written only once every member has the feature. */
+  /**
+   * The format gains kinds without a new version. They are written only once every member has the feature, or earlier
+   * releases ignore them.
+   */
   readonly isExtensible?: boolean
 }
 

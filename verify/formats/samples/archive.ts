@@ -8,6 +8,7 @@ import {
   encodeLatest,
   encodeSegment,
   encodeSnapshotHeader,
+  type SnapshotHeader,
 } from '../../../packages/synod/src/replicate/archive/objects.ts'
 import type { Format, Sample } from '../format.ts'
 
@@ -43,6 +44,23 @@ const snapshot = {
   state: Uint8Array.of(4, 5, 6),
 }
 
+const libraries = [
+  { library: 'SQLite 3.50.4', runtime: 'Node.js 24.12.0' },
+  { library: 'SQLite 3.53.0', runtime: 'Node.js 26.10.0' },
+]
+
+function snapshotSample(name: string, header: SnapshotHeader): Sample {
+  return {
+    name,
+    value: { ...snapshot, header },
+    encode: () => seal(snapshotKey, encodeSnapshotHeader(header), snapshot.state),
+    decode: (bytes) => {
+      const object = unseal(snapshotKey, bytes)
+      return { header: decodeSnapshotHeader(object.header), state: object.content }
+    },
+  }
+}
+
 const objects: Sample[] = [
   {
     name: 'segment',
@@ -50,15 +68,8 @@ const objects: Sample[] = [
     encode: () => encodeSegment(segmentKey, segment),
     decode: (bytes) => decodeSegment(segmentKey, bytes),
   },
-  {
-    name: 'snapshot',
-    value: snapshot,
-    encode: () => seal(snapshotKey, encodeSnapshotHeader(snapshot.header), snapshot.state),
-    decode: (bytes) => {
-      const { header, content } = unseal(snapshotKey, bytes)
-      return { header: decodeSnapshotHeader(header), state: content }
-    },
-  },
+  snapshotSample('snapshot', snapshot.header),
+  snapshotSample('snapshot with libraries', { ...snapshot.header, libraries }),
   {
     name: 'latest',
     value: position,
@@ -68,4 +79,6 @@ const objects: Sample[] = [
   { name: 'gap', value: names.gap, encode: () => encodeGap(keyOf(lineage, names.gap)) },
 ]
 
-export const formats: readonly Format[] = [{ name: 'archive', version: archiveVersion, samples: [...keys, ...objects] }]
+export const formats: readonly Format[] = [
+  { name: 'archive', version: archiveVersion, isExtensible: true, samples: [...keys, ...objects] },
+]

@@ -34,6 +34,7 @@ import { PeerFailures } from './base/peer-failures.ts'
 import { Transitions } from './transitions.ts'
 import { Advertisement } from './upgrade/advertisement.ts'
 import { LevelRaiser } from './upgrade/level-raiser.ts'
+import { LibraryWatch } from './upgrade/library-watch.ts'
 import { OldCodeWatch } from './upgrade/old-code-watch.ts'
 import { VersionSwitch } from './upgrade/version-switch.ts'
 import { verifyStorage } from './wiring/verify-storage.ts'
@@ -69,6 +70,7 @@ export class Replica {
   readonly timeRefresher: TimeRefresher
   readonly levelRaiser: LevelRaiser
   readonly versionSwitch: VersionSwitch
+  readonly libraryWatch: LibraryWatch
   readonly comparison: Comparison
   readonly execution: ExecutionChoice
   readonly proposer: Proposer
@@ -115,6 +117,7 @@ export class Replica {
     this.clock = clock
     this.levelRaiser = levelRaiser
     this.versionSwitch = versionSwitch
+    this.libraryWatch = new LibraryWatch({ ...shared, machine, state, library: code.machine.library })
 
     // The parts that check that all members agree.
     const hints = new Hints({ ...shared, code, runtime: host.runtime, isByzantine })
@@ -224,12 +227,13 @@ function buildUpgradeParts(
   return { levelRaiser, versionSwitch }
 }
 
-function buildArchiver({ parts, local, machine, comparison, clock, state, signals }: Replica): Archiver | undefined {
+function buildArchiver(replica: Replica): Archiver | undefined {
+  const { parts, local, machine, comparison, clock, libraryWatch, state, signals } = replica
   const { archive, host, log, ports, settings } = parts
   if (archive === undefined) return undefined
 
   const surroundings = { cluster: settings.cluster, host, log, disk: ports.disk, checksum: ports.checksum }
-  const replicaParts = { member: local, machine, comparison, clock, state, signals }
+  const replicaParts = { member: local, machine, comparison, clock, libraryWatch, state, signals }
   return archive({ ...surroundings, ...replicaParts })
 }
 

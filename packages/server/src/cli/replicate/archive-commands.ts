@@ -57,7 +57,8 @@ export async function verify(url: string, options: ArchiveOptions): Promise<numb
       const verified: LineageReport[] = []
       for (const survey of surveys) {
         const replayOptions = replayOptionsFor(store, machineFor, scratch, operation)
-        verified.push({ survey, problems: await archive.verifyLineage(survey, replayOptions) })
+        const verification = await archive.verifyLineage(survey, replayOptions)
+        verified.push({ survey, ...verification })
       }
       return verified
     } finally {
@@ -65,8 +66,23 @@ export async function verify(url: string, options: ArchiveOptions): Promise<numb
     }
   })
 
-  const isIntact = reports.every(({ problems }) => problems.length === 0)
-  return printReports(options, reports, isIntact ? 'Verified: every range was restored' : 'The archive is damaged')
+  return printReports(options, reports, verificationSummary(reports))
+}
+
+function verificationSummary(reports: readonly LineageReport[]): string {
+  if (reports.some(({ problems }) => problems.length > 0)) return 'The archive is damaged'
+  if (isNewestStateNotReplayed(reports))
+    return 'The objects are intact, but this version of Node.js cannot restore the newest state'
+
+  const isComplete = reports.every(({ notReplayed = [] }) => notReplayed.length === 0)
+  return isComplete
+    ? 'Verified: every range was restored'
+    : 'Verified: the objects are intact, but some earlier times need another version of Node.js'
+}
+
+/** Only the newest lineage counts. An older one never gets another snapshot, and would fail every verification. */
+function isNewestStateNotReplayed(reports: readonly LineageReport[]): boolean {
+  return reports.at(-1)?.isEndNotReplayed === true
 }
 
 export async function restore(url: string, file: string, options: RestoreOptions): Promise<number> {
@@ -167,7 +183,8 @@ function printReports(options: ArchiveOptions, reports: readonly LineageReport[]
   if (options.json === true) printJson({ lineages: reports.map(lineageJson) })
   else printLine([...reports.map(lineageText), ...(summary === undefined ? [] : [summary])].join('\n\n'))
 
-  return reports.some(({ problems }) => problems.length > 0) ? exitCodes.failed : exitCodes.ok
+  const isDamaged = reports.some(({ problems }) => problems.length > 0)
+  return isDamaged || isNewestStateNotReplayed(reports) ? exitCodes.failed : exitCodes.ok
 }
 
 function targetOf({ time, index }: RestoreOptions): archive.Target | undefined {

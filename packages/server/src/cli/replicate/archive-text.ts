@@ -1,10 +1,11 @@
 // Describes the lineages of an archive, for `synod replicate archive list` and `verify`.
 
-import { timeText, type Point, type Survey } from 'synod/internal/replicate/archive/restore'
+import { timeText, type Point, type Survey, type Verification } from 'synod/internal/replicate/archive/restore'
 import { size } from '../../base/size.ts'
 import { table } from '../../terminal/output.ts'
 
-export interface LineageReport {
+/** Only `verify` replays the log, so the report of `list` has nothing but `problems`. */
+export interface LineageReport extends Partial<Verification> {
   readonly survey: Survey
   readonly problems: readonly string[]
 }
@@ -14,7 +15,7 @@ export function pointJson(point: Point | undefined): { time: string; index: numb
   return point === undefined ? null : { time: timeText(point.time), index: point.index }
 }
 
-export function lineageJson({ survey, problems }: LineageReport): object {
+export function lineageJson({ survey, problems, notReplayed }: LineageReport): object {
   return {
     name: survey.lineage,
     bytes: survey.bytes,
@@ -25,10 +26,11 @@ export function lineageJson({ survey, problems }: LineageReport): object {
       damage: damage ?? null,
     })),
     problems,
+    notReplayed,
   }
 }
 
-export function lineageText({ survey, problems }: LineageReport): string {
+export function lineageText({ survey, problems, notReplayed = [] }: LineageReport): string {
   const rows: string[][] = []
   for (const [at, { from, to }] of survey.ranges.entries()) {
     const previous = survey.ranges[at - 1]
@@ -39,5 +41,6 @@ export function lineageText({ survey, problems }: LineageReport): string {
   const lines = [`Lineage ${survey.lineage} (${size(survey.bytes)})`]
   lines.push(rows.length === 0 ? '  nothing can be restored' : table(rows))
   if (problems.length === 0 && survey.unreachableEnd !== undefined) lines.push(`  note: ${survey.unreachableEnd}`)
+  for (const reason of notReplayed) lines.push(`  not replayed: ${reason}`)
   return [...lines, ...problems.map((problem) => `  damaged: ${problem}`)].join('\n')
 }

@@ -78,6 +78,11 @@ export interface MemberHooks<Context> {
    */
   defersSaving?(): boolean
   /**
+   * While this returns true, a leader does not let its learners catch up. The host must have the log replaced with a
+   * snapshot meanwhile (`obsoleteThrough`), which the learners then get instead.
+   */
+  withholdsLog?(): boolean
+  /**
    * Returns the index of the last log entry that is worth saving. By default, that is the last applied entry. A member
    * that stops with `stopAndSave` takes a final snapshot, so that the next start need not replay commands. It skips
    * that snapshot if it already has one that covers this index.

@@ -3,7 +3,10 @@ import type { MemberCore } from '../base/member-core.ts'
 import { diskIn, isContact, readContact } from './contact.ts'
 import type { KnownDisks } from './known-disks.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'faultModel' | 'effects' | 'timers' | 'state' | 'halt'>
+type Core = Pick<
+  MemberCore,
+  'ports' | 'options' | 'status' | 'faultModel' | 'effects' | 'timers' | 'state' | 'halt' | 'hooks'
+>
 
 interface PeerSetEvents {
   /** Called when the newest or the committed membership has changed. */
@@ -79,8 +82,14 @@ export class PeerSet {
    * A leader ignores a learner until the membership records the ID of the learner's disk. While it is ignored, the
    * learner cannot catch up, and so is not promoted. As a result, the disk of every added voter is on record, and a
    * voter that returns with an empty disk is recognized before its acknowledgements can count.
+   *
+   * A leader also ignores its learners while its log has entries that they must get as a snapshot.
    */
   acceptsMessagesFrom(from: NodeId): boolean {
+    const { status, hooks } = this.core
+    const isOwnLearner = status.leading && status.membership.learners.includes(from)
+    if (isOwnLearner && hooks.withholdsLog?.() === true) return false
+
     // Even a learner without a recorded disk is accepted in two cases:
     // - This member is a follower. Its membership may be stale, and the "learner" may be the current leader.
     // - The cluster is Byzantine. Its learners publish their disk IDs only after they have caught up.

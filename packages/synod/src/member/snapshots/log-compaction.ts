@@ -13,7 +13,10 @@ import { snapshotName } from './snapshot-files.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
 import type { SnapshotTaker } from './snapshot-taker.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'machine' | 'effects' | 'applyTime'>
+type Core = Pick<
+  MemberCore,
+  'ports' | 'options' | 'state' | 'engine' | 'machine' | 'effects' | 'applyTime' | 'scheduleFlush'
+>
 
 export type CompactedJournal = Pick<Journal<never>, 'position' | 'segments' | 'cut'>
 
@@ -87,6 +90,8 @@ export class LogCompaction {
     // After a restart, they may be at 120 while the replay is at 100. A snapshot for index 100 would then be wrong.
     if (this.store.storedIndex > state.applied) return
 
+    this.discardObsoleteEntries()
+
     const lastSnapshotIndex = engine.status.snapshot?.index ?? 0
     const entries = state.applied - lastSnapshotIndex
     // After a migration of the state machine, future code may be unable to replay the entries up to `obsoleteThrough`.
@@ -98,6 +103,24 @@ export class LogCompaction {
     if (!this.taker.due(entries, this.journal.position - this.journalPositionAtSnapshot, fraction)) return
 
     this.beginWriting(engine.snapshotAt(state.applied))
+  }
+
+  /**
+   * Discards the obsolete entries that the last snapshot covers already. They are still in the log if a peer needed them
+   * when that snapshot was taken, or if they were not known to be obsolete then.
+   */
+  private discardObsoleteEntries(): void {
+    const { engine, machine, ports } = this.core
+    const { snapshot, compacted, repairing } = engine.status
+    const obsoleteThrough = machine.obsoleteThrough ?? 0
+    if (obsoleteThrough <= compacted || snapshot === undefined || repairing) return
+
+    const oldestBeingFetched = this.store.served.least(ports.clock.now())
+    if (obsoleteThrough > Math.min(snapshot.index, oldestBeingFetched)) return
+
+    engine.compact(snapshot, obsoleteThrough)
+    this.deleteSuperseded(snapshot)
+    this.core.scheduleFlush()
   }
 
   /**

@@ -309,7 +309,8 @@ export class Archiver {
         this.snapshotAdvancedAt = parts.member.now()
       }
       const request = { lineage: writer.lineage, entries, storeLogThrough, advanced, signal }
-      writer.snapshotStored(await uploadSnapshot(parts, request))
+      const { snapshot, header } = await uploadSnapshot(parts, request)
+      writer.snapshotStored(snapshot, header.libraries ?? [])
     })
   }
 

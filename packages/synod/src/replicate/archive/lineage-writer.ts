@@ -1,10 +1,12 @@
 import { present, type Index } from '../../core/index.ts'
+import type { LibraryInUse } from '../upgrade/libraries.ts'
 import { keyOf, latestKeyOf, type Listed, type Position, type SegmentName, type SnapshotName } from './layout.ts'
 import { encodeGap, encodeLatest, encodeSegment } from './objects.ts'
 import type { ArchiveParts } from './parts.ts'
 import { rangesOf } from './ranges.ts'
 import { collect, listObjects } from './reading.ts'
 import type { RecentEntries, RecentEntry } from './recent-entries.ts'
+import { areSameLibraries, currentLibraries } from './snapshot-libraries.ts'
 import type { ArchiveStore } from './stores/store.ts'
 
 /** A restore makes a request for each segment, so this many call for a snapshot, however small they are. */
@@ -49,9 +51,11 @@ export class LineageWriter {
   head: Position | undefined
   /** Whether a snapshot and an unbroken log lead to `head`. */
   isRestorable: boolean
-  private readonly parts: Pick<ArchiveParts, 'store' | 'limits' | 'log'>
+  private readonly parts: ArchiveParts
   private readonly entries: RecentEntries
   private newestSnapshot: Listed<SnapshotName> | undefined
+  /** The libraries that the newest snapshot records. */
+  private libraries: readonly LibraryInUse[]
   /** The segments that end after the newest snapshot. */
   private segments: Listed<SegmentName>[]
   /** The log is unbroken from this index to `head`. Only a snapshot in that span makes `head` restorable. */
@@ -59,13 +63,20 @@ export class LineageWriter {
   /** The index that this writer has last put into the object `latest`. */
   private announced: Index
 
-  constructor(parts: LineageWriter['parts'], entries: RecentEntries, lineage: string, found: Survey) {
+  constructor(
+    parts: ArchiveParts,
+    entries: RecentEntries,
+    lineage: string,
+    found: Survey,
+    libraries: readonly LibraryInUse[],
+  ) {
     this.parts = parts
     this.entries = entries
     this.lineage = lineage
     this.head = found.head
     this.isRestorable = found.head !== undefined && found.restorable?.index === found.head.index
     this.newestSnapshot = found.newestSnapshot
+    this.libraries = libraries
     this.segments = [...found.segments]
     this.unbrokenFrom = found.head?.index ?? 0
     this.announced = found.head?.index ?? 0
@@ -76,9 +87,18 @@ export class LineageWriter {
     return this.head !== undefined && this.entries.hasAllAfter(this.head.index)
   }
 
-  /** Whether the head cannot be restored, or only with the user's code. */
+  /** Whether the head cannot be restored, or only with the user's code, or perhaps only with another library. */
   get needsSnapshot(): boolean {
-    return !this.isRestorable || this.segments.some(({ needsCode }) => needsCode)
+    return !this.isRestorable || this.segments.some(({ needsCode }) => needsCode) || this.hasLibraryChanged
+  }
+
+  /** Whether the members' libraries have changed since the newest snapshot. */
+  private get hasLibraryChanged(): boolean {
+    const { parts, newestSnapshot, libraries } = this
+    if (!areSameLibraries(libraries, currentLibraries(parts))) return true
+
+    // The list is the same after an update that was undone, or that has reached one more member.
+    return parts.libraryWatch.lastChange > (newestSnapshot?.index ?? 0)
   }
 
   get hasOutgrownSnapshot(): boolean {
@@ -157,8 +177,9 @@ export class LineageWriter {
     return this.isRestorable && this.announced !== this.head?.index
   }
 
-  snapshotStored(snapshot: Listed<SnapshotName>): void {
+  snapshotStored(snapshot: Listed<SnapshotName>, libraries: readonly LibraryInUse[]): void {
     this.newestSnapshot = snapshot
+    this.libraries = libraries
     this.segments = this.segments.filter(({ index }) => index > snapshot.index)
     if (this.isRestorable || snapshot.index < this.unbrokenFrom) return
 

@@ -9,6 +9,7 @@ import { newLineageName, type Position } from './layout.ts'
 import { LineageWriter, survey } from './lineage-writer.ts'
 import type { ArchiveParts } from './parts.ts'
 import type { RecentEntries } from './recent-entries.ts'
+import { recordedLibraries } from './snapshot-libraries.ts'
 import { checkedTime } from './waiting.ts'
 
 function originOf({ cluster, member }: ArchiveParts): string {
@@ -35,8 +36,10 @@ export async function openLineage(
     }
 
     const found = await survey(parts.store, lineage, signal)
-    if (found.head === undefined || (await isOwnHistory(parts, entries, found.head)))
-      return new LineageWriter(parts, entries, lineage, found)
+    if (found.head === undefined || (await isOwnHistory(parts, entries, found.head))) {
+      const libraries = await recordedLibraries(parts, found.newestSnapshot?.key, signal)
+      return new LineageWriter(parts, entries, lineage, found, libraries)
+    }
 
     parts.log.warn(
       'the archive has entries that this cluster lacks, so its data directories are copies: it begins a new lineage, ' +

@@ -5,6 +5,7 @@
  */
 import { Reader, Writer, type Index } from '../../core/index.ts'
 import { readTexts, writeTexts } from '../../machine/index.ts'
+import type { LibraryInUse } from '../upgrade/libraries.ts'
 import { DamagedObject, seal, unseal } from './envelope.ts'
 import { linkOf, type Position } from './layout.ts'
 
@@ -44,6 +45,8 @@ export interface SnapshotHeader {
   readonly version: number
   /** The SQL of the machine's migrations. Empty if it has none. */
   readonly migrations: readonly string[]
+  /** The libraries that the members had. Absent if the machine has none, or if Synod 0.3.0 wrote the snapshot. */
+  readonly libraries?: readonly LibraryInUse[] | undefined
 }
 
 export function encodeSegment(key: string, { after, entries }: Segment): Uint8Array {
@@ -95,18 +98,34 @@ export function entriesAfter(key: string, segment: Segment, reached: Position): 
   return segment.entries.filter(({ index }) => index > reached.index)
 }
 
-export function encodeSnapshotHeader({ cluster, kind, version, migrations }: SnapshotHeader): Uint8Array {
+export function encodeSnapshotHeader({
+  cluster,
+  kind,
+  version,
+  migrations,
+  libraries = [],
+}: SnapshotHeader): Uint8Array {
   const out = new Writer()
   out.text(cluster)
   out.text(kind)
   out.u53(version)
   writeTexts(out, migrations)
+
+  // Synod 0.3.0 ignores the rest of the header.
+  for (const { library, runtime } of libraries) {
+    out.text(library)
+    out.text(runtime)
+  }
   return out.written
 }
 
 export function decodeSnapshotHeader(header: Uint8Array): SnapshotHeader {
   const input = new Reader(header)
-  return { cluster: input.text(), kind: input.text(), version: input.u53(), migrations: readTexts(input) }
+  const fields = { cluster: input.text(), kind: input.text(), version: input.u53(), migrations: readTexts(input) }
+
+  const libraries: LibraryInUse[] = []
+  while (input.at < input.end) libraries.push({ library: input.text(), runtime: input.text() })
+  return libraries.length === 0 ? fields : { ...fields, libraries }
 }
 
 export function encodeLatest(key: string, { index, time, link }: Position): Uint8Array {

@@ -6,6 +6,7 @@ import type { LocalMember } from '../base/local-member.ts'
 import type { MemberHost } from '../base/member-host.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
+import type { LibraryWatch } from '../upgrade/library-watch.ts'
 import type { ArchiveStore } from './stores/store.ts'
 
 /** What a process or a simulation supplies for the option `archive`. */
@@ -45,7 +46,8 @@ export interface ArchiveParts extends ArchiveSettings {
   readonly machine: Pick<ReplicatedMachine, 'state' | 'snapshot'>
   readonly comparison: Pick<Comparison, 'isPendingFor'>
   readonly clock: Pick<ClusterClock, 'estimate' | 'checkedNow'>
-  readonly host: Pick<MemberHost, 'now' | 'startTimer' | 'seed'>
+  readonly libraryWatch: Pick<LibraryWatch, 'lastChange'>
+  readonly host: Pick<MemberHost, 'now' | 'startTimer' | 'seed' | 'runtime'>
   readonly disk: Disk
   readonly checksum: Checksum
   readonly state: ReplicaState

@@ -10,6 +10,7 @@ import { keyOf, type Listed, type SnapshotName } from './layout.ts'
 import { encodeSnapshotHeader, type SnapshotHeader } from './objects.ts'
 import type { ArchiveParts } from './parts.ts'
 import type { RecentEntries } from './recent-entries.ts'
+import { currentLibraries } from './snapshot-libraries.ts'
 import { Spool } from './spool.ts'
 import { checkedTime } from './waiting.ts'
 
@@ -34,7 +35,12 @@ interface OpenSnapshot {
   readonly source: SnapshotSource
 }
 
-export async function uploadSnapshot(parts: ArchiveParts, request: SnapshotRequest): Promise<Listed<SnapshotName>> {
+interface StoredSnapshot {
+  readonly snapshot: Listed<SnapshotName>
+  readonly header: SnapshotHeader
+}
+
+export async function uploadSnapshot(parts: ArchiveParts, request: SnapshotRequest): Promise<StoredSnapshot> {
   const { signal } = request
   const spool = new Spool(parts, request.advanced)
   const { name, header, commands, source } = await openSnapshot(parts, request)
@@ -51,7 +57,7 @@ export async function uploadSnapshot(parts: ArchiveParts, request: SnapshotReque
 
     const key = keyOf(request.lineage, name)
     const size = await putSpool(parts, key, header, spool, signal)
-    return { ...name, key, size }
+    return { snapshot: { ...name, key, size }, header }
   } finally {
     await spool.remove()
   }
@@ -79,7 +85,13 @@ function openInMember(parts: ArchiveParts, { entries, signal }: SnapshotRequest,
     signal.throwIfAborted()
     const link = present(entries.linkAt(member.applied), 'a leader that uploads has applied an entry')
     const name = { type: 'snapshot', index: member.applied, time, link } as const
-    const header = { cluster, kind: present(kind, 'the state has a version'), version, migrations: migrationsOf(code) }
+    const header = {
+      cluster,
+      kind: present(kind, 'the state has a version'),
+      version,
+      migrations: migrationsOf(code),
+      libraries: currentLibraries(parts),
+    }
     return { name, header, commands, source: machine.snapshot() }
   } catch (error) {
     return isError(error) ? error : new Error(String(error))

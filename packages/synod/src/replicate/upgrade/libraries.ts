@@ -40,6 +40,22 @@ function featureValue(prefix: string, { contacts }: Membership, member: NodeId):
   return features.find((feature) => feature.startsWith(prefix))?.slice(prefix.length)
 }
 
+/** A version of the machine's library, and the runtime that has brought it. */
+export interface LibraryInUse {
+  /** Such as `SQLite 3.50.4 (15-digit floats, text keeps NUL)`. */
+  readonly library: string
+  /** Such as `Node.js 24.12.0`. */
+  readonly runtime: string
+}
+
+/** Returns undefined if the member has not published its library. */
+export function libraryInUseOn(membership: Membership, member: NodeId): LibraryInUse | undefined {
+  const library = libraryOf(membership, member)
+  if (library === undefined) return undefined
+
+  return { library, runtime: runtimeOf(membership, member) ?? 'an unknown runtime' }
+}
+
 /** If the members' libraries differ, returns a text that lists each member's library. Otherwise returns undefined. */
 export const differingLibraries: (membership: Membership) => string | undefined = perMembership((membership) => {
   const members = membersOf(membership).filter((member) => libraryOf(membership, member) !== undefined)

@@ -17,6 +17,7 @@ import type { ReplicaParts } from '../replica-parts.ts'
 import type { Changes } from '../streams/changes.ts'
 import type { Subscriptions } from '../streams/subscriptions.ts'
 import type { LevelRaiser } from '../upgrade/level-raiser.ts'
+import type { LibraryWatch } from '../upgrade/library-watch.ts'
 
 // The callbacks through which the member reaches the replica around it. The member calls them while it handles an
 // event, so they must not call it back. The exception is `proposing`, which may submit operations and send
@@ -41,6 +42,7 @@ export interface OuterParts {
   readonly clock: Pick<ClusterClock, 'checkedNow'>
   readonly archiver: Pick<Archiver, 'entryEnded'> | undefined
   readonly levelRaiser: Pick<LevelRaiser, 'announceRaise' | 'warnOfClockOrRandom'>
+  readonly libraryWatch: Pick<LibraryWatch, 'hasEntriesBeforeChange'>
   readonly comparison: Pick<Comparison, 'contradicted'>
   readonly onLeader: Pick<OnLeader, 'received' | 'endTick' | 'concluded' | 'hasCalls'> | undefined
   readonly changes: Pick<Changes, 'publishOrSkip'>
@@ -97,6 +99,9 @@ export function hooksOf(
     // While the state may be wrong, the member reports that, and avoids saving the state in a snapshot.
     isDiverged: () => state.isDoubted,
     defersSaving: () => !state.allows.saving,
+
+    // A new member may bring another library, and would replay the log before the leader has replaced it.
+    withholdsLog: () => outer.libraryWatch.hasEntriesBeforeChange,
 
     // A graceful stop waits for the forwarded calls, which bypass the member's own queue. It needs no final snapshot if
     // one already covers the last command.

@@ -16,6 +16,8 @@ export interface Plan {
   readonly segments: readonly Listed<SegmentName>[]
   /** The snapshot whose header describes the code that the replay needs. */
   readonly codeSource: Listed<SnapshotName>
+  /** The range's next snapshot after `base`, if it has one. */
+  readonly following: Listed<SnapshotName> | undefined
 }
 
 /** The archive cannot restore what was asked for. The message names the nearest points that it can. */
@@ -80,7 +82,7 @@ export function planFrom(range: Range, base: Listed<SnapshotName>, target: Targe
   // The SQL of a migration is stored with the snapshot that follows it.
   const following = range.snapshots.find(({ index }) => index > base.index)
   const codeSource = segments.some(({ needsCode }) => needsCode) ? (following ?? base) : base
-  return { target, base, segments, codeSource }
+  return { target, base, segments, codeSource, following }
 }
 
 function unreachable(survey: Survey, target: Target, before: Point | undefined): Unreachable {

@@ -22,7 +22,8 @@ async function restored({ store, name }: WrittenLineage, until?: Target): Promis
 }
 
 async function problemsOf({ store, name }: WrittenLineage): Promise<string[]> {
-  return verifyLineage(await surveyLineage(store, name, {}), { store, machineFor })
+  const { problems } = await verifyLineage(await surveyLineage(store, name, {}), { store, machineFor })
+  return problems
 }
 
 /** Has the ranges 3 to 12 and 20 to 23, and an intended gap between them. */
@@ -47,7 +48,7 @@ async function verifiedDuring({ store, name }: WrittenLineage, change: () => voi
   const survey = await surveyLineage(store, name, {})
   change()
 
-  const problems = await verifyLineage(survey, { store, machineFor })
+  const { problems } = await verifyLineage(survey, { store, machineFor })
   return { problems, ranges: survey.ranges.map(({ from, to }) => [from.index, to.index]) }
 }
 

@@ -21,6 +21,7 @@ import type { Position } from '../layout.ts'
 import { entriesAfter, type ArchivedEntry, type SnapshotHeader } from '../objects.ts'
 import { readSnapshotHeader, readSnapshotState } from '../reading.ts'
 import type { ArchiveStore } from '../stores/store.ts'
+import { libraryAdvice, NeedsOtherLibrary } from './other-library.ts'
 import { newestTarget, planFor, Unreachable, type Plan } from './plan.ts'
 import { isWithin, type Point, type Target } from './points.ts'
 import { readAhead } from './prefetch.ts'
@@ -221,7 +222,7 @@ class Replay {
     const { commands, stamp } = this.machine.state
     if (check !== undefined && (check.commands !== commands || check.stamp !== stamp))
       this.failure ??= { message: "the result differs from the cluster's. Check that the migrations are unchanged" }
-    this.throwIfFailed(`the log entry at index ${index} cannot be replayed`)
+    await this.throwIfFailed(`the log entry at index ${index} cannot be replayed`)
     // Two leaders may have given the entries their times.
     this.point = { index, time: Math.max(time, this.point.time) }
 
@@ -236,8 +237,14 @@ class Replay {
       throw new Error(`cannot save the restored state: ${this.failure.message}`, { cause: this.failure.cause })
   }
 
-  private throwIfFailed(context: string): void {
-    const { failure, point } = this
-    if (failure !== undefined) throw new Unreachable(`${context}: ${failure.message}`, point, undefined, failure.cause)
+  private async throwIfFailed(context: string): Promise<void> {
+    const { failure, point, plan } = this
+    if (failure === undefined) return
+
+    const { store, signal } = this.options
+    const problem = `${context}: ${failure.message}`
+    const advice = await libraryAdvice(store, plan, this.machine.state.code.machine.library, { signal })
+    if (advice === undefined) throw new Unreachable(problem, point, undefined, failure.cause)
+    throw new NeedsOtherLibrary(`${problem}. ${advice}`, point, plan.following, failure.cause)
   }
 }

@@ -3,15 +3,25 @@ import { DamagedObject } from '../envelope.ts'
 import { parseKey, type Listed, type SnapshotName } from '../layout.ts'
 import type { Range } from '../ranges.ts'
 import { collect, listObjects, readSegment } from '../reading.ts'
+import { NeedsOtherLibrary } from './other-library.ts'
 import { planFrom, Unreachable } from './plan.ts'
 import { replayPlan, type Progress, type ReplayOptions } from './replay.ts'
 import type { Survey } from './survey.ts'
 
+export interface Verification {
+  /** Describes the damage. */
+  readonly problems: readonly string[]
+  /** Describes the parts of the log that are intact, but need another library than this process has. */
+  readonly notReplayed: readonly string[]
+  /** Whether such a part comes after the newest snapshot, so that this process cannot restore the newest state. */
+  readonly isEndNotReplayed: boolean
+}
+
 /**
- * Restores every snapshot of a lineage, and replays the log from each to the next. Returns the problems. Afterward,
- * the survey's ranges leave out what is damaged, and what has expired meanwhile.
+ * Restores every snapshot of a lineage, and replays the log from each to the next. Afterward, the survey's ranges leave
+ * out what is damaged, and what has expired meanwhile.
  */
-export async function verifyLineage(survey: Survey, options: ReplayOptions): Promise<string[]> {
+export async function verifyLineage(survey: Survey, options: ReplayOptions): Promise<Verification> {
   const { store, signal } = options
   const unread = new Set(survey.listing.segments.map(({ key }) => key))
   const onProgress = (progress: Progress): void => {
@@ -30,11 +40,13 @@ export async function verifyLineage(survey: Survey, options: ReplayOptions): Pro
   }
 
   const failures: string[] = []
+  const otherLibraries: NeedsOtherLibrary[] = []
   const attempt = async (work: () => Promise<unknown>): Promise<void> => {
     try {
       await work()
     } catch (error) {
-      if (error instanceof Unreachable) failures.push(error.message)
+      if (error instanceof NeedsOtherLibrary) otherLibraries.push(error)
+      else if (error instanceof Unreachable) failures.push(error.message)
       else if (error instanceof DamagedObject) await noteDamage(error)
       else throw error
     }
@@ -52,7 +64,12 @@ export async function verifyLineage(survey: Survey, options: ReplayOptions): Pro
   if (hadRanges && survey.ranges.length === 0)
     failures.push('all intact snapshots have expired during the verification: run it again, or raise `keep`')
 
-  return [...survey.damage, ...failures]
+  const newestSnapshotIndex = survey.ranges.at(-1)?.snapshots.at(-1)?.index ?? Infinity
+  return {
+    problems: [...survey.damage, ...failures],
+    notReplayed: otherLibraries.map(({ message }) => message),
+    isEndNotReplayed: otherLibraries.some(({ before }) => (before?.index ?? 0) >= newestSnapshotIndex),
+  }
 }
 
 /** Before retention deletes anything, it records a gap from the start of the lineage to the snapshot that it keeps. */
