@@ -129,7 +129,7 @@ describe.each(['raft', 'multi-paxos'] as const)('the log with %s', (engine) => {
   })
 })
 
-test('a single member that has crashed stops if the new library changes a write, and names the previous one', async () => {
+test('a member that has crashed stops if the new library changes a write, and names the previous one', async () => {
   const cluster = new ArchivedCluster({}, { members: ['a'], machine: oldMachine, archive: undefined })
   const { replicas } = cluster
 
@@ -141,7 +141,7 @@ test('a single member that has crashed stops if the new library changes a write,
     await cluster.pass(3000)
   })
 
-  await expect(scenario).rejects.toThrow(/a has stopped: .* was made with Digits 3, and gives another result/)
+  await expect(scenario).rejects.toThrow(/a has stopped: .* another result with Digits 5. This member had Digits 3/)
 })
 
 describe('the archive', () => {

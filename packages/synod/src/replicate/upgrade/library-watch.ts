@@ -32,7 +32,7 @@ export class LibraryWatch {
 
     parts.signals.statusChanged.on(() => this.review())
     parts.state.changed.on(() => this.review())
-    parts.signals.replayDiffered.on((index) => this.haltIfAloneWithOtherLibrary(index))
+    parts.signals.replayDiffered.on((index) => this.haltIfLibraryHasChanged(index))
   }
 
   /** Whether the log still has entries that may be from before a change, even from one that is not committed yet. */
@@ -55,22 +55,20 @@ export class LibraryWatch {
   }
 
   /**
-   * After a crash, a member replays its last entries, perhaps with a new library. Peers would outvote a result that
-   * differs. A single voter would confirm it, and so change data that it has acknowledged.
+   * After a crash, a member replays its last entries, perhaps with a new library. A comparison cannot be trusted
+   * to find a result that differs: if a majority has done the same, it confirms a change to acknowledged data.
    */
-  private haltIfAloneWithOtherLibrary(index: Index): void {
+  private haltIfLibraryHasChanged(index: Index): void {
     const { member, library } = this.parts
-    const { memberships = [], committedMembership } = member.status
-    const hasOtherVoters = committedMembership.voters.some((voter) => voter !== member.self)
-    if (hasOtherVoters) return
+    const { memberships = [] } = member.status
 
     const atEntry = memberships.findLast((placed) => placed.index <= index)
     const earlier = atEntry && libraryInUseOn(atEntry.membership, member.self)
     if (earlier === undefined || earlier.library === library) return
 
     const message =
-      `the write at index ${index} was made with ${earlier.library}, and gives another result with ${library}. This ` +
-      `member was not closed before the update: start it with ${earlier.runtime}, close it, and update it again`
+      `the write at index ${index} gives another result with ${library}. This member had ${earlier.library} then, ` +
+      `and has not saved the write: start it with ${earlier.runtime}, read from it, close it, and update it again`
     // The member is in the middle of an entry, and must not be called now.
     member.alarm(() => member.enter(() => member.halt({ code: 'incompatible', message }))).soon()
   }

@@ -21,7 +21,7 @@ async function restored({ store, name }: WrittenLineage, until?: Target): Promis
   return machine.state.storage.state
 }
 
-async function problemsOf({ store, name }: WrittenLineage): Promise<string[]> {
+async function problemsOf({ store, name }: WrittenLineage): Promise<readonly string[]> {
   const { problems } = await verifyLineage(await surveyLineage(store, name, {}), { store, machineFor })
   return problems
 }
