@@ -35,7 +35,7 @@ test('only the leader collects the RETURNING rows of a command', () => {
   const collections = countCollections()
 
   const command: Work = (db) => db.prepare(insertReturning).all()
-  tentatively(leader, () => recorderIn(leader).record(command, context, writes))
+  tentatively(leader, () => recorderIn(leader).record(command, { ...context, effect: () => undefined }, writes))
   tentatively(follower, () => recorderIn(follower).replay(writes.textIfFitsWith([]), context))
 
   expect(collections()).toBe(1)
