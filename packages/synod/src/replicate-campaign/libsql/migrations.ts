@@ -8,6 +8,7 @@ import { messageOf, present, Rejected, Unknown } from '../../core/index.ts'
 import type { LibsqlClient } from '../../libsql/client/client.ts'
 import type { InStatement } from '../../libsql/client/client-interface.ts'
 import { LibsqlError } from '../../libsql/client/errors.ts'
+import type { MachineState } from '../../machine/index.ts'
 import { replicaOf } from '../../replicate/replicated.ts'
 import { pause } from '../trial.ts'
 import { chooseFrom, failureOf } from './caller.ts'
@@ -215,14 +216,17 @@ async function cutOff(trial: LibsqlTrial, member: string): Promise<void> {
 /** A leader may take the lock at any time. The member is paused meanwhile, so the others get to write. */
 async function takeLock(trial: LibsqlTrial, member: string): Promise<void> {
   const { replicas, noteFault } = trial
-  const ticket = replicaOf(replicas.replica(member)).machine.state.writeLock.ticketOf(member)
-  if (ticket === undefined) return
+  const stateOf = (name: string): MachineState => replicaOf(replicas.replica(name)).machine.state
+  const ticket = stateOf(member).writeLock.ticketOf(member)
+
+  // A member that has just restarted may not know the cluster's level yet.
+  const others = replicas.members.filter((other) => other !== member && stateOf(other).rules.transactions)
+  if (ticket === undefined || others.length === 0) return
 
   noteFault(member, 'loses the write lock in its setup')
   const milliseconds = 500 + replicas.choose(2000)
   replicas.pause(member, milliseconds)
 
-  const others = replicas.members.filter((other) => other !== member)
   const { id } = ticket
   await replicas.localMember(chooseFrom(replicas, others)).submit({ type: 'unlock', member, id, stamp: undefined })
   await replicas.sleep(milliseconds)
