@@ -46,6 +46,13 @@ export function columnsOf(db: DatabaseSync, table: string): string[] {
   return rows.map(({ name }) => identifier(String(name)))
 }
 
+/** Like `columnsOf`, without the columns that are declared as integers, texts or floats. */
+export function untypedColumnsOf(db: DatabaseSync, table: string): string[] {
+  const rows = db.prepare('SELECT name, type FROM pragma_table_info(?)').all(table)
+  const untyped = rows.filter(({ type }) => !/INT|CHAR|CLOB|TEXT|^(REAL|FLOAT|DOUBLE)$/i.test(String(type)))
+  return untyped.map(({ name }) => identifier(String(name)))
+}
+
 /**
  * A shadow table that members can compare. The others hold internals, such as the full-text index itself, whose layout
  * may differ between SQLite versions even for the same data.

@@ -1,7 +1,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { groupsOf, hashed, hashedWhole, hasNul, isEmptyBlob, wholeValue } from './row-hash.ts'
 import { RowQueue, type HashingSql, type Unrestricted } from './row-queue.ts'
-import { columnsOf, identifier, tablesOf } from '../tables.ts'
+import { columnsOf, identifier, tablesOf, untypedColumnsOf } from '../tables.ts'
 
 /** The three checksums of a `ChangeChecksum` at one moment. */
 export interface RowSums {
@@ -135,13 +135,14 @@ export class ChangeChecksum {
 
   watchTable(table: string, hasRowid: boolean): void {
     const columns = [...(hasRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table)]
+    const untyped = untypedColumnsOf(this.db, table)
     for (const { values } of groupsOf(table, columns)) this.queue.createTable(values.length)
 
     // Once a table has the largest possible rowid, SQLite picks further rowids at random, and members would diverge.
     const refuseLargestRowid = `SELECT RAISE(ABORT, 'the largest 64-bit integer is not allowed as a rowid')
                    WHERE new._rowid_ = 9223372036854775807;`
-    const addNewRow = this.triggerSql(table, columns, 'new') + (hasRowid ? refuseLargestRowid : '')
-    const subtractOldRow = this.triggerSql(table, columns, 'old')
+    const addNewRow = this.triggerSql(table, columns, untyped, 'new') + (hasRowid ? refuseLargestRowid : '')
+    const subtractOldRow = this.triggerSql(table, columns, untyped, 'old')
 
     const bodies = { INSERT: addNewRow, UPDATE: subtractOldRow + addNewRow, DELETE: subtractOldRow }
     for (const [event, body] of Object.entries(bodies)) {
@@ -151,9 +152,15 @@ export class ChangeChecksum {
   }
 
   /** Returns the statements with which a trigger adds its new row to the checksums, or subtracts its old row. */
-  private triggerSql(table: string, columns: readonly string[], row: 'new' | 'old'): string {
+  private triggerSql(
+    table: string,
+    columns: readonly string[],
+    untyped: readonly string[],
+    row: 'new' | 'old',
+  ): string {
     const sign = row === 'new' ? 1 : -1
     const fields = columns.map((column) => `${row}.${column}`)
+    const untypedFields = new Set(untyped.map((column) => `${row}.${column}`))
 
     // A wide row is hashed in several groups of columns, because SQLite limits the arguments of a function. A group's
     // `seed` is hashed with its values, so that the same values give another hash in another table or group.
@@ -161,7 +168,7 @@ export class ChangeChecksum {
     for (const { seed, values } of groupsOf(table, fields)) {
       // The seed is the same for all rows, so it is hashed only once.
       const hashedSeed = hashed(0, BigInt(seed))
-      sql += this.queue.triggerSql(sign, hashedSeed, values)
+      sql += this.queue.triggerSql(sign, hashedSeed, values, untypedFields)
     }
     return sql
   }

@@ -83,6 +83,27 @@ test('large statements of transactions have the checksums of release 0.3.0, also
   ])
 })
 
+test.each(['', 'BLOB', 'NUMERIC', 'INTEGER', 'TEXT', 'REAL'])(
+  'a float that is an integer has the same hash in the queue as outside it, in a column of the type "%s"',
+  (type) => {
+    const sumAfter = (updates: string[]): unknown => {
+      const storage = openStorage()
+      const change = storage.writeRecorder.beginChange(inputsOf('seed'), new Writes())
+      runAll(change, [
+        `CREATE TABLE t (id INTEGER PRIMARY KEY, price REAL, total REAL AS (price * 2), saved ${type}, filler)`,
+        `${numbers} INSERT INTO t (price, filler) SELECT i, zeroblob(2000) FROM n`,
+        ...updates,
+      ])
+      return storage.writeRecorder.rowSum()
+    }
+
+    const atOnce = sumAfter(['UPDATE t SET saved = total'])
+    const inSmallParts = sumAfter([0, 1, 2, 3, 4].map((part) => `UPDATE t SET saved = total WHERE id % 5 = ${part}`))
+
+    expect(atOnce).toBe(inSmallParts)
+  },
+)
+
 test('a migration of large tables has the checksum of release 0.3.0', () => {
   const virtualTables = `CREATE VIRTUAL TABLE boxes USING rtree (id, low, high);
     INSERT INTO boxes SELECT id, id * 37 % 101, 200 FROM parent`

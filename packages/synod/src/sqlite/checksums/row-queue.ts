@@ -75,15 +75,23 @@ export class RowQueue {
     this.db.exec(`CREATE TEMP TABLE IF NOT EXISTS ${tablePrefix}${width} (${columns.join()})`)
   }
 
-  /** Returns the statement with which a trigger hashes a row, or queues it. It needs `createTable`. */
-  triggerSql(sign: number, seed: number, values: readonly string[]): string {
+  /**
+   * Returns the statement with which a trigger hashes a row, or queues it. It needs `createTable`. `untyped` has the
+   * values whose columns may have no affinity.
+   */
+  triggerSql(sign: number, seed: number, values: readonly string[], untyped: ReadonlySet<string>): string {
     // This is true while rows are queued, and NULL before.
     const makeSpace = `SELECT CASE WHEN total_changes() < full_at THEN 1 ELSE synod_hash_queue() END
                        FROM temp.synod_queueing`
     const hashDirectly = this.hashingSql(String(sign), String(seed), values)
 
+    // SQLite may hold a float such as 4.0 as a marked integer, and an untyped column stores that as an integer. The
+    // trigger sees a float, so the queue needs a real one.
+    const asStored = (value: string): string =>
+      untyped.has(value) ? `CASE typeof(${value}) WHEN 'real' THEN ${value} * 1.0 ELSE ${value} END` : value
+
     // The user does not see this INSERT: SQLite restores `changes()` and `last_insert_rowid()` when a trigger ends.
-    return `INSERT INTO ${tablePrefix}${values.length} SELECT ${sign}, ${seed}, ${values.join()}
+    return `INSERT INTO ${tablePrefix}${values.length} SELECT ${sign}, ${seed}, ${values.map(asStored).join()}
             WHERE coalesce((${makeSpace}), ${hashDirectly});`
   }
 
