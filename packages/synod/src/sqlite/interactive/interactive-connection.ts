@@ -254,6 +254,9 @@ export class InteractiveConnection extends BaseConnection {
   withLastingFilter(statement: Statement): Statement {
     if (!canFilterActions(statement) || statement.slots.names.length === 0) return statement
 
+    // The replacement may get a slower plan, so a DELETE that has no actions to filter stays as it is.
+    if (statement.parts?.directChanges === 1) return statement
+
     const replacement = this.parse(withOpaqueParameters(statement.sql))
     this.prepareWrite(replacement, false)
     return replacement
