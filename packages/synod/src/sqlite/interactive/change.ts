@@ -3,7 +3,7 @@ import type { ChangeInputs, RulesInForce } from '../../machine/index.ts'
 import { refuse } from '../base-connection.ts'
 import type { SqlValue } from '../database.ts'
 import { isConstraintCode } from '../node-sqlite.ts'
-import { firstWordOf, foldCase } from '../statements/sql-tokens.ts'
+import { foldCase } from '../statements/sql-tokens.ts'
 import { SqlError, type SqlArguments, type SqlChange, type SqlFailure, type SqlOutcome } from './contract.ts'
 import type { InteractiveConnection, Statement } from './interactive-connection.ts'
 import { slotValuesOf } from './parameters.ts'
@@ -61,8 +61,6 @@ export class Change implements SqlChange {
    * transaction may have dropped the table since, or ROLLBACK TO may have brought the count back.
    */
   private mayHaveDeferred = false
-  /** Whether the maker has dropped something since it last reloaded the schema. */
-  private hasDropped = false
   /** The failure after which the transaction can only be rolled back. */
   private fatal: SqlFailure | undefined
 
@@ -85,7 +83,6 @@ export class Change implements SqlChange {
   execute(sql: string, given: SqlArguments): SqlOutcome {
     this.checkOpen()
     if (this.fatal !== undefined) return this.fatal
-    if (this.hasDropped && firstWordOf(sql) === 'CREATE') this.reloadAfterDrop()
 
     let statement: Statement
     let values: SqlValue[]
@@ -121,7 +118,7 @@ export class Change implements SqlChange {
     if (needsSavepoint) this.endStatementSavepoint(recorded)
     else this.maker?.recorder.add(recorded)
 
-    if (this.maker !== undefined && statement.verb === 'DROP') this.hasDropped = true
+    if (this.maker !== undefined && statement.verb === 'DROP') this.reloadAfterDrop()
     return outcome
   }
 
@@ -145,7 +142,6 @@ export class Change implements SqlChange {
     if (this.fatal !== undefined) throw new SqlError(this.fatal)
 
     const { connection } = this
-    if (this.hasDropped) this.reloadAfterDrop()
     this.releaseFrom(0)
 
     // A violation that stayed counted would make the member's next save fail.
@@ -162,11 +158,9 @@ export class Change implements SqlChange {
 
   /**
    * After a DROP, SQLite still remembers the columns of the views and FTS4 tables that were based on the dropped object,
-   * but a member that has restarted does not. This makes every member forget them. It is needed before the name is used
-   * again, and before the transaction ends.
+   * but only on a member that has used them since its start. This makes every member forget them.
    */
   private reloadAfterDrop(): void {
-    this.hasDropped = false
     if (!this.connection.hasViewsOrVirtualTables()) return
 
     for (const sql of schemaReload) this.execute(sql, [])

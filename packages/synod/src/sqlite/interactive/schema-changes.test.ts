@@ -1,6 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { contentsOf, inputsOf, openStorage, Pair, runAll } from '../../../test/fixtures/sqlite/interactive.ts'
-import { Writes } from '../../machine/index.ts'
+import { contentsOf, Pair, runAll } from '../../../test/fixtures/sqlite/interactive.ts'
 import { nodeSqlite } from '../node-sqlite.ts'
 
 const setup = [
@@ -183,20 +182,12 @@ test.each([
   expect(rows).toEqual([[1n], [2n]])
 })
 
-test('an FTS4 table that has lost its columns with its content table can be dropped only in that transaction', () => {
-  const storage = openStorage()
-  const run = (...statements: string[]): void => {
-    const change = storage.writeRecorder.beginChange(inputsOf('seed'), new Writes())
-    runAll(change, statements)
-    change.finish()
-    storage.commit()
-  }
-  run('CREATE TABLE a (text)', 'CREATE VIRTUAL TABLE first USING fts4(content=a)')
-  run('CREATE TABLE b (text)', 'CREATE VIRTUAL TABLE second USING fts4(content=b)')
+test('an FTS4 table that has lost its columns with its content table cannot be dropped, even if it was just read', () => {
+  const pair = new Pair()
+  pair.run('CREATE TABLE notes (text)', 'CREATE VIRTUAL TABLE search USING fts4(content=notes)')
 
-  run('DROP TABLE a', 'DROP TABLE first')
-  run('DROP TABLE b')
+  const dropBoth = (): unknown => pair.run('SELECT * FROM search', 'DROP TABLE notes', 'DROP TABLE search')
 
-  // A member that has restarted could not repeat this.
-  expect(() => run('DROP TABLE second')).toThrow('create the missing table first')
+  // A member that has not opened the table could not repeat this.
+  expect(dropBoth).toThrow('create the missing table first')
 })
