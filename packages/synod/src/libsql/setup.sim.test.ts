@@ -50,6 +50,7 @@ describe('a setup that another member has overtaken', () => {
     await withCounter({}, async (cluster) => {
       const runs = await setUp(cluster, async (source, run) => {
         await source.write((change) => change.execute('CREATE TABLE IF NOT EXISTS counter (n)', []))
+        await source.write((change) => change.execute('DROP TABLE IF EXISTS missing', []))
         const seen = await source.read(count)
         if (run === 1) await intrude(cluster)
         await source.write(set(seen + 10))
@@ -101,6 +102,21 @@ describe('a setup that another member has overtaken', () => {
 
       await expect(setup).rejects.toThrow('lost the write lock after it had committed')
       expect(await cluster.on('a').read(count)).toBeLessThan(100)
+    })
+  })
+
+  test('lets the others write while its program comes to an end', async () => {
+    await withCounter({}, async (cluster) => {
+      const { replicas, on } = cluster
+      let stored: unknown
+
+      await setUp(cluster, async () => {
+        await intrude(cluster)
+        await replicas.sleep(1000)
+        stored = await Promise.race([on('c').write(add), replicas.sleep(3000)])
+      })
+
+      expect(stored).toBe(2)
     })
   })
 
@@ -254,9 +270,12 @@ describe('the time limit of a setup', () => {
     })
   })
 
-  test('counts the statements themselves', async () => {
+  test('counts the statements themselves, and commits none that ends too late', async () => {
     await withCounter({}, async (cluster) => {
       await expect(setUp(cluster, slowSetup(cluster, 3500), 3000)).rejects.toThrow('longer than 3000 ms')
+
+      await cluster.replicas.sleep(10_000)
+      expect(await cluster.on('a').read(count)).toBe(0)
     })
   })
 })

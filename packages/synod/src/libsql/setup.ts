@@ -104,8 +104,8 @@ class CommitWatch {
       if (effect.hasChanges || isReadOnly(sql)) return change.execute(sql, values)
 
       // Most migrators begin with a CREATE TABLE IF NOT EXISTS for their journal, which changes nothing.
-      const isCreation = verbOf(scanTokens(sql)) === 'CREATE'
-      const definitionsBefore = isCreation ? countDefinitions(change) : undefined
+      const verb = verbOf(scanTokens(sql))
+      const definitionsBefore = verb === 'CREATE' || verb === 'DROP' ? countDefinitions(change) : undefined
       const outcome = change.execute(sql, values)
       effect.hasChanges = definitionsBefore === undefined || definitionsBefore !== countDefinitions(change)
       return outcome

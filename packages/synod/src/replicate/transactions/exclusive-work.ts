@@ -54,11 +54,20 @@ export class ExclusiveWork {
     if (!this.isCompleted) this.refusal ??= new Rejected('`setup` has ended without success', { code: 'stopping' })
   }
 
+  tooSlow(): Rejected {
+    return new Rejected(`it took longer than ${this.timeLimit} ms`, { code: 'too-slow' })
+  }
+
+  /** Whether the work may continue on the state with this stamp. */
+  hasSeen(stamp: number): boolean {
+    return this.stamps.has(stamp)
+  }
+
   /** Refuses the work's jobs from now on, unless the applied state, which has this stamp, is one of its own. */
   checkState(stamp: number): void {
     if (this.isOvertaken) return
 
-    if (!this.stamps.has(stamp)) {
+    if (!this.hasSeen(stamp)) {
       this.isOvertaken = true
       this.refusal ??= new Rejected('`setup` has lost the write lock, and another member has written since', {
         code: 'conflict',

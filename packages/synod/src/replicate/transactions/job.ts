@@ -187,6 +187,11 @@ export abstract class TransactionJob {
 
   /** Makes an attempt of the open change. If the storage refuses that, the attempt only confirms the error. */
   protected commitAttempt(speculation: Speculation, result: unknown): RunOperation {
+    // The work is about to fail, and its caller would not expect this change.
+    const { exclusive } = this
+    if (exclusive !== undefined && this.parts.now() > exclusive.deadline)
+      return this.emptyAttempt(speculation, { error: exclusive.tooSlow() })
+
     const attempt = this.attempts + 1
     const committed = settle(() => speculation.commitChange(this.call, attempt))
     if ('error' in committed) return this.emptyAttempt(speculation, committed)

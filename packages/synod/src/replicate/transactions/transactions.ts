@@ -1,4 +1,3 @@
-import { Rejected } from '../../core/index.ts'
 import { withResolvers } from '../../platform/with-resolvers.ts'
 import type { Replica } from '../replica.ts'
 import { replicaOf, type Replicated } from '../replicated.ts'
@@ -71,7 +70,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       member,
       machine: machine.state,
       scheduler,
-      exclusive: () => this.exclusive,
+      exclusive: () => (scheduler.exclusiveLimit === undefined ? undefined : this.exclusive),
       log,
     })
     this.jobParts = {
@@ -213,7 +212,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   /**
    * Waits for the write lock for as long as that takes, and holds it until `work` has ended. The caller must hold back
    * the member's other calls meanwhile. Throws the error of `work`, or `Rejected` if it takes longer than `timeLimit`,
-   * which also replaces the limit of each transaction.
+   * which is the only limit on its transactions.
    *
    * No write through `source` is applied after another member's write.
    */
@@ -234,6 +233,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       const exclusive = new ExclusiveWork(timeLimit, machine.state.stamp, member.now())
       this.exclusive = exclusive
       this.stallWatch.review()
+      void this.releaseIfOvertaken(exclusive)
 
       // The deadline may move while the work runs.
       const running = this.runExclusive(exclusive, work)
@@ -242,12 +242,20 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
         if (outcome !== undefined) return outcome
       } while (member.now() < exclusive.deadline)
 
-      throw new Rejected(`it took longer than ${timeLimit} ms`, { code: 'too-slow' })
+      throw exclusive.tooSlow()
     } finally {
       this.exclusive?.end()
       this.exclusive = undefined
       scheduler.endExclusive()
     }
+  }
+
+  /** Work that can no longer write must not keep the others from writing while its program comes to an end. */
+  private async releaseIfOvertaken(exclusive: ExclusiveWork): Promise<void> {
+    const isRunning = (): boolean => this.exclusive === exclusive
+
+    await this.until(() => !isRunning() || !exclusive.hasSeen(this.replica.machine.state.stamp))
+    if (isRunning()) this.scheduler.endExclusive()
   }
 
   private get isQuiet(): boolean {
