@@ -55,8 +55,8 @@ describe.each(['raft', 'multi-paxos'] as const)('on %s', (engine) => {
     })
   })
 
-  // On Raft, seed 21 crashes the leader while a transaction waits to repeat its steps.
-  test.each([1, 21])('no call on the other members fails when the leader crashes, with seed %i', async (seed) => {
+  // On Raft, seed 109 crashes the leader while a transaction waits to repeat its steps.
+  test.each([1, 109])('no call on the other members fails when the leader crashes, with seed %i', async (seed) => {
     await withCounter({ engine, seed }, async ({ replicas, on }) => {
       const incrementFiveTimes = async (member: string): Promise<number[]> => {
         const numbers = []
@@ -103,11 +103,16 @@ describe('the write lock', () => {
 
   test('stays with a member that has abandoned transactions for a long time', async () => {
     await withCounter({ timeLimit: 1000 }, async ({ replicas, on, warnings }) => {
-      for (let round = 0; round < 8; round++) {
+      const abandonLater = async (): Promise<void> => {
         const transaction = await begin(on('b'))
         await replicas.sleep(700)
         transaction.abandon()
       }
+      const transactions = upTo(8).map(abandonLater)
+      await replicas.sleep(500)
+
+      // The leader watches the holder's progress only while another member waits.
+      await Promise.all([...transactions, on('c').write(add)])
 
       expect(warnings).toEqual([])
     })
@@ -125,8 +130,10 @@ describe('the write lock', () => {
 
       const transaction = increment(on('b'), () => replicas.sleep(5000))
       await blocker.commit()
+      await replicas.sleep(1000)
+      const waitingWrite = on('c').write(add)
 
-      expect(await Promise.all([write, transaction])).toEqual([1, 2])
+      expect(await Promise.all([write, transaction, waitingWrite])).toEqual([1, 2, 3])
       expect([losses, warnings]).toEqual([[], []])
     })
   })
@@ -309,7 +316,7 @@ describe('the time limit', () => {
 
 describe.each(['linearizable', 'local'] as const)('a %s read', (reads) => {
   test('keeps its place among writes that are not awaited', async () => {
-    await withCounter({ reads }, async ({ replicas, on }) => {
+    await withCounter({ reads, seed: 5 }, async ({ replicas, on }) => {
       const source = on('b')
       await source.write(get)
       const calls = [source.read(count), source.write(add), source.read(count), source.write(add)]

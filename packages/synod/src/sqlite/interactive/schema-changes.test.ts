@@ -191,3 +191,15 @@ test('an FTS4 table that has lost its columns with its content table cannot be d
   // A member that has not opened the table could not repeat this.
   expect(dropBoth).toThrow('create the missing table first')
 })
+
+test('a statement has the earlier columns again after ROLLBACK TO has undone a change of the schema', () => {
+  const pair = new Pair()
+  pair.run('CREATE TABLE notes (a)')
+
+  const outcome = pair.transact((change) => {
+    runAll(change, ['SAVEPOINT s', 'ALTER TABLE notes ADD COLUMN b', 'SELECT * FROM notes', 'ROLLBACK TO s'])
+    return change.execute('SELECT * FROM notes', [])
+  })
+
+  expect(outcome).toMatchObject({ columns: ['a'] })
+})
