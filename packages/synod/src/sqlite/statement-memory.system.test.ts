@@ -97,7 +97,8 @@ test("an R*Tree's checksum does not keep the changes that it has decoded", () =>
 
 test('a statement keeps neither its random blobs nor its random numbers in the heap', () => {
   const store = open()
-  const [rowCount, blobBytes] = [60_000, 16]
+  const rowCount = 60_000
+  const blobBytes = 16
   const probe = new HeapProbe(rowCount * blobBytes)
   const random = (): number => {
     probe.tick()

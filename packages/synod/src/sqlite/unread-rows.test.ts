@@ -30,7 +30,8 @@ test('only the member that makes a transaction collects its RETURNING rows', () 
 })
 
 test('only the leader collects the RETURNING rows of a command', () => {
-  const [leader, follower] = [open(), open()]
+  const leader = open()
+  const follower = open()
   const writes = new Writes()
   const collections = countCollections()
 

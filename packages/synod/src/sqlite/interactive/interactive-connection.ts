@@ -330,7 +330,7 @@ export class InteractiveConnection extends BaseConnection {
     return this.runAs(undefined, noInputs, work)
   }
 
-  /** Like `runChore`, for SQL that is no step of the transaction. */
+  /** Like `runChore`, for SQL that is not a step of the transaction. */
   private inspect<Result>(work: () => Result): Result {
     return this.runWithoutRedo(() => this.runChore(work))
   }
