@@ -3,7 +3,7 @@ import {
   readRecorded,
   StatementRecorder,
   type RecordedStatement,
-} from '../../../packages/synod/src/sqlite/interactive/recorded-statements.ts'
+} from '../../../packages/synod/src/sqlite/replay/recorded-statements.ts'
 import type { Format } from '../format.ts'
 
 type Write = RecordedStatement | 'foreign keys off'

@@ -1,6 +1,6 @@
 import type { StorageMachine } from '../machine/index.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
-import { InteractiveStorage } from '../sqlite/interactive/interactive-storage.ts'
+import { ReplayStorage } from '../sqlite/replay/replay-storage.ts'
 import { nodeSqlite } from '../sqlite/node-sqlite.ts'
 import { libraryName } from '../sqlite/statements/dialect.ts'
 
@@ -22,7 +22,7 @@ export function libsqlMachine(): StorageMachine<SqlState, never, never> {
           'synod/libsql does not work with the pbft engine, which needs snapshots that are identical byte for byte on ' +
             'all members: use another engine',
         )
-      return new InteractiveStorage(options)
+      return new ReplayStorage(options)
     },
   }
 }

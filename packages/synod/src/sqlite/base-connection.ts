@@ -17,7 +17,7 @@ const cachedMax = 500
 
 /**
  * Runs the user's SQL on one SQLite connection, in such a way that all members end up with the same data. This class
- * manages the transaction. Its subclasses, `Connection` and `InteractiveConnection`, decide which SQL may run.
+ * manages the transaction. Its subclasses, `Connection` and `ReplayConnection`, decide which SQL may run.
  *
  * - A _change_ is one command, migration or interactive transaction. Each change is a savepoint within one long
  *   transaction, which is committed only when the member saves its state. Reads use the same connection, so they see

@@ -22,7 +22,7 @@ type OpenConnection<Connection> = (medium: Medium, rules: RulesInForce) => Conne
 
 /**
  * One member's storage in a SQLite database. It saves, copies and checksums the state, while its subclasses,
- * `SqliteStorage` and `InteractiveStorage`, read and change it. It ties together three parts:
+ * `SqliteStorage` and `ReplayStorage`, read and change it. It ties together three parts:
  *
  * - The `Medium` holds the database, in a file or in memory.
  * - The connection runs the user's SQL, and keeps the checksums that members compare to detect divergence.

@@ -5,7 +5,7 @@ import { messageOf } from '../../core/index.ts'
 import { MachineSink } from '../../machine/index.ts'
 import { readBackup, reportingErrors } from '../../replicate/backup/backup-file.ts'
 import { syncDirectory } from '../../runtime/index.ts'
-import { readUserVersion, userVersionTable } from '../interactive/user-version.ts'
+import { readUserVersion, userVersionTable } from '../replay/user-version.ts'
 import { withDatabase } from '../node-sqlite.ts'
 
 /**

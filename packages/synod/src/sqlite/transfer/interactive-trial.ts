@@ -7,7 +7,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { Writes } from '../../machine/index.ts'
 import { nativeChecksum } from '../../runtime/index.ts'
-import { InteractiveStorage } from '../interactive/interactive-storage.ts'
+import { ReplayStorage } from '../replay/replay-storage.ts'
 import { identifier } from '../tables.ts'
 import { columnsOf, defaultQuery, objectsOf, placeOf, standInFor, type SchemaObject } from './schema-problems.ts'
 
@@ -19,7 +19,7 @@ type Attempt = (sql: string) => string | undefined
  * `directory`, because a storage in memory needs a newer Node.js.
  */
 export function interactiveProblemsOf(db: DatabaseSync, directory: string): string[] {
-  const storage = new InteractiveStorage({ directory, isByzantine: false, checksum: nativeChecksum })
+  const storage = new ReplayStorage({ directory, isByzantine: false, checksum: nativeChecksum })
   try {
     const inputs = { now: 0, seed: () => 'trial' }
     const change = storage.writeRecorder.beginChange(inputs, new Writes())

@@ -6,10 +6,17 @@
 import { refuse } from '../base-connection.ts'
 import { foldCase, scanTokens, type Token } from '../statements/sql-tokens.ts'
 import { isTableCopy } from '../statements/table-copy.ts'
-import { slotsOf, type Slots } from './parameters.ts'
+import { slotsOf, type Slots } from '../interactive/parameters.ts'
 import { refusalOfDefinition, refusalOfNames, type AccessContext } from './rules.ts'
 import { withSchemaViews } from './schema-views.ts'
-import { changesNothing, kindOf, parsePragma, verbOf, type Pragma, type StatementKind } from './statement-kind.ts'
+import {
+  changesNothing,
+  kindOf,
+  parsePragma,
+  verbOf,
+  type Pragma,
+  type StatementKind,
+} from '../interactive/statement-kind.ts'
 
 export interface ParsedStatement extends AccessContext {
   readonly sql: string

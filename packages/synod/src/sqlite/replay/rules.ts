@@ -11,7 +11,7 @@ import { sqliteConstants } from '../node-sqlite.ts'
 import { isDateFunction, refusalOfTimeZone } from '../statements/functions.ts'
 import { isReserved, localFunctions, type Access } from '../statements/sql-rules.ts'
 import { foldCase, scanTokens, type Token } from '../statements/sql-tokens.ts'
-import { isNativePragma } from './pragmas.ts'
+import { isNativePragma } from '../interactive/pragmas.ts'
 import { hasStandIn, isSchemaView } from './schema-views.ts'
 
 const attachReason =

@@ -20,14 +20,14 @@ import { StatementParts } from '../statements/statement-parts.ts'
 import { refusalOfCopy } from '../statements/table-copy.ts'
 import { identifier, tablesOf } from '../tables.ts'
 import { refusalOfChangeCount, restoreChangeCount } from './change-count.ts'
-import type { SqlResult } from './contract.ts'
+import type { SqlResult } from '../interactive/contract.ts'
 import { ActionFilter, isReferringDefaultError, ReferringDefaultFilter, ViolationProbe } from './foreign-keys.ts'
 import type { AccessFilter } from './foreign-keys.ts'
 import { LiveSchema } from './live-schema.ts'
-import { bytesOf, nativeArgumentsOf, withOpaqueParameters } from './parameters.ts'
+import { bytesOf, nativeArgumentsOf, withOpaqueParameters } from '../interactive/parameters.ts'
 import { parseStatement, type ParsedStatement } from './parsed-statement.ts'
 import { Plan, prepareOne, Usage } from './plan.ts'
-import { isNativePragma } from './pragmas.ts'
+import { isNativePragma } from '../interactive/pragmas.ts'
 import { refusalOfAccess } from './rules.ts'
 import { createSchemaViews } from './schema-views.ts'
 import { readUserVersion, writeUserVersion } from './user-version.ts'
@@ -49,7 +49,7 @@ const noInputs: Inputs = { now: 0, random: () => 0 }
  * The connection of a `libsql` machine, on which any change may alter the schema. README.md explains how it keeps the
  * members' databases equal. Its methods throw for a statement that fails or is refused.
  */
-export class InteractiveConnection extends BaseConnection {
+export class ReplayConnection extends BaseConnection {
   /** How often a failed statement has made SQLite roll back the whole transaction, as with OR ROLLBACK. */
   lostTransactions = 0
   /** The value of `PRAGMA defer_foreign_keys`. It is off between changes. */

@@ -7,19 +7,19 @@ import { isError, messageOf } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import { codeOf, isStackOverflow } from '../node-sqlite.ts'
 import type { Inputs } from '../statements/functions.ts'
-import type { SqlArguments, SqlFailure, SqlResult } from './contract.ts'
-import type { InteractiveConnection, Statement } from './interactive-connection.ts'
-import { slotValuesOf } from './parameters.ts'
-import { ignorePragma, isNativePragma, noResult, settingOf } from './pragmas.ts'
+import type { SqlArguments, SqlFailure, SqlResult } from '../interactive/contract.ts'
+import type { ReplayConnection, Statement } from './replay-connection.ts'
+import { slotValuesOf } from '../interactive/parameters.ts'
+import { ignorePragma, isNativePragma, noResult, settingOf } from '../interactive/pragmas.ts'
 import { timeZoneAdvice } from './rules.ts'
-import type { Pragma } from './statement-kind.ts'
+import type { Pragma } from '../interactive/statement-kind.ts'
 
 /** SQLITE_ERROR, the code of everything that Synod refuses. */
 const genericCode = 1
 
 /** Runs a statement for which `isReadOnly` is true. */
 export function runQuery(
-  connection: InteractiveConnection,
+  connection: ReplayConnection,
   statement: Statement,
   given: SqlArguments,
   inputs: Inputs,
@@ -37,14 +37,14 @@ export function runQuery(
   return result.columns.length === 0 ? noResult : result
 }
 
-function listTables(connection: InteractiveConnection, { schema, value }: Pragma, inputs: Inputs): SqlResult {
+function listTables(connection: ReplayConnection, { schema, value }: Pragma, inputs: Inputs): SqlResult {
   const query = connection.parse(
     'SELECT * FROM pragma_table_list WHERE schema = coalesce(?, schema) AND name = coalesce(?, name) COLLATE NOCASE',
   )
   return runQuery(connection, query, [schema ?? null, value ?? null], inputs)
 }
 
-function reportSetting(connection: InteractiveConnection, pragma: Pragma): SqlResult {
+function reportSetting(connection: ReplayConnection, pragma: Pragma): SqlResult {
   const { name, value } = pragma
   if (name === 'user_version') return settingOf(name, BigInt(connection.userVersion()))
   if (name === 'defer_foreign_keys') return settingOf(name, 0n)

@@ -4,15 +4,21 @@ import { refuse } from '../base-connection.ts'
 import type { SqlValue } from '../database.ts'
 import { isConstraintCode } from '../node-sqlite.ts'
 import { foldCase } from '../statements/sql-tokens.ts'
-import { SqlError, type SqlArguments, type SqlChange, type SqlFailure, type SqlOutcome } from './contract.ts'
-import type { InteractiveConnection, Statement } from './interactive-connection.ts'
-import { slotValuesOf } from './parameters.ts'
-import { integerOf, isOn, settingOf } from './pragmas.ts'
+import {
+  SqlError,
+  type SqlArguments,
+  type SqlChange,
+  type SqlFailure,
+  type SqlOutcome,
+} from '../interactive/contract.ts'
+import type { ReplayConnection, Statement } from './replay-connection.ts'
+import { slotValuesOf } from '../interactive/parameters.ts'
+import { integerOf, isOn, settingOf } from '../interactive/pragmas.ts'
 import { failureOf, refuseCounters, runQuery } from './queries.ts'
 import { readRecorded, type RecordedStatement, type StatementRecorder } from './recorded-statements.ts'
 import { refusalOfVerb } from './rules.ts'
 import { SeededInputs } from './seeded-inputs.ts'
-import type { Pragma } from './statement-kind.ts'
+import type { Pragma } from '../interactive/statement-kind.ts'
 
 /** With the code SQLITE_CONSTRAINT_FOREIGNKEY. */
 const violatedForeignKey: SqlFailure = {
@@ -49,7 +55,7 @@ interface Maker {
  * differs from a local file, the maker records other statements than it was given.
  */
 export class Change implements SqlChange {
-  private readonly connection: InteractiveConnection
+  private readonly connection: ReplayConnection
   private readonly inputs: ChangeInputs
   private readonly maker: Maker | undefined
   /** The names of the open savepoints in lower case, from the outermost. Each is a nested transaction. */
@@ -64,7 +70,7 @@ export class Change implements SqlChange {
   /** The failure after which the transaction can only be rolled back. */
   private fatal: SqlFailure | undefined
 
-  constructor(connection: InteractiveConnection, inputs: ChangeInputs, maker?: Maker) {
+  constructor(connection: ReplayConnection, inputs: ChangeInputs, maker?: Maker) {
     this.connection = connection
     this.inputs = inputs
     this.maker = maker
@@ -271,7 +277,7 @@ export class Change implements SqlChange {
 }
 
 /** Repeats a recorded transaction, after `connection.begin`. Throws if a statement has another outcome than it had. */
-export function replayChange(connection: InteractiveConnection, writes: string, now: number): void {
+export function replayChange(connection: ReplayConnection, writes: string, now: number): void {
   let recordedSeed: string | undefined
   const seed = (): string => present(recordedSeed, 'a replayed statement draws random numbers only if it did at first')
   const change = new Change(connection, { now, seed })

@@ -10,8 +10,8 @@ import { discardRows } from '../statements/discard-rows.ts'
 import { isReserved, type Access } from '../statements/sql-rules.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
 import { identifier, type Table } from '../tables.ts'
-import type { SqlResult } from './contract.ts'
-import { nativeArgumentsOf } from './parameters.ts'
+import type { SqlResult } from '../interactive/contract.ts'
+import { nativeArgumentsOf } from '../interactive/parameters.ts'
 import { severalStatements, type ParsedStatement } from './parsed-statement.ts'
 
 /** What SQLite's authorizer has reported while a statement was prepared. All names are in lower case. */

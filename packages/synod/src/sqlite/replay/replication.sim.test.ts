@@ -13,8 +13,8 @@ import type { Draft } from '../../machine/index.ts'
 import { Writes } from '../../machine/runs/writes.ts'
 import type { SqlValue } from '../database.ts'
 import { codeOf, openDatabase } from '../node-sqlite.ts'
-import { SqlError, type SqlChange, type SqlOutcome } from './contract.ts'
-import type { InteractiveStorage } from './interactive-storage.ts'
+import { SqlError, type SqlChange, type SqlOutcome } from '../interactive/contract.ts'
+import type { ReplayStorage } from './replay-storage.ts'
 
 // Goal: a member that makes transactions and one that replays them end with equal data and checksums, and each statement
 // does what it does in plain SQLite. Method: random transactions on both. The maker's draft is discarded at random and
@@ -68,7 +68,7 @@ type Step = (change: SqlChange) => unknown
 
 /** Uses a storage as the scheduler of transactions does. */
 class Maker {
-  readonly storage: InteractiveStorage = openStorage(folder())
+  readonly storage: ReplayStorage = openStorage(folder())
   /** The writes of the transactions that are proposed, but not applied. */
   readonly inFlight: string[] = []
   private draft: Draft | undefined
@@ -158,7 +158,7 @@ class Maker {
   }
 }
 
-function replay(storage: InteractiveStorage, writes: string): void {
+function replay(storage: ReplayStorage, writes: string): void {
   storage.writeRecorder.replay(writes, { now, random: Math.random })
   storage.commit()
 }
@@ -167,7 +167,7 @@ class World {
   readonly reference = new Reference()
   readonly maker = new Maker()
   private readonly followerDirectory = folder()
-  follower: InteractiveStorage = openStorage(this.followerDirectory)
+  follower: ReplayStorage = openStorage(this.followerDirectory)
   private readonly random: RandomState
 
   constructor(seed: number) {

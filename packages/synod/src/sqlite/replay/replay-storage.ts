@@ -9,8 +9,8 @@ import { runScript } from '../operator/write-script.ts'
 import type { Inputs } from '../statements/functions.ts'
 import { databaseOn } from '../statements/prepare.ts'
 import { Change, replayChange } from './change.ts'
-import { SqlError, type SqlArguments, type SqlChange, type SqlOutcome, type SqlState } from './contract.ts'
-import { InteractiveConnection, type Statement } from './interactive-connection.ts'
+import { SqlError, type SqlArguments, type SqlChange, type SqlOutcome, type SqlState } from '../interactive/contract.ts'
+import { ReplayConnection, type Statement } from './replay-connection.ts'
 import { failureOf, refuseCounters, runQuery } from './queries.ts'
 import { StatementRecorder } from './recorded-statements.ts'
 import { SeededInputs } from './seeded-inputs.ts'
@@ -20,8 +20,8 @@ const migrations = ['']
 const onlyVersion = 1
 
 /** One member's storage for a `libsql` machine. Its only changes are interactive transactions. */
-export class InteractiveStorage
-  extends BaseStorage<InteractiveConnection>
+export class ReplayStorage
+  extends BaseStorage<ReplayConnection>
   implements Storage<SqlState, never, never>, DatabaseStorage, RecordingStorage
 {
   readonly state: SqlState
@@ -38,7 +38,7 @@ export class InteractiveStorage
   private simulatedSeeds = 0
 
   constructor(options: StorageOptions) {
-    super(migrations, options, (medium) => new InteractiveConnection(medium.db, medium))
+    super(migrations, options, (medium) => new ReplayConnection(medium.db, medium))
 
     const { prepare } = databaseOn((sql, use) => {
       const connection = this.connectionForRead()
@@ -60,7 +60,7 @@ export class InteractiveStorage
     }
   }
 
-  private connectionForRead(): InteractiveConnection {
+  private connectionForRead(): ReplayConnection {
     if (this.isClosed) throw new Error('the database is closed, because its member has stopped')
     return this.connection
   }
@@ -126,7 +126,7 @@ export class InteractiveStorage
 }
 
 /** Throws unless the statement can run outside a transaction. */
-function parseQuery(connection: InteractiveConnection, sql: string): Statement {
+function parseQuery(connection: ReplayConnection, sql: string): Statement {
   const statement = connection.parse(sql)
   refuseCounters(statement)
   if (statement.isRead) return statement
