@@ -135,6 +135,7 @@ const plainOperations = valuesOf<PlainOperation>({
     { member: 'a', id: 2 ** 52 + 1, stamp: undefined },
     { member: 'b', id: 2 ** 52 + 2, stamp: 2 ** 52 + 9 },
   ],
+  part: [{ basis: 7, stamp: 2 ** 52 + 9, session: 3, position: 1, bytes: Uint8Array.of(1, 2, 3) }],
   setExecution: [
     { execution: 'leader', version: 2 },
     { execution: 'all', version: 2 },

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { aFunction, anyValue, aPositiveNumber, aString, checkOptions, oneOf } from '../core/index.ts'
+import { aBoolean, aFunction, anyValue, aPositiveNumber, aString, checkOptions, oneOf } from '../core/index.ts'
 import type { Advice, Logger, Rule, Rules } from '../core/index.ts'
 import { checkClients } from '../replicate/clients/options.ts'
 import type { ReplicateOptions } from '../replicate/options.ts'
@@ -73,8 +73,13 @@ export interface Config extends Undefinable<SharedOptions> {
    * while one waits on any member, and 600,000 otherwise. A value that you set applies in both cases.
    */
   readonly transactionTimeLimit?: number | undefined
-  /** How long `setup` may take, in milliseconds. The members' repetitions of its SQL do not count. Default: 600,000. */
+  /** How long `setup` may take, in milliseconds. Replicating its statements does not count. Default: 600,000. */
   readonly setupTimeLimit?: number | undefined
+  /**
+   * Switches a cluster that was created with Synod 0.3.0 from the replay of statements to pages, for good, once all its
+   * members run with this option. Each first checks its free space, and writes a backup. New clusters use pages anyway.
+   */
+  readonly switchToPages?: boolean | undefined
   /** Ignored. It is accepted because `@libsql/client` has it. */
   readonly concurrency?: number | undefined
   /** Must be undefined or empty, because there is no remote database. */
@@ -97,6 +102,7 @@ export interface Settings extends Pick<Config, 'setup' | 'signal'> {
   readonly reads: NonNullable<Config['reads']>
   readonly transactionTimeLimits: TimeLimits
   readonly setupTimeLimit: number
+  readonly switchToPages: boolean
 }
 
 const aTimeLimit: Rule = {
@@ -134,6 +140,7 @@ const rules = {
   reads: oneOf('linearizable', 'local'),
   transactionTimeLimit: aTimeLimit,
   setupTimeLimit: aTimeLimit,
+  switchToPages: aBoolean,
   signal: { expected: 'an AbortSignal', accepts: (value: unknown) => 'addEventListener' in Object(value) },
   ...sharedRules,
 }
@@ -172,7 +179,7 @@ export function readConfig(config: Config): Settings {
   checkOptions('createClient', given, rules, advice)
 
   const { url, setup, signal, intMode = 'number', reads = 'linearizable' } = config
-  const { transactionTimeLimit, setupTimeLimit = 600_000 } = config
+  const { transactionTimeLimit, setupTimeLimit = 600_000, switchToPages = false } = config
   const transactionTimeLimits = {
     contended: transactionTimeLimit ?? 5000,
     uncontended: transactionTimeLimit ?? 600_000,
@@ -181,7 +188,7 @@ export function readConfig(config: Config): Settings {
   const member = memberConfigOf(given)
   const importedFile = readJoin(config.join) === true ? undefined : file
 
-  return { member, importedFile, setup, signal, intMode, reads, transactionTimeLimits, setupTimeLimit }
+  return { member, importedFile, setup, signal, intMode, reads, transactionTimeLimits, setupTimeLimit, switchToPages }
 }
 
 function hasEffect(name: string, value: unknown): boolean {
@@ -196,7 +203,9 @@ function hasEffect(name: string, value: unknown): boolean {
 /** Explains the values that `replicate` or `@libsql/client` accept. */
 function refuseLookalikes({ engine, tls, data }: Readonly<Record<string, unknown>>): void {
   if (engine === 'pbft')
-    throw new TypeError("engine: pbft cannot replicate SQLite, whose files differ between members: use 'raft'")
+    throw new TypeError(
+      "engine: pbft cannot replicate SQLite, because a faulty member could write anything: use 'raft'",
+    )
   if (typeof tls === 'boolean')
     throw new TypeError("tls takes this member's certificates as { cert, key, ca }, not a boolean: remove the option")
   if (typeof data === 'string' && data.startsWith('file:'))

@@ -1,4 +1,4 @@
-import type { OpenTransaction } from '../replicate/transactions/transaction-source.ts'
+import type { OpenTransaction, WriteOptions } from '../replicate/transactions/transaction-source.ts'
 import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
 import type { SqlSource } from './source.ts'
 
@@ -31,8 +31,8 @@ export class Gate implements SqlSource {
     return this.pass((source) => source.read(select))
   }
 
-  write<Result>(work: (change: SqlChange) => Result): Promise<Result> {
-    return this.pass((source) => source.write(work))
+  write<Result>(work: (change: SqlChange) => Result, options?: WriteOptions<SqlChange>): Promise<Result> {
+    return this.pass((source) => source.write(work, options))
   }
 
   begin(origin: Error): Promise<OpenTransaction<SqlChange>> {

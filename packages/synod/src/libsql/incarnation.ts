@@ -13,13 +13,16 @@ import type { Settings } from './config.ts'
 import { claimDirectory, releaseDirectory, type Claimant } from './directory-claims.ts'
 import { Gate } from './gate.ts'
 import { clientMember, type ClientMember } from './member.ts'
+import { offerSwitchToPages } from './page-switch.ts'
 import { PendingCalls } from './pending-calls.ts'
 import { runSetup } from './setup.ts'
 import type { SqlSource } from './source.ts'
 import { startDatabase } from './start-database.ts'
+import { Upkeep } from './upkeep.ts'
 
 /** How often the calls that wait for the start or for a setup are checked for their timeout, in milliseconds. */
 const checkPeriod = 100
+const maintenancePeriod = 250
 
 interface Running {
   readonly replicated: Replicated<SqlState, never, unknown>
@@ -40,7 +43,7 @@ export class Incarnation implements Claimant {
   private readonly setupClient = new AsyncLocalStorage<LibsqlClient>()
   private readonly pendingCalls = new PendingCalls()
   private readonly stopRequest = withResolvers<void>()
-  /** Ends the waits of a member that has not started yet. */
+  /** Ends the waits of a member that has not started yet, and the backup before a switch to pages. */
   private readonly startCanceler = new AbortController()
   /** Like `stopped`, but rejects if the member could not be closed. */
   private readonly closed: Promise<void>
@@ -122,13 +125,32 @@ export class Incarnation implements Claimant {
 
       void running.replicated.closed.then((halt) => halt && this.stop(haltError(halt)))
       void this.pendingCalls.track(this.openGate(running))
+      const maintenance = this.startMaintenance(running)
 
       await this.stopRequest.promise
+      clearInterval(maintenance)
       await this.pendingCalls.track(closeMember(running))
     } finally {
       this.pendingCalls.close()
       releaseDirectory(this.settings.member.data, this)
     }
+  }
+
+  /** Starts what the member does by itself whenever it is ready, and has finished `setup`. */
+  private startMaintenance({ replicated, transactions }: Running): ReturnType<typeof startInterval> {
+    const { log, settings } = this
+    const upkeep = new Upkeep({ replica: replicaOf(replicated), source: transactions, log })
+    const switchParts = { replicated, log, data: settings.member.data, isRequested: settings.switchToPages }
+    let hasOfferedSwitch = false
+
+    const timer = startInterval(() => {
+      if (!this.gate.isOpen || !replicated.ready) return
+
+      if (!hasOfferedSwitch) void offerSwitchToPages({ ...switchParts, signal: this.startCanceler.signal })
+      hasOfferedSwitch = true
+      void upkeep.review()
+    }, maintenancePeriod)
+    return timer.unref()
   }
 
   /** Runs `setup`, if there is one, and then lets the calls through. It never rejects. */
@@ -164,7 +186,11 @@ export class Incarnation implements Claimant {
     const argument = new LibsqlClient(source, options)
     const outerSubstitute = new LibsqlClient(source, options)
 
-    await this.setupClient.run(outerSubstitute, setup, argument)
+    try {
+      await this.setupClient.run(outerSubstitute, setup, argument)
+    } finally {
+      for (const client of [argument, outerSubstitute]) client.releaseConnection()
+    }
   }
 
   private checkQuorum({ replicated }: Running): void {

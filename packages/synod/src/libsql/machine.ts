@@ -1,28 +1,28 @@
-import type { StorageMachine } from '../machine/index.ts'
+import { libsqlVersions, type StorageMachine } from '../machine/index.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
-import { ReplayStorage } from '../sqlite/replay/replay-storage.ts'
 import { nodeSqlite } from '../sqlite/node-sqlite.ts'
 import { libraryName } from '../sqlite/statements/dialect.ts'
+import { loadedReplayCode, type ReplayCode } from './replay-code.ts'
+import { LibsqlStorage } from './storage.ts'
 
 /**
  * Creates the machine behind `createClient`. Its state is a SQLite database that starts empty. It has no commands,
- * because only interactive transactions change it, and so it never needs a second version.
+ * because only interactive transactions change it. Its two versions are the two ways of replicating those.
  */
-export function libsqlMachine(): StorageMachine<SqlState, never, never> {
+export function libsqlMachine(replayCode: () => ReplayCode = loadedReplayCode): StorageMachine<SqlState, never, never> {
   // This throws if Node.js is too old.
   nodeSqlite()
 
   return {
-    versions: [1],
+    versions: [libsqlVersions.replay, libsqlVersions.pages],
     kindOf: () => 'libsql',
     library: libraryName(),
     open(options) {
       if (options.isByzantine)
         throw new TypeError(
-          'synod/libsql does not work with the pbft engine, which needs snapshots that are identical byte for byte on ' +
-            'all members: use another engine',
+          'synod/libsql does not work with the pbft engine, because a faulty member could write anything: use another engine',
         )
-      return new ReplayStorage(options)
+      return new LibsqlStorage(options, replayCode)
     },
   }
 }

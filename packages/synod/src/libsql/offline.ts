@@ -7,6 +7,7 @@
 import type { DirectoryBackup } from '../replicate/backup/log-replay.ts'
 import * as offline from '../replicate/backup/offline.ts'
 import { readConfig, type Config } from './config.ts'
+import { loadReplayCode } from './replay-code.ts'
 
 /**
  * Creates the data directory of one member of a new cluster from a backup. Call it once for each member, with the same
@@ -15,6 +16,7 @@ import { readConfig, type Config } from './config.ts'
  * Throws if the backup is damaged or of another kind, or if the directory is not empty, and then changes nothing.
  */
 export async function restoreFromBackup(config: Config, file: string): Promise<void> {
+  await loadReplayCode()
   await offline.restoreFromBackup(readConfig(config).member, file)
 }
 
@@ -27,6 +29,7 @@ export async function backupFromDirectory(
   file: string,
 ): Promise<DirectoryBackup> {
   const { data, machine } = readConfig(config).member
+  await loadReplayCode()
   return offline.backupFromDirectory({ data, machine, skipDamaged }, file)
 }
 

@@ -32,7 +32,7 @@ export class PendingCalls {
   trackSource(source: SqlSource): SqlSource {
     return {
       read: (select) => this.track(source.read(select)),
-      write: (work) => this.track(source.write(work)),
+      write: (work, options) => this.track(source.write(work, options)),
       begin: async (origin) => this.trackTransaction(await this.track(source.begin(origin))),
     }
   }

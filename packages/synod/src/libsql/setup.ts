@@ -6,8 +6,8 @@
 import { messageOf, Unknown, type Logger } from '../core/index.ts'
 import type { OpenTransaction } from '../replicate/transactions/transaction-source.ts'
 import type { Transactions } from '../replicate/transactions/transactions.ts'
-import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
-import { isReadOnly, verbOf } from '../sqlite/interactive/statement-kind.ts'
+import type { SqlChange, SqlContext, SqlState } from '../sqlite/interactive/contract.ts'
+import { connectionSettings, isReadOnly, parsePragma, verbOf } from '../sqlite/interactive/statement-kind.ts'
 import { scanTokens } from '../sqlite/statements/sql-tokens.ts'
 import type { SqlSource } from './source.ts'
 
@@ -100,22 +100,28 @@ class CommitWatch {
   private observeChange(change: SqlChange, effect: Effect): SqlChange {
     if (this.mayHaveChangedData || effect.hasChanges) return change
 
-    const execute: SqlChange['execute'] = (sql, values) => {
-      if (effect.hasChanges || isReadOnly(sql)) return change.execute(sql, values)
+    const execute: SqlChange['execute'] = (sql, values, context) => {
+      if (effect.hasChanges || !mayChangeData(sql)) return change.execute(sql, values, context)
 
       // Most migrators begin with a CREATE TABLE IF NOT EXISTS for their journal, which changes nothing.
       const verb = verbOf(scanTokens(sql))
-      const definitionsBefore = verb === 'CREATE' || verb === 'DROP' ? countDefinitions(change) : undefined
-      const outcome = change.execute(sql, values)
-      effect.hasChanges = definitionsBefore === undefined || definitionsBefore !== countDefinitions(change)
+      const definitionsBefore = verb === 'CREATE' || verb === 'DROP' ? countDefinitions(change, context) : undefined
+      const outcome = change.execute(sql, values, context)
+      effect.hasChanges = definitionsBefore === undefined || definitionsBefore !== countDefinitions(change, context)
       return outcome
     }
-    return { execute, suspendForeignKeys: () => change.suspendForeignKeys(), finish: () => change.finish() }
+    return { execute, finish: () => change.finish() }
   }
 }
 
+/** A setting of the connection does not outlast its run of `setup`. */
+function mayChangeData(sql: string): boolean {
+  if (isReadOnly(sql)) return false
+  return verbOf(scanTokens(sql)) !== 'PRAGMA' || !connectionSettings.has(parsePragma([...scanTokens(sql)]).name)
+}
+
 /** Returns undefined if the transaction has failed. */
-function countDefinitions(change: SqlChange): unknown {
-  const outcome = change.execute('SELECT count(*) FROM sqlite_master', [])
+function countDefinitions(change: SqlChange, context: SqlContext | undefined): unknown {
+  const outcome = change.execute('SELECT count(*) FROM sqlite_master', [], context)
   return outcome.type === 'result' ? outcome.rows[0]?.[0] : undefined
 }

@@ -1,18 +1,65 @@
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Logger, NodeId } from '../core/index.ts'
+import { isError, messageOf, type Logger, type NodeId } from '../core/index.ts'
 import { importOnce } from '../replicate/backup/import-once.ts'
+import { repairFromPeers } from '../replicate/backup/offline.ts'
 import { restoredMarker } from '../replicate/base/lineage.ts'
 import { nameIn } from '../replicate/base/names.ts'
 import { replicaOf, type Replicated } from '../replicate/replicated.ts'
 import { startReplicated } from '../replicate/start.ts'
 import { startWaits, type LaunchSettings } from '../replicate/startup/launch-replica.ts'
+import { hasMember } from '../runtime/index.ts'
+import { databaseName } from '../sqlite/database-name.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
+import { ChangedOutside, hasPageFiles } from '../sqlite/pages/store/recovery.ts'
 import { backupFromInteractiveDatabase } from '../sqlite/transfer/import-interactive.ts'
-import type { Settings } from './config.ts'
+import type { MemberConfig, Settings } from './config.ts'
+import { loadReplayCode } from './replay-code.ts'
 
-/** Starts a client's member. If it founds a cluster, it first imports the file in `url`. */
+/** Starts a client's member. If another program has changed its database, it gets that of its peers instead. */
 export async function startDatabase(
+  settings: Settings,
+  log: Logger,
+  launch: LaunchSettings,
+): Promise<Replicated<SqlState, never, unknown>> {
+  const { member } = settings
+  if (mayNeedReplay(member)) await loadReplayCode()
+
+  try {
+    return await importAndStart(settings, log, launch)
+  } catch (error) {
+    if (!isChangedOutside(error) || !hasPeers(member)) throw error
+
+    // The peers must form a quorum without this member. Otherwise its files stay as they are.
+    const oldState = await repairFromPeers(member).catch((cause: unknown) => {
+      log.error(`cannot get the database from the other members: ${messageOf(cause)}`, { error: cause })
+      throw error
+    })
+    log.warn('the database did not match its checksum, so this member gets that of its peers', { oldState })
+
+    await loadReplayCode()
+    return importAndStart(settings, log, launch)
+  }
+}
+
+function hasPeers({ members }: MemberConfig): boolean {
+  return Object.keys(members).length > 1
+}
+
+/** A member with an empty directory may join an older cluster, or restore its archive. */
+function mayNeedReplay(member: MemberConfig): boolean {
+  const path = join(member.data, databaseName)
+  if (hasPageFiles(path)) return false
+
+  return hasPeers(member) || member.archive !== undefined || hasMember(member.data) || existsSync(path)
+}
+
+function isChangedOutside(error: unknown): boolean {
+  return error instanceof ChangedOutside || (isError(error) && isChangedOutside(error.cause))
+}
+
+/** If the member founds a cluster, it first imports the file in `url`. */
+async function importAndStart(
   { member, importedFile: file }: Settings,
   log: Logger,
   launch: LaunchSettings,
@@ -37,7 +84,7 @@ export async function startDatabase(
   const clusterMismatchAdvice =
     'they have imported different data from `url`, or were started with different `members`. If the cluster has ' +
     `served before, delete only ${member.data}, and start this member again. If it never has, ` +
-    'stop all members, delete their data directories, and give each a copy of the same file'
+    'stop all members, delete their data directories, and give each a copy of the same file, and the same Node.js'
 
   const replicated = await startReplicated(member, { ...launch, beforeFounding, clusterMismatchAdvice })
   if (!wasImported) reportIgnored(file, member.data, replicaOf(replicated).local.self, log)

@@ -23,7 +23,7 @@ export { checkSynchronous, type Synchronous } from './values/state-checks.ts'
 export { databaseStorageOf, type DatabaseStorage } from './contract/database-storage.ts'
 
 // Running a machine on a member
-export { MachineCode, wrongKindMessage, type CodeSums } from './apply/machine-code.ts'
+export { libsqlVersions, MachineCode, wrongKindMessage, type CodeSums } from './apply/machine-code.ts'
 export type { MachineState } from './apply/machine-state.ts'
 export type { CommandInputs } from './apply/state-parts.ts'
 export { ReplicatedMachine } from './replicated-machine.ts'
@@ -59,7 +59,7 @@ export {
 } from './log/levels.ts'
 export type { ClockNote, ContentNote, Note, VotesNote } from './log/notes.ts'
 export type { Digest, DigestDetails, Operation } from './log/operations.ts'
-export type { CallIdentity, CommandOperation, RunOperation, WayOfExecution } from './log/operations.ts'
+export type { CallIdentity, CommandOperation, PageWrites, RunOperation, WayOfExecution } from './log/operations.ts'
 export { readTexts, writeTexts } from './log/fields.ts'
 export { readCommand, writeCommand } from './log/plain-command.ts'
 export { readUntrustedEntry } from './log/untrusted-entry.ts'
@@ -77,7 +77,7 @@ export { attemptsOfOthers, commandNameIn, errorOfFailed, isAttemptedBy } from '.
 export { operatorCommandName, operatorCommandText } from './runs/operator-command.ts'
 export type { OpenChange, RunMaker, Speculation } from './runs/speculation.ts'
 export type { LockTicket } from './runs/write-lock.ts'
-export type { ChangeInputs, Draft, InteractiveChange } from './runs/write-recorder.ts'
+export type { ChangeInputs, Draft, InteractiveChange, PageRecorder } from './runs/write-recorder.ts'
 export { isRecordingStorage, recorderOf, type RecordingStorage, type WriteRecorder } from './runs/write-recorder.ts'
 export { forEachWrite, Writes } from './runs/writes.ts'
 

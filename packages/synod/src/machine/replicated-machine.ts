@@ -2,12 +2,13 @@
  * The state machine that a member of `replicate()` runs. The member passes it each committed log entry, and asks it for
  * snapshots. An entry is a list of operations, which `MachineState` performs. A long entry is applied in several
  * _steps_, so that the member can serve its peers in between. The member calls `applyInSteps` for the first step, and
- * then `proceed` until that returns false. An unfinished step ends for one of three reasons:
+ * then `proceed` until that returns false. An unfinished step ends for one of four reasons:
  *
  * | Reason | The member calls `proceed` again |
  * |---|---|
  * | The time slice is over | After it has served its peers |
  * | The storage is busy | When the storage wakes it, or shortly if the storage cannot |
+ * | The next operation is not prepared yet, as with a large run | After it has served its peers |
  * | The members must vote on a command | When the guard wakes it |
  *
  * README.md explains the terms, and follows an entry through the module.
@@ -297,6 +298,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
     try {
       while (entry.done < operations.length && !this.hasHalted) {
+        if (state.prepare(operations[entry.done] as Operation)) break
+
         this.performNext(entry)
         if (entry.done < operations.length && control?.isSliceOver === true) break
       }
@@ -318,6 +321,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
     this.appliedIndex = index
     if (hasMigrated) this.requestSnapshot(index)
+    if (hasMigrated && this.awaitsSaveAfterMigration) this.saveNow()
     this.digests.applied(index)
     this.parts.observer?.entryEnded?.({ index, bytes: entry.bytes, operations, wasSaved: false })
     return false
@@ -350,7 +354,11 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
   /** Whether `speculate` can run commands now. It cannot while the storage is busy, or after a halt. */
   get canSpeculate(): boolean {
-    return !this.hasHalted && this.state.storage.files?.isBusy?.() !== true
+    return !this.hasHalted && this.state.storage.files?.isBusy?.() !== true && !this.awaitsSaveAfterMigration
+  }
+
+  private get awaitsSaveAfterMigration(): boolean {
+    return databaseStorageOf(this.state.storage)?.awaitsSaveAfterMigration === true
   }
 
   /**
@@ -360,6 +368,11 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   speculate(maker: RunMaker, work: (speculation: Speculation) => void): boolean {
     const { speculation } = this.state
     return this.haltOnFailure(() => speculation.enter(maker, () => work(speculation))) === true
+  }
+
+  /** Returns a part of the large run that the draft holds, or undefined if the machine has halted. */
+  partOfDraft(position: number): Uint8Array | undefined {
+    return this.haltOnFailure(() => this.state.recorder?.pages?.partAt(position))
   }
 
   /** Undoes the speculative writes that are left. A member that has no runs in flight should not hold a draft. */

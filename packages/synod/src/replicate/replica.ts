@@ -70,6 +70,7 @@ export class Replica {
   readonly timeRefresher: TimeRefresher
   readonly levelRaiser: LevelRaiser
   readonly versionSwitch: VersionSwitch
+  readonly advertisement: Advertisement
   readonly libraryWatch: LibraryWatch
   readonly comparison: Comparison
   readonly execution: ExecutionChoice
@@ -113,10 +114,11 @@ export class Replica {
     const clock = new ClusterClock({ ...shared, host })
     this.timeRefresher = new TimeRefresher({ ...shared, host })
     const keyRetention = keyRetentionOf(parts)
-    const { levelRaiser, versionSwitch } = buildUpgradeParts(parts, shared, clock, this.timeRefresher)
+    const { advertisement, levelRaiser, versionSwitch } = buildUpgradeParts(parts, shared, clock, this.timeRefresher)
     this.clock = clock
     this.levelRaiser = levelRaiser
     this.versionSwitch = versionSwitch
+    this.advertisement = advertisement
     this.libraryWatch = new LibraryWatch({ ...shared, machine, state, library: code.machine.library })
 
     // The parts that check that all members agree.
@@ -210,7 +212,7 @@ function buildUpgradeParts(
   shared: SharedParts,
   clock: ClusterClock,
   timeRefresher: TimeRefresher,
-): { levelRaiser: LevelRaiser; versionSwitch: VersionSwitch } {
+): { advertisement: Advertisement; levelRaiser: LevelRaiser; versionSwitch: VersionSwitch } {
   const { code, host, description, holdUpgrade = false } = parts
   const { isByzantine } = engines[parts.engine].faultModel
 
@@ -224,7 +226,7 @@ function buildUpgradeParts(
 
   const versionSwitch = new VersionSwitch({ ...shared, code, clock, timeRefresher, advertisement, levelRaiser })
   new OldCodeWatch({ ...shared, code }).start()
-  return { levelRaiser, versionSwitch }
+  return { advertisement, levelRaiser, versionSwitch }
 }
 
 function buildArchiver(replica: Replica): Archiver | undefined {

@@ -32,7 +32,9 @@ export function sqliteConstants(): typeof NodeSqlite.constants {
   return constants
 }
 
-export function openDatabase(path: string, options: { readonly readOnly?: boolean } = {}): NodeSqlite.DatabaseSync {
+type OpenOptions = Pick<NodeSqlite.DatabaseSyncOptions, 'readOnly' | 'enableDoubleQuotedStringLiterals'>
+
+export function openDatabase(path: string, options: OpenOptions = {}): NodeSqlite.DatabaseSync {
   // A statement waits up to 5 seconds for a lock. `defensive` forbids the SQL that can corrupt a database on purpose.
   const db = new (nodeSqlite().DatabaseSync)(path, { timeout: 5000, defensive: true, ...options })
   // Even a database in memory would otherwise keep its temporary tables and indexes in files.
@@ -44,7 +46,7 @@ export function openDatabase(path: string, options: { readonly readOnly?: boolea
 export function withDatabase<Result>(
   path: string,
   use: (db: NodeSqlite.DatabaseSync) => Result,
-  options: { readonly readOnly?: boolean } = {},
+  options: OpenOptions = {},
 ): Result {
   const db = openDatabase(path, options)
   try {

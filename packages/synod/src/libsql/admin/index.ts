@@ -3,7 +3,7 @@
  *
  * @module
  */
-export { databaseName } from '../../sqlite/files/file-medium.ts'
+export { databaseName } from '../../sqlite/database-name.ts'
 export { hasNodeSqlite } from '../../sqlite/node-sqlite.ts'
 export { queryFile } from '../../sqlite/operator/query.ts'
 export { identifier } from '../../sqlite/tables.ts'

@@ -95,6 +95,11 @@ export class LibsqlClient implements Client {
     return this.#close()
   }
 
+  /** For a client that nobody closes, but that is not expected to make further calls. It still takes them. */
+  releaseConnection(): void {
+    this.#connection.release()
+  }
+
   #checkOpen(): void {
     if (this.#isClosed) throw clientClosedError()
   }

@@ -1,12 +1,14 @@
 import { present } from '../../core/assert.ts'
 import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
 import {
+  NeedsTransaction,
   type SqlChange,
+  type SqlContext,
   SqlError,
   type SqlFailure,
   type SqlOutcome,
-  type SqlState,
 } from '../../sqlite/interactive/contract.ts'
+import { SqlSession } from '../../sqlite/interactive/session.ts'
 import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import type { SqlSource } from '../source.ts'
 import { CallOrder } from './call-order.ts'
@@ -41,16 +43,21 @@ export const originMessage = 'the transaction began here'
 const scriptRollback = new Error('the script has rolled back its transaction')
 
 /**
- * Turns a client's calls into reads, writes and transactions of the database, in their order. It has the state that
- * SQLite keeps for each connection. Its errors are those of the layers below.
+ * Turns a client's calls into reads, writes and transactions of the database, in their order. Its
+ * errors are those of the layers below.
  */
 export class Connection {
   readonly #source: SqlSource
   readonly #intMode: IntMode
   readonly #order = new CallOrder()
 
+  readonly #session = new SqlSession()
+  /** Whether a call may have created a temporary object, even if it has not run yet. */
+  #mayHaveTemporaryObjects = false
   /** The value of `PRAGMA foreign_keys`. */
   #hasForeignKeys = true
+  /** Statements with the same key run on the same session, with the same value of that pragma. */
+  #groupKey = {}
   #sqlTransaction: SqlTransaction | undefined
   /** Whether a COMMIT has just failed. Programs then roll back, and a second error would hide the first. */
   #mayRollBack = false
@@ -126,6 +133,17 @@ export class Connection {
     this.#isClosed = true
     this.#latestTransaction?.close()
     this.#sqlTransaction?.transaction.close()
+    this.release()
+  }
+
+  /** Lets the storage close its connection for this one whenever that is idle. */
+  release(): void {
+    this.#session.isClosed = true
+  }
+
+  /** Returns the context of a new transaction or read. */
+  #context(isAutocommit = false, hasForeignKeys = this.#hasForeignKeys): SqlContext {
+    return { session: this.#session, hasForeignKeys, isAutocommit }
   }
 
   #enter<Result>(call: () => Promise<Result>): Promise<Result> {
@@ -162,49 +180,69 @@ export class Connection {
     if (control !== undefined && control.type !== 'release' && control.type !== 'rollback-to')
       return Promise.resolve(this.#runControl(control))
 
+    return this.#writeAlone(statement)
+  }
+
+  #writeAlone(statement: Statement): Promise<SqlOutcome> {
+    const context = this.#context(true)
+
     // A failure is returned, so that the write commits what SQLite keeps of the statement, as with OR FAIL.
-    return this.#write(this.#hasForeignKeys, (change) => unlessFatal(change.execute(statement.sql, statement.values)))
+    const work = (change: SqlChange): SqlOutcome =>
+      unlessFatal(change.execute(statement.sql, statement.values, context))
+    if (this.#needsLock([statement])) return this.#source.write(work, { needsLock: true })
+    if (!/^\s*(?:insert|update|delete|replace)\b/i.test(statement.sql)) return this.#source.write(work)
+
+    const runAll = (change: SqlChange, statements: readonly unknown[]): SqlOutcome[] =>
+      present(change.executeEach?.(statements as Statement[], context), 'only pages have groups')
+    return this.#source.write(work, { groupable: { key: this.#groupKey, item: statement, runAll } })
   }
 
-  #read({ sql, values }: Statement): Promise<SqlOutcome> {
-    return this.#source.read((state) => state.query(sql, values))
+  #read(statement: Statement): Promise<SqlOutcome> {
+    const context = this.#context()
+    const reading = this.#source.read((state) => state.query(statement.sql, statement.values, context))
+    return orAsTransaction(reading, () => this.#writeAlone(statement))
   }
 
-  #write<Result>(hasForeignKeys: boolean, work: (change: SqlChange) => Result): Promise<Result> {
-    if (hasForeignKeys) return this.#source.write(work)
+  #write<Result>(statements: readonly Statement[], work: (change: SqlChange) => Result): Promise<Result> {
+    return this.#source.write(work, { needsLock: this.#needsLock(statements) })
+  }
 
-    return this.#source.write((change) => {
-      change.suspendForeignKeys()
-      return work(change)
-    })
+  /** A write that uses a temporary object cannot be repeated, so its first attempt must not be in vain. */
+  #needsLock(statements: readonly Statement[]): boolean {
+    this.#mayHaveTemporaryObjects ||= statements.some(mayCreateTemporaryObject)
+    return this.#mayHaveTemporaryObjects || this.#session.temporaryObjects.length > 0
   }
 
   #readBatch(statements: readonly Statement[]): Promise<ResultSet[]> {
-    const select = (state: SqlState): ResultSet[] =>
-      statements.map(({ sql, values }, index) => batchResultOf(state.query(sql, values), index, this.#intMode))
-    return this.#source.read(select)
+    const context = this.#context()
+    const reading = this.#source.read((state) =>
+      statements.map(({ sql, values }, index) =>
+        batchResultOf(state.query(sql, values, context), index, this.#intMode),
+      ),
+    )
+    return orAsTransaction(reading, () => this.#writeBatch(statements, context.hasForeignKeys))
   }
 
   /** The results are converted inside the write, because an integer that is out of range must undo the batch too. */
   #writeBatch(statements: readonly Statement[], hasForeignKeys: boolean): Promise<ResultSet[]> {
+    const context = this.#context(false, hasForeignKeys)
     const work = (change: SqlChange): ResultSet[] =>
       statements.map((statement, index) => {
-        const outcome = outcomeOf(change, statement, hasForeignKeys)
+        const outcome = outcomeOf(change, statement, context)
         return batchResultOf(outcome, index, this.#intMode)
       })
-    return this.#write(hasForeignKeys, work)
+    return this.#write(statements, work)
   }
 
   async #openTransaction(origin: Error): Promise<LibsqlTransaction> {
-    const hasForeignKeys = this.#hasForeignKeys
+    const context = this.#context()
     const open = await this.#source.begin(origin)
-    if (!hasForeignKeys) await open.perform((change) => change.suspendForeignKeys())
 
     if (this.#isClosed) {
       open.abandon()
       throw clientClosedError()
     }
-    return new LibsqlTransaction(open, this.#intMode, hasForeignKeys)
+    return new LibsqlTransaction(open, this.#intMode, context)
   }
 
   /** Runs COMMIT, ROLLBACK or `PRAGMA foreign_keys` while no transaction is open. */
@@ -215,6 +253,7 @@ export class Connection {
     if (control.type === 'get-foreign-keys') return foreignKeysResult(this.#hasForeignKeys)
     if (control.type === 'set-foreign-keys') {
       this.#hasForeignKeys = control.isOn
+      this.#groupKey = {}
       return emptyResult
     }
 
@@ -237,7 +276,10 @@ export class Connection {
       return outcome
     } catch (error) {
       // The statements that wait behind the BEGIN were meant for its transaction, so they must fail with it.
-      const failed = { transaction: new LibsqlTransaction(abortedTransaction(error), this.#intMode, true), extent }
+      const failed = {
+        transaction: new LibsqlTransaction(abortedTransaction(error), this.#intMode, this.#context()),
+        extent,
+      }
       this.#sqlTransaction = failed
       void this.#order.enter(async () => {
         if (this.#sqlTransaction === failed) this.#sqlTransaction = undefined
@@ -298,14 +340,14 @@ export class Connection {
 
   /** Submits a part at once. Returns `split` if it had no effect, and its statements must be run one by one. */
   async #runPart({ type, statements }: ScriptPart): Promise<'done' | 'split'> {
-    if (type === 'control') {
+    if (type === 'alone') {
       throwFailure(await this.#runAlone(present(statements[0], 'a part has a statement')))
       return 'done'
     }
 
-    const hasForeignKeys = this.#hasForeignKeys
+    const context = this.#context()
     const work = (change: SqlChange): SqlFailure | undefined => {
-      const failure = firstFailureOf(change, statements, hasForeignKeys)
+      const failure = firstFailureOf(change, statements, context)
       if (type === 'autocommit') return unlessFatal(failure)
 
       if (failure !== undefined) throw new SqlError(failure)
@@ -314,7 +356,7 @@ export class Connection {
     }
 
     try {
-      throwFailure(await this.#write(hasForeignKeys, work))
+      throwFailure(await this.#write(statements, work))
     } catch (error) {
       // OR ROLLBACK or a deferred constraint has undone the whole write, but should undo only one statement.
       if (error instanceof SqlError && type === 'autocommit' && statements.length > 1) return 'split'
@@ -326,6 +368,15 @@ export class Connection {
 
 function isRead(statement: Statement): boolean {
   return statement.control === undefined && isReadOnly(statement.sql)
+}
+
+function mayCreateTemporaryObject({ sql }: Statement): boolean {
+  return /\btemp(?:orary)?\b/i.test(sql) && /\bcreate\b/i.test(sql)
+}
+
+/** Settles like a read, unless the storage can run its statements only as a transaction. */
+function orAsTransaction<Result>(reading: Promise<Result>, write: () => Promise<Result>): Promise<Result> {
+  return reading.catch((error: unknown) => (error instanceof NeedsTransaction ? write() : Promise.reject(error)))
 }
 
 /** Stands for a transaction that could not begin. */

@@ -5,6 +5,7 @@
  */
 import {
   type SqlChange,
+  type SqlContext,
   SqlError,
   type SqlFailure,
   type SqlOutcome,
@@ -41,8 +42,8 @@ export function foreignKeysResult(isOn: boolean): SqlResult {
   return { ...emptyResult, columns: ['foreign_keys'], columnTypes: [''], rows, lastInsertRowid: undefined }
 }
 
-/** Runs one statement. `hasForeignKeys` says whether they were on when the transaction began. */
-export function outcomeOf(change: SqlChange, statement: Statement, hasForeignKeys: boolean): SqlOutcome {
+/** Runs one statement. */
+export function outcomeOf(change: SqlChange, statement: Statement, context: SqlContext): SqlOutcome {
   switch (statement.control?.type) {
     case 'begin':
       return nestedBegin
@@ -50,7 +51,7 @@ export function outcomeOf(change: SqlChange, statement: Statement, hasForeignKey
     case 'rollback':
       return endInBatch
     case 'get-foreign-keys':
-      return foreignKeysResult(hasForeignKeys)
+      return foreignKeysResult(context.hasForeignKeys)
     case 'set-foreign-keys':
       // SQLite ignores this pragma inside a transaction.
       return emptyResult
@@ -58,7 +59,7 @@ export function outcomeOf(change: SqlChange, statement: Statement, hasForeignKey
     case 'release':
     case 'rollback-to':
     case undefined:
-      return change.execute(statement.sql, statement.values)
+      return change.execute(statement.sql, statement.values, context)
   }
 }
 
@@ -66,10 +67,10 @@ export function outcomeOf(change: SqlChange, statement: Statement, hasForeignKey
 export function firstFailureOf(
   change: SqlChange,
   statements: readonly Statement[],
-  hasForeignKeys: boolean,
+  context: SqlContext,
 ): SqlFailure | undefined {
   for (const statement of statements) {
-    const outcome = outcomeOf(change, statement, hasForeignKeys)
+    const outcome = outcomeOf(change, statement, context)
     if (outcome.type === 'failure') return outcome
   }
   return undefined

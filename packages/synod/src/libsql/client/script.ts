@@ -4,6 +4,7 @@
  * @module
  */
 import { splitStatements } from '../../sqlite/statements/split-statements.ts'
+import { firstWordOf } from '../../sqlite/statements/sql-tokens.ts'
 import { beginsTransaction, TransactionExtent } from './control.ts'
 import { type Statement, statementWithoutValues } from './statement.ts'
 
@@ -17,28 +18,32 @@ export interface ScriptPart {
   /**
    * - `autocommit`: ordinary statements outside a transaction. If one fails, the earlier ones remain.
    * - `commit`, `rollback`: a transaction, by the way it ends. One that the script leaves open is rolled back.
-   * - `control`: one statement for the connection itself.
+   * - `alone`: one statement for the connection itself, or one that cannot run in a transaction.
    */
-  readonly type: 'autocommit' | 'commit' | 'rollback' | 'control'
+  readonly type: 'autocommit' | 'commit' | 'rollback' | 'alone'
   /** The statements to run, which exclude a transaction's `BEGIN`, `COMMIT` and `ROLLBACK`. */
   readonly statements: readonly Statement[]
   /** The index in the script of the first statement after this part. */
   readonly end: number
 }
 
+function canShareTransaction(statement: Statement | undefined): boolean {
+  return statement !== undefined && statement.control === undefined && firstWordOf(statement.sql) !== 'VACUUM'
+}
+
 /** Returns the part that begins at `start`, where no transaction is open. It has at most `maxAutocommits` lone statements. */
 export function partAt(script: readonly Statement[], start: number, maxAutocommits: number): ScriptPart {
   const control = script[start]?.control
 
-  if (control === undefined) {
+  if (canShareTransaction(script[start])) {
     const limit = Math.min(script.length, start + maxAutocommits)
     let end = start + 1
-    while (end < limit && script[end]?.control === undefined) end++
+    while (end < limit && canShareTransaction(script[end])) end++
     return { type: 'autocommit', statements: script.slice(start, end), end }
   }
 
-  if (!beginsTransaction(control))
-    return { type: 'control', statements: script.slice(start, start + 1), end: start + 1 }
+  if (control === undefined || !beginsTransaction(control))
+    return { type: 'alone', statements: script.slice(start, start + 1), end: start + 1 }
 
   const first = control.type === 'begin' ? start + 1 : start
   const extent = new TransactionExtent(control)

@@ -1,5 +1,5 @@
 import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
-import { type SqlChange, SqlError, type SqlOutcome } from '../../sqlite/interactive/contract.ts'
+import { type SqlChange, type SqlContext, SqlError, type SqlOutcome } from '../../sqlite/interactive/contract.ts'
 import { CallOrder } from './call-order.ts'
 import type { InArgs, InStatement, IntMode, ResultSet, Transaction } from './client-interface.ts'
 import { batchErrorOf, clientErrorOf, transactionClosedError, withClientErrors } from './errors.ts'
@@ -20,15 +20,15 @@ import { type GivenStatement, type Statement, statementOf, statementsOf } from '
 export class LibsqlTransaction implements Transaction {
   readonly #open: OpenTransaction<SqlChange>
   readonly #intMode: IntMode
-  readonly #hasForeignKeys: boolean
+  readonly #context: SqlContext
   readonly #order = new CallOrder()
   /** Whether the program has ended the transaction. After an abort it is still false, and calls report the reason. */
   #isEnded = false
 
-  constructor(open: OpenTransaction<SqlChange>, intMode: IntMode, hasForeignKeys: boolean) {
+  constructor(open: OpenTransaction<SqlChange>, intMode: IntMode, context: SqlContext) {
     this.#open = open
     this.#intMode = intMode
-    this.#hasForeignKeys = hasForeignKeys
+    this.#context = context
   }
 
   get closed(): boolean {
@@ -64,9 +64,7 @@ export class LibsqlTransaction implements Transaction {
     const statements = splitScript(sql)
 
     const runBody = async (body: readonly Statement[]): Promise<void> => {
-      const failure = await this.#open.perform((change) =>
-        unlessFatal(firstFailureOf(change, body, this.#hasForeignKeys)),
-      )
+      const failure = await this.#open.perform((change) => unlessFatal(firstFailureOf(change, body, this.#context)))
       throwFailure(failure)
     }
     const completed = await this.#runUntilEnd(statements, runBody)
@@ -96,7 +94,7 @@ export class LibsqlTransaction implements Transaction {
     const type = statement.control?.type
     if (type === 'commit' || type === 'rollback') return this.end(type)
 
-    return this.#open.perform((change) => unlessFatal(outcomeOf(change, statement, this.#hasForeignKeys)))
+    return this.#open.perform((change) => unlessFatal(outcomeOf(change, statement, this.#context)))
   }
 
   /** Submits the commit or the rollback at once. Errors are those of the layers below. */
@@ -145,7 +143,7 @@ export class LibsqlTransaction implements Transaction {
     const step = (change: SqlChange): SqlOutcome[] => {
       const outcomes: SqlOutcome[] = []
       for (const statement of statements) {
-        const outcome = outcomeOf(change, statement, this.#hasForeignKeys)
+        const outcome = outcomeOf(change, statement, this.#context)
         outcomes.push(outcome)
         if (outcome.type === 'failure') runs.set(outcome, outcomes)
         unlessFatal(outcome)

@@ -6,6 +6,9 @@ import { StorageFailure, type StorageMachine } from '../contract/storage.ts'
 /** A checksum of the source of each version of a machine. */
 export type CodeSums = Readonly<Record<number, number>>
 
+/** The versions of `synod/libsql`'s machine, by the way in which each replicates the database. */
+export const libsqlVersions = { replay: 1, pages: 2 } as const
+
 /** What to do if a member's code can migrate the cluster's version, but cannot run its commands. */
 const migrationAdvice =
   'Start it with the previous code, wait until it is ready, and close all members before you deploy this code. To ' +
@@ -52,6 +55,11 @@ export class MachineCode {
   /** Whether this is the machine of `synod/libsql`, which has none of the user's code. */
   get isLibsql(): boolean {
     return this.kinds.get(1) === 'libsql'
+  }
+
+  /** The version to which a running cluster switches only at its operator's request, if there is one. */
+  get optionalVersion(): number | undefined {
+    return this.isLibsql ? libsqlVersions.pages : undefined
   }
 
   /**

@@ -13,6 +13,7 @@
 import type { Index } from '../../core/index.ts'
 import { AgreedTime } from './agreed-time.ts'
 import { CommandRunner } from './command-runner.ts'
+import { databaseStorageOf } from '../contract/database-storage.ts'
 import { Deduplicator } from './deduplicator.ts'
 import { addReport, type DigestSchedule } from '../digests/digest-schedule.ts'
 import { extraSumsKeeperOf } from '../digests/extra-sums.ts'
@@ -73,6 +74,8 @@ export class MachineState {
   schedule: DigestSchedule = { next: 1, reports: [] }
   /** The entry with the newest migration that this process has run. It is not replicated. */
   lastMigrationIndex: Index | undefined
+  /** How many parts of large runs this process has staged. It is not replicated. */
+  stagedParts = 0
   /** The `stamp` after the last run. Undefined if something else has changed the state since. */
   lastRun: number | undefined
   /**
@@ -218,6 +221,12 @@ export class MachineState {
     this.inForce.cluster = rulesAt(level)
   }
 
+  /** Does a little of the work that must precede an operation. Returns true while `perform` has to wait for more. */
+  prepare(operation: Operation): boolean {
+    if (operation.type === 'run') return this.runApplier.prepare(operation)
+    return operation.type === 'upgrade' && databaseStorageOf(this.storage)?.delaysMigration === true
+  }
+
   /**
    * Performs the next operation of a log entry, and returns its outcome if it has one for its caller. Throws a
    * `StorageFailure` if this member must halt.
@@ -237,6 +246,9 @@ export class MachineState {
         )
       case 'run':
         this.runApplier.apply(entry, operation)
+        return undefined
+      case 'part':
+        if (this.runApplier.stage(operation)) this.stagedParts++
         return undefined
       case 'repeat':
         this.runApplier.repeatOutcome(entry, operation.command)

@@ -25,6 +25,12 @@ export interface DatabaseStorage {
    * text of a schema, so a new member that replayed the migration would end up with a different database.
    */
   readonly hasOtherLineEnds: boolean
+
+  /** While this is true, a switch to another version waits in the log. */
+  readonly delaysMigration?: boolean
+
+  /** Whether a migration has yet to take effect, with the next save. The machine saves at the end of its log entry. */
+  readonly awaitsSaveAfterMigration?: boolean
 }
 
 /** Returns the storage as a `DatabaseStorage` if it belongs to a `sqlite` machine, and otherwise undefined. */

@@ -97,6 +97,7 @@ export function notesIn(entry: Uint8Array): Note[] {
 // The frequent kinds of operations.
 const commandKind = encodingOf('command').kind
 const runKind = encodingOf('run').kind
+const partKind = encodingOf('part').kind
 const inputsKind = encodingOf('inputs').kind
 
 /**
@@ -105,7 +106,8 @@ const inputsKind = encodingOf('inputs').kind
  */
 function mayBeNote(view: DataView, start: number): boolean {
   const kind = view.getUint8(start)
-  if (!isEarlierCommand(kind)) return kind !== commandKind && kind !== runKind && kind !== inputsKind
+  if (!isEarlierCommand(kind))
+    return kind !== commandKind && kind !== runKind && kind !== partKind && kind !== inputsKind
 
   // An earlier command may be a disguised note if its session is 0. The session's number directly follows the kind.
   // Only its low four bytes are tested. If that lets a real command through, `readNote` drops it.

@@ -27,6 +27,7 @@ export type Operation =
   | { readonly type: 'fire'; readonly time: number; readonly isAmongDialects: boolean }
   | TimerOperation
   | RunOperation
+  | PartOperation
   /**
    * The leader proposes this instead of a run for a call that has run before, such as a retry. It reports the call's
    * stored outcome, or its refusal. If the call is new after all, it does nothing.
@@ -167,6 +168,28 @@ export interface RunOperation {
    * It needs the rule `checkedRuns`.
    */
   readonly rowSumChange?: number | undefined
+  /** Takes the place of `writes` in a storage that replicates pages. Undefined if no page has changed. */
+  readonly pages?: PageWrites | undefined
+}
+
+/** The pages that a run has changed, in the storage's own format. */
+export interface PageWrites {
+  /** How many `PartOperation`s have brought them. It is 0 if they are in `bytes`. */
+  readonly parts: number
+  readonly bytes: Uint8Array
+}
+
+/**
+ * Brings some of the pages of a large run, which follows later. Members _stage_ them, without changing the user's data.
+ * A part is skipped unless it is the next one, and its run could still be applied.
+ */
+export interface PartOperation extends Pick<RunOperation, 'basis' | 'stamp'> {
+  readonly type: 'part'
+  /** The session of the run's call. */
+  readonly session: number
+  /** Counts from 0. */
+  readonly position: number
+  readonly bytes: Uint8Array
 }
 
 /** The timers and events that one command has requested. They take effect only if it is applied. */

@@ -269,6 +269,26 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
       replaces: input.flag() ? input.text() : undefined,
     }),
   },
+  // Earlier releases never get this far in a log, because they stop at the version of the machine that has pages.
+  part: {
+    kind: 31,
+    needs: 'transactions',
+    write: (out, { basis, stamp, session, position, bytes }) => {
+      out.u53(basis)
+      out.u53(stamp)
+      out.u53(session)
+      out.u32(position)
+      out.bytes(bytes)
+    },
+    read: (input) => ({
+      type: 'part',
+      basis: input.u53(),
+      stamp: input.u53(),
+      session: input.u53(),
+      position: input.u32(),
+      bytes: input.bytes(),
+    }),
+  },
 }
 
 const encodingsByKind = new Map<number, Encoding<Operation>>(

@@ -22,15 +22,23 @@ import type { Requested, RunOperation } from './operations.ts'
  * of flags that say whether the call has an idempotency key and a client.
  */
 const timerMark = 0x80
+/** This flag of a call says that the run has pages. They take the place of its writes, and of all fields after those. */
+const pagesFlag = 0x40
 
 export function writeRun(out: Writer, run: RunOperation): void {
   out.u53(run.basis)
   out.u53(run.version)
   out.u53(run.stamp)
-  writeSubject(out, run.subject)
+  writeSubject(out, run.subject, run.pages === undefined ? 0 : pagesFlag)
 
   out.u53(run.time)
   out.text(run.outcome)
+  if (run.pages !== undefined) {
+    out.u32(run.pages.parts)
+    out.bytes(run.pages.bytes)
+    return
+  }
+
   out.text(run.writes)
   writeTexts(out, run.effects)
   writeTimers(out, run.requested.timers)
@@ -39,14 +47,28 @@ export function writeRun(out: Writer, run: RunOperation): void {
 }
 
 export function readRun(input: Reader): RunOperation {
+  const basis = input.u53()
+  const version = input.u53()
+  const stamp = input.u53()
+  const mark = input.u8()
+  const subject = readSubject(input, mark)
+  const time = input.u53()
+  const outcome = input.text()
+
+  if ((mark & pagesFlag) !== 0) {
+    const pages = { parts: input.u32(), bytes: input.bytes() }
+    const requested = { timers: [], events: [] }
+    return { type: 'run', basis, version, stamp, subject, time, outcome, writes: '', effects: [], requested, pages }
+  }
+
   return {
     type: 'run',
-    basis: input.u53(),
-    version: input.u53(),
-    stamp: input.u53(),
-    subject: readSubject(input),
-    time: input.u53(),
-    outcome: input.text(),
+    basis,
+    version,
+    stamp,
+    subject,
+    time,
+    outcome,
     writes: input.text(),
     effects: readTexts(input),
     requested: { timers: readTimers(input), events: readTexts(input) },
@@ -54,7 +76,7 @@ export function readRun(input: Reader): RunOperation {
   }
 }
 
-function writeSubject(out: Writer, subject: RunOperation['subject']): void {
+function writeSubject(out: Writer, subject: RunOperation['subject'], runFlags: number): void {
   if (subject.type === 'timer') {
     out.u8(timerMark)
     out.text(subject.name)
@@ -64,18 +86,18 @@ function writeSubject(out: Writer, subject: RunOperation['subject']): void {
   }
 
   // A call's optional _parts_ are its key and its client.
-  out.u8(partsOf(subject))
+  out.u8(partsOf(subject) | runFlags)
   out.u53(subject.session)
   out.u53(subject.sequence)
   out.u53(subject.lowest)
   writeParts(out, subject)
 }
 
-function readSubject(input: Reader): RunOperation['subject'] {
-  const parts = input.u8()
+/** `parts` is the subject's first byte. */
+function readSubject(input: Reader, parts: number): RunOperation['subject'] {
   if (parts === timerMark) return { type: 'timer', name: input.text(), time: input.u53(), sum: input.u32() }
 
-  const unknownFlags = parts & ~(commandParts.key | commandParts.client)
+  const unknownFlags = parts & ~(commandParts.key | commandParts.client | pagesFlag)
   if (unknownFlags !== 0) throw new Malformed(`a run has the invalid flags ${parts}`)
 
   return {

@@ -8,7 +8,7 @@ import type { CommandRunner } from '../apply/command-runner.ts'
 import type { Sessions } from '../apply/sessions.ts'
 import type { Deduplicator } from '../apply/deduplicator.ts'
 import { usualCommandRules } from '../log/levels.ts'
-import type { CallIdentity, CommandOperation, RunOperation, TimerSubject } from '../log/operations.ts'
+import type { CallIdentity, CommandOperation, PartOperation, RunOperation, TimerSubject } from '../log/operations.ts'
 import type { Outcome } from '../values/outcome.ts'
 import type { Entry, StateParts } from '../apply/state-parts.ts'
 import type { Place } from '../contract/guard.ts'
@@ -20,7 +20,7 @@ import { randomOf } from '../apply/transaction.ts'
 import { decodeValue } from '../values/values.ts'
 import type { Speculation, SpeculationHost } from './speculation.ts'
 import type { WriteLock } from './write-lock.ts'
-import { rowSumChangeSince } from './write-recorder.ts'
+import { rowSumChangeSince, type PageRecorder } from './write-recorder.ts'
 
 const nothing = (): void => undefined
 
@@ -52,17 +52,46 @@ export class RunApplier {
 
   /** Applies what a command or a transaction did on one member. The run is void unless it was made on this very state. */
   apply(entry: Entry, run: RunOperation): void {
-    if (run.basis !== this.state.stamp || run.version !== this.state.version) return
+    if (this.isVoid(run)) return
 
     const { subject } = run
     if (subject.type === 'call') this.applyCallRun(entry, run, subject)
     else this.applyTimerRun(entry, run, subject)
   }
 
-  /** Applies the run of a caller's command, unless an earlier attempt has given that call an outcome. */
-  private applyCallRun(entry: Entry, run: RunOperation, subject: CallIdentity): void {
-    if (!this.state.deduplicator.isNew(subject) || this.isLockedOut(subject)) return
+  /** The run of a timer may be void for one more reason, which `applyTimerRun` checks. */
+  private isVoid({ basis, version, stamp, subject, pages }: RunOperation): boolean {
+    const { state } = this
+    if (basis !== state.stamp || version !== state.version) return true
+    if (subject.type === 'timer') return false
 
+    // An earlier attempt may have given the call an outcome.
+    if (!state.deduplicator.isNew(subject) || this.isLockedOut(subject)) return true
+    return pages !== undefined && pages.parts > 0 && this.pageRecorder.stagedParts(stamp) !== pages.parts
+  }
+
+  private get pageRecorder(): PageRecorder {
+    return present(this.state.recorder?.pages, 'the log has pages only at a version whose storage can apply them')
+  }
+
+  /** Returns false if the part is skipped. */
+  stage(part: PartOperation): boolean {
+    if (part.basis !== this.state.stamp || this.isLockedOut(part)) return false
+    if (part.position !== this.pageRecorder.stagedParts(part.stamp)) return false
+
+    this.pageRecorder.stage(part.stamp, part.bytes)
+    return true
+  }
+
+  /** Does some of the work for a large run that is about to be applied. Returns true if more is left. */
+  prepare(run: RunOperation): boolean {
+    const hasParts = run.pages !== undefined && run.pages.parts > 0
+    if (!hasParts || this.isVoid(run) || this.state.speculation.canKeep(run)) return false
+
+    return this.pageRecorder.prepareStaged()
+  }
+
+  private applyCallRun(entry: Entry, run: RunOperation, subject: CallIdentity): void {
     // A run does not include the command's text. That is needed only to recognize a repeated call, and this one is new.
     const commandText = ''
     const outcome = this.state.deduplicator.once(entry.index, subject, commandText, () => this.performRun(entry, run))
@@ -71,7 +100,7 @@ export class RunApplier {
   }
 
   /** Whether a member other than the call's own holds the write lock. */
-  private isLockedOut({ session }: CallIdentity): boolean {
+  private isLockedOut({ session }: Pick<CallIdentity, 'session'>): boolean {
     const { writeLock, sessions } = this.state
     const { holder } = writeLock
     return holder !== undefined && holder.member !== sessions.owners.get(session)?.member
@@ -119,7 +148,9 @@ export class RunApplier {
     // The writes are rejected only if a member's state or library differs from the leader's, and the members then vote
     // on whether the run counts as applied or as rejected.
     const rowSumBefore = recorder.rowSum()
-    const failure = this.runner.attemptChange(place, () => recorder.replay(run.writes, inputs))
+    const { writes, pages } = run
+    const replay = (): void => (pages === undefined ? recorder.replay(writes, inputs) : this.pageRecorder.replay(pages))
+    const failure = this.runner.attemptChange(place, replay)
     if (failure !== undefined) return failure
 
     // A replay that differs from the command is kept all the same, because the caller may already have its result from

@@ -71,7 +71,7 @@ export interface OpenChange {
 }
 
 /** What a command has done: its outcome, its writes, and the effects, timers and events that it has requested. */
-type Changes = Pick<RunOperation, 'outcome' | 'writes' | 'effects' | 'requested' | 'rowSumChange'>
+type Changes = Pick<RunOperation, 'outcome' | 'writes' | 'effects' | 'requested' | 'rowSumChange' | 'pages'>
 
 const nothingRequested: Requested = { timers: [], events: [] }
 
@@ -153,6 +153,9 @@ export class Speculation {
   private follow(run: RunOperation): boolean {
     const { state } = this
     if (run.basis !== this.stamp || run.version !== state.version) return false
+
+    // Pages cannot be put back into a draft. The maker waits until the run is applied or void.
+    if (run.pages !== undefined) return false
 
     // Members replay every run with the default flags, whichever ones its command ran with, so do the same here.
     state.inForce.command = usualCommandRules
@@ -263,7 +266,7 @@ export class Speculation {
     subject: RunOperation['subject'],
     stamp: number,
     time: number,
-    { outcome, writes, effects, requested, rowSumChange }: Changes,
+    { outcome, writes, effects, requested, rowSumChange, pages }: Changes,
     isChanged: boolean,
   ): RunOperation {
     assert(this.unfinished === undefined, 'a run ends outside any open change')
@@ -282,12 +285,18 @@ export class Speculation {
       effects,
       requested,
       rowSumChange,
+      pages,
     } as const
     this.addToDraft(run, isChanged)
     return run
   }
 
   // Interactive transactions
+
+  /** Whether a step that is repeated on the same state is certain to do the same. */
+  get hasDeterministicSteps(): boolean {
+    return this.recorder.pages === undefined
+  }
 
   /** The change that `beginChange` has returned, unless it has ended, or its draft was replaced. */
   get openChange(): OpenChange | undefined {
@@ -317,7 +326,14 @@ export class Speculation {
     const outcome = answerText(answer)
     const text = writes.textIfFitsWith([outcome])
     const rowSumChange = rowSumChangeSince(rowSumBefore, this.recorder)
-    const changes = { outcome, writes: text, effects: [], requested: nothingRequested, rowSumChange }
+    const changes = {
+      outcome,
+      writes: text,
+      effects: [],
+      requested: nothingRequested,
+      rowSumChange,
+      pages: change.pages,
+    }
 
     this.unfinished = undefined
     const isChanged = this.state.storage.commit()
@@ -336,6 +352,14 @@ export class Speculation {
   emptyRun(call: CallIdentity, answer: number): RunOperation {
     const changes = { outcome: answerText(answer), writes: '', effects: [], requested: nothingRequested }
     return this.append(subjectOf(call), this.nextStamp(), this.now, changes, false)
+  }
+
+  /** Whether the draft still has this run. */
+  holds(run: RunOperation): boolean {
+    if (this.draft?.canKeepRun !== true || this.drafted.first?.run.basis !== this.state.stamp) return false
+
+    // A maker's stamps increase.
+    return run.stamp >= this.drafted.first.run.stamp && run.stamp <= this.stamp
   }
 
   // Applying runs

@@ -1,4 +1,5 @@
 import type { CommandContext } from '../contract/command-context.ts'
+import type { PageWrites } from '../log/operations.ts'
 import type { Writes } from './writes.ts'
 
 /**
@@ -32,6 +33,26 @@ export interface ChangeInputs {
 export interface InteractiveChange {
   /** Called before the change is committed. Throws if it must be rolled back instead. */
   finish(): void
+  /** Only with a `PageRecorder`, and if a page has changed. It is read after `finish`, and `commit` must then follow. */
+  readonly pages?: PageWrites | undefined
+  /** If this is false after `finish`, the change has had an effect that discarding its draft cannot take back. */
+  readonly isRepeatable?: boolean
+}
+
+/** What a storage adds to its `WriteRecorder` if its runs have pages instead of writes. */
+export interface PageRecorder {
+  /** While this is false, the draft takes no further change. It becomes true once the runs in flight have landed. */
+  readonly canBeginChange: boolean
+  /** Returns a part of the draft's last run. */
+  partAt(position: number): Uint8Array
+  /** Returns how many parts of the run with this stamp are staged. */
+  stagedParts(stamp: number): number
+  /** Stages the next part of a run. The parts of any other run are dropped, as they are when any run is applied. */
+  stage(stamp: number, bytes: Uint8Array): void
+  /** Does a few milliseconds of work on the staged run, which is applied next. Returns true if more is left. */
+  prepareStaged(): boolean
+  /** Like `WriteRecorder.replay`. A run with parts must be prepared. */
+  replay(pages: PageWrites): void
 }
 
 /**
@@ -61,6 +82,7 @@ export interface WriteRecorder {
    * Only its changes are compared, and equal writes to equal states must change it alike on every member.
    */
   rowSum(): number
+  readonly pages?: PageRecorder | undefined
 }
 
 /** Returns what has been added to the recorder's row checksum since it had the value `before`. */

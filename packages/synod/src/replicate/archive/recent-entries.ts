@@ -13,7 +13,7 @@ export interface RecentEntry extends ArchivedEntry {
 }
 
 /** The operations that are worth an upload. The others are uploaded with the next change. */
-const changeTypes = new Set<Operation['type']>(['run', 'upgrade', 'performed', 'retryTimers', 'dropTimers'])
+const changeTypes = new Set<Operation['type']>(['run', 'part', 'upgrade', 'performed', 'retryTimers', 'dropTimers'])
 /** An estimate of the memory that an entry needs besides its bytes. */
 const overheadBytes = 300
 

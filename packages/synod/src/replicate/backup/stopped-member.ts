@@ -15,9 +15,10 @@ export type StoppedMember = Identity & { readonly protocol: EngineName }
  *
  * - hidden files such as the lock, and the file system's `lost+found`;
  * - the member's journal, and its full and incremental snapshots;
- * - the states that were set aside when the member diverged from its peers, or before a repair.
+ * - the states that were set aside when the member diverged from its peers, or before a repair;
+ * - the backup from before the switch to pages.
  */
-const notStorageFile = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair)/
+const notStorageFile = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair|before-pages)/
 
 /** Reads the identity of the member that owns a data directory. Throws if there is none. */
 export async function memberIn(data: string): Promise<StoppedMember> {

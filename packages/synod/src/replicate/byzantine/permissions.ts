@@ -62,6 +62,7 @@ export function mayPropose(
       // `performed` marks an effect as done, and the others manage timers. PBFT has neither effects nor timers.
       return false
     case 'run':
+    case 'part':
     case 'repeat':
     case 'setExecution':
     case 'lock':

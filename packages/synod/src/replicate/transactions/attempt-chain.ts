@@ -1,13 +1,14 @@
 import { Unknown, type Failure } from '../../core/index.ts'
-import type { MachineState, RunOperation } from '../../machine/index.ts'
+import type { ReplicatedMachine, RunOperation } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { isRetryable } from '../calls/proposer.ts'
 import type { TransactionJob } from './job.ts'
+import { PartSender } from './part-sender.ts'
 
 interface ChainParts {
   readonly member: Pick<LocalMember, 'sendAccepted'>
-  readonly machine: Pick<MachineState, 'stamp' | 'sessions'>
-  /** Called inside the member whenever a run was applied or void, or has failed. */
+  readonly machine: Pick<ReplicatedMachine, 'state' | 'partOfDraft'>
+  /** Called inside the member whenever a run or a part was applied or void, or has failed. */
   readonly landed: () => void
 }
 
@@ -27,6 +28,8 @@ export class AttemptChain {
   private readonly jobs: TransactionJob[] = []
   private inFlight = 0
   private bytesInFlight = 0
+  /** Set while the newest run waits for its parts to be staged. */
+  private partSender: PartSender | undefined
 
   constructor(parts: ChainParts) {
     this.parts = parts
@@ -37,7 +40,11 @@ export class AttemptChain {
   }
 
   get hasCapacity(): boolean {
-    return this.bytesInFlight < bytesInFlightMax
+    return this.bytesInFlight < bytesInFlightMax && !this.isSendingParts
+  }
+
+  get isSendingParts(): boolean {
+    return this.partSender !== undefined
   }
 
   /** The newest job that is in flight. */
@@ -46,13 +53,31 @@ export class AttemptChain {
   }
 
   propose(job: TransactionJob, run: RunOperation): void {
-    const bytes = run.writes.length
+    const bytes = run.pages?.bytes.length ?? run.writes.length
     job.phase = 'inFlight'
     this.runs.push(run)
     this.jobs.push(job)
     this.inFlight++
     this.bytesInFlight += bytes
 
+    const hasParts = run.pages !== undefined && run.pages.parts > 0
+    if (hasParts) this.partSender = new PartSender(this.parts, job, run)
+    else this.send(job, run, bytes)
+  }
+
+  /** Sends further parts of a large run, and the run itself once they are all staged. */
+  sendParts(): void {
+    const { partSender } = this
+    const state = partSender?.advance()
+    if (partSender === undefined || state === 'sending') return
+
+    this.partSender = undefined
+    const { job, run } = partSender
+    if (state === 'staged') this.send(job, run, 0)
+    else this.land(job, 0, false)
+  }
+
+  private send(job: TransactionJob, run: RunOperation, bytes: number): void {
     this.parts.member.sendAccepted(run, {
       applied: () => this.land(job, bytes, this.applied(job, run)),
       readable: () => undefined,
@@ -62,7 +87,7 @@ export class AttemptChain {
 
   /** Called directly after the run's place in the log, so the state has its stamp unless it was void. */
   private applied(job: TransactionJob, run: RunOperation): boolean {
-    const { stamp, sessions } = this.parts.machine
+    const { stamp, sessions } = this.parts.machine.state
     if (stamp !== run.stamp) return false
 
     job.report(sessions.outcomeOf(job.call))

@@ -26,6 +26,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   readonly origin: Error
   /** For how many milliseconds the job was open before it last had to wait. */
   openMs = 0
+  readonly needsLock = true
   private readonly interactiveParts: InteractiveParts
   private readonly beginning: Resolvers<OpenTransaction<Change>> = withResolvers()
   private readonly pending = new Queue<PendingStep<Change>>()
@@ -113,7 +114,11 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
     return this.pending.length > 0 || this.ending !== undefined
   }
 
-  advance(speculation: Speculation): RunOperation | undefined {
+  isOpenIn({ openChange }: Pick<Speculation, 'openChange'>): boolean {
+    return openChange !== undefined && openChange === this.current
+  }
+
+  protected work(speculation: Speculation): RunOperation | undefined {
     this.beginning.resolve(this)
 
     const open = this.resume(speculation)
@@ -134,7 +139,8 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
     if (current !== undefined && current === speculation.openChange) return current
 
     const open = speculation.beginChange(this.inputsIn(speculation))
-    const isSameState = current?.basis === open.basis
+    // A storage that replicates pages allows steps that are not deterministic, so their results are always compared.
+    const isSameState = current?.basis === open.basis && speculation.hasDeterministicSteps
     const isSame = this.transcript.repeat(open, isSameState, (position) => this.beginStep(position))
     if (!isSame) return undefined
 

@@ -46,6 +46,8 @@ export abstract class TransactionJob {
   /** It is `numbering` while the proposer has the job, and `open` while it is the one that the scheduler works on. */
   phase: 'numbering' | 'waiting' | 'open' | 'inFlight' | 'ended' = 'numbering'
   attempts = 0
+  /** The run of the last attempt. */
+  lastRun: RunOperation | undefined
   /** Whether the member has lost track of an attempt, which may have been applied, or may still be. */
   isInDoubt = false
   /** When its caller began to wait. */
@@ -57,6 +59,8 @@ export abstract class TransactionJob {
   private listeners: JobListener[] | undefined
   /** Whether any attempt has had writes. */
   private hasWritten = false
+  /** False once an attempt has had an effect that outlasts its draft. */
+  private isRepeatable = true
   /** The failure of a job that was given up before it had a number. */
   private earlyFailure: Failure | undefined
   private time: number | undefined
@@ -85,11 +89,24 @@ export abstract class TransactionJob {
   /** Whether the job may keep the scheduler waiting for its program. */
   abstract get isInteractive(): boolean
 
+  /** Whether even the job's first attempt waits for the write lock. */
+  abstract get needsLock(): boolean
+
+  /** Whether the speculation's open change is this job's. */
+  abstract isOpenIn(speculation: Pick<Speculation, 'openChange'>): boolean
+
   /** Whether `advance` has anything to do for an open job. */
   abstract get hasWork(): boolean
 
   /** Does the work that the program has asked for. Returns a run once the transaction is complete. */
-  abstract advance(speculation: Speculation): RunOperation | undefined
+  advance(speculation: Speculation): RunOperation | undefined {
+    if (this.isRepeatable) return this.work(speculation)
+
+    // The earlier attempt may yet be applied. Once this one is applied instead, that is ruled out.
+    return this.emptyAttempt(speculation, { error: notRepeatable() })
+  }
+
+  protected abstract work(speculation: Speculation): RunOperation | undefined
 
   /** Gives the caller the job's outcome. */
   protected abstract conclude(settlement: Settlement): void
@@ -106,6 +123,8 @@ export abstract class TransactionJob {
   /** Called by the proposer, and again if the session has expired. Returns a size, for the proposer's limits. */
   send(call: CommandOperation, sent: SentCommand): number {
     this.numbered = { call, sent }
+    // A run with the expired session would be void.
+    this.lastRun = undefined
 
     if (this.earlyFailure === undefined) this.parts.enqueue(this)
     else sent.failed(this.earlyFailure)
@@ -193,9 +212,11 @@ export abstract class TransactionJob {
       return this.emptyAttempt(speculation, { error: exclusive.tooSlow() })
 
     const attempt = this.attempts + 1
+    const change = speculation.openChange?.change
     const committed = settle(() => speculation.commitChange(this.call, attempt))
     if ('error' in committed) return this.emptyAttempt(speculation, committed)
 
+    this.isRepeatable = change?.isRepeatable !== false
     return this.noteAttempt(committed.result as RunOperation, { result })
   }
 
@@ -208,7 +229,8 @@ export abstract class TransactionJob {
   private noteAttempt(run: RunOperation, settlement: Settlement): RunOperation {
     this.attempts++
     this.settlements[this.attempts] = settlement
-    this.hasWritten ||= run.writes !== ''
+    this.lastRun = run
+    this.hasWritten ||= run.writes !== '' || run.pages !== undefined
     this.exclusive?.noteRun(run.stamp)
 
     for (const listener of this.listeners ?? []) listener.ran(this.attempts)
@@ -220,25 +242,31 @@ export abstract class TransactionJob {
 export class SingleWrite<Change> extends TransactionJob {
   readonly isInteractive = false
   readonly hasWork = true
-  private readonly work: (change: Change) => unknown
+  readonly needsLock: boolean
+  private readonly write: (change: Change) => unknown
   protected readonly conclude: (settlement: Settlement) => void
 
   constructor(
     parts: JobParts,
     order: number,
-    work: (change: Change) => unknown,
+    { work, needsLock }: { readonly work: (change: Change) => unknown; readonly needsLock: boolean },
     conclude: (settlement: Settlement) => void,
   ) {
     super(parts, order)
-    this.work = work
+    this.write = work
+    this.needsLock = needsLock
     this.conclude = conclude
   }
 
-  advance(speculation: Speculation): RunOperation {
+  isOpenIn(): boolean {
+    return false
+  }
+
+  protected work(speculation: Speculation): RunOperation {
     const { change } = speculation.beginChange(this.inputsIn(speculation))
     this.beginStep(0)
 
-    const settlement = settle(() => this.work(change as Change))
+    const settlement = settle(() => this.write(change as Change))
     if ('error' in settlement) return this.emptyAttempt(speculation, settlement)
     return this.commitAttempt(speculation, settlement.result)
   }
@@ -247,6 +275,14 @@ export class SingleWrite<Change> extends TransactionJob {
 function inDoubt({ message, detail }: Rejected): Unknown {
   const code = detail.code === 'stopping' ? 'stopping' : 'timeout'
   return new Unknown(`the transaction may have been committed, or may still be: ${message}`, { code })
+}
+
+function notRepeatable(): Rejected {
+  return new Rejected(
+    'the transaction was rolled back, because this member has lost the write lock for a moment, and a transaction ' +
+      'that changes temporary objects cannot be repeated: create them again, and run it again',
+    { code: 'conflict' },
+  )
 }
 
 function sessionExpired(): Unknown {

@@ -11,7 +11,7 @@ interface LockWatchParts {
     LocalMember,
     'self' | 'status' | 'now' | 'electionTimeout' | 'alarm' | 'enter' | 'submit' | 'linkTo' | 'sendNewsNow'
   >
-  readonly machine: Pick<MachineState, 'writeLock' | 'stamp'>
+  readonly machine: Pick<MachineState, 'writeLock' | 'stamp' | 'stagedParts'>
   readonly peerFailures: Pick<PeerFailures, 'processOf'>
   readonly signals: Signals
   readonly log: Logger
@@ -23,7 +23,8 @@ interface Holding {
   readonly term: Term
   /** The state's stamp. */
   stamp: number
-  /** When the stamp last changed, or nobody waited for the lock. */
+  stagedParts: number
+  /** When either last changed, or nobody waited for the lock. */
   progressAt: number
   /** When the holder last responded. */
   aliveAt: number
@@ -92,7 +93,8 @@ export class LockWatch {
     if (this.holding?.ticket === ticket && this.holding.term === term) return this.holding
 
     const now = member.now()
-    this.holding = { ticket, term, stamp: machine.stamp, progressAt: now, aliveAt: now, isBlocked: false }
+    const { stamp, stagedParts } = machine
+    this.holding = { ticket, term, stamp, stagedParts, progressAt: now, aliveAt: now, isBlocked: false }
     return this.holding
   }
 
@@ -101,9 +103,10 @@ export class LockWatch {
     const { ticket } = holding
     const now = member.now()
 
-    const hasCommitted = machine.stamp !== holding.stamp
+    const hasCommitted = machine.stamp !== holding.stamp || machine.stagedParts !== holding.stagedParts
     const isAwaited = machine.writeLock.queue.length > 1
     holding.stamp = machine.stamp
+    holding.stagedParts = machine.stagedParts
     if (hasCommitted || !isAwaited) holding.progressAt = now
 
     // A commit counts as a response, because its replay may have blocked the leader itself for a long time.

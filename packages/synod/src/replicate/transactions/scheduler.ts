@@ -10,7 +10,7 @@
  * @module
  */
 import { membersOf, Queue, Rejected, type Failure, type Logger } from '../../core/index.ts'
-import { usualCommandRules, type ReplicatedMachine, type Speculation } from '../../machine/index.ts'
+import { usualCommandRules, type ReplicatedMachine, type RunOperation, type Speculation } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
 import type { ClusterClock } from '../base/cluster-clock.ts'
 import type { LocalMember } from '../base/local-member.ts'
@@ -37,7 +37,7 @@ export interface TimeLimits {
 
 export interface SchedulerParts {
   readonly member: LocalMember
-  readonly machine: Pick<ReplicatedMachine, 'state' | 'canSpeculate' | 'speculate' | 'endSpeculation'>
+  readonly machine: Pick<ReplicatedMachine, 'state' | 'canSpeculate' | 'speculate' | 'endSpeculation' | 'partOfDraft'>
   readonly host: Pick<MemberHost, 'seed'>
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
   readonly state: ReplicaState
@@ -99,7 +99,7 @@ export class Scheduler {
     this.member = member
     this.alarm = member.alarm(() => member.enter(() => this.advance()))
     this.lastStamp = firstStampFrom(host.seed())
-    this.chain = new AttemptChain({ member, machine: machine.state, landed: this.wake })
+    this.chain = new AttemptChain({ member, machine, landed: this.wake })
     this.lock = new OwnLock({
       member,
       machine: machine.state,
@@ -172,9 +172,11 @@ export class Scheduler {
     this.reviewWaiting(now)
 
     this.workIfPossible(now)
-    if (this.open === undefined && this.chain.isEmpty) this.parts.machine.endSpeculation()
+    if (this.open === undefined && this.chain.isEmpty && !this.isDraftAwaited) this.parts.machine.endSpeculation()
 
+    // The request for the lock goes ahead of a large run's parts.
     this.reviewLock(now)
+    this.chain.sendParts()
     if (this.waiting.length > 0) this.alarm.at(now + retryMs)
     this.parts.advanced()
   }
@@ -286,11 +288,54 @@ export class Scheduler {
     if (!this.lock.isFree || this.exclusiveLimit !== undefined) return false
 
     // A single write loses only time if its run is void, so its first attempt does without the lock.
-    const isAlone = membersOf(this.member.status.membership).length === 1
-    return isAlone || (!(job instanceof InteractiveJob) && job.attempts === 0)
+    return this.isAlone || (!job.needsLock && job.attempts === 0)
   }
 
-  /** Returns the job that may work now. */
+  private get isAlone(): boolean {
+    return membersOf(this.member.status.membership).length === 1
+  }
+
+  /** Whether the draft has the work of the first waiting job, as it has after a failover. */
+  private get isDraftAwaited(): boolean {
+    const job = this.next()
+    return job !== undefined && (this.heldRunOf(job) !== undefined || job.isOpenIn(this.speculation))
+  }
+
+  private get speculation(): Speculation {
+    return this.parts.machine.state.speculation
+  }
+
+  /** Returns the job's last run if the draft still has it, and it can follow the runs in flight. */
+  private heldRunOf({ lastRun }: TransactionJob): RunOperation | undefined {
+    const basis = this.chain.runs.at(-1)?.stamp ?? this.parts.machine.state.stamp
+    return lastRun?.basis === basis && this.speculation.holds(lastRun) ? lastRun : undefined
+  }
+
+  /** Proposes lost runs again as they are, for as long as their basis is unchanged. */
+  private proposeHeldRuns(): void {
+    for (let job = this.runnable(); job !== undefined && job !== this.open; job = this.runnable()) {
+      const run = this.heldRunOf(job)
+      if (run === undefined) return
+
+      this.takeFromQueue()
+      this.chain.propose(job, run)
+    }
+  }
+
+  private takeFromQueue(): void {
+    this.waiting.shift()
+    if (this.quota !== undefined) this.quota--
+  }
+
+  /** Returns the job that may work now, unless it has to wait until the storage takes another change. */
+  private workable(): TransactionJob | undefined {
+    const job = this.runnable()
+    if (job === undefined || job === this.open || job.isOpenIn(this.speculation)) return job
+
+    return this.parts.machine.state.recorder?.pages?.canBeginChange === false ? undefined : job
+  }
+
+  /** Returns the job whose turn it is. */
   private runnable(): TransactionJob | undefined {
     if (this.chain.isBroken || !this.chain.hasCapacity) return undefined
     if (this.open !== undefined) return this.open.hasWork ? this.open : undefined
@@ -306,7 +351,11 @@ export class Scheduler {
     this.quota = this.lock.isHeld ? (this.quota ?? this.waiting.length) : undefined
     if (this.runnable() === undefined) return
     if (!this.canServe || !clock.read()) return this.alarm.at(now + retryMs)
-    if (!machine.canSpeculate) return this.alarm.at(now + busyMs)
+
+    this.proposeHeldRuns()
+    if (this.runnable() === undefined) return
+    if (this.chain.isEmpty && this.open === undefined && !this.isDraftAwaited) machine.endSpeculation()
+    if (!machine.canSpeculate || this.workable() === undefined) return this.alarm.at(now + busyMs)
 
     // A program that awaits only its statements never returns to the event loop by itself.
     this.sliceEnd ??= now + timeSliceMs
@@ -329,7 +378,7 @@ export class Scheduler {
   private readonly nextStamp = (): number => ++this.lastStamp
 
   private work(speculation: Speculation, began: number): void {
-    for (let job = this.runnable(); job !== undefined; job = this.runnable()) {
+    for (let job = this.workable(); job !== undefined; job = this.workable()) {
       if (job !== this.open) this.begin(job, speculation)
 
       const mustReplay = job.hasBegun && speculation.openChange === undefined
@@ -351,13 +400,12 @@ export class Scheduler {
   }
 
   private begin(job: TransactionJob, speculation: Speculation): void {
-    // A job that was aborted, or has had to wait, has left its change open.
-    speculation.rollBackChange()
+    // A job that was aborted has left its change open. One that has had to wait may continue its own.
+    if (!job.isOpenIn(speculation)) speculation.rollBackChange()
 
-    this.waiting.shift()
+    this.takeFromQueue()
     job.phase = 'open'
     this.open = job
-    if (this.quota !== undefined) this.quota--
 
     if (!(job instanceof InteractiveJob)) return
     this.openSince = this.member.now()
@@ -370,6 +418,7 @@ export class Scheduler {
   private get mustPassLockOn(): boolean {
     if (this.quota === undefined || !this.lock.isContended) return false
     if (this.open !== undefined || this.chain.isBroken || this.exclusiveLimit !== undefined) return false
+    if (this.chain.isSendingParts) return false
 
     // A job that must repeat its work does so first, because the next holder would change what it has read.
     const job = this.next()
@@ -384,7 +433,9 @@ export class Scheduler {
 
     const job = this.open ?? this.next()
     const needsLock = job !== undefined && (lock.isHeld || !this.mayWrite(job))
-    if (needsLock || this.exclusiveLimit !== undefined) return lock.request(this.termsFor(job))
+    // Another member's write would make all the parts of a large run void.
+    const protectsParts = this.chain.isSendingParts && !this.isAlone
+    if (needsLock || protectsParts || this.exclusiveLimit !== undefined) return lock.request(this.termsFor(job))
     if (!this.isIdle) return
 
     this.slowMs = 0

@@ -11,9 +11,25 @@ export interface TransactionSource<State, Change> {
    * Runs `work` as one transaction, and returns its result once that is committed. If `work` throws, its changes are
    * undone, and the call throws that error. `work` may be called again, and only one of its calls counts.
    */
-  write<Result>(work: (change: Change) => Result): Promise<Result>
+  write<Result>(work: (change: Change) => Result, options?: WriteOptions<Change>): Promise<Result>
   /** Waits for the write lock. If the transaction reaches its time limit, the log shows the stack of `origin`. */
   begin(origin: Error): Promise<OpenTransaction<Change>>
+}
+
+export interface WriteOptions<Change> {
+  /** Waits for the write lock even for the first attempt, which makes a second one rare. */
+  readonly needsLock?: boolean
+  readonly groupable?: Groupable<Change>
+}
+
+/** Allows a write to be committed together with its neighbors, if the storage replicates pages. */
+export interface Groupable<Change> {
+  /** Only writes with the same key are grouped. */
+  readonly key: unknown
+  /** Describes this write to `runAll`. */
+  readonly item: unknown
+  /** Is called in place of the writes' own functions. It must do what those would, and returns the result of each. */
+  runAll(change: Change, items: readonly unknown[]): readonly unknown[]
 }
 
 /** A transaction whose program sees the result of each step before it chooses the next. Calls run in order. */

@@ -7,7 +7,8 @@ import { SingleWrite, type Settlement } from './job.ts'
 import { ReadOrder, type Hold } from './read-order.ts'
 import { closed, Scheduler, type TimeLimits } from './scheduler.ts'
 import { StallWatch } from './stall-watch.ts'
-import type { OpenTransaction, TransactionSource } from './transaction-source.ts'
+import type { Groupable, OpenTransaction, TransactionSource, WriteOptions } from './transaction-source.ts'
+import { WriteGroup } from './write-group.ts'
 
 export interface TransactionsOptions {
   readonly timeLimits: TimeLimits
@@ -35,6 +36,8 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   /** Set while the work of `exclusively` runs. */
   private exclusive: ExclusiveWork | undefined
   private lastOrder = 0
+  /** The group that a write may join, unless another call has come after it. */
+  private lastGroup: { readonly group: WriteGroup<Change>; readonly job: SingleWrite<Change> } | undefined
   /** The reads and single writes that have no outcome yet. */
   private calls = 0
   /** Each is called when something may have changed, until it returns true. */
@@ -88,24 +91,54 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
 
   // Writes
 
-  write<Result>(work: (change: Change) => Result): Promise<Result> {
-    return this.submitWrite(this.jobParts, work)
+  write<Result>(work: (change: Change) => Result, options: WriteOptions<Change> = {}): Promise<Result> {
+    return this.submitWrite(this.jobParts, work, options)
   }
 
-  private submitWrite<Result>(parts: InteractiveParts, work: (change: Change) => Result): Promise<Result> {
+  private submitWrite<Result>(
+    parts: InteractiveParts,
+    work: (change: Change) => Result,
+    { needsLock = false, groupable }: WriteOptions<Change>,
+  ): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.checkNotClosing()
 
-      const job = new SingleWrite(parts, ++this.lastOrder, work, (settlement) => {
+      const conclude = (settlement: Settlement): void => {
         this.callEnded()
         if ('error' in settlement) reject(settlement.error)
         else resolve(settlement.result as Result)
-      })
-
+      }
       this.calls++
-      this.readOrder.noteWrite(job)
-      job.submit()
+
+      const hasPages = this.replica.machine.state.recorder?.pages !== undefined
+      if (groupable !== undefined && hasPages) this.submitToGroup(groupable, work, conclude)
+      else this.submitJob(new SingleWrite(parts, ++this.lastOrder, { work, needsLock }, conclude))
     })
+  }
+
+  private submitToGroup(
+    groupable: Groupable<Change>,
+    work: (change: Change) => unknown,
+    conclude: (settlement: Settlement) => void,
+  ): void {
+    const { lastGroup, jobParts } = this
+    const write = { work, item: groupable.item, conclude }
+
+    const isLastCall = lastGroup?.job.order === this.lastOrder
+    if (isLastCall && lastGroup.group.canTake(groupable, lastGroup.job, jobParts.now()))
+      return lastGroup.group.add(write)
+
+    const group = new WriteGroup(groupable)
+    group.add(write)
+
+    const job = new SingleWrite(jobParts, ++this.lastOrder, { work: group.work, needsLock: false }, group.conclude)
+    this.lastGroup = { group, job }
+    this.submitJob(job)
+  }
+
+  private submitJob(job: SingleWrite<Change>): void {
+    this.readOrder.noteWrite(job)
+    job.submit()
   }
 
   /** Exclusive work would not see this write, so the write waits for it, as the program's other calls do. */
@@ -140,6 +173,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
 
   async read<Result>(select: (state: State) => Result): Promise<Result> {
     const hold = this.readOrder.hold(this.lastOrder)
+    this.lastGroup = undefined
     this.calls++
 
     try {
@@ -291,7 +325,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     }
     return {
       read: (select) => enter(() => this.read(select)),
-      write: (work) => enter(() => this.submitWrite(parts, work)),
+      write: (work) => enter(() => this.submitWrite(parts, work, {})),
       begin: (origin) => enter(() => this.submitTransaction(parts, origin)),
     }
   }

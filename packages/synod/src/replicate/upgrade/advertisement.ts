@@ -1,4 +1,4 @@
-import type { MachineCode } from '../../machine/index.ts'
+import type { MachineCode, MachineState } from '../../machine/index.ts'
 import type { MemberDescription } from '../../member/index.ts'
 import type { Alarm } from '../base/alarm.ts'
 import type { LocalMember } from '../base/local-member.ts'
@@ -10,6 +10,7 @@ interface AdvertisementParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'alarm' | 'enter' | 'publish'>
   readonly signals: Signals
   readonly code: MachineCode
+  readonly machine: Pick<MachineState, 'version'>
   /** The rest of this member's metadata, which is published unchanged. */
   readonly description: Omit<MemberDescription, 'features'>
   /** The JavaScript runtime that this member runs on. */
@@ -30,18 +31,21 @@ interface AdvertisementParts {
  * again whenever it changes.
  */
 export class Advertisement {
-  /** The versions of the machine to which this member would switch. */
-  versions: readonly number[]
+  /** The versions of the code, except for those whose migration has failed. */
+  private usableVersions: readonly number[]
+  private wantsOptionalVersion = false
   /** Whether this member withholds its consent to a higher cluster level. */
   private isHolding: boolean
   private readonly parts: AdvertisementParts
   private readonly alarm: Alarm
   /** The features that were published last, joined by commas. */
   private lastPublished = ''
+  /** The cluster's version when the features were last worked out. */
+  private publishedAtVersion = 0
 
   constructor(parts: AdvertisementParts) {
     this.parts = parts
-    this.versions = parts.code.versions
+    this.usableVersions = parts.code.versions
     this.isHolding = parts.holdUpgrade
     this.alarm = parts.member.alarm(() => parts.member.enter(() => this.publish()))
 
@@ -50,11 +54,34 @@ export class Advertisement {
     parts.signals.opened.on(() => this.publish())
     // The status includes the peers' features, on which this member's consent depends.
     parts.signals.statusChanged.on(this.alarm.soon)
+    if (parts.code.optionalVersion !== undefined) parts.signals.applied.on(() => this.reviewVersions())
+  }
+
+  /** The versions of the machine to which this member would switch. */
+  get versions(): readonly number[] {
+    const { code, machine } = this.parts
+    const { optionalVersion } = code
+
+    // A new cluster, which has no version yet, begins with the optional one.
+    const needsRequest = optionalVersion !== undefined && machine.version > 0 && machine.version < optionalVersion
+    if (!needsRequest || this.wantsOptionalVersion) return this.usableVersions
+    return this.usableVersions.filter((version) => version < optionalVersion)
+  }
+
+  /** A member with an empty directory learns the cluster's version only from the log. */
+  private reviewVersions(): void {
+    if (this.parts.machine.version !== this.publishedAtVersion) this.alarm.soon()
+  }
+
+  /** Agrees to the switch to the code's optional version, until the member stops. */
+  requestOptionalVersion(): void {
+    this.wantsOptionalVersion = true
+    this.alarm.soon()
   }
 
   /** Stops offering to switch to this version and all later ones. */
   withdraw(version: number): void {
-    this.versions = this.versions.filter((offered) => offered < version)
+    this.usableVersions = this.usableVersions.filter((offered) => offered < version)
     this.alarm.soon()
   }
 
@@ -64,7 +91,8 @@ export class Advertisement {
   }
 
   private publish(): void {
-    const { member, code, description, runtime, keyRetention } = this.parts
+    const { member, code, machine, description, runtime, keyRetention } = this.parts
+    this.publishedAtVersion = machine.version
 
     // Level 0 is the lowest, so consenting to it allows no raise. A member that is not holding consents to the highest
     // level that all its peers support.

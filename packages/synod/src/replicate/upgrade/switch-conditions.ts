@@ -50,9 +50,7 @@ export class SwitchConditions {
     if (this.whyAwaitsSynodUpgrade(version) !== undefined) return false
     if (this.awaitedLearners(version).length > 0) return false
 
-    // The members may have versions of a library, such as SQLite, that are known to behave differently (_dialects_).
-    // They could then migrate existing data to different results.
-    if (!this.isNewCluster && hasDialects(membership)) return false
+    if (!this.isNewCluster && this.awaitsOneDialect) return false
 
     // No voter may lack the version, and a majority must be known to have it.
     if (!maySwitch(membership, version)) return false
@@ -61,6 +59,15 @@ export class SwitchConditions {
     if (!isMajorityKind(membership, version, kind)) return false
 
     return !this.checkForMismatch(version)
+  }
+
+  /**
+   * The members may have versions of a library, such as SQLite, that are known to behave differently (_dialects_). They
+   * could then migrate existing data to different results. In `synod/libsql`, all take one member's result instead.
+   */
+  get awaitsOneDialect(): boolean {
+    const { member, code } = this.parts
+    return !code.isLibsql && hasDialects(member.status.membership)
   }
 
   /** Returns why this member never proposes the switch to this version, or undefined if it may. */

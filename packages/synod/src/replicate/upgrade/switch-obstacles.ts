@@ -1,9 +1,10 @@
 import type { Logger } from '../../core/index.ts'
-import type { MachineCode, MachineState } from '../../machine/index.ts'
+import { libsqlVersions, type MachineCode, type MachineState } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { nameIn } from '../base/names.ts'
 import type { ClusterEvent } from '../streams/event-types.ts'
-import { differingLibraries, hasDialects } from './libraries.ts'
+import type { Advertisement } from './advertisement.ts'
+import { differingLibraries } from './libraries.ts'
 import type { SwitchConditions } from './switch-conditions.ts'
 import { blockersOf, isMajorityKind, maySwitch, newestVersionOf, outdatedLearners } from './versions.ts'
 
@@ -11,6 +12,7 @@ interface SwitchObstaclesParts {
   readonly member: Pick<LocalMember, 'self' | 'status'>
   readonly code: MachineCode
   readonly machine: Pick<MachineState, 'version' | 'awaitsMigration'>
+  readonly advertisement: Pick<Advertisement, 'versions'>
   readonly log: Logger
 }
 
@@ -45,8 +47,9 @@ export class SwitchObstacles {
   /** Why the cluster does not switch to the newest version in this member's own code, if a reason is known. */
   get toOwnVersion(): Obstacle | undefined {
     const { conditions } = this
-    const { member, machine, code } = this.parts
-    const version = code.versions.at(-1) ?? 0
+    const { member, machine, code, advertisement } = this.parts
+    const ownVersions = code.optionalVersion === undefined ? code.versions : advertisement.versions
+    const version = ownVersions.at(-1) ?? 0
     if (machine.version >= version) return undefined
     if (this.failedMigration !== undefined) return this.failedMigration
 
@@ -55,12 +58,12 @@ export class SwitchObstacles {
     const members = [...blockersOf(membership, version), ...conditions.awaitedLearners(version)]
       .filter((candidate) => candidate !== member.self)
       .map(nameIn)
-    if (members.length > 0) return notDeployed(version, members)
+    if (members.length > 0) return this.notDeployed(version, members)
 
     // No member blocks the switch. It may still have to wait because the migration is refused, because the voters have
     // different migrations, because their libraries are different dialects, or because the migration needs an upgrade
     // of Synod itself. Each of these is a text if it applies, and otherwise undefined.
-    const dialectMismatch = hasDialects(membership) ? differingLibraries(membership) : undefined
+    const dialectMismatch = conditions.awaitsOneDialect ? differingLibraries(membership) : undefined
     const reason =
       conditions.whyMigrationIsRefused(version) ??
       conditions.migrationMismatch ??
@@ -79,7 +82,16 @@ export class SwitchObstacles {
     if (version <= this.parts.machine.version) return undefined
 
     const members = [...blockersOf(membership, version), ...outdatedLearners(membership, version)].map(nameIn)
-    return members.length === 0 ? undefined : notDeployed(version, members)
+    return members.length === 0 ? undefined : this.notDeployed(version, members)
+  }
+
+  private notDeployed(version: number, members: readonly string[]): Obstacle {
+    const names = members.join(', ')
+    const reason =
+      version === this.parts.code.optionalVersion
+        ? `the switch to pages waits for ${names}: deploy this release with \`switchToPages\` there, and check the log`
+        : `version ${version} is not deployed on ${names}`
+    return { type: 'switch-blocked', version, members, reason }
   }
 
   /** Explains why this member cannot serve calls until the cluster has switched to `version`. */
@@ -127,20 +139,19 @@ export class SwitchObstacles {
 
   /** Warns if the members have different versions of the machine's library, once for each such combination. */
   logDifferingLibraries(): void {
+    // With pages, no member computes what another has computed.
+    const { code, machine } = this.parts
+    if (code.isLibsql && machine.version !== libsqlVersions.replay) return
+
     const membership = this.parts.member.status.committedMembership
     const lastLogged = this.loggedLibraries
     const difference = differingLibraries(membership)
     this.loggedLibraries = difference
     if (difference === undefined || difference === lastLogged) return
 
-    const migrationNote = hasDialects(membership) ? '. Migrations wait until then' : ''
+    const migrationNote = this.conditions.awaitsOneDialect ? '. Migrations wait until then' : ''
     this.parts.log.warn(
       `the members may compute different results until all are updated: ${difference}${migrationNote}`,
     )
   }
-}
-
-function notDeployed(version: number, members: readonly string[]): Obstacle {
-  const reason = `version ${version} is not deployed on ${members.join(', ')}`
-  return { type: 'switch-blocked', version, members, reason }
 }

@@ -24,13 +24,13 @@ export class BackgroundScan {
   private pauseLeft = 0
 
   /** Begins the first scan. A file without a checksum is read completely, which computes one. */
-  start(file: CheckedFile): void {
+  start(file: Pick<CheckedFile, 'verify' | 'hasChecksum'>): void {
     const isComplete = file.verify(file.hasChecksum ? scannedAtStart : Infinity)
     if (isComplete) this.pauseLeft = pauseTicks.base
   }
 
   /** Runs one step, except during a pause. */
-  tick(file: CheckedFile): void {
+  tick(file: Pick<CheckedFile, 'verify'>): void {
     if (this.pauseLeft-- > 0) return
 
     this.steps++

@@ -4,7 +4,7 @@
  *
  * 1. Write the database's pages to a scratch file.
  * 2. Let a worker thread run VACUUM INTO, which writes a second, compacted file.
- * 3. Store the checksum of that file's pages in its header.
+ * 3. Compute the checksum of that file's pages, and record it as the `SnapshotFormat` says.
  * 4. Stream the file.
  *
  * The result is a `SnapshotSource`, whose reader asks for chunks synchronously, and cannot await anything. So each step
@@ -31,14 +31,14 @@ const batchBytes = 8 * chunkBytes
 /**
  * The worker's code. It is a string so that it needs no file of its own, which a bundler might leave out.
  *
- * It first empties `synod_records`, which holds the results of recent commands, and which a restore replaces anyway. It
- * uses VACUUM INTO because a plain VACUUM may change rowids.
+ * It uses VACUUM INTO because a plain VACUUM may change rowids. That runs the schema's definitions again, and those of
+ * an imported file may have text in double quotes.
  */
 const program = `
-  const { workerData: { from, to } } = process.getBuiltinModule('node:worker_threads')
-  const db = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(from)
+  const { workerData: { from, to, cleanUpSql } } = process.getBuiltinModule('node:worker_threads')
+  const db = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(from, { enableDoubleQuotedStringLiterals: true })
   try {
-    db.exec('PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; DELETE FROM synod_records')
+    db.exec('PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF;' + cleanUpSql)
     db.exec('PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL')
     db.prepare('VACUUM INTO ?').run(to)
   } finally {
@@ -46,16 +46,43 @@ const program = `
   }
   process.getBuiltinModule('node:fs').rmSync(from)`
 
+/** What differs between the snapshots of Synod's storages. */
+export interface SnapshotFormat {
+  /** Removes what a backup does not need. */
+  readonly cleanUpSql: string
+  /** Step 3. It may change the file, and yield bytes that precede it. */
+  addChecksum(file: ScratchFile): Generator<Uint8Array, void>
+}
+
+/** The format of a database with Synod's own tables, which has its checksum in its header. */
+const withOwnTables: SnapshotFormat = {
+  // This table holds the results of recent commands, and a restore replaces it anyway.
+  cleanUpSql: 'DELETE FROM synod_records',
+
+  *addChecksum(file) {
+    const checksum = new PageSum(pageBytes)
+    for (const chunk of chunksOf(file)) {
+      if (chunk === nothingYet) yield nothingYet
+      else checksum.append(chunk)
+    }
+    for (const { offset, bytes } of headerStamp(checksum.sum)) yield* file.write(bytes, offset)
+  },
+}
+
 /**
  * Returns a compacted copy of the database that `original` streams. Temporary files go into the directory `scratch`,
  * which the caller must clean up.
  */
-export function compactedSnapshot(original: SnapshotSource, scratch: string): SnapshotSource {
+export function compactedSnapshot(
+  original: SnapshotSource,
+  scratch: string,
+  format: SnapshotFormat = withOwnTables,
+): SnapshotSource {
   function* chunks(): Generator<Uint8Array, undefined> {
     const path = join(scratch, 'copy.sqlite')
     yield* writeCopy(original, path)
     original.close()
-    yield* compact(path)
+    yield* compact(path, format)
   }
   return sourceOf(chunks(), original)
 }
@@ -97,7 +124,7 @@ function nextBatch(original: SnapshotSource): Uint8Array | undefined {
 
 /** Like `compactedSnapshot`, for a database that is already in a scratch file. That file is deleted on the way. */
 export function compactedFile(path: string): SnapshotSource {
-  return sourceOf(compact(path))
+  return sourceOf(compact(path, withOwnTables))
 }
 
 /**
@@ -106,7 +133,10 @@ export function compactedFile(path: string): SnapshotSource {
  * The chunks share one buffer, so each is copied. The reader can avoid that by passing `isBorrowed`, which promises
  * that it is done with a chunk before it asks for the next.
  */
-function sourceOf(chunks: Generator<Uint8Array, undefined>, input?: SnapshotSource): SnapshotSource {
+export function sourceOf(
+  chunks: Generator<Uint8Array, undefined>,
+  input?: Pick<SnapshotSource, 'close'>,
+): SnapshotSource {
   return {
     next(isBorrowed = false) {
       const chunk = chunks.next().value
@@ -120,24 +150,17 @@ function sourceOf(chunks: Generator<Uint8Array, undefined>, input?: SnapshotSour
 }
 
 /** Yields the pages of a compacted copy of the file `from`, as a member stores them: in WAL mode, with a checksum. */
-function* compact(from: string): Generator<Uint8Array, undefined> {
+function* compact(from: string, format: SnapshotFormat): Generator<Uint8Array, undefined> {
   const to = `${from}-compacted`
   const file = new ScratchFile(to)
   try {
     // Step 2. Create the file here, with private permissions, before SQLite fills it.
     yield* file.created()
-    yield* vacuum(from, to)
+    yield* vacuum(from, to, format.cleanUpSql)
     yield* file.write(walMode, journalModeOffset)
 
-    // Step 3. Read the file once to compute its checksum. `headerStamp` says which bytes of the header store that.
-    const checksum = new PageSum(pageBytes)
-    for (const chunk of chunksOf(file)) {
-      if (chunk === nothingYet) yield nothingYet
-      else checksum.append(chunk)
-    }
-    for (const { offset, bytes } of headerStamp(checksum.sum)) yield* file.write(bytes, offset)
-
-    // Step 4.
+    // Steps 3 and 4.
+    yield* format.addChecksum(file)
     yield* chunksOf(file)
   } finally {
     file.discard()
@@ -145,8 +168,8 @@ function* compact(from: string): Generator<Uint8Array, undefined> {
 }
 
 /** Runs `program` on a worker thread, and yields empty chunks until that has exited. */
-function* vacuum(from: string, to: string): Generator<Uint8Array> {
-  const worker = new Worker(program, { eval: true, workerData: { from, to }, execArgv: ['--no-warnings'] })
+function* vacuum(from: string, to: string, cleanUpSql: string): Generator<Uint8Array> {
+  const worker = new Worker(program, { eval: true, workerData: { from, to, cleanUpSql }, execArgv: ['--no-warnings'] })
   // The listeners fill this in while the generator is suspended.
   const exit: { code?: number; error?: Error } = {}
   worker.on('error', (error: Error) => {
@@ -169,7 +192,7 @@ function* vacuum(from: string, to: string): Generator<Uint8Array> {
 }
 
 /** The file's contents, with empty chunks while it is being read. */
-function* chunksOf(file: ScratchFile): Generator<Uint8Array> {
+export function* chunksOf(file: ScratchFile): Generator<Uint8Array> {
   const buffer = new Uint8Array(batchBytes)
 
   for (let position = 0; ;) {

@@ -17,14 +17,13 @@ import { CheckedFile } from './checked-file.ts'
 import { Checkpointer, durability } from './checkpointer.ts'
 import { hasExcessPages, releaseExcessPages } from './free-pages.ts'
 import { IncomingFile } from './incoming-file.ts'
+import { databaseName } from '../database-name.ts'
 import { installationSink } from '../installation.ts'
 import type { Edit, Medium } from '../medium.ts'
 import { damaged } from '../node-sqlite.ts'
 import { release } from './open-files.ts'
 import type { PageSource } from './page-source.ts'
 import { keepTemporaryFilesIn } from './temporary-directory.ts'
-
-export const databaseName = 'state.sqlite'
 
 /** A WAL that has grown beyond this size is cut when it starts over. */
 const walBytesMax = 64 * 2 ** 20

@@ -3,10 +3,16 @@
  *
  * @module
  */
-import type { ReadonlyDatabase, SqlValue } from '../database.ts'
+import type { SqlValue } from '../database.ts'
+import type { SessionState, SqlSession } from './session.ts'
 
 /** A statement's parameters, by position, or by name without the prefix. Nobody may modify them afterward. */
 export type SqlArguments = readonly SqlValue[] | Readonly<Record<string, SqlValue>>
+
+export interface SqlStatement {
+  readonly sql: string
+  readonly values: SqlArguments
+}
 
 /** The outcome of a statement that has succeeded. Integers are of the type `bigint`. */
 export interface SqlResult {
@@ -33,21 +39,38 @@ export interface SqlFailure {
 
 export type SqlOutcome = SqlResult | SqlFailure
 
-/** The state as reads see it. */
-export interface SqlState extends ReadonlyDatabase {
-  /** Runs one query, or one pragma that only reports something. */
-  query(sql: string, values: SqlArguments): SqlOutcome
+/** Says on whose behalf statements run, and how. All statements of a transaction, in all its attempts, share one. */
+export interface SqlContext {
+  readonly session: SqlSession
+  /** The value of `PRAGMA foreign_keys`. */
+  readonly hasForeignKeys: boolean
+  /** Whether the program has run the statement outside any transaction. */
+  readonly isAutocommit: boolean
+  /** The storage notes here in which state the transaction's latest attempt has found the session. */
+  stateAtStart?: SessionState | undefined
 }
+
+/** The state as reads see it. */
+export interface SqlState {
+  /** Runs one query, or one pragma that only reports something. May throw `NeedsTransaction`. */
+  query(sql: string, values: SqlArguments, context?: SqlContext): SqlOutcome
+}
+
+/** Thrown for a query that can run only as a transaction, because it writes, or needs its client's busy connection. */
+export class NeedsTransaction extends Error {}
 
 /** One transaction. */
 export interface SqlChange {
   /**
    * Runs any one statement except `BEGIN`, `COMMIT` and a `ROLLBACK` without `TO`. Throws if the transaction has become
-   * too large.
+   * too large. Without a context, the transaction has a connection of its own.
    */
-  execute(sql: string, values: SqlArguments): SqlOutcome
-  /** Makes the transaction behave as if `PRAGMA foreign_keys = OFF` had preceded it. Call it before any statement. */
-  suspendForeignKeys(): void
+  execute(sql: string, values: SqlArguments, context?: SqlContext): SqlOutcome
+  /**
+   * Runs each statement as if it were a transaction of its own. They are INSERT, UPDATE or DELETE statements, and all
+   * that the change runs. Only a storage that replicates pages has this.
+   */
+  executeEach?(statements: readonly SqlStatement[], context: SqlContext): SqlOutcome[]
   /** Ends the open savepoints, and checks the deferred constraints. Throws a `SqlError` if one is violated. */
   finish(): void
 }

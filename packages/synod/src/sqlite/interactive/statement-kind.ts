@@ -5,7 +5,7 @@
  */
 import { foldCase, scanTokens, type Token } from '../statements/sql-tokens.ts'
 
-/** `none` is a text without a statement, and `other` is anything that Synod does not run, such as VACUUM or a typo. */
+/** `none` is a text without a statement, and `other` is any other, such as VACUUM, ATTACH or a typo. */
 export type StatementKind = 'query' | 'explain' | 'write' | 'schema' | 'savepoint' | 'pragma' | 'none' | 'other'
 
 const kindsByFirstWord = new Map<string, StatementKind>([
@@ -34,13 +34,31 @@ export function isReadOnly(sql: string): boolean {
   if (/^\s*(?:insert|update|delete)\b/i.test(sql)) return false
 
   const kind = kindOf(verbOf(scanTokens(sql)))
-  return changesNothing(kind, kind === 'pragma' ? parsePragma([...scanTokens(sql)]) : undefined)
+  if (kind === 'pragma') return !hasEffect(parsePragma([...scanTokens(sql)]))
+  return kind === 'query' || kind === 'explain' || kind === 'none'
 }
 
-/** Only two pragmas can have an effect. All others report something, are ignored, or are refused. */
-export function changesNothing(kind: StatementKind, pragma: Pragma | undefined): boolean {
-  if (pragma === undefined) return kind === 'query' || kind === 'explain' || kind === 'none'
-  return pragma.value === undefined || (pragma.name !== 'user_version' && pragma.name !== 'defer_foreign_keys')
+/** The settings that belong to a client's connection, with their defaults. */
+export const connectionSettings: ReadonlyMap<string, number> = new Map([
+  ['case_sensitive_like', 0],
+  ['count_changes', 0],
+  ['full_column_names', 0],
+  ['ignore_check_constraints', 0],
+  ['legacy_alter_table', 0],
+  ['max_page_count', 4_294_967_294],
+  ['query_only', 0],
+  ['recursive_triggers', 0],
+  ['reverse_unordered_selects', 0],
+  ['secure_delete', 0],
+  ['short_column_names', 1],
+  ['writable_schema', 0],
+])
+
+/** Whether a pragma changes the database or its client's connection. All others report, are ignored, or are refused. */
+export function hasEffect({ name, value }: Pragma): boolean {
+  if (name === 'optimize' || name === 'incremental_vacuum') return true
+  if (value === undefined) return false
+  return connectionSettings.has(name) || /^(user_version|application_id|schema_version|defer_foreign_keys)$/.test(name)
 }
 
 /** `verb` is the result of `verbOf`. */

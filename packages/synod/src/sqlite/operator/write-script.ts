@@ -6,6 +6,7 @@
 import { isError, messageOf } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import { dryRunCode, type WriteRequest, type WriteResult } from '../../replicate/admin/sql-access.ts'
+import { SqlError, type SqlChange } from '../interactive/contract.ts'
 import { isReadOnly, kindOf, verbOf } from '../interactive/statement-kind.ts'
 import { splitStatements } from '../statements/split-statements.ts'
 import { foldCase, scanTokens, tokensOf, type Token } from '../statements/sql-tokens.ts'
@@ -45,6 +46,16 @@ export function runScript({ sql, isDryRun }: WriteRequest, target: ScriptTarget)
 
   target.finish()
   throw Object.assign(new Error('the dry run has ended'), { code: dryRunCode, data: result })
+}
+
+/** Like `runScript`, in a transaction of `synod/libsql`. */
+export function runScriptIn(change: SqlChange, request: WriteRequest): WriteResult {
+  const execute = (sql: string): number => {
+    const outcome = change.execute(sql, [])
+    if (outcome.type === 'failure') throw new SqlError(outcome)
+    return outcome.changes
+  }
+  return runScript(request, { execute, finish: () => change.finish() })
 }
 
 /** Tools enclose their output in BEGIN and COMMIT. The script is one transaction anyway. */

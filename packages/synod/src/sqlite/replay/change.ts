@@ -8,6 +8,7 @@ import {
   SqlError,
   type SqlArguments,
   type SqlChange,
+  type SqlContext,
   type SqlFailure,
   type SqlOutcome,
 } from '../interactive/contract.ts'
@@ -76,6 +77,7 @@ export class Change implements SqlChange {
     this.maker = maker
   }
 
+  /** Makes the transaction behave as if `PRAGMA foreign_keys = OFF` had preceded it. */
   suspendForeignKeys(): void {
     this.checkOpen()
     assert(!this.hasWritten, 'foreign keys are switched off before the first write')
@@ -86,9 +88,10 @@ export class Change implements SqlChange {
     this.maker?.recorder.addForeignKeysOff()
   }
 
-  execute(sql: string, given: SqlArguments): SqlOutcome {
+  execute(sql: string, given: SqlArguments, context?: SqlContext): SqlOutcome {
     this.checkOpen()
     if (this.fatal !== undefined) return this.fatal
+    if (context?.hasForeignKeys === false && this.hasForeignKeys) this.suspendForeignKeys()
 
     let statement: Statement
     let values: SqlValue[]

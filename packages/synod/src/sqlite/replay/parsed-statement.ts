@@ -4,19 +4,13 @@
  * @module
  */
 import { refuse } from '../base-connection.ts'
-import { foldCase, scanTokens, type Token } from '../statements/sql-tokens.ts'
+import { foldCase, type Token } from '../statements/sql-tokens.ts'
 import { isTableCopy } from '../statements/table-copy.ts'
+import { tokensOfOne } from '../interactive/one-statement.ts'
 import { slotsOf, type Slots } from '../interactive/parameters.ts'
 import { refusalOfDefinition, refusalOfNames, type AccessContext } from './rules.ts'
 import { withSchemaViews } from './schema-views.ts'
-import {
-  changesNothing,
-  kindOf,
-  parsePragma,
-  verbOf,
-  type Pragma,
-  type StatementKind,
-} from '../interactive/statement-kind.ts'
+import { kindOf, parsePragma, verbOf, type Pragma, type StatementKind } from '../interactive/statement-kind.ts'
 
 export interface ParsedStatement extends AccessContext {
   readonly sql: string
@@ -39,24 +33,13 @@ export interface ParsedStatement extends AccessContext {
   readonly savepoint: string | undefined
 }
 
-export const severalStatements =
-  'the SQL contains several statements: use `batch` or `executeMultiple`, or run them one at a time'
-
 /** Throws if the text is refused. This does not check the syntax. */
 export function parseStatement(sql: string): ParsedStatement {
-  // SQLite would ignore everything after that character.
-  if (sql.includes('\0')) throw new Error('the SQL contains a NUL character: pass such a text as an argument')
-
-  const tokens = [...scanTokens(sql)]
-  while (tokens.at(-1)?.word === ';') tokens.pop()
-
+  const tokens = tokensOfOne(sql)
   const verb = verbOf(tokens) ?? ''
   const has = (keyword: string): boolean => tokens.some(({ word }) => word === keyword)
   const endsTransaction = verb === 'ROLLBACK' && !has('TO')
   const kind = endsTransaction ? 'other' : kindOf(tokens.length === 0 ? undefined : verb)
-
-  // Only the body of a trigger has semicolons. SQLite finds its end when it prepares the statement.
-  if (has(';') && !has('TRIGGER')) throw new Error(severalStatements)
 
   const isCopy = isTableCopy(tokens)
   const isDefinition = (verb === 'CREATE' && !isCopy) || verb === 'ALTER'
@@ -81,6 +64,12 @@ export function parseStatement(sql: string): ParsedStatement {
     pragma,
     savepoint: kind === 'savepoint' ? tokens.at(-1)?.name : undefined,
   }
+}
+
+/** Only two pragmas can have an effect here. All others report something, are ignored, or are refused. */
+function changesNothing(kind: StatementKind, pragma: Pragma | undefined): boolean {
+  if (pragma === undefined) return kind === 'query' || kind === 'explain' || kind === 'none'
+  return pragma.value === undefined || (pragma.name !== 'user_version' && pragma.name !== 'defer_foreign_keys')
 }
 
 function readsCounters(tokens: readonly Token[]): boolean {

@@ -3,16 +3,15 @@
  *
  * @module
  */
-import type { DatabaseSync, StatementColumnMetadata, StatementSync } from 'node:sqlite'
+import type { StatementColumnMetadata, StatementSync } from 'node:sqlite'
 import type { SqlValue } from '../database.ts'
 import { sqliteConstants } from '../node-sqlite.ts'
 import { discardRows } from '../statements/discard-rows.ts'
 import { isReserved, type Access } from '../statements/sql-rules.ts'
-import { scanTokens } from '../statements/sql-tokens.ts'
 import { identifier, type Table } from '../tables.ts'
 import type { SqlResult } from '../interactive/contract.ts'
 import { nativeArgumentsOf } from '../interactive/parameters.ts'
-import { severalStatements, type ParsedStatement } from './parsed-statement.ts'
+import type { ParsedStatement } from './parsed-statement.ts'
 
 /** What SQLite's authorizer has reported while a statement was prepared. All names are in lower case. */
 export class Usage {
@@ -118,16 +117,4 @@ export class Plan {
     const rows = native.all(...parameters) as unknown as SqlValue[][]
     return { type: 'result', columns, columnTypes, rows, changes: 0, lastInsertRowid: undefined }
   }
-}
-
-/** Prepares a statement. Throws if another follows it, which SQLite would ignore. */
-export function prepareOne(db: DatabaseSync, sql: string): StatementSync {
-  const native = db.prepare(sql)
-
-  const rest = sql.slice(native.sourceSQL.length)
-  if (rest !== '' && scanTokens(rest).next().done !== true) throw new Error(severalStatements)
-
-  // Node.js would refuse a statement that has both `:id` and `@id`.
-  native.setAllowBareNamedParameters(false)
-  return native
 }

@@ -5,11 +5,12 @@ import type { StorageOptions, WriteRecorder, Writes } from '../../machine/index.
 import type { WriteRequest, WriteResult } from '../../replicate/admin/sql-access.ts'
 import { BaseStorage } from '../base-storage.ts'
 import { totalOf } from '../checksums/change-checksum.ts'
-import { runScript } from '../operator/write-script.ts'
+import type { ReadonlyDatabase } from '../database.ts'
+import { runScriptIn } from '../operator/write-script.ts'
 import type { Inputs } from '../statements/functions.ts'
 import { databaseOn } from '../statements/prepare.ts'
 import { Change, replayChange } from './change.ts'
-import { SqlError, type SqlArguments, type SqlChange, type SqlOutcome, type SqlState } from '../interactive/contract.ts'
+import { type SqlArguments, type SqlChange, type SqlOutcome, type SqlState } from '../interactive/contract.ts'
 import { ReplayConnection, type Statement } from './replay-connection.ts'
 import { failureOf, refuseCounters, runQuery } from './queries.ts'
 import { StatementRecorder } from './recorded-statements.ts'
@@ -19,13 +20,13 @@ import { SeededInputs } from './seeded-inputs.ts'
 const migrations = ['']
 const onlyVersion = 1
 
-/** One member's storage for a `libsql` machine. Its only changes are interactive transactions. */
+/** One member's storage for a `libsql` machine of version 1, which replays statements. */
 export class ReplayStorage
   extends BaseStorage<ReplayConnection>
   implements Storage<SqlState, never, never>, DatabaseStorage, RecordingStorage
 {
-  readonly state: SqlState
-  readonly writeRecorder: { beginChange(inputs: ChangeInputs, writes: Writes): SqlChange } & WriteRecorder = {
+  readonly state: SqlState & ReadonlyDatabase
+  readonly writeRecorder: { beginChange(inputs: ChangeInputs, writes: Writes): Change } & WriteRecorder = {
     openDraft: () => this.openDraft(),
     beginChange: (inputs, writes) => this.beginChange(inputs, writes),
     record: () => this.apply(),
@@ -76,19 +77,14 @@ export class ReplayStorage
 
   // Changes
 
-  private beginChange(inputs: ChangeInputs, writes: Writes): SqlChange {
+  private beginChange(inputs: ChangeInputs, writes: Writes): Change {
     this.begin()
     return new Change(this.connection, inputs, { recorder: new StatementRecorder(writes), rules: this.rules })
   }
 
   /** Runs an operator's statements in this transaction. */
   writeIn(change: SqlChange, request: WriteRequest): WriteResult {
-    const execute = (sql: string): number => {
-      const outcome = change.execute(sql, [])
-      if (outcome.type === 'failure') throw new SqlError(outcome)
-      return outcome.changes
-    }
-    return runScript(request, { execute, finish: () => change.finish() })
+    return runScriptIn(change, request)
   }
 
   private replay(writes: string, now: number): void {

@@ -13,7 +13,8 @@ import type { Draft } from '../../machine/index.ts'
 import { Writes } from '../../machine/runs/writes.ts'
 import type { SqlValue } from '../database.ts'
 import { codeOf, openDatabase } from '../node-sqlite.ts'
-import { SqlError, type SqlChange, type SqlOutcome } from '../interactive/contract.ts'
+import { SqlError, type SqlOutcome } from '../interactive/contract.ts'
+import type { Change } from './change.ts'
 import type { ReplayStorage } from './replay-storage.ts'
 
 // Goal: a member that makes transactions and one that replays them end with equal data and checksums, and each statement
@@ -64,7 +65,7 @@ class Reference {
   }
 }
 
-type Step = (change: SqlChange) => unknown
+type Step = (change: Change) => unknown
 
 /** Uses a storage as the scheduler of transactions does. */
 class Maker {
@@ -74,9 +75,9 @@ class Maker {
   private draft: Draft | undefined
   /** The steps of the open transaction that have recorded something. */
   private steps: Step[] = []
-  private open: { change: SqlChange; writes: Writes } | undefined
+  private open: { change: Change; writes: Writes } | undefined
 
-  perform<Result>(step: (change: SqlChange) => Result): Result {
+  perform<Result>(step: (change: Change) => Result): Result {
     const results: Result[] = []
     this.rebuiltDraft().enter(() => {
       const { change, writes } = this.open ?? this.beginChange()
@@ -102,7 +103,7 @@ class Maker {
     return draft
   }
 
-  private beginChange(): { change: SqlChange; writes: Writes } {
+  private beginChange(): { change: Change; writes: Writes } {
     const writes = new Writes()
     const change = this.storage.writeRecorder.beginChange(inputsOf('seed'), writes)
     for (const step of this.steps) step(change)

@@ -16,12 +16,15 @@ export function readUserVersion(db: DatabaseSync): number {
   return Number(db.prepare(`SELECT user_version FROM ${userVersionTable}`).get()?.['user_version'])
 }
 
-/**
- * The first call creates the table. Every database of a `libsql` machine must have it, so an import calls this even for
- * the version 0.
- */
+/** The first call creates the table. */
 export function writeUserVersion(db: DatabaseSync, version: number): void {
   // Without a rowid, the write leaves `last_insert_rowid()` as it is.
   db.exec(`CREATE TABLE IF NOT EXISTS ${userVersionTable} (id INTEGER PRIMARY KEY, user_version INTEGER) WITHOUT ROWID`)
   db.prepare(`REPLACE INTO ${userVersionTable} VALUES (0, ?)`).get(version)
+}
+
+/** Returns the SQL that removes Synod's tables from a member's database, and gives the header's fields back to the user. */
+export function dropOwnTablesSql(db: DatabaseSync): string {
+  return `DROP TABLE synod_state; DROP TABLE synod_records; DROP TABLE IF EXISTS ${userVersionTable};
+    PRAGMA application_id = 0; PRAGMA user_version = ${readUserVersion(db)}`
 }

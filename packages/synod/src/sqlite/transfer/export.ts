@@ -1,12 +1,15 @@
 import { lstatSync, renameSync, writeFileSync } from 'node:fs'
 import { mkdtemp, open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../core/index.ts'
-import { MachineSink } from '../../machine/index.ts'
+import { libsqlVersions, MachineSink } from '../../machine/index.ts'
 import { readBackup, reportingErrors } from '../../replicate/backup/backup-file.ts'
 import { syncDirectory } from '../../runtime/index.ts'
-import { readUserVersion, userVersionTable } from '../replay/user-version.ts'
 import { withDatabase } from '../node-sqlite.ts'
+import { pageBytes } from '../pages/file/page.ts'
+import { SnapshotHeaderReader } from '../pages/store/snapshot-header.ts'
+import { dropOwnTablesSql } from '../replay/user-version.ts'
 
 /**
  * Writes the tables of a backup to `database`, as a plain SQLite file without Synod's own data. It blocks the event
@@ -67,10 +70,12 @@ export async function extractDatabase(backup: string, scratch: string, failure: 
   const ignorePage = (): void => undefined
 
   // `MachineSink` parses the snapshot. It reports the kind of state machine, and asks where that machine's bytes go.
-  const parser = new MachineSink(({ kind }) => {
+  const parser = new MachineSink(({ kind, version }) => {
     if (kind !== 'sqlite' && kind !== 'libsql')
       throw new Error('it is not the backup of a sqlite() machine, nor of synod/libsql')
-    return { write: appendToFile, finish() {} }
+
+    const hasPages = kind === 'libsql' && version === libsqlVersions.pages
+    return { write: hasPages ? onlyPages(appendToFile) : appendToFile, finish() {} }
   }, ignorePage)
   const reportingParser = reportingErrors(parser, (error) => `${failure}: ${messageOf(error)}`)
 
@@ -79,21 +84,42 @@ export async function extractDatabase(backup: string, scratch: string, failure: 
   return path
 }
 
+/** Returns a function that takes the chunks of a snapshot of pages, and passes on the database file in it. */
+function onlyPages(write: (bytes: Uint8Array) => void): (chunk: Uint8Array) => void {
+  const headerReader = new SnapshotHeaderReader()
+  let written = 0
+
+  return (chunk) => {
+    const bytes = headerReader.read(chunk)
+    const pages = bytes.subarray(0, (headerReader.header?.pageCount ?? 0) * pageBytes - written)
+    written += pages.length
+    write(pages)
+  }
+}
+
+/** A database that is replicated by its pages has nothing of Synod's, although its user may choose the same names. */
+function hasOwnTables(db: DatabaseSync): boolean {
+  const columns = db.prepare(`SELECT group_concat(name) AS names FROM pragma_table_info('synod_state')`).get()
+  return columns?.['names'] === 'format,applied,sum,migrations'
+}
+
 /**
- * Copies a database without what Synod has added: its tables, its checksum in the header fields `application_id` and
- * `user_version`, and its setting of `auto_vacuum`. This modifies `from`, which must be a scratch copy.
+ * Copies a database without what Synod has added: its setting of `auto_vacuum`, and perhaps its tables, with a checksum
+ * in the header fields `application_id` and `user_version`. This modifies `from`, which must be a scratch copy.
  */
 async function writePlain(from: string, to: string): Promise<void> {
   // Create the file first, so that only its owner can read it. `VACUUM INTO` accepts an existing file if it is empty.
   const file = await open(to, 'wx', 0o600)
   try {
-    withDatabase(from, (db) => {
-      const userVersion = readUserVersion(db)
-      db.exec(`PRAGMA synchronous = OFF; DROP TABLE synod_state; DROP TABLE synod_records;
-               DROP TABLE IF EXISTS ${userVersionTable};
-               PRAGMA application_id = 0; PRAGMA user_version = ${userVersion}; PRAGMA auto_vacuum = NONE`)
+    const copy = (db: DatabaseSync): void => {
+      db.exec('PRAGMA synchronous = OFF')
+      if (hasOwnTables(db)) db.exec(dropOwnTablesSql(db))
+
+      db.exec('PRAGMA auto_vacuum = NONE')
       db.prepare('VACUUM INTO ?').run(to)
-    })
+    }
+    // VACUUM runs the schema's definitions again, and those of an imported file may have text in double quotes.
+    withDatabase(from, copy, { enableDoubleQuotedStringLiterals: true })
     // With `synchronous = OFF`, SQLite has synced nothing.
     await file.sync()
   } finally {

@@ -4,41 +4,61 @@
  *
  * @module
  */
-import { chmodSync, copyFileSync, existsSync } from 'node:fs'
+import { createHash } from 'node:crypto'
+import { chmodSync, closeSync, copyFileSync, existsSync, fstatSync, openSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
-import { messageOf } from '../../core/index.ts'
-import { MachineSnapshot } from '../../machine/index.ts'
+import { messageOf, type SnapshotSource } from '../../core/index.ts'
+import { libsqlVersions, MachineSnapshot } from '../../machine/index.ts'
 import { writeBackup } from '../../replicate/backup/backup-file.ts'
-import { emptyBookmark, writeBookmark } from '../bookmark.ts'
-import { compactedFile } from '../files/compacted-copy.ts'
-import { writeUserVersion } from '../replay/user-version.ts'
-import { fingerprintOf } from '../migrations.ts'
+import { sourceOf } from '../files/compacted-copy.ts'
 import { needsWriteAccess, withDatabase } from '../node-sqlite.ts'
-import { contentHashOf } from './content-hash.ts'
-import { checkData, firstValueOf, hasTable, snapshotHead } from './import.ts'
-import { interactiveProblemsOf } from './interactive-trial.ts'
+import { writeAt } from '../pages/file/io.ts'
+import { pageBytes } from '../pages/file/page.ts'
+import { chunksOfFile } from '../pages/store/outgoing-snapshot.ts'
+import { PageSums } from '../pages/store/page-sums.ts'
+import { encodeSnapshotHeader } from '../pages/store/snapshot-header.ts'
+import { checkIntegrity, firstValueOf, hasTable, snapshotHead } from './source-file.ts'
 
 const readOnly = { readOnly: true }
+/** VACUUM runs the schema's definitions again, and SQLite's shell accepts text in double quotes there. */
+const forVacuum = { enableDoubleQuotedStringLiterals: true }
 
 /**
- * Writes the backup to `file`, and returns a hash of the database's contents. Throws if the database is damaged, or has
- * a schema that cannot be replicated. It blocks the event loop.
+ * Writes the backup to `file`, and returns a hash of its pages. Every member imports its own copy, and all need the same
+ * bytes, so the result does not depend on the file's history. Throws if it is damaged. It blocks the event loop.
  */
 export async function backupFromInteractiveDatabase(database: string, file: string): Promise<string> {
   let hash = ''
 
   await writeBackup(file, async (scratch) => {
-    const copy = join(scratch, 'copy.sqlite')
     try {
-      withDatabase(readablePathOf(database, scratch), (db) => checkAndCopy(db, copy, scratch), readOnly)
-      hash = withDatabase(copy, convertCopy)
-      return new MachineSnapshot(snapshotHead('libsql', 1), compactedFile(copy))
+      const snapshot = snapshotOf(compactCopyOf(database, scratch))
+      hash = snapshot.hash
+      return new MachineSnapshot(snapshotHead('libsql', libsqlVersions.pages), snapshot.source)
     } catch (cause) {
       throw new Error(`cannot import ${database}: ${messageOf(cause)}`, { cause })
     }
   })
   return hash
+}
+
+/** Returns the path of a copy with the page size and the settings of a member's database. */
+function compactCopyOf(database: string, scratch: string): string {
+  const copy = join(scratch, 'copy.sqlite')
+  withDatabase(readablePathOf(database, scratch), (db) => checkAndCopy(db, copy), { ...readOnly, ...forVacuum })
+
+  // The settings take a second copy, because a read-only connection cannot change them.
+  const compacted = join(scratch, 'compacted.sqlite')
+  const convert = (db: DatabaseSync): void => {
+    checkIntegrity(db)
+    db.exec(`PRAGMA synchronous = OFF; PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL`)
+    db.prepare('VACUUM INTO ?').run(compacted)
+  }
+  withDatabase(copy, convert, forVacuum)
+
+  rmSync(copy)
+  return compacted
 }
 
 /**
@@ -65,27 +85,37 @@ function readablePathOf(database: string, scratch: string): string {
   return recovered
 }
 
-function checkAndCopy(db: DatabaseSync, copy: string, scratch: string): void {
+function checkAndCopy(db: DatabaseSync, copy: string): void {
   if (hasTable(db, 'synod_state')) throw new Error('it belongs to a member: back that up, and use `restoreFromBackup`')
-
-  // This comes first, because the copy would stop at the first definition that this SQLite does not support.
-  const problems = interactiveProblemsOf(db, scratch)
-  if (problems.length > 0) {
-    const lines = problems.map((problem) => `- ${problem}`).join('\n')
-    throw new Error(`its schema cannot be replicated. Correct these in the file, and start again:\n${lines}`)
-  }
 
   db.prepare('VACUUM INTO ?').run(copy)
 }
 
-/** Validates the copy, and adds Synod's own tables to it. Returns the hash of what it had before. */
-function convertCopy(db: DatabaseSync): string {
-  checkData(db)
-  const hash = contentHashOf(db)
+function snapshotOf(path: string): { readonly source: SnapshotSource; readonly hash: string } {
+  const file = openSync(path, 'r+')
+  const { size } = fstatSync(file)
+  resetHeader(file)
 
-  // A scratch copy need not survive a crash. This kind of machine has one migration, which is empty.
-  db.exec('PRAGMA synchronous = OFF')
-  writeUserVersion(db, Number(firstValueOf(db, 'PRAGMA user_version')))
-  writeBookmark(db, { ...emptyBookmark, migrations: [fingerprintOf('')] })
-  return hash
+  const sums = new PageSums()
+  const hash = createHash('sha256')
+  for (const chunk of chunksOfFile(file, size)) {
+    sums.append(chunk)
+    hash.update(chunk)
+  }
+
+  function* chunks(): Generator<Uint8Array, undefined> {
+    yield encodeSnapshotHeader({ pageCount: sums.pageCount, sum: sums.sum, isShared: true, staging: undefined })
+    yield* chunksOfFile(file, size)
+  }
+  return { source: sourceOf(chunks(), { close: () => closeSync(file) }), hash: hash.digest('hex') }
+}
+
+/** Switches the file to WAL mode, and resets the fields that depend on its history or on the version of SQLite. */
+function resetHeader(file: number): void {
+  const walMode = Uint8Array.of(2, 2)
+  writeAt(file, walMode, 18)
+
+  const offsets = { changeCounter: 24, schemaVersion: 40, validForChangeCounter: 92, sqliteVersion: 96 }
+  const one = Uint8Array.of(0, 0, 0, 1)
+  for (const offset of Object.values(offsets)) writeAt(file, one, offset)
 }

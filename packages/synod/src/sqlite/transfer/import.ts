@@ -2,7 +2,7 @@ import { existsSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../core/index.ts'
-import { MachineSnapshot, type Head } from '../../machine/index.ts'
+import { MachineSnapshot } from '../../machine/index.ts'
 import { writeBackup } from '../../replicate/backup/backup-file.ts'
 import { emptyBookmark, writeBookmark } from '../bookmark.ts'
 import { compactedFile } from '../files/compacted-copy.ts'
@@ -11,6 +11,7 @@ import { fingerprintOf } from '../migrations.ts'
 import { withDatabase } from '../node-sqlite.ts'
 import { identifier, tablesOf } from '../tables.ts'
 import { checkSchema } from './schema-check.ts'
+import { checkIntegrity, firstValueOf, hasTable, snapshotHead } from './source-file.ts'
 
 /** Options for `backupFromDatabase`. */
 export interface DatabaseBackupOptions {
@@ -70,7 +71,8 @@ function convertCopy(db: DatabaseSync, options: DatabaseBackupOptions): number {
   // migrations from now on, and the next one would leave that table out of date.
   db.exec('PRAGMA synchronous = OFF; DROP TABLE IF EXISTS __drizzle_migrations')
   checkSchema(db, appliedMigrations)
-  checkData(db)
+  checkIntegrity(db)
+  checkRowids(db)
   checkForeignKeys(db)
 
   // The bookmark is the row in which Synod records its progress, including which migrations have run.
@@ -94,17 +96,6 @@ function countAppliedMigrations(db: DatabaseSync, { machine, applied }: Database
   return count
 }
 
-export function checkData(db: DatabaseSync): void {
-  if (firstValueOf(db, 'PRAGMA encoding') !== 'UTF-8')
-    throw new Error('its encoding is not UTF-8: convert it with `sqlite3 OLD .dump | sqlite3 NEW`')
-
-  // The argument 1 stops the check at the first problem.
-  const integrity = firstValueOf(db, 'PRAGMA integrity_check(1)')
-  if (integrity !== 'ok') throw new Error(`it fails the integrity check: ${String(integrity)}`)
-
-  checkRowids(db)
-}
-
 /** Once a table has the largest possible rowid, SQLite gives new rows random ones, and the members would diverge. */
 function checkRowids(db: DatabaseSync): void {
   const largestRowid = '9223372036854775807'
@@ -116,34 +107,4 @@ function checkRowids(db: DatabaseSync): void {
     if (match !== undefined)
       throw new Error(`${name} has the largest 64-bit integer as a rowid, after which SQLite picks rowids at random`)
   }
-}
-
-/** Returns the head of the backup's snapshot: the bookkeeping that Synod stores in front of the application's data. */
-export function snapshotHead(kind: string, appliedMigrations: number): Head {
-  return {
-    // No client has connected yet, and no command has requested a side effect or read the time.
-    lastSession: 0,
-    sessions: [],
-    lastEffect: 0,
-    effects: [],
-    clock: 0,
-    // A cluster that has applied no command assumes that its state is empty, so the import counts as command 1.
-    commands: 1,
-    // Members compare checksums (digests) of their states from time to time. The first is due after the next command.
-    digests: { next: 2, reports: [] },
-    // A SQLite machine's version is the number of its migrations.
-    version: appliedMigrations,
-    kind,
-    // The cluster level selects which of Synod's formats and features are in use. The new cluster can raise it later.
-    level: 1,
-  }
-}
-
-export function hasTable(db: DatabaseSync, name: string): boolean {
-  return db.prepare('SELECT 1 FROM sqlite_master WHERE name = ?').get(name) !== undefined
-}
-
-/** Runs a query, and returns the first column of its first row. Returns undefined if there are no rows. */
-export function firstValueOf(db: DatabaseSync, sql: string): unknown {
-  return Object.values(db.prepare(sql).get() ?? {})[0]
 }

@@ -113,6 +113,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
       record: (command, context, writes) => this.record(recorder, command, context, writes),
       replay: (writes, inputs) => this.replay(recorder, writes, inputs),
       rowSum: () => recorder.rowSum(),
+      pages: recorder.pages,
     }
   }
 
@@ -255,6 +256,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   reset(version: number): void {
     this.storage.reset(version)
     this.version = version
+    this.nextVersion = version
   }
 
   digest(): DigestSource {
@@ -273,6 +275,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
       finish: () => {
         sink.finish()
         this.version = version
+        this.nextVersion = version
       },
     }
   }

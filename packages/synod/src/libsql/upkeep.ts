@@ -1,0 +1,60 @@
+import { messageOf, type Logger } from '../core/index.ts'
+import type { Replica } from '../replicate/replica.ts'
+import { SqlError, type SqlChange } from '../sqlite/interactive/contract.ts'
+import type { SqlSource } from './source.ts'
+import { LibsqlStorage } from './storage.ts'
+
+interface UpkeepParts {
+  readonly replica: Pick<Replica, 'local' | 'machine'>
+  readonly source: Pick<SqlSource, 'write'>
+  readonly log: Logger
+}
+
+/** Freeing this many pages takes a few milliseconds, and fits into one log entry. */
+const shrinkSql = 'PRAGMA incremental_vacuum(100)'
+const pauseAfterFailureMs = 60_000
+
+/**
+ * Makes the transactions that the database needs for its own sake, on the leader. They return unused space to the file
+ * system. And after the switch to pages, the first transaction of any kind gives all members the same file.
+ */
+export class Upkeep {
+  private readonly parts: UpkeepParts
+  private isWorking = false
+  private pausedUntil = 0
+
+  constructor(parts: UpkeepParts) {
+    this.parts = parts
+  }
+
+  /** Call it periodically. It never rejects. */
+  async review(): Promise<void> {
+    const { replica, source, log } = this.parts
+    const { local: member } = replica
+    if (this.isWorking || member.now() < this.pausedUntil) return
+
+    this.isWorking = true
+    try {
+      while (this.isDue) await source.write(shrink, { needsLock: true })
+    } catch (error) {
+      this.pausedUntil = member.now() + pauseAfterFailureMs
+      if (this.isLeading) log.warn(`cannot maintain the database file: ${messageOf(error)}`, { error })
+    }
+    this.isWorking = false
+  }
+
+  private get isLeading(): boolean {
+    const { local: member } = this.parts.replica
+    return member.refusal === undefined && member.status.leading
+  }
+
+  private get isDue(): boolean {
+    const { storage } = this.parts.replica.machine.state
+    return this.isLeading && storage instanceof LibsqlStorage && storage.needsUpkeep
+  }
+}
+
+function shrink(change: SqlChange): void {
+  const outcome = change.execute(shrinkSql, [])
+  if (outcome.type === 'failure') throw new SqlError(outcome)
+}

@@ -1,0 +1,36 @@
+/**
+ * Makes sure that a text is one statement, of which SQLite would otherwise run only the beginning.
+ *
+ * @module
+ */
+import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import { scanTokens, type Token } from '../statements/sql-tokens.ts'
+
+const severalStatements =
+  'the SQL contains several statements: use `batch` or `executeMultiple`, or run them one at a time'
+
+/** Returns the tokens without the final semicolons. Throws if the text is certainly more than one statement. */
+export function tokensOfOne(sql: string): Token[] {
+  // SQLite would ignore everything after that character.
+  if (sql.includes('\0')) throw new Error('the SQL contains a NUL character: pass such a text as an argument')
+
+  const tokens = [...scanTokens(sql)]
+  while (tokens.at(-1)?.word === ';') tokens.pop()
+
+  // Only the body of a trigger has semicolons. SQLite finds its end when it prepares the statement.
+  const has = (keyword: string): boolean => tokens.some(({ word }) => word === keyword)
+  if (has(';') && !has('TRIGGER')) throw new Error(severalStatements)
+  return tokens
+}
+
+/** Prepares a statement. Throws if another follows it. */
+export function prepareOne(db: DatabaseSync, sql: string): StatementSync {
+  const native = db.prepare(sql)
+
+  const rest = sql.slice(native.sourceSQL.length)
+  if (rest !== '' && scanTokens(rest).next().done !== true) throw new Error(severalStatements)
+
+  // Node.js would refuse a statement that has both `:id` and `@id`.
+  native.setAllowBareNamedParameters(false)
+  return native
+}

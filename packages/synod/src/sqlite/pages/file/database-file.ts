@@ -1,0 +1,319 @@
+/**
+ * A SQLite database in WAL mode, whose pages Synod reads and writes beside SQLite's own connections.
+ *
+ * Two connections are Synod's own. The _keeper_ takes SQLite's write lock, and runs checkpoints. The _guard_ always has
+ * a read transaction open, so that no other program can run a checkpoint. Neither needs a readable schema.
+ *
+ * @module
+ */
+import { closeSync, fstatSync, openSync, rmSync, statSync } from 'node:fs'
+import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import { StorageFailure } from '../../../machine/index.ts'
+import { codeOf, nodeSqlite } from '../../node-sqlite.ts'
+import { FrameWriter, pageOffsetInWal } from './frame-writer.ts'
+import { readAt } from './io.ts'
+import { lockPage, pageBytes } from './page.ts'
+import { field, framesIn, WalIndex, type IndexHeader } from './wal-index.ts'
+
+/** How long to wait for another program's lock. */
+const lockWaitMs = 5000
+const busyCode = 5
+
+/** Reads the database's header, but not its schema. */
+export const beginReadSql = 'BEGIN; PRAGMA schema_version'
+
+/** `writable_schema` makes SQLite ignore a schema that it cannot read. Synod syncs the database by itself. */
+export const keeperSettings = 'PRAGMA writable_schema = ON; PRAGMA synchronous = OFF; PRAGMA wal_autocheckpoint = 0'
+
+/** Whatever is opened together with the WAL. */
+interface Opened {
+  readonly keeper: DatabaseSync
+  readonly lock: StatementSync
+  readonly unlock: StatementSync
+  readonly guard: DatabaseSync
+  readonly databaseFile: number
+  readonly walFile: number
+  readonly indexFile: number
+  readonly index: WalIndex
+  readonly frameWriter: FrameWriter
+}
+
+/** The files that are open in this process. */
+const openFiles = new Set<DatabaseFile>()
+
+/** Node.js would close the connections in any order, and SQLite runs a checkpoint if the last one can write. */
+function closeAllFiles(): void {
+  for (const file of openFiles) file.close()
+}
+
+export class DatabaseFile {
+  readonly path: string
+  /**
+   * Whether commits are added to the WAL index directly. Otherwise each one closes all connections, and SQLite then
+   * rebuilds the index from the WAL.
+   */
+  readonly writesIndex: boolean
+  /** Describes the newest commit. It is replaced whenever that changes, and after each checkpoint. */
+  header: IndexHeader
+  /** Called before the files are closed, which must not happen while a thread uses them. */
+  beforeClose: () => void = () => undefined
+  private opened: Opened
+  private readonly connections = new Set<DatabaseSync>()
+
+  constructor(path: string, writesIndex: boolean) {
+    this.path = path
+    this.writesIndex = writesIndex
+    this.opened = open(path)
+    this.header = this.opened.index.readHeader()
+
+    if (openFiles.size === 0) process.on('exit', closeAllFiles)
+    openFiles.add(this)
+  }
+
+  get isOpen(): boolean {
+    return openFiles.has(this)
+  }
+
+  /** The number of committed frames in the WAL. */
+  get frames(): number {
+    return framesIn(this.header)
+  }
+
+  /** The size of the database after the newest commit. It is known only while the WAL has frames. */
+  get pageCount(): number {
+    return this.header[field.pageCount] as number
+  }
+
+  /** The descriptor of the database file. Closing any descriptor of that file would drop SQLite's locks. */
+  get descriptor(): number {
+    return this.opened.databaseFile
+  }
+
+  /** Opens a connection for the user's SQL. Its owner must expect it to be closed by any later `commitFrames`. */
+  connect({ readOnly }: { readonly readOnly: boolean }): DatabaseSync {
+    for (const db of this.connections) if (!db.isOpen) this.connections.delete(db)
+
+    const db = new (nodeSqlite().DatabaseSync)(this.path, { readOnly, timeout: lockWaitMs, defensive: false })
+    this.connections.add(db)
+    return db
+  }
+
+  /** Reads a page from a frame, or from the database file if `frame` is 0. */
+  read(page: number, frame: number, into: Uint8Array): Uint8Array {
+    if (frame > 0) return readAt(this.opened.walFile, into, pageOffsetInWal(frame))
+    return page === lockPage ? into.fill(0) : readAt(this.descriptor, into, (page - 1) * pageBytes)
+  }
+
+  // Commits that SQLite has made
+
+  /** Throws if another program has written to the database. */
+  checkUnchanged(): void {
+    if (this.opened.index.readHeader(this.header) === this.header) return
+
+    // Such a program takes the write lock. Without it, this may have read half of a header that was being rebuilt.
+    this.lock()
+    const header = this.opened.index.readHeader(this.header)
+    this.unlock()
+    if (header === this.header) return
+
+    throw new StorageFailure(
+      `another program has written to ${this.path}, which only Synod may do. Close that program, and restart this ` +
+        'member, which discards those changes. To change data, use `synod replicate sql --write`',
+    )
+  }
+
+  /** Catches up with the member's own connections. Returns the last frame of each page that they have committed since. */
+  followCommits(): Map<number, number> {
+    const { index } = this.opened
+    const framesBefore = this.frames
+    this.header = index.readHeader(this.header)
+
+    const frames = new Map<number, number>()
+    index.forEachFrame(framesBefore + 1, this.frames, (frame, page) => frames.set(page, frame))
+    return frames
+  }
+
+  /**
+   * Calls `beginRead`, whose read transaction then sees an earlier commit since the last checkpoint. It needs
+   * `writesIndex`. `isWriting` says that one of the member's own connections may have the write lock.
+   */
+  showEarlierCommit(header: IndexHeader, isWriting: boolean, beginRead: () => void): void {
+    const { index } = this.opened
+    const hasLocked = isWriting ? this.tryLock() : this.lock()
+
+    try {
+      index.writeHeader(header)
+      beginRead()
+    } finally {
+      index.writeHeader(this.header)
+      if (hasLocked) this.unlock()
+    }
+  }
+
+  // Commits that Synod makes
+
+  /** Takes the write lock until `commitFrames`. None of the member's own connections may have it. */
+  beginFrames(): void {
+    this.checkUnchanged()
+    this.lock()
+    this.opened.frameWriter.begin(this.header)
+  }
+
+  /** Returns the number of the new frame. */
+  addFrame(page: number, image: Uint8Array): number {
+    return this.opened.frameWriter.add(page, image)
+  }
+
+  /** Makes the frames since `beginFrames` visible, all at once. */
+  commitFrames(pageCount: number): void {
+    const { frameWriter, index } = this.opened
+    const end = frameWriter.end(pageCount)
+
+    if (this.writesIndex) {
+      this.header = index.commit(this.header, frameWriter.pages, end)
+      this.unlock()
+      return
+    }
+
+    this.reopen()
+    if (this.frames !== end.frames) throw new StorageFailure(`SQLite has not accepted the pages in ${this.path}-wal`)
+  }
+
+  /** Closes all connections, and lets SQLite rebuild the WAL index. */
+  reopen(): void {
+    this.closeOpened()
+
+    // Another program's connection would keep the old index in use.
+    rmSync(`${this.path}-shm`, { force: true })
+    this.opened = open(this.path)
+    this.header = this.opened.index.readHeader()
+  }
+
+  private lock(): true {
+    for (let waitedMs = 0; !this.tryLock(); waitedMs++) {
+      if (waitedMs === lockWaitMs)
+        throw new StorageFailure(`another program is writing to ${this.path}: close it, and restart this member`)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1)
+    }
+    return true
+  }
+
+  private tryLock(): boolean {
+    try {
+      this.opened.lock.run()
+      return true
+    } catch (error) {
+      if ((codeOf(error) & 0xff) === busyCode) return false
+      throw error
+    }
+  }
+
+  private unlock(): void {
+    this.opened.unlock.run()
+  }
+
+  // Checkpoints
+
+  /** Lets any connection run a checkpoint, until `guardAgain`. The member's own readers must have ended. */
+  allowCheckpoints(): void {
+    const { guard } = this.opened
+    if (guard.isTransaction) guard.exec('COMMIT')
+  }
+
+  /** Copies the frames into the database file, and empties the WAL. Returns false if another program's read prevents it. */
+  checkpoint(): boolean {
+    const { keeper, index } = this.opened
+    const isComplete = keeper.prepare('PRAGMA wal_checkpoint(TRUNCATE)').get()?.['busy'] === 0
+
+    this.header = index.readHeader()
+    return isComplete
+  }
+
+  guardAgain(): void {
+    const { guard } = this.opened
+    if (!guard.isTransaction) guard.exec(beginReadSql)
+  }
+
+  /**
+   * Whether the WAL was deleted, which can happen by accident. Suppose that the application opens and closes the
+   * database file, for example to copy it. That releases SQLite's locks. Another program that then reads the database
+   * believes that it is the only user, so when it exits, it runs a checkpoint and deletes the WAL.
+   */
+  get hasLostWal(): boolean {
+    const { walFile, indexFile } = this.opened
+    return !isStillAt(walFile, `${this.path}-wal`) || !isStillAt(indexFile, `${this.path}-shm`)
+  }
+
+  get hasLostDatabase(): boolean {
+    return !isStillAt(this.descriptor, this.path)
+  }
+
+  /** Closes everything without a checkpoint. */
+  close(): void {
+    if (!openFiles.delete(this)) return
+    if (openFiles.size === 0) process.off('exit', closeAllFiles)
+
+    this.beforeClose()
+    this.closeOpened()
+  }
+
+  private closeOpened(): void {
+    const { keeper, guard, databaseFile, walFile, indexFile } = this.opened
+    if (!guard.isOpen) return
+
+    // The guard is last, because a connection that cannot write runs no checkpoint.
+    for (const db of [...this.connections, keeper, guard]) if (db.isOpen) db.close()
+    this.connections.clear()
+    for (const file of [databaseFile, walFile, indexFile]) closeSync(file)
+  }
+}
+
+function open(path: string): Opened {
+  const { DatabaseSync } = nodeSqlite()
+  // What has to be closed again if a later step fails, in that order.
+  const closers: (() => void)[] = []
+  const openFile = (suffix: string): number => {
+    const file = openSync(path + suffix, 'r+')
+    closers.push(() => closeSync(file))
+    return file
+  }
+
+  try {
+    const guard = new DatabaseSync(path, { readOnly: true, timeout: lockWaitMs })
+    closers.unshift(() => guard.close())
+    const keeper = new DatabaseSync(path, { timeout: lockWaitMs, defensive: false })
+    closers.unshift(() => keeper.close())
+
+    // From here on, the keeper must not wait: a checkpoint would wait for every reader.
+    keeper.exec(`${keeperSettings}; PRAGMA schema_version; PRAGMA busy_timeout = 0`)
+    guard.exec(beginReadSql)
+
+    const databaseFile = openFile('')
+    const walFile = openFile('-wal')
+    const indexFile = openFile('-shm')
+    return {
+      keeper,
+      lock: keeper.prepare('BEGIN IMMEDIATE'),
+      unlock: keeper.prepare('COMMIT'),
+      guard,
+      databaseFile,
+      walFile,
+      indexFile,
+      index: new WalIndex(indexFile),
+      frameWriter: new FrameWriter(walFile),
+    }
+  } catch (error) {
+    for (const close of closers) close()
+    throw error
+  }
+}
+
+/** Whether the open file is still the one at this path. */
+function isStillAt(file: number, path: string): boolean {
+  return statSync(path, { bigint: true, throwIfNoEntry: false })?.ino === fstatSync(file, { bigint: true }).ino
+}
+
+/** Removes a database's WAL and its index. */
+export function removeWal(path: string): void {
+  for (const suffix of ['-wal', '-shm']) rmSync(path + suffix, { force: true })
+}

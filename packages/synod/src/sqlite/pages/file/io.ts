@@ -1,0 +1,24 @@
+import { fdatasync, readSync, writeSync } from 'node:fs'
+
+/** Fills `into` from a file. Whatever lies beyond the file's end reads as zeros. */
+export function readAt(file: number, into: Uint8Array, position: number): Uint8Array {
+  let filled = 0
+  while (filled < into.length) {
+    const count = readSync(file, into, filled, into.length - filled, position + filled)
+    if (count === 0) return into.fill(0, filled)
+    filled += count
+  }
+  return into
+}
+
+export function writeAt(file: number, bytes: Uint8Array, position: number): void {
+  for (let written = 0; written < bytes.length;)
+    written += writeSync(file, bytes, written, bytes.length - written, position + written)
+}
+
+/** Makes a file's content durable, without blocking. */
+export function syncFile(file: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    fdatasync(file, (error) => (error === null ? resolve() : reject(error)))
+  })
+}

@@ -1,0 +1,71 @@
+import { rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { DatabaseSync } from 'node:sqlite'
+import { messageOf } from '../../../core/index.ts'
+import { beginReadSql, DatabaseFile, removeWal } from './database-file.ts'
+import { emptyDatabase } from './page.ts'
+
+/** Where `PRAGMA user_version` is stored in the first page. */
+const userVersionOffset = 60
+
+/**
+ * Returns why the WAL index cannot be written in this directory, or undefined if it can. SQLite maps the index into
+ * memory, so writes to the file must show there at once. Only Linux is trusted with that, and only after a trial.
+ */
+export function obstacleToWritingIndex(directory: string): string | undefined {
+  if (process.platform !== 'linux') return 'the operating system is not Linux'
+
+  // At startup, a member deletes the files that end in -aside.
+  const path = join(directory, 'probe-aside')
+  removeWal(path)
+  writeFileSync(path, emptyDatabase(), { mode: 0o600 })
+
+  try {
+    tryWritingIndex(path)
+    return undefined
+  } catch (error) {
+    return `a trial in ${directory} has failed: ${messageOf(error)}`
+  } finally {
+    removeWal(path)
+    rmSync(path)
+  }
+}
+
+/** Lets Synod and SQLite commit in turn, and throws unless each sees the other's commits. */
+function tryWritingIndex(path: string): void {
+  const file = new DatabaseFile(path, true)
+  try {
+    const reader = file.connect({ readOnly: true })
+    const writer = file.connect({ readOnly: false })
+    expectUserVersion(reader, 0)
+
+    commitUserVersion(file, 1)
+    expectUserVersion(reader, 1)
+
+    writer.exec('PRAGMA synchronous = OFF; PRAGMA user_version = 2')
+    if (file.followCommits().get(1) !== 2) throw new Error("the WAL index lacks SQLite's commit")
+    const earlier = file.header
+
+    commitUserVersion(file, 3)
+    expectUserVersion(writer, 3)
+
+    file.showEarlierCommit(earlier, false, () => reader.exec(beginReadSql))
+    expectUserVersion(reader, 2)
+  } finally {
+    file.close()
+  }
+}
+
+function commitUserVersion(file: DatabaseFile, version: number): void {
+  const image = Buffer.from(emptyDatabase())
+  image.writeUInt32BE(version, userVersionOffset)
+
+  file.beginFrames()
+  file.addFrame(1, image)
+  file.commitFrames(1)
+}
+
+function expectUserVersion(db: DatabaseSync, expected: number): void {
+  const found = db.prepare('PRAGMA user_version').get()?.['user_version']
+  if (found !== expected) throw new Error(`SQLite reads ${String(found)} where ${expected} was written`)
+}

@@ -1,0 +1,96 @@
+import { assert, present, Queue } from '../../core/index.ts'
+import type { Draft } from '../../machine/index.ts'
+import type { SqlContext } from '../interactive/contract.ts'
+import type { SqlSession } from '../interactive/session.ts'
+import { orFail } from '../node-sqlite.ts'
+import type { PageChange } from './page-change.ts'
+
+/** What a draft needs of its storage. */
+interface DraftHost {
+  /** Called when a run is applied. `change` is undefined if the run has none. */
+  keep(change: PageChange | undefined): void
+  /** Takes back all pending commits. */
+  undoPending(): void
+}
+
+/** The member's transactions that the log has not applied yet. */
+export class PageDraft implements Draft {
+  isOpen = true
+  /** Whether `enter` is running. */
+  isEntered = false
+  /** The change of the run that is being made. */
+  current: PageChange | undefined
+  private readonly host: DraftHost
+  /** The change of each run that is not kept yet, oldest first. */
+  private readonly runs = new Queue<{ readonly change: PageChange | undefined }>()
+  /** The last transaction of each session in this draft. */
+  private readonly lastContexts = new Map<SqlSession, SqlContext>()
+
+  constructor(host: DraftHost) {
+    this.host = host
+  }
+
+  /** Whether no transaction is open or in flight. */
+  get isEmpty(): boolean {
+    return !this.isOpen || (this.current === undefined && this.runs.length === 0)
+  }
+
+  get canGrow(): boolean {
+    return this.isOpen
+  }
+
+  get canKeepRun(): boolean {
+    return this.isOpen
+  }
+
+  enter(work: () => void): void {
+    assert(this.isOpen, 'a discarded draft is not used again')
+
+    this.isEntered = true
+    try {
+      work()
+    } finally {
+      this.isEntered = false
+    }
+  }
+
+  /** Called when a transaction begins. One that is repeated must not see what its earlier attempt has left in its session. */
+  rewindSession(context: SqlContext): void {
+    const { session } = context
+    const lastContext = this.lastContexts.get(session)
+
+    // If another of the session's transactions has run in this draft, the session continues from that one.
+    const isFirst = lastContext === undefined || lastContext === context
+    if (isFirst) session.state = context.stateAtStart ?? session.state
+
+    context.stateAtStart = session.state
+    this.lastContexts.set(session, context)
+  }
+
+  rollBackCurrent(): void {
+    const { current } = this
+    this.current = undefined
+    orFail(() => current?.rollBack())
+  }
+
+  endRun(): void {
+    this.runs.push({ change: this.current })
+    this.current = undefined
+  }
+
+  keepRun(): void {
+    const { change } = present(this.runs.shift(), 'the draft has a run')
+    orFail(() => this.host.keep(change))
+  }
+
+  discard(): void {
+    if (!this.isOpen) return
+    this.isOpen = false
+
+    this.rollBackCurrent()
+    orFail(() => {
+      this.host.undoPending()
+      for (const { change } of this.runs) change?.dropConnectionIfChanged()
+    })
+  }
+}

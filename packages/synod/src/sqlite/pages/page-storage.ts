@@ -1,0 +1,328 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { dirname } from 'node:path'
+import { messageOf, type Logger, type SnapshotSource } from '../../core/index.ts'
+import type { DigestSource, PageWrites, StorageFailure, StorageFiles, WriteRecorder } from '../../machine/index.ts'
+import type { QueryRequest, QueryResult } from '../../replicate/admin/sql-access.ts'
+import { BackgroundScan } from '../checksums/background-scan.ts'
+import type { SqlState } from '../interactive/contract.ts'
+import { damaged, failureOf, orFail } from '../node-sqlite.ts'
+import { queryInChildProcess } from '../operator/query.ts'
+import { DatabaseFile } from './file/database-file.ts'
+import { newImage, pageBytes } from './file/page.ts'
+import { obstacleToWritingIndex } from './file/probe.ts'
+import { PageDatabase } from './page-database.ts'
+import { pendingMaxWithoutIndex } from './sql/readers.ts'
+import { AppliedPages } from './store/applied-pages.ts'
+import { Checkpoints } from './store/checkpoints.ts'
+import { DurableState } from './store/durable-state.ts'
+import { backupSnapshot, exactSnapshot } from './store/outgoing-snapshot.ts'
+import { recover } from './store/recovery.ts'
+import { StagedParts } from './store/staged-parts.ts'
+
+export interface PageStorageOptions {
+  /** The path of the database, whose files must exist. */
+  readonly path: string
+  /** False in a simulation, where the files are temporary, and nothing may happen in the background. */
+  readonly isDurable: boolean
+  readonly log?: Logger | undefined
+}
+
+/** After this many calls of `verify` without a change, which is about a second, the database file gets the WAL's pages. */
+const idleTicks = 20
+/** The file shrinks only if its free pages exceed both this number, and this share of all pages. */
+const spare = { pages: 1024, share: 0.25 }
+/** Where the number of free pages is in the first page. */
+const freePagesOffset = 36
+const pollMs = 5
+
+/** One member's storage for a `libsql` machine of version 2, which replicates pages. README.md explains it. */
+export class PageStorage {
+  readonly state: SqlState
+  readonly writeRecorder: WriteRecorder
+  /** Undefined in a simulation. */
+  readonly files: StorageFiles | undefined
+  private readonly file: DatabaseFile
+  private readonly applied: AppliedPages
+  private readonly staged: StagedParts
+  private readonly database: PageDatabase
+  private readonly checkpoints: Checkpoints
+  private readonly durable: DurableState | undefined
+  /** The run between `replay` and `commit`. */
+  private replayed: { readonly pages: PageWrites | undefined } | undefined
+  /** The error of work in the background. It stops the member at the next `verify`. */
+  private failure: StorageFailure | undefined
+  private readonly scan = new BackgroundScan()
+  private nextScannedPage = 1
+  private idle = { changes: 0, ticks: 0 }
+  /** The number of an operator's queries that are running. */
+  private outsideQueries = 0
+  private readonly log: Logger | undefined
+  private isClosed = false
+
+  constructor({ path, isDurable, log }: PageStorageOptions) {
+    const { bookmark, sums, isVerified } = recover(path)
+
+    const obstacle = obstacleToWritingIndex(dirname(path))
+    if (obstacle !== undefined) log?.info(`applying other members' writes in a slower way, because ${obstacle}`)
+
+    const file = new DatabaseFile(path, obstacle === undefined)
+    this.file = file
+    this.log = log
+    try {
+      const applied = new AppliedPages(file, sums, bookmark.isShared)
+      const staged = new StagedParts(path, bookmark.staging)
+      const database = new PageDatabase({ file, applied, staged, log, settled: () => this.checkpoints.review() })
+      this.applied = applied
+      this.staged = staged
+      this.database = database
+
+      this.checkpoints = this.createCheckpoints(isDurable, log)
+      this.durable = isDurable ? this.createDurableState(bookmark) : undefined
+      this.scan.start({ hasChecksum: true, verify: (bytes) => isVerified || this.scanNext(bytes) })
+    } catch (error) {
+      file.close()
+      throw error
+    }
+
+    this.state = { query: (sql, values, context) => this.database.query(sql, values, context) }
+    this.writeRecorder = this.createRecorder()
+    this.files = this.durable && this.filesOf(this.durable)
+  }
+
+  private createCheckpoints(isDurable: boolean, log: Logger | undefined): Checkpoints {
+    const { file, applied, database } = this
+
+    const checkpoints = new Checkpoints({
+      file,
+      applied,
+      log,
+      isQuiet: () => database.isQuiet && this.outsideQueries === 0,
+      endReads: () => database.readers.endAll(),
+      syncUndoLogs: isDurable ? async () => this.durable?.syncUndoLogs() : undefined,
+      completed: () => this.durable?.checkpointed(),
+      failed: (error) => this.fail(error),
+    })
+    file.beforeClose = () => checkpoints.waitForThread()
+    return checkpoints
+  }
+
+  private createDurableState(bookmark: DurableState['bookmark']): DurableState {
+    const { file, applied, staged, database, checkpoints } = this
+
+    const expectsCheckpoint = (): boolean => checkpoints.stage !== 'idle'
+    const whenCheckpointed = (): Promise<void> => new Promise((resolve) => checkpoints.whenEnded(resolve))
+    return new DurableState(
+      { file, applied, staged, pending: database.pending, expectsCheckpoint, whenCheckpointed },
+      bookmark,
+    )
+  }
+
+  private fail(error: unknown): void {
+    this.failure ??= failureOf(error)
+  }
+
+  // Runs
+
+  private createRecorder(): WriteRecorder {
+    const { database, staged } = this
+    const canBeginChange = (): boolean => this.canBeginChange
+
+    return {
+      openDraft: () => database.openDraft(),
+      beginChange: (inputs) => database.beginChange(inputs),
+      record: () => {
+        throw new Error("this machine has no commands: use the client's `execute`, `batch` or `transaction`")
+      },
+      replay: () => this.replay(undefined),
+      // A run's pages have a checksum of their own.
+      rowSum: () => 0,
+      pages: {
+        get canBeginChange() {
+          return canBeginChange()
+        },
+        partAt: (position) => orFail(() => database.pending.encode(position)),
+        stagedParts: (stamp) => staged.countOf(stamp),
+        stage: (stamp, bytes) => orFail(() => staged.add(stamp, bytes)),
+        prepareStaged: () => database.prepareStaged(),
+        replay: (pages) => this.replay(pages),
+      },
+    }
+  }
+
+  private get canBeginChange(): boolean {
+    const { pending, isPreparing } = this.database
+    if (pending.large !== undefined || isPreparing) return false
+    if (!this.file.writesIndex && pending.length >= pendingMaxWithoutIndex) return false
+
+    // An operator's query may take a while, and has a time limit.
+    return this.checkpoints.stage === 'idle' || this.outsideQueries > 0
+  }
+
+  /** Inside the draft, only a run without pages is replayed. */
+  private replay(pages: PageWrites | undefined): void {
+    if (!this.database.isInDraft) this.replayed = { pages }
+  }
+
+  commit(): boolean {
+    const { replayed, database } = this
+    this.replayed = undefined
+
+    if (replayed === undefined) database.commitChange()
+    else database.apply(replayed.pages)
+
+    if (this.durable === undefined) this.staged.removeExcept()
+    return true
+  }
+
+  rollback(): void {
+    this.replayed = undefined
+    if (this.database.isInDraft) this.database.rollBackChange()
+  }
+
+  /** The checksum is kept up to date with each run, so a digest reads no data. */
+  digest(): DigestSource {
+    const digest = { sum: this.applied.isShared ? this.applied.sums.sum : 0, length: 0 }
+    return { step: () => digest }
+  }
+
+  /** Whether a transaction is due that frees unused space, or that gives all members this member's pages. */
+  get needsUpkeep(): boolean {
+    const { applied } = this
+    if (!applied.isShared) return true
+
+    const header = orFail(() => applied.read(1, newImage()))
+    const freePages = new DataView(header.buffer).getUint32(freePagesOffset)
+    return freePages > spare.pages && freePages > spare.share * applied.pageCount
+  }
+
+  // Files
+
+  private filesOf(durable: DurableState): StorageFiles {
+    return {
+      saved: () => durable.bookmark,
+      save: (index, changes) =>
+        orFail(() => {
+          this.applied.publish()
+          this.checkpoints.review()
+          durable.save(index, changes)
+        }),
+      isBusy: () => this.isBusy,
+      whenReady: (wake) => {
+        if (this.checkpoints.stage === 'running') this.checkpoints.whenEnded(wake)
+        else setTimeout(wake, pollMs)
+      },
+      verify: () => orFail(() => this.verify(durable)),
+      sync: (done) => durable.sync(done),
+    }
+  }
+
+  /** Without `writesIndex`, applying pages would remove the WAL index from under an operator's query. */
+  private get isBusy(): boolean {
+    return this.checkpoints.stage === 'running' || (this.outsideQueries > 0 && !this.file.writesIndex)
+  }
+
+  private verify(durable: DurableState): void {
+    const { file, database, checkpoints } = this
+    if (this.failure !== undefined) throw this.failure
+    if (checkpoints.stage === 'running' || database.isPreparing) return
+
+    if (file.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
+    if (file.hasLostWal) checkpoints.request()
+    file.checkUnchanged()
+
+    this.scan.tick({ verify: (bytes) => this.scanNext(bytes) })
+    database.reportUnreadableSchema()
+    database.closeUnusedWriters()
+    checkpoints.review()
+    this.tidyIfIdle(durable)
+  }
+
+  /** Returns true at the end of the database. */
+  private scanNext(bytes: number): boolean {
+    const { applied } = this
+    const image = newImage()
+
+    const lastPage = Math.min(applied.pageCount, this.nextScannedPage + bytes / pageBytes - 1)
+    for (; this.nextScannedPage <= lastPage; this.nextScannedPage++) applied.read(this.nextScannedPage, image)
+
+    const isComplete = this.nextScannedPage > applied.pageCount
+    if (isComplete) this.nextScannedPage = 1
+    return isComplete
+  }
+
+  /** Leaves a file that is complete by itself, and nothing for a restart to undo. */
+  private tidyIfIdle(durable: DurableState): void {
+    const { changes } = this.applied
+    const ticks = changes === this.idle.changes && this.database.isQuiet ? this.idle.ticks + 1 : 0
+    this.idle = { changes, ticks }
+    if (ticks % idleTicks !== idleTicks - 1) return
+
+    if (this.file.frames > 0) this.checkpoints.request()
+    if (durable.lacksPages) durable.sync((error) => error && this.fail(error))
+  }
+
+  /** The query runs in another process, which also sees the pending commits. So it counts only if those are applied. */
+  async querySaved(request: QueryRequest, signal: AbortSignal): Promise<QueryResult> {
+    const { file, database } = this
+    const deadline = performance.now() + request.timeLimit
+
+    while (performance.now() < deadline) {
+      const { undoCount } = database
+      this.outsideQueries++
+      const [outcome] = await Promise.allSettled([queryInChildProcess(file.path, request, signal)])
+      this.outsideQueries--
+
+      const isValid = (): boolean => file.isOpen && database.undoCount === undoCount
+      const lastChange = this.applied.changes + database.pending.length
+      while (isValid() && this.applied.changes < lastChange) await sleep(pollMs, undefined, { signal })
+
+      if (!file.isOpen) throw new Error("the member's database was replaced during the query: try again")
+      if (!isValid()) continue
+
+      if (outcome.status === 'rejected') throw outcome.reason
+      return outcome.value
+    }
+    throw new Error(
+      "this member's own writes have kept being repeated during the query: try again, or ask another member",
+    )
+  }
+
+  // Snapshots
+
+  snapshot(): SnapshotSource {
+    return orFail(() => exactSnapshot(this.file, this.applied, this.staged.current))
+  }
+
+  compactedSnapshot(scratch: string): SnapshotSource {
+    return backupSnapshot(this.file, this.applied, scratch)
+  }
+
+  /** If all that is applied was saved, this leaves a database file that is complete by itself. */
+  close(): void {
+    const { file, database, durable, checkpoints } = this
+
+    try {
+      if (file.isOpen) database.discardDraft()
+
+      const canFinish = file.isOpen && this.failure === undefined && database.isQuiet && durable?.isSaved === true
+      if (canFinish) {
+        checkpoints.waitForThread()
+        file.checkUnchanged()
+        durable.finish(() => checkpoints.runNow())
+      }
+    } catch (error) {
+      this.log?.warn(`the next start has to recover the database, as after a crash: ${messageOf(error)}`, { error })
+    }
+    this.abandon()
+  }
+
+  /** Closes the files, and leaves them as a crash would. */
+  abandon(): void {
+    if (this.isClosed) return
+    this.isClosed = true
+
+    this.file.close()
+    this.durable?.close()
+    this.staged.close()
+  }
+}

@@ -1,0 +1,27 @@
+import { messageOf } from '../../../core/index.ts'
+import { StorageFailure } from '../../../machine/index.ts'
+import type { SqlFailure } from '../../interactive/contract.ts'
+import { codeOf } from '../../node-sqlite.ts'
+
+/** SQLITE_ERROR, the code of everything that Synod refuses. */
+const genericCode = 1
+
+/** Whether SQLite could not load the schema. */
+export function isSchemaError(error: unknown): boolean {
+  return messageOf(error).startsWith('malformed database schema')
+}
+
+export function schemaAdvice(): string {
+  return (
+    `This member has SQLite ${process.versions['sqlite']}. If a member with a later one has written the definition, ` +
+    'update Node.js here, or remove the definition through that member'
+  )
+}
+
+/** Describes why a statement has failed. Throws the error again if it must stop the member. */
+export function statementFailureOf(error: unknown, endsTransaction: boolean): SqlFailure {
+  if (error instanceof StorageFailure) throw error
+
+  const message = isSchemaError(error) ? `${messageOf(error)}. ${schemaAdvice()}` : messageOf(error)
+  return { type: 'failure', message, code: codeOf(error) || genericCode, endsTransaction }
+}

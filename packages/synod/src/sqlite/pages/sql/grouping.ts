@@ -1,0 +1,15 @@
+/**
+ * Decides whether statements that the program has run one by one may share a transaction, which is faster.
+ *
+ * @module
+ */
+import type { DatabaseSync } from 'node:sqlite'
+
+/** A deferred foreign key is checked only at a commit, and a virtual table may keep a part of a statement that fails. */
+const selectObstacle = `SELECT 1 FROM sqlite_master
+  WHERE type = 'table' AND (rootpage = 0 OR sql LIKE '%INITIALLY%DEFERRED%') LIMIT 1`
+
+/** Whether an INSERT, UPDATE or DELETE does the same inside a transaction as outside, unless it ends that transaction. */
+export function allowsGrouping(db: DatabaseSync): boolean {
+  return db.prepare(selectObstacle).get() === undefined
+}

@@ -1,0 +1,74 @@
+import type { DatabaseFile } from '../file/database-file.ts'
+import { beginReadSql } from '../file/database-file.ts'
+import type { IndexHeader } from '../file/wal-index.ts'
+import type { PendingCommits } from '../store/pending-commits.ts'
+import { SqlConnection } from './sql-connection.ts'
+
+/** Without `writesIndex`, each pending commit needs a connection, so their number is limited. */
+export const pendingMaxWithoutIndex = 16
+
+const settings = `PRAGMA writable_schema = ON; PRAGMA cache_size = -${32 * 1024}; PRAGMA writable_schema = RESET`
+
+/**
+ * The connections on which queries run. Each keeps a read transaction open for as long as its commit is wanted.
+ *
+ * A query must see the applied state, although the WAL may already have later commits. With `writesIndex`, one
+ * connection is enough, because it can begin at any commit. Otherwise one has to begin before each commit.
+ */
+export class Readers {
+  private readonly file: DatabaseFile
+  private readonly pending: PendingCommits
+  private readonly reading = new Map<IndexHeader, SqlConnection>()
+  private idle: SqlConnection[] = []
+
+  constructor(file: DatabaseFile, pending: PendingCommits) {
+    this.file = file
+    this.pending = pending
+  }
+
+  /** Returns a connection that sees this commit. `isWriting` says whether the member has a transaction open. */
+  at(header: IndexHeader, isWriting: boolean): SqlConnection {
+    const { file } = this
+    const existing = this.reading.get(header)
+    if (existing?.db.isOpen === true && existing.db.isTransaction) return existing
+
+    for (const other of this.reading.keys())
+      if (file.writesIndex || other === header || !this.pending.mayBecomeApplied(other)) this.endRead(other)
+
+    const reader = this.takeIdle()
+    const beginRead = (): void => reader.db.exec(beginReadSql)
+    if (header === file.header) beginRead()
+    else file.showEarlierCommit(header, isWriting, beginRead)
+
+    this.reading.set(header, reader)
+    return reader
+  }
+
+  /** Called before each of the member's transactions. */
+  keepCurrentCommit(): void {
+    if (!this.file.writesIndex) this.at(this.file.header, false)
+  }
+
+  private takeIdle(): SqlConnection {
+    this.idle = this.idle.filter(({ db }) => db.isOpen)
+    const idle = this.idle.pop()
+    if (idle !== undefined) return idle
+
+    const db = this.file.connect({ readOnly: true })
+    db.exec(settings)
+    return new SqlConnection(db)
+  }
+
+  private endRead(header: IndexHeader): void {
+    const reader = this.reading.get(header)
+    this.reading.delete(header)
+    if (reader?.db.isOpen !== true) return
+
+    if (reader.db.isTransaction) reader.db.exec('COMMIT')
+    this.idle.push(reader)
+  }
+
+  endAll(): void {
+    for (const header of this.reading.keys()) this.endRead(header)
+  }
+}

@@ -1,0 +1,180 @@
+import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import type { SqlValue } from '../../database.ts'
+import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
+import { prepareOne } from '../../interactive/one-statement.ts'
+import { nativeArgumentsOf, slotValuesOf } from '../../interactive/parameters.ts'
+import { ignorePragma, noResult } from '../../interactive/pragmas.ts'
+import { initialSessionState, type SessionState } from '../../interactive/session.ts'
+import { connectionSettings } from '../../interactive/statement-kind.ts'
+import { failureOf, isCorruption, sqliteConstants } from '../../node-sqlite.ts'
+import { foldCase } from '../../statements/sql-tokens.ts'
+import { allowsGrouping } from './grouping.ts'
+import { reachesSqlite, refusalOf } from './rules.ts'
+import { addToCache, type Statement } from './statement.ts'
+
+/** What SQLite's authorizer has reported about a statement, including its triggers. */
+export interface Effects {
+  /** Whether it may write to the temporary schema or to its tables. */
+  writesTemporary: boolean
+  /** Whether it may write to `sqlite_master`, or to the statistics. */
+  writesCatalog: boolean
+}
+
+interface Prepared extends Effects {
+  readonly native: StatementSync
+  readonly columns: readonly string[]
+  readonly columnTypes: readonly string[]
+}
+
+/** One of SQLite's connections, on which the user's statements run. Its methods throw for a statement that fails. */
+export class SqlConnection {
+  readonly db: DatabaseSync
+  /** Those of the last statement, even if it has failed. */
+  effects: Effects = { writesTemporary: false, writesCatalog: false }
+  private readonly prepared = new Map<string, Prepared>()
+  private settings: SessionState['settings'] = initialSessionState.settings
+  /** Identifies the schema that the connection has last used. */
+  private schemaId: number | undefined
+  /** The user's statement that SQLite is preparing or running. Synod's own SQL may do anything. */
+  private current: Statement | undefined
+  private refusal: string | undefined
+  private isSchemaPlain: boolean | undefined
+
+  constructor(db: DatabaseSync) {
+    this.db = db
+    db.setAuthorizer((action, first, second, database) => this.authorize(action, first, second, database))
+  }
+
+  private authorize(action: number, first: string | null, second: string | null, database: string | null): number {
+    const codes = sqliteConstants()
+    const { current } = this
+    if (current === undefined || action === codes.SQLITE_READ) return codes.SQLITE_OK
+
+    // Some pragmas take effect while they are prepared. One that Synod answers by itself only has its syntax checked.
+    if (action === codes.SQLITE_PRAGMA && current.pragma !== undefined && !reachesSqlite(current.pragma))
+      return codes.SQLITE_IGNORE
+
+    const isWrite = action === codes.SQLITE_INSERT || action === codes.SQLITE_UPDATE || action === codes.SQLITE_DELETE
+    if (isWrite && database === 'temp') this.effects.writesTemporary = true
+    if (isWrite && /^sqlite_(?:master|stat)/i.test(first ?? '')) this.effects.writesCatalog = true
+
+    const refusal = refusalOf(action, foldCase(first ?? ''), second === null ? undefined : foldCase(second), current)
+    this.refusal ??= refusal
+    return refusal === undefined ? codes.SQLITE_OK : codes.SQLITE_DENY
+  }
+
+  /**
+   * Makes SQLite load the schema again if it may have changed. SQLite's own check is not enough: it compares a number
+   * that an undone transaction may have used too, and it does not notice new statistics.
+   */
+  useSchema(schemaId: number): void {
+    if (this.schemaId !== undefined && this.schemaId !== schemaId) this.reloadSchema()
+    this.schemaId = schemaId
+  }
+
+  reloadSchema(): void {
+    this.forgetStatements()
+
+    // This also switches the setting off.
+    this.db.exec(`PRAGMA writable_schema = RESET; ${this.settings.get('writable_schema') ?? ''}`)
+  }
+
+  /** See grouping.ts. */
+  get allowsGrouping(): boolean {
+    try {
+      this.isSchemaPlain ??= allowsGrouping(this.db)
+    } catch (error) {
+      // The statements will report that themselves.
+      if (!isCorruption(error)) throw failureOf(error)
+    }
+    return this.isSchemaPlain === true
+  }
+
+  /** Needed whenever the columns of a prepared statement may have changed. */
+  forgetStatements(): void {
+    this.prepared.clear()
+    this.isSchemaPlain = undefined
+  }
+
+  useSettings(settings: SessionState['settings']): void {
+    if (settings === this.settings) return
+
+    for (const [name, defaultValue] of connectionSettings) {
+      const pragma = settings.get(name)
+      if (pragma !== this.settings.get(name)) this.db.exec(pragma ?? `PRAGMA ${name} = ${defaultValue}`)
+    }
+    this.noteSettings(settings)
+  }
+
+  /** Called when a statement has changed a setting. */
+  noteSettings(settings: SessionState['settings']): void {
+    this.settings = settings
+    this.forgetStatements()
+  }
+
+  run(statement: Statement, given: SqlArguments): SqlResult {
+    if (statement.kind === 'none') return noResult
+    const values = slotValuesOf(statement.slots, given)
+
+    this.current = statement
+    this.refusal = undefined
+    try {
+      return this.runPrepared(statement, this.prepare(statement), values)
+    } catch (cause) {
+      throw this.refusal === undefined ? cause : new Error(this.refusal)
+    } finally {
+      this.current = undefined
+    }
+  }
+
+  private prepare(statement: Statement): Prepared {
+    const { sql, kind } = statement
+    const cached = this.prepared.get(sql)
+    if (cached !== undefined) {
+      this.effects = cached
+      return cached
+    }
+
+    this.effects = { writesTemporary: false, writesCatalog: false }
+    const native = prepareOne(this.db, sql)
+    native.setReadBigInts(true)
+    native.setReturnArrays(true)
+
+    const described = native.columns()
+    const columns = described.map(({ name }) => name)
+    const columnTypes = described.map(({ type }) => type ?? '')
+    const prepared = Object.assign(this.effects, { native, columns, columnTypes })
+
+    const isReusable = kind === 'query' || kind === 'write' || kind === 'savepoint'
+    return isReusable ? addToCache(this.prepared, sql, prepared) : prepared
+  }
+
+  private runPrepared(statement: Statement, { native, columns, columnTypes }: Prepared, values: SqlValue[]): SqlResult {
+    const { kind, pragma, slots } = statement
+    if (pragma !== undefined && !reachesSqlite(pragma)) return ignorePragma(pragma)
+
+    const parameters = nativeArgumentsOf(slots, values)
+    if (columns.length > 0) {
+      const rows = native.all(...parameters) as unknown as SqlValue[][]
+      return { type: 'result', columns, columnTypes, rows, changes: 0, lastInsertRowid: undefined }
+    }
+
+    // `run` would stop at the first row, of which `incremental_vacuum` has an empty one for each page.
+    if (pragma !== undefined) {
+      native.all()
+      return noResult
+    }
+
+    // After any other statement, SQLite still reports the count of the last write.
+    const { changes, lastInsertRowid } = native.run(...parameters)
+    const changedRows = kind === 'write' ? Number(changes) : 0
+    return {
+      type: 'result',
+      columns,
+      columnTypes,
+      rows: [],
+      changes: changedRows,
+      lastInsertRowid: BigInt(lastInsertRowid),
+    }
+  }
+}

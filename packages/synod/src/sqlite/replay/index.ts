@@ -1,0 +1,7 @@
+/**
+ * What `synod/libsql` loads only for a cluster, a backup or an archive that has not switched to pages.
+ *
+ * @module
+ */
+export { convertToPages, settleDatabase } from './conversion.ts'
+export { ReplayStorage } from './replay-storage.ts'
