@@ -148,10 +148,10 @@ export class PageChange implements SqlChange, InteractiveChange {
   }
 
   private followEffects(writer: Writer, { kind, verb }: Statement): void {
-    const { writesCatalog, writesTemporary } = writer.effects
+    const { writesCatalog, writesTemporary, optimizes } = writer.effects
     const { session } = writer
 
-    this.changesSchema ||= kind === 'schema' || verb === 'VACUUM' || writesCatalog
+    this.changesSchema ||= kind === 'schema' || verb === 'VACUUM' || writesCatalog || optimizes
     this.hasEditedSchema ||= kind === 'write' && writesCatalog && session.state.settings.has('writable_schema')
 
     const mayChangeSchema = kind === 'schema' || (verb === 'ROLLBACK' && this.changesSchema)

@@ -2,7 +2,7 @@ import { Malformed, present, type Logger } from '../../core/index.ts'
 import type { ChangeInputs, PageWrites } from '../../machine/index.ts'
 import { NeedsTransaction, type SqlArguments, type SqlContext, type SqlOutcome } from '../interactive/contract.ts'
 import { initialSessionState, type SqlSession } from '../interactive/session.ts'
-import { codeOf, damaged, isCorruption, orFail } from '../node-sqlite.ts'
+import { damaged, isCorruption, orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
 import { newImage } from './file/page.ts'
 import { PageChange, type ChangeHost } from './page-change.ts'
@@ -26,9 +26,6 @@ interface PageDatabaseParts {
   readonly settled: () => void
   readonly log: Logger | undefined
 }
-
-/** SQLITE_READONLY */
-const readOnlyCode = 8
 
 /** Runs this member's queries and transactions, and applies the transactions of the others. */
 export class PageDatabase implements ChangeHost {
@@ -89,11 +86,8 @@ export class PageDatabase implements ChangeHost {
       if (context !== undefined && this.needsWriter(context.session, statement))
         return this.queryOnWriter(statement, values, context)
 
-      const reader = this.readerFor(context?.session)
-      return reader.run(statement, values)
+      return this.readerFor(context?.session).query(statement, values)
     } catch (error) {
-      // A query can write, for example with the function `optimize` of FTS4.
-      if (codeOf(error) === readOnlyCode) throw new NeedsTransaction('the query writes to the database')
       if (error instanceof NeedsTransaction) throw error
 
       this.checkDamage(error)
@@ -106,7 +100,8 @@ export class PageDatabase implements ChangeHost {
     if (session.temporaryObjects.length > 0) this.writerOf(session)
     if (session.lostObjects.length > 0) checkNeedsNoLostObject(session, statement)
 
-    return needsOwnConnection(session, statement)
+    // Directly behind a write, its connection has the pages in its cache, and a reader would have none.
+    return needsOwnConnection(session, statement) || (this.isInDraft && this.writers.has(session))
   }
 
   private readerFor(session: SqlSession | undefined): SqlConnection {
@@ -131,12 +126,7 @@ export class PageDatabase implements ChangeHost {
     const writer = this.writerOf(session)
     orFail(() => writer.prepareFor(this.newestSchemaId, hasForeignKeys))
     writer.inputs.use(undefined)
-
-    // A commit outside a transaction of the draft would never be replicated.
-    const reportsSetting = statement.names.has('query_only') || statement.names.has('pragma_query_only')
-    if (!reportsSetting) writer.useSettings(new Map(session.state.settings).set('query_only', 'PRAGMA query_only = ON'))
-    else if (statement.kind !== 'pragma') throw new NeedsTransaction('the query might write to the database')
-    return writer.run(statement, values)
+    return writer.query(statement, values)
   }
 
   /** SQLite reports damage in the same way whether the disk has caused it or a statement, as with `writable_schema`. */
@@ -259,8 +249,9 @@ export class PageDatabase implements ChangeHost {
     this.discardDraft()
 
     return onLoggedPages(() => {
-      this.large ??= new LargeTransaction(file, applied, staged.read())
-      return this.large.writeNextPart()
+      const large = this.large ?? new LargeTransaction(file, applied, staged.read())
+      this.large = large
+      return file.readingAhead(() => large.writeNextPart())
     })
   }
 

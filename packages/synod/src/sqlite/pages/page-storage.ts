@@ -243,7 +243,9 @@ export class PageStorage {
     const image = newImage()
 
     const lastPage = Math.min(applied.pageCount, this.nextScannedPage + bytes / pageBytes - 1)
-    for (; this.nextScannedPage <= lastPage; this.nextScannedPage++) applied.read(this.nextScannedPage, image)
+    this.file.readingAhead(() => {
+      for (; this.nextScannedPage <= lastPage; this.nextScannedPage++) applied.read(this.nextScannedPage, image)
+    })
 
     const isComplete = this.nextScannedPage > applied.pageCount
     if (isComplete) this.nextScannedPage = 1

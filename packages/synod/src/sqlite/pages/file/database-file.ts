@@ -7,12 +7,14 @@
  * @module
  */
 import { closeSync, fstatSync, openSync, rmSync, statSync } from 'node:fs'
+import { open as openHandle } from 'node:fs/promises'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { StorageFailure } from '../../../machine/index.ts'
 import { codeOf, nodeSqlite } from '../../node-sqlite.ts'
 import { FrameWriter, pageOffsetInWal } from './frame-writer.ts'
 import { readAt } from './io.ts'
 import { lockPage, pageBytes } from './page.ts'
+import { ReadAhead } from './read-ahead.ts'
 import { field, framesIn, WalIndex, type IndexHeader } from './wal-index.ts'
 
 /** How long to wait for another program's lock. */
@@ -59,6 +61,9 @@ export class DatabaseFile {
   beforeClose: () => void = () => undefined
   private opened: Opened
   private readonly connections = new Set<DatabaseSync>()
+  private readsAhead = false
+  private readonly databaseWindow = new ReadAhead()
+  private readonly walWindow = new ReadAhead()
 
   constructor(path: string, writesIndex: boolean) {
     this.path = path
@@ -100,8 +105,25 @@ export class DatabaseFile {
 
   /** Reads a page from a frame, or from the database file if `frame` is 0. */
   read(page: number, frame: number, into: Uint8Array): Uint8Array {
-    if (frame > 0) return readAt(this.opened.walFile, into, pageOffsetInWal(frame))
-    return page === lockPage ? into.fill(0) : readAt(this.descriptor, into, (page - 1) * pageBytes)
+    if (frame === 0 && page === lockPage) return into.fill(0)
+
+    const file = frame === 0 ? this.descriptor : this.opened.walFile
+    const position = frame === 0 ? (page - 1) * pageBytes : pageOffsetInWal(frame)
+    if (!this.readsAhead) return readAt(file, into, position)
+
+    return (frame === 0 ? this.databaseWindow : this.walWindow).read(file, into, position)
+  }
+
+  /** Calls `work`, which reads many pages, mostly in their order. It must not read a frame that it has added. */
+  readingAhead<Result>(work: () => Result): Result {
+    this.readsAhead = true
+    try {
+      return work()
+    } finally {
+      this.readsAhead = false
+      this.databaseWindow.forget()
+      this.walWindow.forget()
+    }
   }
 
   // Commits that SQLite has made
@@ -222,11 +244,28 @@ export class DatabaseFile {
 
   /** Copies the frames into the database file, and empties the WAL. Returns false if another program's read prevents it. */
   checkpoint(): boolean {
-    const { keeper, index } = this.opened
-    const isComplete = keeper.prepare('PRAGMA wal_checkpoint(TRUNCATE)').get()?.['busy'] === 0
-
-    this.header = index.readHeader()
+    const isComplete = this.runCheckpoint('TRUNCATE')
+    this.header = this.opened.index.readHeader()
     return isComplete
+  }
+
+  /** Like `checkpoint`, but leaves the frames in the WAL. If it returns true, no connection will read them again. */
+  retireFrames(): boolean {
+    return this.runCheckpoint('RESTART')
+  }
+
+  /** Frees the space of retired frames in the background, because that is slow. `checkpoint` must follow. */
+  async truncateWal(): Promise<void> {
+    const file = await openHandle(`${this.path}-wal`, 'r+')
+    try {
+      if (this.isOpen) await file.truncate()
+    } finally {
+      await file.close()
+    }
+  }
+
+  private runCheckpoint(mode: 'RESTART' | 'TRUNCATE'): boolean {
+    return this.opened.keeper.prepare(`PRAGMA wal_checkpoint(${mode})`).get()?.['busy'] === 0
   }
 
   guardAgain(): void {

@@ -1,11 +1,11 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import type { SqlValue } from '../../database.ts'
-import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
+import { NeedsTransaction, type SqlArguments, type SqlResult } from '../../interactive/contract.ts'
 import { prepareOne } from '../../interactive/one-statement.ts'
 import { nativeArgumentsOf, slotValuesOf } from '../../interactive/parameters.ts'
 import { ignorePragma, noResult } from '../../interactive/pragmas.ts'
 import { initialSessionState, type SessionState } from '../../interactive/session.ts'
-import { connectionSettings } from '../../interactive/statement-kind.ts'
+import { connectionSettings, hasEffect } from '../../interactive/statement-kind.ts'
 import { failureOf, isCorruption, sqliteConstants } from '../../node-sqlite.ts'
 import { foldCase } from '../../statements/sql-tokens.ts'
 import { allowsGrouping } from './grouping.ts'
@@ -18,7 +18,11 @@ export interface Effects {
   writesTemporary: boolean
   /** Whether it may write to `sqlite_master`, or to the statistics. */
   writesCatalog: boolean
+  /** Whether it uses FTS4's function `optimize` or the table `pragma_optimize`, with which even a query writes. */
+  optimizes: boolean
 }
+
+const noEffects = (): Effects => ({ writesTemporary: false, writesCatalog: false, optimizes: false })
 
 interface Prepared extends Effects {
   readonly native: StatementSync
@@ -30,7 +34,7 @@ interface Prepared extends Effects {
 export class SqlConnection {
   readonly db: DatabaseSync
   /** Those of the last statement, even if it has failed. */
-  effects: Effects = { writesTemporary: false, writesCatalog: false }
+  effects: Effects = noEffects()
   private readonly prepared = new Map<string, Prepared>()
   private settings: SessionState['settings'] = initialSessionState.settings
   /** Identifies the schema that the connection has last used. */
@@ -48,7 +52,12 @@ export class SqlConnection {
   private authorize(action: number, first: string | null, second: string | null, database: string | null): number {
     const codes = sqliteConstants()
     const { current } = this
-    if (current === undefined || action === codes.SQLITE_READ) return codes.SQLITE_OK
+    if (current === undefined) return codes.SQLITE_OK
+
+    const used = action === codes.SQLITE_FUNCTION ? second : first
+    const isUse = action === codes.SQLITE_FUNCTION || action === codes.SQLITE_READ
+    if (isUse && /^(?:pragma_)?optimize$/i.test(used ?? '')) this.effects.optimizes = true
+    if (action === codes.SQLITE_READ) return codes.SQLITE_OK
 
     // Some pragmas take effect while they are prepared. One that Synod answers by itself only has its syntax checked.
     if (action === codes.SQLITE_PRAGMA && current.pragma !== undefined && !reachesSqlite(current.pragma))
@@ -112,14 +121,23 @@ export class SqlConnection {
     this.forgetStatements()
   }
 
-  run(statement: Statement, given: SqlArguments): SqlResult {
+  /** Runs a statement outside any transaction of the draft, where a commit would never be replicated. */
+  query(statement: Statement, given: SqlArguments): SqlResult {
+    return this.run(statement, given, false)
+  }
+
+  run(statement: Statement, given: SqlArguments, mayWrite = true): SqlResult {
     if (statement.kind === 'none') return noResult
+    if (!mayWrite && !isQuery(statement)) throw new NeedsTransaction('a read cannot change the database')
     const values = slotValuesOf(statement.slots, given)
 
     this.current = statement
     this.refusal = undefined
     try {
-      return this.runPrepared(statement, this.prepare(statement), values)
+      const prepared = this.prepare(statement)
+      if (!mayWrite && prepared.optimizes) throw new NeedsTransaction('the query writes to the database')
+
+      return this.runPrepared(statement, prepared, values)
     } catch (cause) {
       throw this.refusal === undefined ? cause : new Error(this.refusal)
     } finally {
@@ -135,7 +153,7 @@ export class SqlConnection {
       return cached
     }
 
-    this.effects = { writesTemporary: false, writesCatalog: false }
+    this.effects = noEffects()
     const native = prepareOne(this.db, sql)
     native.setReadBigInts(true)
     native.setReturnArrays(true)
@@ -177,4 +195,8 @@ export class SqlConnection {
       lastInsertRowid: BigInt(lastInsertRowid),
     }
   }
+}
+
+function isQuery({ kind, pragma }: Statement): boolean {
+  return kind === 'query' || kind === 'explain' || (pragma !== undefined && !hasEffect(pragma))
 }

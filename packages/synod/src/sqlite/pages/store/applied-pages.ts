@@ -10,7 +10,7 @@ import type { PageSums } from './page-sums.ts'
 export interface Preserver {
   /** Whether it lacks this page. It has been offered every page that has changed since its state. */
   needs(page: number): boolean
-  add(page: number, image: Uint8Array): void
+  add(page: number, image: Uint8Array, hash: number): void
   /** Called before the changed pages reach the WAL, or directly after SQLite has put them there. */
   flush(): void
 }
@@ -82,7 +82,7 @@ export class AppliedPages {
       if (!preserver.needs(page)) continue
 
       content ??= this.read(page, this.scratch)
-      preserver.add(page, content)
+      preserver.add(page, content, this.sums.hashOf(page))
     }
   }
 

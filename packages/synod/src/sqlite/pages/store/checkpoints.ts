@@ -20,7 +20,7 @@ interface CheckpointsParts {
 /** A checkpoint is due at this many frames. Without `writesIndex`, SQLite reads the whole WAL after each commit. */
 const framesMax = { usual: 8192, withoutIndex: 512 }
 /** A checkpoint of more pages than this runs on a thread. */
-const pagesOnMainThreadMax = 8192
+const pagesOnMainThreadMax = 4096
 const firstWarningBytes = 64 * 2 ** 20
 
 // The states of the thread. Both threads access the current one atomically, in shared memory.
@@ -92,18 +92,14 @@ export class Checkpoints {
   }
 
   private async run(syncUndoLogs: () => Promise<void>): Promise<void> {
-    const { file, applied, endReads } = this.parts
+    const { file, applied } = this.parts
     this.stage = 'running'
 
     try {
       applied.publish()
       await syncUndoLogs()
 
-      if (file.isOpen && applied.frames.size > pagesOnMainThreadMax) {
-        endReads()
-        file.allowCheckpoints()
-        await this.copyOnThread()
-      }
+      if (file.isOpen && applied.frames.size > pagesOnMainThreadMax) await this.runInBackground()
       if (file.isOpen) this.runNow()
     } catch (error) {
       if (file.isOpen) this.parts.failed(error)
@@ -134,6 +130,21 @@ export class Checkpoints {
     this.framesLeft = file.frames
     this.reportObstruction()
     return isComplete
+  }
+
+  /** Does the slow parts of a large checkpoint. */
+  private async runInBackground(): Promise<void> {
+    const { file, applied, endReads } = this.parts
+    endReads()
+    file.allowCheckpoints()
+    await this.copyOnThread()
+    if (!file.isOpen || file.hasLostWal) return
+
+    endReads()
+    if (!file.retireFrames()) return
+
+    applied.frames.clear()
+    await file.truncateWal()
   }
 
   /** If the thread fails, `runNow` does its work, and reports the error if it gets that too. */

@@ -107,8 +107,10 @@ class FrozenPages implements SnapshotSource, Preserver {
 
     const chunk = this.buffer.subarray(0, (this.pageCount - this.nextPage + 1) * pageBytes)
     try {
-      for (let start = 0; start < chunk.length; start += pageBytes)
-        this.readNext(chunk.subarray(start, start + pageBytes))
+      this.file.readingAhead(() => {
+        for (let start = 0; start < chunk.length; start += pageBytes)
+          this.readNext(chunk.subarray(start, start + pageBytes))
+      })
     } catch (error) {
       throw failureOf(error)
     }

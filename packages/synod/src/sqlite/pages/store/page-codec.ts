@@ -7,6 +7,7 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { Malformed } from '../../../core/index.ts'
 import { pageBytes } from '../file/page.ts'
+import { findContent, findDifferences, type DifferenceSink } from './page-diff.ts'
 
 /** A transaction that changes more pages is _large_, and has several parts. Any other has one, inside its run. */
 export const smallPagesMax = 1024
@@ -32,74 +33,46 @@ const headerBytes = 9
 /** Compressing fewer bytes gains little, and compressing more would take longer than sending them. */
 const deflated = { bytesMin: 1024, bytesMax: 65_536 }
 
-/** A range ends at this many equal words. A shorter gap costs less to repeat than a new range does. */
-const gapWords = 2
-/** Inserting or deleting a cell moves the later cell pointers by this many bytes, in one direction or the other. */
-const pointerShifts = [2, -2]
-const movedBytesMin = 8
-
-const pageWords = pageBytes / 4
-const zeros = new Uint8Array(pageBytes)
 /** A page never needs more than its own size and a few numbers, but the margin costs nothing. */
 const encodedPageBytesMax = pageBytes + 1024
 
 /** Collects the pages of one part. */
-export class PartEncoder {
+export class PartEncoder implements DifferenceSink {
   private readonly out = new Uint8Array(headerBytes + smallPagesMax * encodedPageBytesMax)
   private length = headerBytes
+  /** Where the last range of the current page has ended. */
+  private position = 0
 
   addRemoved(page: number): void {
     this.addKind(page, 'removed')
   }
 
-  /** Without `before`, the page is encoded whole. The images must be aligned to 4 bytes. */
+  /** Without `before`, the page is encoded whole. */
   add(page: number, before: Uint8Array | undefined, after: Uint8Array): void {
     this.addKind(page, before === undefined ? 'new' : 'changed')
+    this.position = 0
 
-    const old = before ?? zeros
-    const oldWords = new Int32Array(old.buffer, old.byteOffset, pageWords)
-    const newWords = new Int32Array(after.buffer, after.byteOffset, pageWords)
-
-    let position = 0
-    let word = firstDifference(oldWords, newWords, 0)
-    while (word < pageWords) {
-      const endWord = endOfDifference(oldWords, newWords, word)
-      position = this.addDifference(old, after, position, 4 * word, 4 * endWord)
-      word = firstDifference(oldWords, newWords, endWord)
-    }
+    if (before === undefined) findContent(after, this)
+    else findDifferences(before, after, this)
     this.addNumber(0)
   }
 
-  /** Encodes a range that has differences. `position` is where the previous one has ended, and the result is its end. */
-  private addDifference(old: Uint8Array, after: Uint8Array, position: number, from: number, to: number): number {
-    let start = from
-    let end = to
-    while (old[start] === after[start]) start++
-    while (old[end - 1] === after[end - 1]) end--
-
-    for (const shift of pointerShifts) {
-      let movedStart = end
-      while (movedStart > start && after[movedStart - 1] === old[movedStart - 1 - shift]) movedStart--
-      if (end - movedStart < movedBytesMin) continue
-
-      const hasLiteral = movedStart > start
-      if (hasLiteral) this.addLiteral(after, position, start, movedStart)
-      this.addNumber(2 * (end - movedStart) + 1)
-      this.addNumber(hasLiteral ? 0 : start - position)
-      this.addNumber(movedStart - shift)
-      return end
-    }
-
-    this.addLiteral(after, position, start, end)
-    return end
-  }
-
-  private addLiteral(image: Uint8Array, position: number, start: number, end: number): void {
-    this.addNumber(2 * (end - start))
-    this.addNumber(start - position)
+  literal(image: Uint8Array, start: number, end: number): void {
+    this.addRange(start, end, false)
 
     copyBytes(image, start, end - start, this.out, this.length)
     this.length += end - start
+  }
+
+  moved(start: number, end: number, source: number): void {
+    this.addRange(start, end, true)
+    this.addNumber(source)
+  }
+
+  private addRange(start: number, end: number, isMoved: boolean): void {
+    this.addNumber(2 * (end - start) + (isMoved ? 1 : 0))
+    this.addNumber(start - this.position)
+    this.position = end
   }
 
   private addKind(page: number, kind: PageKind): void {
@@ -130,30 +103,6 @@ export class PartEncoder {
     part.set(body, headerBytes)
     return part
   }
-}
-
-/** Returns the first word from `start` on in which the pages differ, or `pageWords`. */
-function firstDifference(a: Int32Array, b: Int32Array, start: number): number {
-  let at = start
-
-  // Most of a page is unchanged, and comparing four words at a time is twice as fast.
-  while (
-    at + 4 <= pageWords &&
-    a[at] === b[at] &&
-    a[at + 1] === b[at + 1] &&
-    a[at + 2] === b[at + 2] &&
-    a[at + 3] === b[at + 3]
-  )
-    at += 4
-  while (at < pageWords && a[at] === b[at]) at++
-  return at
-}
-
-/** Returns the word behind the range of differences that begins at `start`. */
-function endOfDifference(a: Int32Array, b: Int32Array, start: number): number {
-  let end = start + 1
-  for (let at = end; at < pageWords && at < end + gapWords; at++) if (a[at] !== b[at]) end = at + 1
-  return end
 }
 
 /** The earlier content of the page that is being patched. */

@@ -104,7 +104,11 @@ export class PendingCommits {
     const end = commit.parts === 1 ? commit.pages.length : Math.min(start + pagesPerPart, commit.pages.length)
     assert(start <= commit.hashes.length, 'no part is skipped')
 
-    for (let at = start; at < end; at++) this.encodePage(commit, at)
+    const encodePages = (): void => {
+      for (let at = start; at < end; at++) this.encodePage(commit, at)
+    }
+    if (end - start < pagesPerPart) encodePages()
+    else this.file.readingAhead(encodePages)
     this.applied.flushPreservers()
 
     const { pageCount, changesSchema, parts } = commit

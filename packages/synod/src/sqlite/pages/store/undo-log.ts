@@ -2,18 +2,17 @@
  * The _undo log_ turns the database file back into the state of a _bookmark_, whatever has happened to the file since.
  * It has the bookmark, and the content at that time of every page that the file may have in another version.
  *
- * It is a list of records: a page number, a length and a CRC-32 as three u32, and then the bytes. A record with the page
+ * It is a list of records: a page number, a length and the `hashOfPage` as three u32, and then the bytes. A record with the page
  * number 0 is a bookmark. The first record is one, and a later one has the same pages at a later log index.
  *
  * @module
  */
 import { closeSync, fstatSync, openSync } from 'node:fs'
-import { crc32 } from 'node:zlib'
 import type { StorageProgress } from '../../../machine/index.ts'
 import { StorageFailure } from '../../../machine/index.ts'
 import { damaged } from '../../node-sqlite.ts'
 import { readAt, writeAt } from '../file/io.ts'
-import { pageBytes } from '../file/page.ts'
+import { hashOfPage, pageBytes } from '../file/page.ts'
 import type { Preserver } from './applied-pages.ts'
 import type { Staging } from './staged-parts.ts'
 
@@ -64,11 +63,11 @@ export class UndoLog implements Preserver {
     return page <= this.pageCount && ((this.hasPage[page >>> 3] as number) & (1 << (page & 7))) === 0
   }
 
-  add(page: number, image: Uint8Array): void {
+  add(page: number, image: Uint8Array, hash: number): void {
     if (this.buffered === bufferBytes) this.flush()
 
     this.hasPage[page >>> 3] = (this.hasPage[page >>> 3] as number) | (1 << (page & 7))
-    this.buffered = putRecord(this.buffer, this.buffered, page, image)
+    this.buffered = putRecord(this.buffer, this.buffered, page, image, hash)
   }
 
   flush(): void {
@@ -83,7 +82,7 @@ export class UndoLog implements Preserver {
     const text = Buffer.from(JSON.stringify(fields))
 
     const record = Buffer.alloc(recordHeaderBytes + text.length)
-    putRecord(record, 0, 0, text)
+    putRecord(record, 0, 0, text, hashOfPage(0, text))
     this.append(record)
   }
 
@@ -98,10 +97,10 @@ export class UndoLog implements Preserver {
 }
 
 /** Returns where the record ends. */
-function putRecord(buffer: Buffer, start: number, page: number, bytes: Uint8Array): number {
+function putRecord(buffer: Buffer, start: number, page: number, bytes: Uint8Array, hash: number): number {
   buffer.writeUInt32LE(page, start)
   buffer.writeUInt32LE(bytes.length, start + 4)
-  buffer.writeUInt32LE(crc32(bytes, page), start + 8)
+  buffer.writeUInt32LE(hash, start + 8)
   buffer.set(bytes, start + recordHeaderBytes)
   return start + recordHeaderBytes + bytes.length
 }
@@ -139,7 +138,7 @@ function* recordsIn(file: number): Generator<{ page: number; bytes: Buffer }> {
 
     const bytes = Buffer.allocUnsafe(length)
     readAt(file, bytes, position)
-    if (crc32(bytes, page) !== header.readUInt32LE(8)) return
+    if (hashOfPage(page, bytes) !== header.readUInt32LE(8)) return
 
     position += length
     yield { page, bytes }
