@@ -89,7 +89,7 @@ export class LibsqlStorage
 
   private openSaved(): void {
     const { path } = this
-    if (hasPageFiles(path)) return this.openPages()
+    if (hasPageFiles(path)) return this.openPages(false)
 
     const progress = readProgress(path)
     if (progress?.isSwitching === true) return this.convert(progress)
@@ -120,9 +120,9 @@ export class LibsqlStorage
     return this.replay
   }
 
-  private openPages(): void {
+  private openPages(isNew: boolean): void {
     const { path, options } = this
-    this.pages = new PageStorage({ path, isDurable: options.directory !== undefined, log: options.log })
+    this.pages = new PageStorage({ path, isDurable: options.directory !== undefined, isNew, log: options.log })
     this.earlyProgress = undefined
     removeProgress(path)
   }
@@ -135,7 +135,7 @@ export class LibsqlStorage
 
     orFail(() => {
       createFiles()
-      this.openPages()
+      this.openPages(true)
     })
   }
 

@@ -1,4 +1,4 @@
-import { messageOf, type Logger } from '../core/index.ts'
+import { messageOf, Rejected, Unknown, type Logger } from '../core/index.ts'
 import type { Replica } from '../replicate/replica.ts'
 import { SqlError, type SqlChange } from '../sqlite/interactive/contract.ts'
 import type { SqlSource } from './source.ts'
@@ -37,20 +37,22 @@ export class Upkeep {
     try {
       while (this.isDue) await source.write(shrink, { needsLock: true })
     } catch (error) {
-      this.pausedUntil = member.now() + pauseAfterFailureMs
-      if (this.isLeading) log.warn(`cannot maintain the database file: ${messageOf(error)}`, { error })
+      // After a failover or a timeout, the next review or the next leader continues.
+      const isTemporary = error instanceof Rejected || error instanceof Unknown
+      if (!isTemporary) {
+        this.pausedUntil = member.now() + pauseAfterFailureMs
+        log.warn(`cannot maintain the database file: ${messageOf(error)}`, { error })
+      }
     }
     this.isWorking = false
   }
 
-  private get isLeading(): boolean {
-    const { local: member } = this.parts.replica
-    return member.refusal === undefined && member.status.leading
-  }
-
   private get isDue(): boolean {
-    const { storage } = this.parts.replica.machine.state
-    return this.isLeading && storage instanceof LibsqlStorage && storage.needsUpkeep
+    const { local: member, machine } = this.parts.replica
+    const { storage } = machine.state
+
+    const isLeading = member.refusal === undefined && member.status.leading
+    return isLeading && storage instanceof LibsqlStorage && storage.needsUpkeep
   }
 }
 

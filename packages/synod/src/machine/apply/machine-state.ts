@@ -74,8 +74,8 @@ export class MachineState {
   schedule: DigestSchedule = { next: 1, reports: [] }
   /** The entry with the newest migration that this process has run. It is not replicated. */
   lastMigrationIndex: Index | undefined
-  /** How many parts of large runs this process has staged. It is not replicated. */
-  stagedParts = 0
+  /** How many parts of large runs this process has staged or prepared. It is not replicated. */
+  partsHandled = 0
   /** The `stamp` after the last run. Undefined if something else has changed the state since. */
   lastRun: number | undefined
   /**
@@ -223,8 +223,11 @@ export class MachineState {
 
   /** Does a little of the work that must precede an operation. Returns true while `perform` has to wait for more. */
   prepare(operation: Operation): boolean {
-    if (operation.type === 'run') return this.runApplier.prepare(operation)
-    return operation.type === 'upgrade' && databaseStorageOf(this.storage)?.delaysMigration === true
+    if (operation.type === 'upgrade') return databaseStorageOf(this.storage)?.delaysMigration === true
+
+    const hasPreparedPart = operation.type === 'run' && this.runApplier.prepare(operation)
+    if (hasPreparedPart) this.partsHandled++
+    return hasPreparedPart
   }
 
   /**
@@ -248,7 +251,7 @@ export class MachineState {
         this.runApplier.apply(entry, operation)
         return undefined
       case 'part':
-        if (this.runApplier.stage(operation)) this.stagedParts++
+        if (this.runApplier.stage(operation)) this.partsHandled++
         return undefined
       case 'repeat':
         this.runApplier.repeatOutcome(entry, operation.command)

@@ -11,7 +11,7 @@ interface LockWatchParts {
     LocalMember,
     'self' | 'status' | 'now' | 'electionTimeout' | 'alarm' | 'enter' | 'submit' | 'linkTo' | 'sendNewsNow'
   >
-  readonly machine: Pick<MachineState, 'writeLock' | 'stamp' | 'stagedParts'>
+  readonly machine: Pick<MachineState, 'writeLock' | 'stamp' | 'partsHandled'>
   readonly peerFailures: Pick<PeerFailures, 'processOf'>
   readonly signals: Signals
   readonly log: Logger
@@ -23,7 +23,7 @@ interface Holding {
   readonly term: Term
   /** The state's stamp. */
   stamp: number
-  stagedParts: number
+  partsHandled: number
   /** When either last changed, or nobody waited for the lock. */
   progressAt: number
   /** When the holder last responded. */
@@ -93,8 +93,8 @@ export class LockWatch {
     if (this.holding?.ticket === ticket && this.holding.term === term) return this.holding
 
     const now = member.now()
-    const { stamp, stagedParts } = machine
-    this.holding = { ticket, term, stamp, stagedParts, progressAt: now, aliveAt: now, isBlocked: false }
+    const { stamp, partsHandled } = machine
+    this.holding = { ticket, term, stamp, partsHandled, progressAt: now, aliveAt: now, isBlocked: false }
     return this.holding
   }
 
@@ -103,10 +103,10 @@ export class LockWatch {
     const { ticket } = holding
     const now = member.now()
 
-    const hasCommitted = machine.stamp !== holding.stamp || machine.stagedParts !== holding.stagedParts
+    const hasCommitted = machine.stamp !== holding.stamp || machine.partsHandled !== holding.partsHandled
     const isAwaited = machine.writeLock.queue.length > 1
     holding.stamp = machine.stamp
-    holding.stagedParts = machine.stagedParts
+    holding.partsHandled = machine.partsHandled
     if (hasCommitted || !isAwaited) holding.progressAt = now
 
     // A commit counts as a response, because its replay may have blocked the leader itself for a long time.

@@ -51,7 +51,7 @@ export class PageChange implements SqlChange, InteractiveChange {
   private readonly inputs: ChangeInputs
   private encoded: Uint8Array | undefined
   private stage: 'new' | 'open' | 'committed' | 'rolledBack' = 'new'
-  /** Whether a statement has written to `sqlite_master` directly. */
+  /** Whether a statement has changed the schema with `writable_schema`, which switches SQLite's checks off. */
   private hasEditedSchema = false
   /** The failure after which the transaction can only be rolled back. */
   private fatal: SqlFailure | undefined
@@ -152,7 +152,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     const { session } = writer
 
     this.changesSchema ||= kind === 'schema' || verb === 'VACUUM' || writesCatalog || optimizes
-    this.hasEditedSchema ||= kind === 'write' && writesCatalog && session.state.settings.has('writable_schema')
+    this.hasEditedSchema ||= writesCatalog && session.state.settings.has('writable_schema')
 
     const mayChangeSchema = kind === 'schema' || (verb === 'ROLLBACK' && this.changesSchema)
     if (mayChangeSchema) writer.forgetStatements()

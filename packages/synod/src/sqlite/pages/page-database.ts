@@ -106,6 +106,8 @@ export class PageDatabase implements ChangeHost {
 
   private readerFor(session: SqlSession | undefined): SqlConnection {
     const { isInDraft } = this
+    if (!isInDraft && !this.readers.canSee(this.pending.appliedHeader)) this.discardDraft()
+
     const header = isInDraft ? this.file.header : this.pending.appliedHeader
     const reader = orFail(() => this.readers.at(header, this.isWriting))
 
@@ -231,13 +233,11 @@ export class PageDatabase implements ChangeHost {
 
   /** Closes the connections of the clients that are closed. */
   closeUnusedWriters(): void {
-    if (this.draft?.isEmpty === false) return
-
-    for (const [session, { db }] of this.writers) {
-      if (!session.isClosed) continue
+    for (const [session, writer] of this.writers) {
+      if (!session.isClosed || this.draft?.uses(writer) === true) continue
 
       this.writers.delete(session)
-      if (db.isOpen) db.close()
+      if (writer.db.isOpen) writer.db.close()
     }
   }
 

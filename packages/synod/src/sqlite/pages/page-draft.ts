@@ -4,6 +4,7 @@ import type { SqlContext } from '../interactive/contract.ts'
 import type { SqlSession } from '../interactive/session.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { PageChange } from './page-change.ts'
+import type { Writer } from './sql/writer.ts'
 
 /** What a draft needs of its storage. */
 interface DraftHost {
@@ -33,6 +34,12 @@ export class PageDraft implements Draft {
   /** Whether no transaction is open or in flight. */
   get isEmpty(): boolean {
     return !this.isOpen || (this.current === undefined && this.runs.length === 0)
+  }
+
+  /** Whether a transaction that is open or in flight has run on this connection. */
+  uses(writer: Writer): boolean {
+    if (!this.isOpen) return false
+    return this.current?.writer === writer || [...this.runs].some(({ change }) => change?.writer === writer)
   }
 
   get canGrow(): boolean {

@@ -24,6 +24,8 @@ export interface PageStorageOptions {
   readonly path: string
   /** False in a simulation, where the files are temporary, and nothing may happen in the background. */
   readonly isDurable: boolean
+  /** Whether this process has just written the files, and so checked them. */
+  readonly isNew?: boolean
   readonly log?: Logger | undefined
 }
 
@@ -59,7 +61,7 @@ export class PageStorage {
   private readonly log: Logger | undefined
   private isClosed = false
 
-  constructor({ path, isDurable, log }: PageStorageOptions) {
+  constructor({ path, isDurable, isNew = false, log }: PageStorageOptions) {
     const { bookmark, sums, isVerified } = recover(path)
 
     const obstacle = obstacleToWritingIndex(dirname(path))
@@ -78,7 +80,7 @@ export class PageStorage {
 
       this.checkpoints = this.createCheckpoints(isDurable, log)
       this.durable = isDurable ? this.createDurableState(bookmark) : undefined
-      this.scan.start({ hasChecksum: true, verify: (bytes) => isVerified || this.scanNext(bytes) })
+      this.scan.start({ hasChecksum: true, verify: (bytes) => isVerified || isNew || this.scanNext(bytes) })
     } catch (error) {
       file.close()
       throw error

@@ -243,7 +243,11 @@ class Replay {
 
     const { store, signal } = this.options
     const problem = `${context}: ${failure.message}`
-    const advice = await libraryAdvice(store, plan, this.machine.state.code.machine.library, { signal })
+    const { code, recorder } = this.machine.state
+
+    // Pages are applied without the library.
+    const hasPages = recorder?.pages !== undefined
+    const advice = hasPages ? undefined : await libraryAdvice(store, plan, code.machine.library, { signal })
     if (advice === undefined) throw new Unreachable(problem, point, undefined, failure.cause)
     throw new NeedsOtherLibrary(`${problem}. ${advice}`, point, plan.following, failure.cause)
   }

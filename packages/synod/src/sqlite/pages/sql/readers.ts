@@ -26,11 +26,21 @@ export class Readers {
     this.pending = pending
   }
 
+  /** Without `writesIndex`, an earlier commit is out of reach once its connection was closed. */
+  canSee(header: IndexHeader): boolean {
+    return this.file.writesIndex || header === this.file.header || this.readerAt(header) !== undefined
+  }
+
+  private readerAt(header: IndexHeader): SqlConnection | undefined {
+    const reader = this.reading.get(header)
+    return reader?.db.isOpen === true && reader.db.isTransaction ? reader : undefined
+  }
+
   /** Returns a connection that sees this commit. `isWriting` says whether the member has a transaction open. */
   at(header: IndexHeader, isWriting: boolean): SqlConnection {
     const { file } = this
-    const existing = this.reading.get(header)
-    if (existing?.db.isOpen === true && existing.db.isTransaction) return existing
+    const existing = this.readerAt(header)
+    if (existing !== undefined) return existing
 
     for (const other of this.reading.keys())
       if (file.writesIndex || other === header || !this.pending.mayBecomeApplied(other)) this.endRead(other)

@@ -1,7 +1,7 @@
 import { fdatasyncSync, renameSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { setImmediate as nextTick } from 'node:timers/promises'
-import { syncDirectoryAsync } from '../../../runtime/index.ts'
+import { syncDirectory, syncDirectoryAsync } from '../../../runtime/index.ts'
 import { release } from '../../files/open-files.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import { syncFile } from '../file/io.ts'
@@ -39,6 +39,9 @@ export class DurableState {
   private durable: Saved
   private log: UndoLog
   private nextLog: UndoLog | undefined
+  /** Until this resolves, a restart could find the previous log, which lacks the latest pages. */
+  private renaming: Promise<void> | undefined
+  private areLogsOpen = true
   /** Counts the complete checkpoints. */
   private checkpoints = 0
   private isSyncing = false
@@ -130,7 +133,7 @@ export class DurableState {
     if (isNewFile) await this.step(syncDirectoryAsync(dirname(this.parts.file.path)))
   }
 
-  /** Until the rename is durable, a restart may find either log, so both get each page that changes. */
+  /** Until the rename, both logs get each page that changes. */
   private async replaceLog(bookmark: Bookmark): Promise<void> {
     const { file, applied } = this.parts
     const path = undoLogPath(file.path)
@@ -143,13 +146,15 @@ export class DurableState {
     log.flush()
     await this.step(Promise.all([syncFile(file.descriptor), syncFile(log.descriptor), this.syncStaged(bookmark)]))
 
-    renameSync(`${path}-aside`, path)
-    await this.step(syncDirectoryAsync(dirname(path)))
-
+    // Windows cannot rename over an open file.
     applied.preservers.delete(this.log)
     release(this.log.descriptor)
     this.log = log
     this.nextLog = undefined
+
+    renameSync(`${path}-aside`, path)
+    this.renaming = syncDirectoryAsync(dirname(path))
+    await this.step(this.renaming)
   }
 
   /** The database file lacks the pages that are in the WAL, unless a checkpoint comes first. */
@@ -190,6 +195,7 @@ export class DurableState {
       }
     })
     await Promise.all(syncs)
+    await this.renaming
   }
 
   checkpointed(): void {
@@ -203,19 +209,26 @@ export class DurableState {
 
     applied.flushPreservers()
     for (const log of this.logs) fdatasyncSync(log.descriptor)
+    syncDirectory(dirname(file.path))
     if (!checkpoint()) return
 
     fdatasyncSync(file.descriptor)
     if (bookmark.staging !== undefined) fdatasyncSync(staged.descriptorOf(bookmark.staging))
+    this.closeLogs()
     resetUndoLog(file.path, bookmark)
 
     staged.removeExcept(bookmark.staging)
     storeSums(file.path, applied.sums)
   }
 
+  private closeLogs(): void {
+    if (this.areLogsOpen) for (const log of this.logs) log.close()
+    this.areLogsOpen = false
+  }
+
   /** A sync that has not ended counts as done, because only a snapshot or the member's stop closes the files. */
   close(): void {
-    for (const log of this.logs) log.close()
+    this.closeLogs()
     for (const done of this.waiting.splice(0)) done(undefined)
   }
 }
