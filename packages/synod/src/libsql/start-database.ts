@@ -35,7 +35,10 @@ export async function startDatabase(
       log.error(`cannot get the database from the other members: ${messageOf(cause)}`, { error: cause })
       throw error
     })
-    log.warn('the database did not match its checksum, so this member gets that of its peers', { oldState })
+    log.warn('this member gets the database from its peers, because its own cannot be used', {
+      reason: messageOf(error),
+      oldState,
+    })
 
     await loadReplayCode()
     return importAndStart(settings, log, launch)

@@ -6,12 +6,13 @@
  */
 import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { Malformed, present, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { libsqlVersions, StorageFailure } from '../machine/index.ts'
 import type { DatabaseStorage, DigestSource, ExtraSums, ExtraSumsKeeper, RecordingStorage } from '../machine/index.ts'
 import type { Storage, StorageFiles, StorageOptions, StorageProgress, WriteRecorder } from '../machine/index.ts'
 import type { QueryRequest, QueryResult, SqlAccess, WriteRequest, WriteResult } from '../replicate/admin/sql-access.ts'
+import { hasMember } from '../runtime/index.ts'
 import { databaseName } from '../sqlite/database-name.ts'
 import { keepTemporaryFilesIn } from '../sqlite/files/temporary-directory.ts'
 import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
@@ -19,7 +20,8 @@ import { failureOf, orFail } from '../sqlite/node-sqlite.ts'
 import { runScriptIn } from '../sqlite/operator/write-script.ts'
 import { PageStorage } from '../sqlite/pages/page-storage.ts'
 import { IncomingSnapshot } from '../sqlite/pages/store/incoming-snapshot.ts'
-import { createEmptyDatabase, hasPageFiles } from '../sqlite/pages/store/recovery.ts'
+import { ChangedOutside, createEmptyDatabase, hasPageFiles } from '../sqlite/pages/store/recovery.ts'
+import { undoLogPath } from '../sqlite/pages/store/undo-log.ts'
 import { readProgress, removeProgress, writeProgress } from './progress-file.ts'
 import type { ReplayCode } from './replay-code.ts'
 
@@ -27,6 +29,10 @@ type ReplayStorage = InstanceType<ReplayCode['ReplayStorage']>
 
 /** The replay's last save has this record, so that a member that crashes directly after it completes the switch. */
 const switchRecord = 'switch to pages'
+
+const damageAdvice =
+  'If this member has peers, repair it with `repairFromPeers`. Otherwise restore the archive or a backup into an empty ' +
+  'directory'
 
 const noProgress: StorageProgress = { index: 0, records: new Map() }
 
@@ -95,8 +101,10 @@ export class LibsqlStorage
     if (progress?.isSwitching === true) return this.convert(progress)
     this.earlyProgress = progress ?? noProgress
 
-    const hasDatabase = [path, `${path}-wal`].some((file) => (statSync(file, { throwIfNoEntry: false })?.size ?? 0) > 0)
-    if (!hasDatabase) return
+    if (!hasContent(path) && !hasContent(`${path}-wal`)) return
+
+    const hasLostUndoLog = hasMember(dirname(path)) && hasContent(path) && this.replayCode().hasOnlyUserTables(path)
+    if (hasLostUndoLog) throw new ChangedOutside(`${undoLogPath(path)} is missing`)
 
     const saved = this.openReplay().files?.saved()
     if (saved !== undefined) this.earlyProgress = undefined
@@ -107,8 +115,7 @@ export class LibsqlStorage
     const { message, code } = failureOf(error)
     if (message.startsWith(`${databaseName} in `)) return failureOf(error)
 
-    const remedy =
-      code === 'corrupt' ? '. Repair this member with `repairFromPeers`, or restore the archive or a backup' : ''
+    const remedy = code === 'corrupt' ? `. ${damageAdvice}` : ''
     return new StorageFailure(`${databaseName} in ${this.options.directory}: ${message}${remedy}`, {
       code,
       cause: error,
@@ -381,4 +388,8 @@ export class LibsqlStorage
     this.releaseTemporaryFiles = undefined
     if (this.temporaryDirectory !== undefined) rmSync(this.temporaryDirectory, { recursive: true, force: true })
   }
+}
+
+function hasContent(path: string): boolean {
+  return (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > 0
 }

@@ -27,18 +27,25 @@ export interface ScriptPart {
   readonly end: number
 }
 
-function canShareTransaction(statement: Statement | undefined): boolean {
-  return statement !== undefined && statement.control === undefined && firstWordOf(statement.sql) !== 'VACUUM'
+function canShareTransaction(script: readonly Statement[], index: number): boolean {
+  const statement = script[index]
+  if (statement === undefined || statement.control !== undefined) return false
+
+  // A commit would switch `defer_foreign_keys` off, although it is meant for the transaction that follows.
+  const firstWord = firstWordOf(statement.sql)
+  const nextControl = script[index + 1]?.control
+  const precedesTransaction = nextControl !== undefined && beginsTransaction(nextControl)
+  return firstWord !== 'VACUUM' && !(firstWord === 'PRAGMA' && precedesTransaction)
 }
 
 /** Returns the part that begins at `start`, where no transaction is open. It has at most `maxAutocommits` lone statements. */
 export function partAt(script: readonly Statement[], start: number, maxAutocommits: number): ScriptPart {
   const control = script[start]?.control
 
-  if (canShareTransaction(script[start])) {
+  if (canShareTransaction(script, start)) {
     const limit = Math.min(script.length, start + maxAutocommits)
     let end = start + 1
-    while (end < limit && canShareTransaction(script[end])) end++
+    while (end < limit && canShareTransaction(script, end)) end++
     return { type: 'autocommit', statements: script.slice(start, end), end }
   }
 

@@ -15,7 +15,11 @@ interface HintsParts {
   readonly signals: Signals
 }
 
-/** The members of `synod/libsql` run none of the user's code. They only repeat SQL. */
+/** Members that replicate pages compute nothing that could differ. */
+const pagesAdvice =
+  '. Check that no other program has written to state.sqlite. Otherwise, please report this as a bug in Synod'
+
+/** The members of `synod/libsql` run none of the user's code. Before the switch to pages, they only repeat SQL. */
 const libsqlAdvice =
   '. Check that all members have the same versions of Synod and Node.js, and that no other program has written to ' +
   'state.sqlite. Otherwise, please report the SQL that ran last as a bug in Synod'
@@ -41,6 +45,7 @@ export class Hints {
 
   /** Returns sentences to append to a report of divergence, or '' if there is nothing to add. */
   text(): string {
+    if (this.parts.machine.recorder?.pages !== undefined) return pagesAdvice
     if (this.parts.code.isLibsql) return sentencesOf([this.libraryCause()]) + libsqlAdvice
 
     // During a deployment the members' code is expected to differ, so that is not reported as a cause of its own.

@@ -42,6 +42,8 @@ export function isReadOnly(sql: string): boolean {
 export const connectionSettings: ReadonlyMap<string, number> = new Map([
   ['case_sensitive_like', 0],
   ['count_changes', 0],
+  // This one lasts only until the end of the next transaction.
+  ['defer_foreign_keys', 0],
   ['full_column_names', 0],
   ['ignore_check_constraints', 0],
   ['legacy_alter_table', 0],
@@ -58,7 +60,7 @@ export const connectionSettings: ReadonlyMap<string, number> = new Map([
 export function hasEffect({ name, value }: Pragma): boolean {
   if (name === 'optimize' || name === 'incremental_vacuum') return true
   if (value === undefined) return false
-  return connectionSettings.has(name) || /^(user_version|application_id|schema_version|defer_foreign_keys)$/.test(name)
+  return connectionSettings.has(name) || /^(user_version|application_id|schema_version)$/.test(name)
 }
 
 /** `verb` is the result of `verbOf`. */

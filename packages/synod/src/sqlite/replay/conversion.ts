@@ -13,6 +13,14 @@ import { PageSums } from '../pages/store/page-sums.ts'
 import { resetUndoLog, storeSums } from '../pages/store/recovery.ts'
 import { dropOwnTablesSql } from './user-version.ts'
 
+/** Whether a database has tables, but not Synod's, and so is not that of a replay. */
+export function hasOnlyUserTables(path: string): boolean {
+  const query = `SELECT count(*) > 0 AND total(name = 'synod_state') = 0 AS result FROM sqlite_master`
+
+  // Another connection would run a checkpoint as it closes, before the replay has looked at the WAL.
+  return withDatabase(path, (db) => db.prepare(query).get()?.['result'] === 1, { readOnly: true })
+}
+
 /** Moves all commits of a database that Synod has closed into its file, and syncs that. */
 export function settleDatabase(path: string): void {
   withDatabase(path, checkpoint)

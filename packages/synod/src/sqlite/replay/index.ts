@@ -3,5 +3,5 @@
  *
  * @module
  */
-export { convertToPages, settleDatabase } from './conversion.ts'
+export { convertToPages, hasOnlyUserTables, settleDatabase } from './conversion.ts'
 export { ReplayStorage } from './replay-storage.ts'

@@ -16,7 +16,7 @@ const controlReason = 'this statement cannot run inside a batch or a transaction
 const tokenizerReason =
   'fts3_tokenizer() is not supported, because it deals in memory addresses: use a built-in tokenizer'
 
-const reportedValues = new Set(['application_id', 'user_version', 'defer_foreign_keys', 'foreign_keys'])
+const reportedValues = new Set(['application_id', 'user_version', 'foreign_keys'])
 
 /** Whether SQLite runs this pragma. Synod answers or refuses all others by itself. */
 export function reachesSqlite(pragma: Pragma): boolean {

@@ -74,8 +74,19 @@ export class Writer extends SqlConnection {
   /** Records in the session what a transaction has left behind. */
   saveState(): void {
     const [lastInsertRowid, changes] = this.selectCounters.get() as unknown as [bigint, bigint]
-    this.state = { settings: this.session.state.settings, lastInsertRowid, changes }
+    this.state = { settings: this.remainingSettings(), lastInsertRowid, changes }
     this.session.state = this.state
+  }
+
+  private remainingSettings(): SessionState['settings'] {
+    const { settings: current } = this.session.state
+    const name = 'defer_foreign_keys'
+    if (!current.has(name) || this.db.prepare(`PRAGMA ${name}`).get()?.[name] === 1) return current
+
+    const remaining = new Map(current)
+    remaining.delete(name)
+    this.noteSettings(remaining)
+    return remaining
   }
 
   /** Closes the connection. The program may expect both these temporary objects and the current ones. */

@@ -24,14 +24,12 @@ import { PageSums } from './page-sums.ts'
 import { stagingPath } from './staged-parts.ts'
 import { readUndoLog, UndoLog, undoLogPath, type Bookmark } from './undo-log.ts'
 
-/** The database has pages that are neither those of its bookmark nor covered by its undo log. */
+/** The undo log cannot turn the database into the state of a bookmark. */
 export class ChangedOutside extends StorageFailure {
-  constructor() {
-    super(
-      'the SQLite database is damaged: it does not match its checksum. Another program has changed it while the ' +
-        'member was stopped, or the disk has',
-      { code: 'corrupt' },
-    )
+  constructor(
+    problem = 'it does not match its checksum. Another program has changed it while the member was stopped, or the disk has',
+  ) {
+    super(`the SQLite database is damaged: ${problem}`, { code: 'corrupt' })
   }
 }
 
