@@ -64,6 +64,10 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'transactions and inserts through synod/libsql against declared commands, and the time of a migration',
     run: async (options) => (await import('./libsql/beside-commands.ts')).main(options),
   },
+  'large-writes': {
+    about: 'an UPDATE and a CREATE INDEX on a million rows through synod/libsql, against a local file',
+    run: async (options) => (await import('./libsql/large-writes.ts')).main(options),
+  },
   postgres: {
     about: 'synod/libsql against PostgreSQL with a synchronous standby: reads, inserts and transactions in Drizzle',
     run: async (options) => (await import('./libsql/beside-postgres.ts')).main(options),

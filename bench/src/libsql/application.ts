@@ -25,13 +25,20 @@ export interface Measurement extends Timing {
   readonly cpuUs: number
 }
 
+const callerProgram = join(import.meta.dirname, 'caller-process.ts')
+
 /** The application's processes: three Synod members, or one process that calls PostgreSQL. */
 export class Application implements AsyncDisposable {
   private readonly processes: readonly Subprocess[]
   /** The writes that callers have seen succeed. */
   private readonly acknowledged = { events: 0, deposits: 0 }
 
-  static async onSynod(kind: 'client' | 'commands', folder: string): Promise<Application> {
+  /** `program` is the `callerProgram` of the clone whose code the members run. */
+  static async onSynod(
+    kind: 'client' | 'commands',
+    folder: string,
+    program: string = callerProgram,
+  ): Promise<Application> {
     const parent = mkdtempSync(join(folder, `${kind}-`))
     const ports = await freePorts(3)
     const members = Object.fromEntries(['a', 'b', 'c'].map((node, index) => [node, `127.0.0.1:${ports[index]}`]))
@@ -39,7 +46,7 @@ export class Application implements AsyncDisposable {
     const placements = Object.entries(members).map(([node, listen]) => {
       return { node, listen, members, data: join(parent, node) }
     })
-    return new Application(await Promise.all(placements.map(async (placement) => fork({ kind, placement }))))
+    return new Application(await Promise.all(placements.map(async (placement) => fork({ kind, placement }, program))))
   }
 
   static async onPostgres(url: string, poolSizes: readonly number[]): Promise<Application> {
@@ -129,8 +136,8 @@ export class Application implements AsyncDisposable {
   }
 }
 
-async function fork(settings: CallerSettings): Promise<Subprocess> {
-  return forkMember(join(import.meta.dirname, 'caller-process.ts'), JSON.stringify(settings))
+async function fork(settings: CallerSettings, program: string = callerProgram): Promise<Subprocess> {
+  return forkMember(program, JSON.stringify(settings))
 }
 
 type ResultOf<Name extends keyof Methods> = Awaited<ReturnType<Methods[Name]>>

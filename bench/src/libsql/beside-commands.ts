@@ -1,11 +1,11 @@
 import { join } from 'node:path'
 import { table } from '../engines/tables.ts'
 import { conditions } from '../machine.ts'
-import { runProgram } from '../options.ts'
+import { readOptions, runProgram } from '../options.ts'
 import { formatMedian, measureInTurn, ratioWithRange } from '../rounds.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 import { Application, type Load, type Measurement } from './application.ts'
-import { measureRow, readSchedule, scheduleUsage, warmUp, type Schedule, type Side } from './schedule.ts'
+import { measureRow, scheduleOf, scheduleOptions, scheduleUsage, warmUp, type Schedule, type Side } from './schedule.ts'
 
 interface Figure {
   readonly field: keyof Measurement
@@ -67,7 +67,10 @@ ${scheduleUsage(rowNames)}`
 
 /** Returns the exit code. */
 export async function main(args: string[]): Promise<number> {
-  return runProgram({ name: 'bench libsql', usage, read: (given) => readSchedule(given, rowNames), run }, args)
+  return runProgram(
+    { name: 'bench libsql', usage, read: (given) => scheduleOf(readOptions(given, scheduleOptions), rowNames), run },
+    args,
+  )
 }
 
 async function run(schedule: Schedule): Promise<number> {

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { positive, positiveInteger, readOptions, someOf } from '../options.ts'
+import { positive, positiveInteger, type readOptions, someOf } from '../options.ts'
 import { measureInTurn } from '../rounds.ts'
 import type { Application, Load, Measurement } from './application.ts'
 
@@ -33,17 +33,21 @@ ${rowNames.map((name) => `                     ${name}`).join('\n')}
 `
 }
 
-export function readSchedule(args: string[], rowNames: readonly string[]): Schedule {
-  const values = readOptions(args, {
-    rows: { type: 'string', default: rowNames.join(',') },
-    rounds: { type: 'string', default: '5' },
-    seconds: { type: 'string', default: '0.5' },
-    'warm-up': { type: 'string', default: '2' },
-    profile: { type: 'string' },
-  })
+export const scheduleOptions = {
+  rows: { type: 'string' },
+  rounds: { type: 'string', default: '5' },
+  seconds: { type: 'string', default: '0.5' },
+  'warm-up': { type: 'string', default: '2' },
+  profile: { type: 'string' },
+} as const
 
+/** `values` are those of `scheduleOptions`. */
+export function scheduleOf(
+  values: ReturnType<typeof readOptions<typeof scheduleOptions>>,
+  rowNames: readonly string[],
+): Schedule {
   return {
-    rows: someOf('--rows', values.rows, rowNames),
+    rows: someOf('--rows', values.rows ?? rowNames.join(','), rowNames),
     rounds: positiveInteger('--rounds', values.rounds),
     seconds: positive('--seconds', values.seconds),
     warmUpSeconds: positive('--warm-up', values['warm-up']),
