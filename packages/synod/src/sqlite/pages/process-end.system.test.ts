@@ -1,0 +1,96 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { Subprocess } from '../../../../../scripts/subprocess.ts'
+import { PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
+
+// Goal: a pending commit does not survive its process, which is point 2 of README.md.
+// Method: a real process ends with one, another program runs a checkpoint, and the member then starts without a peer.
+
+const dyingMaker = join(import.meta.dirname, '../../../test/fixtures/sqlite/dying-maker.ts')
+const update = "UPDATE t SET v = 'pending'"
+
+function memberWithRow(): PageMember {
+  const member = new PageMember()
+  member.apply(member.propose(['CREATE TABLE t (v)', "INSERT INTO t VALUES ('replicated')"]))
+  return member
+}
+
+/** Runs SQL in another process, as the `sqlite3` shell would. */
+async function runOutside({ path }: PageMember, sql: string): Promise<void> {
+  const program = `const [path, sql] = process.argv.slice(1)
+    const db = new (require('node:sqlite').DatabaseSync)(path)
+    db.exec(sql)
+    db.close()`
+  await new Subprocess(process.execPath, ['--eval', program, path, sql]).succeeded()
+}
+
+function fileHasPendingRow({ path }: PageMember): boolean {
+  return readFileSync(path).includes('pending')
+}
+
+test.each([
+  { ending: 'kill -9', exitStatus: 'SIGKILL' },
+  { ending: 'process.exit()', exitStatus: 'exit code 3' },
+  { ending: 'an uncaught exception', exitStatus: 'exit code 1' },
+])("a pending commit is undone after $ending and another program's checkpoint", async ({ ending, exitStatus }) => {
+  const member = memberWithRow()
+  const replicated = member.finalBytes()
+
+  const maker = new Subprocess(process.execPath, [dyingMaker, member.directory, update, ending])
+  await maker.ended()
+  expect([maker.exitStatus, fileHasPendingRow(member)]).toEqual([exitStatus, false])
+
+  await runOutside(member, 'PRAGMA wal_checkpoint(TRUNCATE)')
+  expect(fileHasPendingRow(member)).toBe(true)
+
+  member.start()
+
+  expect([member.index, member.value('SELECT v FROM t')]).toEqual([1, 'replicated'])
+  expect(member.finalBytes().equals(replicated)).toBe(true)
+})
+
+test("a maker's undo log covers a commit before that is proposed", async () => {
+  const member = memberWithRow()
+  member.stop()
+  member.start()
+  member.propose(update)
+
+  member.crash()
+  expect(fileHasPendingRow(member)).toBe(false)
+  await runOutside(member, 'PRAGMA wal_checkpoint(TRUNCATE)')
+  member.start()
+
+  expect(member.value('SELECT v FROM t')).toBe('replicated')
+})
+
+test('another program cannot run a checkpoint while the member runs', async () => {
+  const member = memberWithRow()
+  member.propose(update)
+
+  await runOutside(member, 'PRAGMA wal_checkpoint(TRUNCATE)')
+
+  expect(fileHasPendingRow(member)).toBe(false)
+  expect(member.value('SELECT v FROM t')).toBe('replicated')
+})
+
+test("a running member stops at another program's write, and its restart discards that", async () => {
+  const member = memberWithRow()
+  await member.sync()
+
+  await runOutside(member, "UPDATE t SET v = 'outside'")
+
+  expect(() => member.idle()).toThrow('another program has written')
+  member.stop()
+  member.start()
+  expect(member.value('SELECT v FROM t')).toBe('replicated')
+})
+
+test('a member does not start if another program has written while it was stopped', async () => {
+  const member = memberWithRow()
+  member.stop()
+
+  await runOutside(member, "UPDATE t SET v = 'outside'")
+
+  expect(() => member.start()).toThrow('restore the archive or a backup')
+})

@@ -1,0 +1,96 @@
+import { existsSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { folder } from '../../../test/fixtures/sqlite-store.ts'
+import { inputsOf, now, rowsOf } from '../../../test/fixtures/sqlite/interactive.ts'
+import { insertPages, openLibsqlStorage, PageMember, recordsAt } from '../../../test/fixtures/sqlite/page-members.ts'
+import { deathMessage, VolatileDisk } from '../../../test/fixtures/sqlite/volatile-disk.ts'
+import { present } from '../../core/index.ts'
+import type { LibsqlStorage } from '../../libsql/storage.ts'
+import { libsqlVersions } from '../../machine/index.ts'
+import { Writes } from '../../machine/runs/writes.ts'
+import type { SqlChange } from '../interactive/contract.ts'
+
+// Goal: the switch from the replay of statements loses nothing, wherever a member dies in it.
+
+const switchIndex = 7
+const schema = ['CREATE TABLE t (v)', "INSERT INTO t VALUES ('before')", 'PRAGMA user_version = 5']
+
+/** Returns a storage that has replayed the statements, and has applied the switch, but has not saved that. */
+function storageAtSwitch(directory: string, statements: readonly string[] = schema): LibsqlStorage {
+  const storage = openLibsqlStorage(directory)
+  storage.reset(libsqlVersions.replay)
+  const recorder = present(storage.writeRecorder, 'the storage has a version')
+
+  const draft = recorder.openDraft()
+  draft.enter(() => {
+    const change = recorder.beginChange?.(inputsOf('seed'), new Writes()) as SqlChange
+    for (const sql of statements) rowsOf(change.execute(sql, []))
+    change.finish()
+    storage.commit()
+    draft.endRun()
+  })
+  draft.keepRun(now)
+  draft.discard()
+  storage.files?.save(switchIndex - 1, recordsAt(switchIndex - 1))
+
+  storage.migrate()
+  storage.commit()
+  return storage
+}
+
+function saveSwitch(storage: LibsqlStorage): void {
+  storage.files?.save(switchIndex, recordsAt(switchIndex))
+}
+
+function switchedMember(statements: readonly string[]): PageMember {
+  const directory = folder()
+  const storage = storageAtSwitch(directory, statements)
+  saveSwitch(storage)
+  storage.close()
+  return new PageMember(directory)
+}
+
+// The switch has this order: the replay's last save, the progress file, the conversion, and the undo log.
+test.each([
+  { moment: 'after the last save', callsLeft: 0, files: [] },
+  { moment: 'before the progress file has its name', callsLeft: 1, files: [] },
+  { moment: 'after the progress file', callsLeft: 2, files: ['-progress'] },
+  { moment: 'after the conversion', callsLeft: 3, files: ['-progress'] },
+  { moment: 'before the undo log has its name', callsLeft: 5, files: ['-progress'] },
+  { moment: 'after the undo log', callsLeft: 6, files: ['-progress', '-undo'] },
+])('a member that dies $moment completes the switch at its start', ({ callsLeft, files }) => {
+  const volume = new VolatileDisk().addVolume()
+  const storage = storageAtSwitch(volume.path)
+  const existingFiles = (): string[] => ['-progress', '-undo'].filter((suffix) => existsSync(storage['path'] + suffix))
+
+  volume.callsLeft = callsLeft
+  expect(() => saveSwitch(storage)).toThrow(deathMessage)
+  storage.close()
+  volume.endProcess()
+  expect(existingFiles()).toEqual(files)
+
+  const member = new PageMember(volume.path)
+
+  expect(member.files.saved()).toMatchObject({ index: switchIndex, records: recordsAt(switchIndex) })
+  expect(member.select('SELECT name, v, user_version FROM sqlite_master, t, pragma_user_version')).toEqual([
+    ['t', 'before', 5n],
+  ])
+  expect(existingFiles()).toEqual(['-undo'])
+})
+
+test.each([
+  { size: 'small', makerPages: 1, followerPages: 30 },
+  { size: 'large', makerPages: 1100, followerPages: 1 },
+])("the first transaction gives all members the bytes of its maker's $size file", ({ makerPages, followerPages }) => {
+  const withHistory = (pageCount: number): PageMember =>
+    switchedMember([...schema, insertPages(pageCount), 'DELETE FROM t WHERE rowid > 1'])
+  const [maker, follower] = [withHistory(makerPages), withHistory(followerPages)]
+
+  // The follower's own attempt is undone.
+  follower.propose("INSERT INTO t VALUES ('undone')")
+  const entries = maker.propose("INSERT INTO t VALUES ('after')")
+  for (const member of [maker, follower]) member.apply(entries)
+
+  expect(follower.select('SELECT v FROM t')).toEqual([['before'], ['after']])
+  expect(maker.finalBytes().equals(follower.finalBytes())).toBe(true)
+})
