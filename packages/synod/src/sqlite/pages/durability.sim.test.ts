@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { backupOf, chunksOf, insertPages, recordsAt } from '../../../test/fixtures/sqlite/page-members.ts'
@@ -120,6 +120,26 @@ describe('a power failure', () => {
     expect(member.files.saved()).toMatchObject({ index: 2, records: recordsAt(2) })
     expect(member.value(count)).toBe(15n)
   })
+})
+
+test.each([
+  { changed: 'only the records', sql: 'SELECT 1' },
+  { changed: 'pages', sql: "UPDATE t SET v = 'new'" },
+])('a sync of $changed writes nothing once a snapshot has replaced the files', async ({ sql }) => {
+  const { member, volume } = memberOnVolume()
+  member.apply(member.propose(sql))
+  const snapshot = chunksOf(member.storage.snapshot())
+  member.save()
+
+  member.files.sync(() => undefined)
+  member.install(snapshot, 5)
+  const readFiles = (): Buffer =>
+    Buffer.concat(['', '-wal', '-undo'].map((suffix) => readFileSync(member.path + suffix)))
+  const installed = readFiles()
+  await nextTick()
+
+  expect(readFiles().equals(installed)).toBe(true)
+  expect(volume.syncs).toEqual([])
 })
 
 describe('a large transaction', () => {

@@ -120,6 +120,7 @@ export class DurableState {
   /** The pages are as before, so the undo log stays valid. That is the case while a large transaction is staged. */
   private async addBookmark(bookmark: Bookmark): Promise<void> {
     await this.syncStaged(bookmark)
+    this.checkOpen()
 
     this.log.addBookmark(bookmark)
     await this.step(syncFile(this.log.descriptor))
@@ -143,6 +144,8 @@ export class DurableState {
     applied.preservers.add(log)
 
     await this.addPagesInWal(log)
+    this.checkOpen()
+
     log.flush()
     await this.step(Promise.all([syncFile(file.descriptor), syncFile(log.descriptor), this.syncStaged(bookmark)]))
 
@@ -175,6 +178,11 @@ export class DurableState {
   /** Waits for the work, and then throws if the files were closed meanwhile. */
   private async step(work: Promise<unknown>): Promise<void> {
     await work
+    this.checkOpen()
+  }
+
+  /** The descriptor of a closed file may already belong to another. */
+  private checkOpen(): void {
     if (!this.parts.file.isOpen) throw new Error('the database was closed')
   }
 
