@@ -3,7 +3,7 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { backupOf, chunksOf, insertPages, recordsAt } from '../../../test/fixtures/sqlite/page-members.ts'
 import { PageMember, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
-import { VolatileDisk, type Volume } from '../../../test/fixtures/sqlite/volatile-disk.ts'
+import { deathMessage, VolatileDisk, type Volume } from '../../../test/fixtures/sqlite/volatile-disk.ts'
 import { databaseName } from '../database-name.ts'
 import { nodeSqlite } from '../node-sqlite.ts'
 import { pageBytes } from './file/page.ts'
@@ -119,6 +119,28 @@ describe('a power failure', () => {
 
     expect(member.files.saved()).toMatchObject({ index: 2, records: recordsAt(2) })
     expect(member.value(count)).toBe(15n)
+  })
+
+  test.each([0, 1, 2])('at the sync %i of the recovery from a crash leaves files that recover', async (callsLeft) => {
+    const { member, volume } = memberOnVolume()
+    member.apply(member.propose("UPDATE t SET v = 'new'"))
+    member.save()
+    member.files.sync(() => undefined)
+
+    // The new undo log gets its name, but the directory is not synced.
+    await nextTick()
+    for (const complete of volume.syncs.splice(0)) complete()
+    await nextTick()
+    member.crash()
+    volume.endProcess()
+
+    volume.callsLeft = callsLeft
+    expect(() => member.start()).toThrow(deathMessage)
+    volume.endProcess()
+    volume.losePowerExcept((name) => name === databaseName)
+    member.start()
+
+    expect(member.value(`${count} WHERE v = 'new'`)).toBe(member.index === 2 ? 10n : 0n)
   })
 })
 

@@ -107,6 +107,8 @@ function finishReplacement(path: string): void {
 
 /** Returns the database file to its bookmark, and syncs it. After an unclean stop, this reads the whole file. */
 export function recover(path: string): Recovered {
+  // The last process may have died after a rename. A power failure must not bring back the undo log that it replaced.
+  syncDirectory(dirname(path))
   finishReplacement(path)
   if (!existsSync(path)) throw damaged(`it is missing, but ${undoLogPath(path)} is there: put the database back`)
 
