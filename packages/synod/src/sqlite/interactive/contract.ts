@@ -48,6 +48,8 @@ export interface SqlContext {
   readonly isAutocommit: boolean
   /** The storage notes here in which state the transaction's latest attempt has found the session. */
   stateAtStart?: SessionState | undefined
+  /** The storage numbers a session's transactions, in the order of their first attempts. */
+  position?: number | undefined
 }
 
 /** The state as reads see it. */

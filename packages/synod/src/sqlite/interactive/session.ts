@@ -23,6 +23,9 @@ export const initialSessionState: SessionState = { settings: new Map(), lastInse
 export class SqlSession {
   /** As of the client's last transaction, even if that is not replicated yet. */
   state: SessionState = initialSessionState
+  /** How many transactions have begun, and the position of the one that has run last. */
+  transactions = 0
+  lastPosition = 0
   temporaryObjects: readonly TemporaryObject[] = []
   /** The temporary objects that went with an earlier connection, and that the program may still rely on. */
   lostObjects: readonly TemporaryObject[] = []

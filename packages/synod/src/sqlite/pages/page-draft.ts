@@ -1,7 +1,6 @@
 import { assert, present, Queue } from '../../core/index.ts'
 import type { Draft } from '../../machine/index.ts'
 import type { SqlContext } from '../interactive/contract.ts'
-import type { SqlSession } from '../interactive/session.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { PageChange } from './page-change.ts'
 import type { Writer } from './sql/writer.ts'
@@ -24,8 +23,6 @@ export class PageDraft implements Draft {
   private readonly host: DraftHost
   /** The change of each run that is not kept yet, oldest first. */
   private readonly runs = new Queue<{ readonly change: PageChange | undefined }>()
-  /** The last transaction of each session in this draft. */
-  private readonly lastContexts = new Map<SqlSession, SqlContext>()
 
   constructor(host: DraftHost) {
     this.host = host
@@ -64,14 +61,14 @@ export class PageDraft implements Draft {
   /** Called when a transaction begins. One that is repeated must not see what its earlier attempt has left in its session. */
   rewindSession(context: SqlContext): void {
     const { session } = context
-    const lastContext = this.lastContexts.get(session)
+    context.position ??= ++session.transactions
 
-    // If another of the session's transactions has run in this draft, the session continues from that one.
-    const isFirst = lastContext === undefined || lastContext === context
-    if (isFirst) session.state = context.stateAtStart ?? session.state
+    // If an earlier transaction was repeated since, the session continues from that one.
+    const isAhead = session.lastPosition >= context.position
+    if (isAhead) session.state = context.stateAtStart ?? session.state
 
     context.stateAtStart = session.state
-    this.lastContexts.set(session, context)
+    session.lastPosition = context.position
   }
 
   rollBackCurrent(): void {

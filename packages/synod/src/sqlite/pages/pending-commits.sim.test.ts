@@ -111,6 +111,22 @@ describe('after an undo', () => {
 
     expect(maker.value('SELECT max(v) FROM t')).toBe('2 8 1')
   })
+
+  test("a repetition continues from that of the session's previous transaction, even in another draft", () => {
+    const { maker, follower, write } = new PagePair()
+    const session = new SqlSession()
+    const [first, second] = [contextOf(session), contextOf(session)]
+    maker.propose("INSERT INTO t VALUES ('parent')", first)
+    maker.propose('INSERT INTO t VALUES (last_insert_rowid())', second)
+
+    const entries = follower.propose("INSERT INTO t VALUES ('other')")
+    for (const member of [maker, follower]) member.apply(entries)
+    write("INSERT INTO t VALUES ('parent')", first)
+    maker.discard()
+    write('INSERT INTO t VALUES (last_insert_rowid())', second)
+
+    expect(maker.select('SELECT v FROM t')).toEqual([['other'], ['parent'], [2n]])
+  })
 })
 
 describe('with writable_schema', () => {
