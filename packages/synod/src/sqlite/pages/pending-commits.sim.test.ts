@@ -129,6 +129,23 @@ describe('after an undo', () => {
   })
 })
 
+test('a statement of a group that violates a deferred key of a temporary table fails alone', () => {
+  const { maker, write, commit } = new PagePair()
+  const session = new SqlSession()
+  write('CREATE TEMP TABLE parents (id INTEGER PRIMARY KEY)', contextOf(session))
+  write('CREATE TEMP TABLE children (id REFERENCES parents DEFERRABLE INITIALLY DEFERRED)', contextOf(session))
+  const statements = ['INSERT INTO children VALUES (1)', 'INSERT INTO parents VALUES (1)'].map((sql) => ({
+    sql,
+    values: [],
+  }))
+
+  const change = maker.begin()
+  const outcomes = maker.enter(() => change.executeEach(statements, contextOf(session, true)))
+  commit([maker.finish(change)])
+
+  expect(outcomes.map(({ type }) => type)).toEqual(['failure', 'result'])
+})
+
 describe('with writable_schema', () => {
   test.each([
     { what: 'an edit of sqlite_master', sql: "UPDATE sqlite_master SET sql = 'CREATE TABLE t (' WHERE name = 't'" },
