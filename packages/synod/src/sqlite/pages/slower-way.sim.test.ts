@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { forbidWritingIndex, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
+import { nodeSqlite } from '../node-sqlite.ts'
 import { obstacleToWritingIndex } from './file/probe.ts'
 import { WalIndex } from './file/wal-index.ts'
 
@@ -43,4 +44,15 @@ test('outside Linux, the WAL index is not even written for a query that has lost
 
   expect(maker.select('SELECT v FROM t')).toEqual([[1n]])
   expect(writeHeader).not.toHaveBeenCalled()
+})
+
+test("a member names the program's own connection, which keeps SQLite from rebuilding the index", () => {
+  forbidWritingIndex()
+  const { follower, write } = new PagePair()
+  using db = new (nodeSqlite().DatabaseSync)(follower.path, { readOnly: true })
+  db.exec('PRAGMA schema_version')
+
+  write('INSERT INTO t VALUES (1)')
+
+  expect(() => follower.save()).toThrow('this program has its own connection')
 })

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { closeSync, fstatSync, openSync, rmSync, statSync } from 'node:fs'
+import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from 'node:fs'
 import { open as openHandle } from 'node:fs/promises'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { StorageFailure } from '../../../machine/index.ts'
@@ -326,6 +326,10 @@ function open(path: string): Opened {
     // From here on, the keeper must not wait: a checkpoint would wait for every reader.
     keeper.exec(`${keeperSettings}; PRAGMA schema_version; PRAGMA busy_timeout = 0`)
     guard.exec(beginReadSql)
+
+    // The connections of one process share a WAL index, even one that was deleted.
+    if (!existsSync(`${path}-shm`))
+      throw new StorageFailure(`this program has its own connection to ${path}: close it, and restart this member`)
 
     const databaseFile = openFile('')
     const walFile = openFile('-wal')
