@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { chunksOf, insertPages, PageMember, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
+import { chunksOf, insertPages, PagePair, type PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
 import { StorageFailure } from '../../machine/index.ts'
 
 // Goal: a member whose pages differ from the cluster's stops, and does not spread them. That is point 3 of README.md.

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { setImmediate as nextTick } from 'node:timers/promises'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { backupOf, chunksOf, insertPages, recordsAt } from '../../../test/fixtures/sqlite/page-members.ts'
 import { PageMember, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
 import { deathMessage, VolatileDisk, type Volume } from '../../../test/fixtures/sqlite/volatile-disk.ts'
@@ -72,8 +72,7 @@ describe('the WAL', () => {
 
   test.runIf(process.platform === 'linux')("is kept for another program's read, which delays no sync", async () => {
     const { maker, write } = new PagePair()
-    const reader = new (nodeSqlite().DatabaseSync)(maker.path, { readOnly: true })
-    onTestFinished(() => void (reader.isOpen && reader.close()))
+    using reader = new (nodeSqlite().DatabaseSync)(maker.path, { readOnly: true })
     reader.exec(`BEGIN; ${count}`)
 
     write(insertPages(10))
@@ -167,10 +166,10 @@ test.each([
 describe('a large transaction', () => {
   /** Returns two members that have staged the first two parts, and the entries that remain. */
   function halfStaged() {
-    const pair = new PagePair()
-    const entries = pair.maker.propose(insertPages(1100))
-    pair.commit(entries.splice(0, 2))
-    return { ...pair, entries }
+    const { maker, follower, log, commit } = new PagePair()
+    const entries = maker.propose(insertPages(1100))
+    commit(entries.splice(0, 2))
+    return { maker, follower, log, commit, entries }
   }
 
   test('is not visible while it is staged, or written to the WAL', () => {

@@ -164,7 +164,11 @@ class World {
 
     const totalWeight = actions.reduce((sum, [weight]) => sum + weight, 0)
     let dice = choose(random, totalWeight)
-    actions.find(([weight]) => (dice -= weight) < 0)?.[1]()
+
+    for (const [weight, action] of actions) {
+      if (dice >= 0 && dice < weight) action()
+      dice -= weight
+    }
 
     // Several things can happen in one tick.
     if (!this.oneIn(3)) await nextTick()
@@ -221,7 +225,12 @@ class World {
       const outcome = member.enter(() => change.execute(sql, values, job.context))
       observed.push(observe(sql, outcome))
 
-      if (outcome.type === 'failure' && outcome.endsTransaction) return void (attempt.run = member.rollBack())
+      if (outcome.type === 'failure' && outcome.endsTransaction) {
+        attempt.run = member.rollBack()
+        return
+      }
+
+      // Other things may happen while an interactive transaction is open.
       if (!job.context.isAutocommit && this.oneIn(8)) return
     }
 
@@ -246,7 +255,11 @@ class World {
 
     const { run, job, observed } = attempt
     if (this.staged.stamp !== run.stamp) this.staged = { stamp: run.stamp, parts: 0 }
-    if (this.staged.parts < (run.pages?.parts ?? 0)) return void this.log.push(member.partOf(run, this.staged.parts++))
+    if (this.staged.parts < (run.pages?.parts ?? 0)) {
+      this.log.push(member.partOf(run, this.staged.parts))
+      this.staged.parts++
+      return
+    }
 
     host.attempts.shift()
     this.lastRunIndex = this.log.push(run)
@@ -322,7 +335,10 @@ class World {
     const { source, index, chunks } = host.snapshot
 
     const chunk = this.oneIn(3) ? undefined : source.next()
-    if (chunk !== undefined) return void chunks.push(Uint8Array.from(chunk))
+    if (chunk !== undefined) {
+      chunks.push(Uint8Array.from(chunk))
+      return
+    }
 
     chunks.push(...chunksOf(source))
     host.snapshot = undefined
@@ -344,12 +360,14 @@ class World {
   private sync(host: Host): void {
     const { member } = host
     const { index, storage } = member
+    const file = storage['pages']?.['file']
 
     member.save()
     member.files.sync((error) => {
       if (error !== undefined) throw error
-      if (member.storage === storage && storage['pages']?.['file'].isOpen === true)
-        host.durableIndex = Math.max(host.durableIndex, index)
+
+      // A storage that closes its files ends all syncs, whether they are complete or not.
+      if (file?.isOpen === true) host.durableIndex = Math.max(host.durableIndex, index)
     })
   }
 
