@@ -37,6 +37,10 @@ export class Writer extends SqlConnection {
     this.begin = db.prepare('BEGIN')
     this.commit = db.prepare('COMMIT')
 
+    // `run` also returns the last rowid, and throws if that is too large for a number.
+    this.begin.setReadBigInts(true)
+    this.commit.setReadBigInts(true)
+
     this.selectCounters = db.prepare('SELECT last_insert_rowid(), changes()')
     this.selectCounters.setReadBigInts(true)
     this.selectCounters.setReturnArrays(true)
