@@ -87,6 +87,12 @@ const run = {
   requested: { timers: [], events: [] },
 }
 
+const runOfPages = {
+  ...run,
+  subject: { type: 'call', session: 3, sequence: 5, lowest: 4, key: undefined, client: undefined } as const,
+  writes: '',
+}
+
 /** Every operation that has a plain encoding, as the newest level writes it. */
 const plainOperations = valuesOf<PlainOperation>({
   run: [
@@ -99,6 +105,8 @@ const plainOperations = valuesOf<PlainOperation>({
       requested: { timers: ['t', { name: 'u', time: 9, value: '["expire"]', unchecked: '' }], events: ['"fired"'] },
     },
     { ...run, subject: { type: 'timer', name: 't', time: 6, sum: 0x1234_5678 }, rowSumChange: 0xfedc_ba98 },
+    { ...runOfPages, pages: { parts: 0, bytes: Uint8Array.of(1, 2, 3) } },
+    { ...runOfPages, subject: { ...runOfPages.subject, key, client }, pages: { parts: 5, bytes: new Uint8Array(0) } },
   ],
   repeat: [{ command: { type: 'command', ...command, time: 7, key, isStrict: true } }],
   signedCommands: [{ text: 'c2ln\t{"sequence":1}\t["pay",5]', time: 7 }],
