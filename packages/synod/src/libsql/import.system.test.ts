@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { createClient as createFileClient } from '@libsql/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { clusterOf, column, open, patiently } from '../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, directoryOnReplay, open, patiently } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
 import { exportDatabase } from '../sqlite/transfer/export.ts'
@@ -62,6 +62,21 @@ test('a file with a WAL is imported whole, is not modified, and can be exported 
   expect(await column(exported, "SELECT name FROM sqlite_master WHERE name LIKE '%synod%'")).toEqual([])
 })
 
+test("the export of a member that replays statements has the user's version, and none of Synod's tables", async () => {
+  const backup = join(folder(), 'backup')
+  const plain = join(folder(), 'plain.db')
+  const client = open({ data: await directoryOnReplay() })
+  await client.executeMultiple('CREATE TABLE t (v); PRAGMA user_version = -13')
+  await (await client.member).backup(backup)
+
+  await exportDatabase(backup, plain)
+
+  const exported = createFileClient({ url: `file:${plain}` })
+  onTestFinished(() => exported.close())
+  expect(await column(exported, 'PRAGMA user_version')).toEqual([-13])
+  expect(await column(exported, 'SELECT name FROM sqlite_master')).toEqual(['t'])
+})
+
 test('a file inside the data directory is imported, and later starts ignore it even if it is gone', async () => {
   const data = folder()
   const file = createFile(application, join(data, 'app.db'))
@@ -112,25 +127,29 @@ test('a missing file is an error, and is imported once it is there', async () =>
   expect(await column(client, 'SELECT v FROM t')).toEqual(['tea'])
 })
 
-test('all problems of a schema are listed, and the directory stays empty', async () => {
-  const data = folder()
+test('a schema is imported even if its statements are not repeatable, or call unknown functions', async () => {
   const file = createFile(`
     CREATE TABLE synod_notes (v);
     CREATE TABLE events (at DEFAULT (datetime('now', 'localtime')));
-    CREATE TRIGGER version AFTER INSERT ON events BEGIN SELECT sqlite_version(); END;
-    CREATE TABLE users (id DEFAULT (uuid()));
-    CREATE TRIGGER audit AFTER DELETE ON users BEGIN SELECT notify(); END`)
+    CREATE TRIGGER version AFTER INSERT ON events BEGIN INSERT INTO synod_notes VALUES (sqlite_version()); END;
+    CREATE TABLE users (id DEFAULT (uuid()))`)
+
+  const client = open({ url: `file:${file}`, data: folder() })
+  await client.execute('INSERT INTO events DEFAULT VALUES')
+
+  expect(await column(client, 'SELECT at FROM events')).toEqual([expect.stringMatching(/^\d{4}-/)])
+  expect(await column(client, 'SELECT v FROM synod_notes')).toEqual([process.versions['sqlite']])
+  await expect(client.execute('INSERT INTO users DEFAULT VALUES')).rejects.toThrow('unknown function: uuid()')
+})
+
+test('a file that is not a database is refused, and the directory stays empty', async () => {
+  const data = folder()
+  const file = join(folder(), 'app.db')
+  writeFileSync(file, 'plain text '.repeat(100))
 
   const client = open({ url: `file:${file}`, data })
-  const message = await client.execute('SELECT 1').then(String, String)
 
-  expect(message.match(/^- [^:]+/gm)).toEqual([
-    '- table synod_notes',
-    '- table events',
-    '- table events, trigger version',
-    '- table users, default of id',
-    '- table users, a write with its triggers',
-  ])
+  await expect(client.execute('SELECT 1')).rejects.toThrow(`cannot import ${file}: file is not a database`)
   expect(readdirSync(data).filter((name) => !name.startsWith('.lock'))).toEqual([])
 })
 

@@ -240,9 +240,11 @@ describe('transactions that SQL begins', () => {
   test('foreign keys stay as they were at the BEGIN', async () => {
     const { source, client } = setUp()
 
-    await executeAll(client, 'PRAGMA foreign_keys = OFF', 'BEGIN', 'PRAGMA foreign_keys = ON', 'END', 'INSERT 1')
+    await executeAll(client, 'PRAGMA foreign_keys = OFF', 'BEGIN', 'PRAGMA foreign_keys = ON', 'INSERT 1', 'END')
+    await client.execute('INSERT 2')
 
-    expect(source.calls).toEqual(['begin', 'step: without keys', 'step', 'commit', 'write: without keys: INSERT 1'])
+    const transaction = ['begin', 'step', 'step: without keys: INSERT 1', 'commit']
+    expect(source.calls).toEqual([...transaction, 'write: without keys: INSERT 2'])
   })
 
   test('a script joins the transaction, and may end it', async () => {

@@ -1,7 +1,8 @@
 import { join } from 'node:path'
 import { type Client, createClient as createFileClient, type IntMode, type ResultSet } from '@libsql/client'
-import { expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { type Call, scenarios, schema, valueCalls } from '../../../test/fixtures/libsql/compared-calls.ts'
+import { column, directoryOnReplay } from '../../../test/fixtures/libsql/members.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { isError } from '../../core/index.ts'
 import { silent } from '../../runtime/guarded-logger.ts'
@@ -11,8 +12,8 @@ import { createClient } from '../create-client.ts'
 // the same calls on both, and compare every outcome and the final tables.
 
 /** The result's type also checks that the client is assignable to that of `@libsql/client`. */
-function replicatedClient(intMode: IntMode): Client {
-  const client = createClient({ data: folder(), intMode, log: silent })
+function replicatedClient(data: string, intMode: IntMode): Client {
+  const client = createClient({ data, intMode, log: silent })
   onTestFinished(() => client.close())
   return client
 }
@@ -75,23 +76,39 @@ const cases: readonly (readonly [name: string, calls: readonly Call[], intMode: 
   ['integers as strings', valueCalls, 'string'],
 ]
 
-test.each(cases)('the outcomes are those of a local file: %s', async (_name, calls, intMode) => {
-  const expected = await outcomesOf(fileClient(intMode), calls)
+describe.each([
+  { storage: 'pages', createDirectory: async () => folder() },
+  { storage: 'the replay', createDirectory: directoryOnReplay },
+])('with $storage', ({ createDirectory }) => {
+  test.each(cases)('the outcomes are those of a local file: %s', async (_name, calls, intMode) => {
+    const expected = await outcomesOf(fileClient(intMode), calls)
 
-  const actual = await outcomesOf(replicatedClient(intMode), calls)
+    const actual = await outcomesOf(replicatedClient(await createDirectory(), intMode), calls)
 
-  for (const [index, outcome] of actual.entries()) {
-    const call = calls[index]
-    expect.soft(outcome, `call ${index} ${typeof call === 'string' ? call : ''}`).toEqual(expected[index])
-  }
+    for (const [index, outcome] of actual.entries()) {
+      const call = calls[index]
+      expect.soft(outcome, `call ${index} ${typeof call === 'string' ? call : ''}`).toEqual(expected[index])
+    }
+  })
 })
 
-test('a transaction that is too large fails with SQLITE_TOOBIG, and changes nothing', async () => {
-  const client = replicatedClient('number')
-  await client.execute('CREATE TABLE t (v)')
-  const large = { sql: 'INSERT INTO t VALUES (?)', args: ['x'.repeat(20 * 2 ** 20)] }
+const largeText = 'x'.repeat(20 * 2 ** 20)
+const largeBatch = ['INSERT INTO t VALUES (1)', { sql: 'INSERT INTO t VALUES (?)', args: [largeText] }]
 
-  await expect(client.batch(['INSERT INTO t VALUES (1)', large])).rejects.toMatchObject({ code: 'SQLITE_TOOBIG' })
+test('a transaction may be larger than a log entry', async () => {
+  const client = replicatedClient(folder(), 'number')
+  await client.execute('CREATE TABLE t (v)')
+
+  await client.batch(largeBatch)
+
+  expect(await column(client, 'SELECT length(v) FROM t')).toEqual([1, largeText.length])
+})
+
+test('with the replay, a transaction that is too large fails with SQLITE_TOOBIG, and changes nothing', async () => {
+  const client = replicatedClient(await directoryOnReplay(), 'number')
+  await client.execute('CREATE TABLE t (v)')
+
+  await expect(client.batch(largeBatch)).rejects.toMatchObject({ code: 'SQLITE_TOOBIG' })
 
   expect((await client.execute('SELECT * FROM t')).rows).toEqual([])
 })

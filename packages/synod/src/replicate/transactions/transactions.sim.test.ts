@@ -156,10 +156,14 @@ describe('the write lock', () => {
 })
 
 describe('a transaction that has lost the lock', () => {
-  test('commits with the same random values if its results still hold', async () => {
-    await withCounter({}, async (cluster) => {
+  // With pages, only a date function without arguments has the time of the first attempt.
+  test.each([
+    { storage: 'pages', now: 'julianday()' },
+    { storage: 'replay', now: "datetime('subsec')" },
+  ] as const)('commits with the same random values if its results still hold: $storage', async ({ storage, now }) => {
+    await withCounter({ storage }, async (cluster) => {
       const transaction = await begin(cluster.on('b'))
-      const sql = `UPDATE counter SET n = hex(randomblob(8)) || datetime('subsec') RETURNING n`
+      const sql = `UPDATE counter SET n = hex(randomblob(8)) || ${now} RETURNING n`
       const seen = await transaction.perform((change) => change.execute(sql, []))
 
       await intrude(cluster)
@@ -235,7 +239,8 @@ test("the calls behind a step's error wait until that is confirmed", async () =>
 })
 
 test('a transaction is aborted if one of its writes is refused when the draft is made again', async () => {
-  await withCounter({}, async ({ on }) => {
+  // Only the replay has to make the draft again after a read.
+  await withCounter({ storage: 'replay' }, async ({ on }) => {
     const transaction = await begin(on('b'))
     const storage = { isRefusing: false }
     await transaction.perform((change) => storage.isRefusing || set(5)(change))
