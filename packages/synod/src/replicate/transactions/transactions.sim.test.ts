@@ -55,9 +55,13 @@ describe.each(['raft', 'multi-paxos'] as const)('on %s', (engine) => {
     })
   })
 
-  // On Raft, seed 109 crashes the leader while a transaction waits to repeat its steps.
-  test.each([1, 109])('no call on the other members fails when the leader crashes, with seed %i', async (seed) => {
-    await withCounter({ engine, seed }, async ({ replicas, on }) => {
+  // On Raft, the last case crashes the leader while a transaction waits to repeat its steps.
+  test.each([
+    { storage: 'pages', seed: 1 },
+    { storage: 'pages', seed: 109 },
+    { storage: 'replay', seed: 109 },
+  ] as const)('no call on the other members fails when the leader crashes: $storage, seed $seed', async (options) => {
+    await withCounter({ engine, ...options }, async ({ replicas, on }) => {
       const incrementFiveTimes = async (member: string): Promise<number[]> => {
         const numbers = []
         while (numbers.length < 5) numbers.push(await increment(on(member)))
@@ -320,8 +324,8 @@ describe('the time limit', () => {
 })
 
 describe.each(['linearizable', 'local'] as const)('a %s read', (reads) => {
-  test('keeps its place among writes that are not awaited', async () => {
-    await withCounter({ reads, seed: 5 }, async ({ replicas, on }) => {
+  test.each(['pages', 'replay'] as const)('keeps its place among writes that are not awaited: %s', async (storage) => {
+    await withCounter({ reads, storage, seed: 5 }, async ({ replicas, on }) => {
       const source = on('b')
       await source.write(get)
       const calls = [source.read(count), source.write(add), source.read(count), source.write(add)]
