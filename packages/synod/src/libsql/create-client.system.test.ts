@@ -1,3 +1,4 @@
+import { readdirSync, writeFileSync } from 'node:fs'
 import { createServer, Server } from 'node:net'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
@@ -30,6 +31,23 @@ test('calls that are made during the start run in their order, and a lone member
   await expect(other.execute('SELECT v FROM t')).rejects.toThrow('no such table')
   expect(listen).not.toHaveBeenCalled()
   await expect((await client.member).addMember('b', '127.0.0.1:7002')).rejects.toThrow('no peer can reach it')
+})
+
+test('a directory with pages loses the marker with which release 0.3.0 would open its database', async () => {
+  const data = folder()
+  const runOnce = async (): Promise<string[]> => {
+    const client = open({ data })
+    await client.execute(createTable)
+    await client.close()
+    return readdirSync(data).filter((name) => name.startsWith('kind-'))
+  }
+
+  expect(await runOnce()).toEqual(['kind-libsql-pages'])
+  expect(await runOnce()).toEqual(['kind-libsql-pages'])
+
+  // A directory has this marker until its switch to pages.
+  writeFileSync(join(data, 'kind-libsql'), '')
+  expect(await runOnce()).toEqual(['kind-libsql-pages'])
 })
 
 test('a lone member can restart with a secret, which printing its client does not show', async () => {

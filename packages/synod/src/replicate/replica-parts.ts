@@ -23,7 +23,7 @@ export interface ReplicaParts extends Omit<
   /** The data directory. A simulation has none. */
   readonly directory?: string | undefined
   /** Records in the data directory which kind of machine it holds, such as `sqlite`. */
-  readonly markKind?: (kind: string) => void
+  readonly markKind?: (kind: string, version: number) => void
   /** Whether `restoreFromBackup` has created the directory. */
   readonly isRestored?: boolean
   /** The name and the addresses that the member publishes to its peers. */

@@ -212,7 +212,7 @@ export class MachineState {
     // A cluster's first version, and a raise before its first command, leave the stamp as it is.
     this.speculation.discard()
     this.version = version
-    if (this.kind !== undefined) this.parts.observer?.reachedKind(this.kind)
+    if (this.kind !== undefined) this.parts.observer?.reachedKind(this.kind, version)
   }
 
   private setLevel(level: number): void {

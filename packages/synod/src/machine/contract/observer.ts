@@ -69,7 +69,7 @@ export interface MachineObserver {
    * of the user's machine, whether by a log entry, a snapshot or the storage's files. A machine that declares no
    * version reports no kind.
    */
-  reachedKind(kind: string): void
+  reachedKind(kind: string, version: number): void
   /** Called when the cluster level rises, which enables the behaviors of a newer release of Synod on all members. */
   raised?(level: number): void
 }

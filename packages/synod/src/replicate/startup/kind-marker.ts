@@ -6,10 +6,16 @@
  * @module
  */
 import type { Ports } from '../../core/index.ts'
-import { wrongKindMessage, type MachineCode } from '../../machine/index.ts'
+import { libsqlVersions, wrongKindMessage, type MachineCode } from '../../machine/index.ts'
 import { HaltedAtStart } from '../../runtime/index.ts'
 
 const prefix = 'kind-'
+
+/**
+ * Replaces the marker `libsql` once the cluster replicates pages, so that release 0.3.0 stops here. It would otherwise
+ * checkpoint the database, and then advise importing it, because the file has none of Synod's tables.
+ */
+const pagesMarker = 'libsql-pages'
 
 /**
  * Throws if the directory belongs to another kind of machine than `code`. A directory without a marker is accepted.
@@ -20,7 +26,8 @@ const prefix = 'kind-'
 export function checkKind(directory: string, fileNames: readonly string[], code: MachineCode): void {
   const codeKinds = [...code.kinds.values()]
   const markedKinds = fileNames.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
-  if (markedKinds.length === 0 || markedKinds.some((kind) => codeKinds.includes(kind))) return
+  const acceptedKinds = code.isLibsql ? [...codeKinds, pagesMarker] : codeKinds
+  if (markedKinds.length === 0 || markedKinds.some((kind) => acceptedKinds.includes(kind))) return
 
   const newestKind = codeKinds.at(-1) ?? ''
   const message = wrongKindMessage(directory, markedKinds.join(' or '), newestKind)
@@ -31,8 +38,19 @@ export function checkKind(directory: string, fileNames: readonly string[], code:
  * Creates the marker. It needs no sync of its own. The next snapshot syncs the directory, so the marker is durable
  * before that snapshot replaces any of the log.
  */
-export function markKind({ disk, log }: Pick<Ports, 'disk' | 'log'>, kind: string): void {
-  const error = disk.write(prefix + kind, 0, new Uint8Array())
+export function markKind(
+  { disk, log }: Pick<Ports, 'disk' | 'log'>,
+  code: MachineCode,
+  kind: string,
+  version: number,
+): void {
+  const hasPages = code.isLibsql && version === libsqlVersions.pages
+  const name = prefix + (hasPages ? pagesMarker : kind)
+
+  const error = disk.write(name, 0, new Uint8Array())
   if (error !== undefined)
-    log.warn(`cannot create the file ${prefix}${kind}: will retry at the next start`, { error: error.message })
+    return log.warn(`cannot create the file ${name}: will retry at the next start`, { error: error.message })
+
+  // If this fails, both markers exist until the next start, which this release accepts.
+  if (hasPages) disk.remove(prefix + kind, () => undefined)
 }

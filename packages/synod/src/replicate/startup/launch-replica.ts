@@ -108,7 +108,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         loadsInSteps: true,
         verifyBatch: batchVerifier(parts.settings.cluster),
         directory: dataDirectories.nativePath(data),
-        markKind: (kind) => markKind(parts.ports, kind),
+        markKind: (kind, version) => markKind(parts.ports, machineCode, kind, version),
         isRestored: fileNames.includes(restoredMarker),
         host: processHost(enter),
         archive,

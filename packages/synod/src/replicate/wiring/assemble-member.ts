@@ -122,6 +122,6 @@ function observerOf(parts: ReplicaParts, outer: OuterParts): MachineObserver {
     timerRejected: (name, command, error) => signals.timerRejected.emit({ name, command, error }),
     timerDropped: (name) => parts.log.error('too many timers have failed, so the oldest failure was dropped', { name }),
     thrown: (error) => parts.log.debug('`apply` threw an error', { error }),
-    reachedKind: (kind) => parts.markKind?.(kind),
+    reachedKind: (kind, version) => parts.markKind?.(kind, version),
   }
 }
