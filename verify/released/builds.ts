@@ -8,21 +8,24 @@ export interface Release {
   readonly commit: string
   /** The features that came later. */
   readonly lacks: readonly string[]
+  /** Whether no cluster level came later. A finalized upgrade then leaves data that this release can still read. */
+  readonly hasNewestLevel?: boolean
 }
 
 /** The release from which the Helm chart's upgrade is checked. */
-export const chartRelease: Release = { commit: 'd088bcb2', lacks: ['finalization', 'leader execution'] }
+export const chartRelease: Release = { commit: 'd088bcb2', lacks: ['finalization', 'leader execution', 'libsql'] }
 
 /** The releases from which an upgrade under load is checked. */
 export const recentReleases: readonly Release[] = [
   chartRelease,
-  { commit: '467ed4c1', lacks: ['leader execution'] },
-  { commit: '3dc94087', lacks: [] }, // 0.2.0
+  { commit: '467ed4c1', lacks: ['leader execution', 'libsql'] },
+  { commit: '3dc94087', lacks: ['libsql'] }, // 0.2.0
+  { commit: '727a1be0', lacks: [], hasNewestLevel: true }, // 0.3.0
 ]
 
 export const releases: readonly Release[] = [
-  { commit: '78bc5fe', lacks: ['pbft', 'leases', 'users', 'backups', 'replicate'] },
-  { commit: '1f14970', lacks: ['collections', 'sqlite', 'replica backups', 'leader execution'] },
+  { commit: '78bc5fe', lacks: ['pbft', 'leases', 'users', 'backups', 'replicate', 'libsql'] },
+  { commit: '1f14970', lacks: ['collections', 'sqlite', 'replica backups', 'leader execution', 'libsql'] },
   ...recentReleases,
 ]
 

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readOptions, runProgram, positiveInteger, WrongOption } from '../../bench/src/options.ts'
 import { currentBuild, recentReleases, releasedBuild, whyUnavailable } from '../released/builds.ts'
+import { Databases } from './databases.ts'
 import type { Cluster, Place } from './member.ts'
 import { programsOf, programsOfTarballs, tarballs, type Programs } from './programs.ts'
 import { Replicas } from './replicas.ts'
@@ -12,9 +13,10 @@ import { Services } from './services.ts'
 
 const usage = `Upgrades clusters from each recent release to this source and back, one member at a time, under load.
 In each cluster, a member of each release falls behind and installs a snapshot from the other release.
-A cluster of replicate() then finalizes the upgrade, after which the old release must refuse its data.
+A cluster of replicate() then finalizes the upgrade, after which a release with a lower level must refuse its data.
 The service clusters add commands on the leader, keys, timers, effects, a client of the old release, and a new member.
 Those that are named automatic have no holdUpgrade, and do not go back.
+The libsql clusters have an archive, and finally switch from the replay of statements to pages while a member is killed.
 
   npm run upgrade
 
@@ -39,6 +41,11 @@ const services = [
   { storage: 'sqlite', execution: 'all', engine: 'raft', holdUpgrade: false },
 ] as const
 
+const databases = [
+  { engine: 'raft', victim: 'leader' },
+  { engine: 'multi-paxos', victim: 'follower' },
+] as const
+
 interface Scenario {
   readonly name: string
   /** Whether the members also go back to the old release. */
@@ -61,9 +68,18 @@ const serviceScenarios: readonly Scenario[] = services.map((setup) => ({
   create: (place) => new Services({ ...setup, ...place }),
 }))
 
+const databaseScenarios: readonly Scenario[] = databases.map((setup) => ({
+  name: `libsql-${setup.engine}`,
+  isReversible: true,
+  create: (place) => new Databases({ ...setup, ...place }),
+}))
+
 const clusters = recentReleases.flatMap((release) => {
-  const hasServices = !release.lacks.includes('leader execution')
-  const scenarios = hasServices ? [...basicScenarios, ...serviceScenarios] : basicScenarios
+  const scenarios = [
+    ...basicScenarios,
+    ...(release.lacks.includes('leader execution') ? [] : serviceScenarios),
+    ...(release.lacks.includes('libsql') ? [] : databaseScenarios),
+  ]
   return scenarios.map((scenario) => ({ name: `${scenario.name}-${release.commit}`, release, scenario }))
 })
 
@@ -119,8 +135,9 @@ async function run({ chosen, artifacts, port }: Options): Promise<number> {
       console.log(`${name}, ${((performance.now() - began) / 1000).toFixed(1)} s: ${step}`)
     try {
       const oldFinalizes = !release.lacks.includes('finalization')
+      const addsLevel = release.hasNewestLevel !== true
       const cluster = scenario.create({ folder, port })
-      await new RollingUpgrade(cluster, { old, current, oldFinalizes }, report).run(scenario)
+      await new RollingUpgrade(cluster, { old, current, oldFinalizes, addsLevel }, report).run(scenario)
       rmSync(folder, { recursive: true })
     } catch (error) {
       failed++

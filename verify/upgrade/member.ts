@@ -2,6 +2,7 @@ import type { ReplicationEngine } from 'synod'
 import { Caller, until } from './caller.ts'
 import type { Programs } from './programs.ts'
 import type { Kind } from './replica-program.ts'
+import type { Writers } from './writers.ts'
 
 /** A member of a cluster in the upgrade check. */
 export abstract class Member extends Caller {
@@ -9,7 +10,17 @@ export abstract class Member extends Caller {
   abstract index(): Promise<number>
 }
 
-/** The server or `replicate()`, with one engine. */
+/** What a cluster needs for its own steps after the upgrade. */
+export interface Upgraded {
+  readonly old: Programs
+  readonly current: Programs
+  readonly writers: Writers
+  /** Checks that every member takes writes and has all acknowledged ones, and then reports the step. */
+  readonly check: (step: string) => Promise<void>
+  readonly report: (step: string) => void
+}
+
+/** The server, `replicate()` or `synod/libsql`, with one engine. */
 export interface Cluster {
   readonly members: readonly Member[]
   /** A client that runs the old release, and stays connected throughout. */
@@ -28,6 +39,8 @@ export interface Cluster {
   lead?(member: Member): Promise<void>
   /** Adds a member to `members`, and starts it with an empty directory. */
   join?(build: Programs): Promise<Member>
+  /** Takes the steps that only this kind of cluster has. It may leave the members stopped. */
+  conclude?(upgraded: Upgraded): Promise<void>
   /** Throws unless all members have the same state, with all of these keys. */
   compare(acknowledged: readonly string[]): Promise<void>
 }

@@ -3,7 +3,12 @@ import { Rejected, Unknown, type Replicated, type ReplicateOptions } from 'synod
 
 export type Options = Omit<ReplicateOptions<unknown, unknown, unknown, unknown>, 'machine' | 'perform'>
 
-export type Response = { readonly result: unknown } | { readonly failure: 'rejected' | 'unknown' }
+export type Failure = 'rejected' | 'unknown'
+
+export type Response = { readonly result: unknown } | { readonly failure: Failure }
+
+/** Returns undefined for an error that no fault can have caused. */
+type FailureOf = (error: unknown) => Failure | undefined
 
 /** The requests to which every member responds, whatever its machine. */
 export type MemberRequest = { readonly type: 'index' } | { readonly type: 'finalize' }
@@ -14,10 +19,10 @@ const print = (message: string, fields: object = {}): void => console.log(messag
 
 export const log = { debug: () => undefined, info: print, warn: print, error: print }
 
-/** Responds to the parent process's requests. Any error but `Rejected` and `Unknown` ends the process. */
-export function serve(respond: (request: never) => Promise<unknown>): void {
+/** Responds to the parent process's requests. Any error that is not a `Failure` ends the process. */
+export function serve(respond: (request: never) => Promise<unknown>, failureOf: FailureOf = failureOfCall): void {
   process.on('message', ([id, request]: readonly [number, never]) => {
-    void responseTo(respond(request)).then((response) => process.send?.([id, response]))
+    void responseTo(respond(request), failureOf).then((response) => process.send?.([id, response]))
   })
   print('the program serves')
 }
@@ -36,12 +41,18 @@ export async function serveAsMember(member: Member, respond: (request: never) =>
   process.exit(halt === undefined ? 0 : 1)
 }
 
-async function responseTo(call: Promise<unknown>): Promise<Response> {
+function failureOfCall(error: unknown): Failure | undefined {
+  if (error instanceof Rejected) return 'rejected'
+  return error instanceof Unknown ? 'unknown' : undefined
+}
+
+async function responseTo(call: Promise<unknown>, failureOf: FailureOf): Promise<Response> {
   try {
     // JSON would drop an undefined result.
     return { result: (await call) ?? null }
   } catch (error) {
-    if (!(error instanceof Rejected || error instanceof Unknown)) throw error
-    return { failure: error instanceof Rejected ? 'rejected' : 'unknown' }
+    const failure = failureOf(error)
+    if (failure === undefined) throw error
+    return { failure }
   }
 }

@@ -9,19 +9,30 @@ import type { MemberRequest, Options } from './program-side.ts'
 import { snapshotEntries, type Programs } from './programs.ts'
 
 /** What the releases say when they meet data that is too new for them. */
-const refusals = ['the state of a newer Synod release', 'but this release supports', 'supports only levels up to']
+const refusals = [
+  'the state of a newer Synod release',
+  'but this release supports',
+  'supports only levels up to',
+  'holds the state of a libsql-pages machine',
+]
 
-/** A process that calls `replicate()`. `Request` is what its program responds to. */
+/** A process that calls `replicate()` or `createClient`. `Request` is what its program responds to. */
 export abstract class Replica<Request extends { readonly type: string }> extends Member {
   readonly channel: Channel<Request | MemberRequest> = new Channel(this)
+  /** Tells the program which of its machines to run, and how. */
+  protected machine: string
   private readonly program: string
-  private readonly args: readonly string[]
+  private readonly options: Options
 
-  /** `machine` tells the program which of its machines to run. */
   constructor(folder: string, program: string, machine: string, options: Omit<Options, 'data'>) {
     super(options.node, folder)
     this.program = program
-    this.args = [machine, JSON.stringify({ ...options, data: this.directory })]
+    this.machine = machine
+    this.options = { ...options, data: this.directory }
+  }
+
+  private get args(): readonly string[] {
+    return [this.machine, JSON.stringify(this.options)]
   }
 
   protected async launch(build: Programs): Promise<void> {
@@ -51,9 +62,9 @@ export abstract class Replica<Request extends { readonly type: string }> extends
    * Checks that the old release finds the finalization in this member's own files, and then starts the current one
    * again. Returns the files that the old release has changed, added or removed.
    */
-  async tryGoingBack(old: Programs, current: Programs): Promise<string[]> {
+  async tryGoingBack(old: Programs, current: Programs, signal: NodeJS.Signals = 'SIGTERM'): Promise<string[]> {
     await advance([this], snapshotEntries)
-    await this.stop('SIGTERM')
+    await this.stop(signal)
 
     const before = this.fileHashes()
     await this.startRefused(old)

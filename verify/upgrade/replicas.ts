@@ -52,20 +52,27 @@ export class Replicas implements Cluster {
     await this.members[1]?.tryGoingBack(old, current)
   }
 
-  /** Also checks that no write was applied twice. */
   async compare(acknowledged: readonly string[]): Promise<void> {
-    let earlier: readonly string[] = []
-    for (const member of this.members) {
-      const keys = await member.keys()
-      const found = new Set(keys)
-      assert.deepEqual(
-        acknowledged.filter((key) => !found.has(key)),
-        [],
-        `${member.name} lacks acknowledged writes`,
-      )
-      assert.equal(found.size, keys.length, `${member.name} has applied a write twice`)
-      assert.deepEqual(keys.slice(0, earlier.length), earlier, `${member.name} has another history than its peer`)
-      earlier = keys
-    }
+    await compareKeys(this.members, acknowledged)
+  }
+}
+
+/** Throws unless the members have the same history, with each acknowledged write exactly once. */
+export async function compareKeys(
+  members: readonly Pick<ListReplica, 'name' | 'keys'>[],
+  acknowledged: readonly string[],
+): Promise<void> {
+  let earlier: readonly string[] = []
+  for (const member of members) {
+    const keys = await member.keys()
+    const found = new Set(keys)
+    assert.deepEqual(
+      acknowledged.filter((key) => !found.has(key)),
+      [],
+      `${member.name} lacks acknowledged writes`,
+    )
+    assert.equal(found.size, keys.length, `${member.name} has applied a write twice`)
+    assert.deepEqual(keys.slice(0, earlier.length), earlier, `${member.name} has another history than its peer`)
+    earlier = keys
   }
 }

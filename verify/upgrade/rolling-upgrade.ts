@@ -11,6 +11,8 @@ interface Builds {
   readonly current: Programs
   /** Whether `old` has a finalization of its own. Its clusters have usually passed that before they are upgraded. */
   readonly oldFinalizes: boolean
+  /** Whether `current` has a higher cluster level than `old`. Otherwise there is nothing to finalize. */
+  readonly addsLevel: boolean
 }
 
 /** Moves the members of a cluster between two builds, one at a time, while clients write. */
@@ -37,6 +39,7 @@ export class RollingUpgrade {
       }
       await this.finalize()
       await this.addMember()
+      await this.conclude()
 
       for (const member of this.cluster.members)
         assert.equal(member.timesLogged('damaged frame'), 0, `${member.name} dropped frames`)
@@ -103,7 +106,7 @@ export class RollingUpgrade {
 
   private async finalize(): Promise<void> {
     const { cluster, builds } = this
-    if (cluster.finalize === undefined) return
+    if (cluster.finalize === undefined || !builds.addsLevel) return
 
     await cluster.finalize(builds.old, builds.current)
     await this.check('the upgrade is finalized, and the old release refuses the data')
@@ -115,6 +118,11 @@ export class RollingUpgrade {
 
     this.writers.add(joiner)
     await this.checkSnapshots(`${joiner.name} has joined`)
+  }
+
+  private async conclude(): Promise<void> {
+    const { builds, writers, report } = this
+    await this.cluster.conclude?.({ ...builds, writers, report, check: async (step) => this.check(step) })
   }
 
   private async check(step: string): Promise<void> {

@@ -1,0 +1,89 @@
+// A user's program with a client of `synod/libsql`. The same file runs on both releases.
+import { createClient, LibsqlError, restoreFromBackup, type Config } from 'synod/libsql'
+import { log, serve, type Failure } from './program-side.ts'
+
+/** What may differ from one start to the next. */
+export interface Start {
+  readonly switchToPages?: true
+  /** A backup to restore first. */
+  readonly backup?: string
+}
+
+export type Request =
+  | { readonly type: 'write'; readonly key: string }
+  | { readonly type: 'fill' | 'keys' | 'index' | 'leads' | 'useTemporaryTable' }
+
+const { backup, ...start } = JSON.parse(process.argv[2] ?? '') as Start
+const config: Config = { ...(JSON.parse(process.argv[3] ?? '') as Config), ...start, log }
+
+/** The ballast has more than 1,024 pages, so the first transaction after the switch is staged in parts. */
+const initialData = [
+  'CREATE TABLE IF NOT EXISTS ballast (id INTEGER PRIMARY KEY, bytes BLOB)',
+  `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT 1200)
+    INSERT OR IGNORE INTO ballast SELECT n, randomblob(3000) FROM numbers`,
+]
+const createList = 'CREATE TABLE IF NOT EXISTS list (key TEXT, bytes BLOB, added DEFAULT CURRENT_TIMESTAMP)'
+const addToList = 'INSERT INTO list (key, bytes) VALUES (?, randomblob(100))'
+
+const failureOfCode: Readonly<Record<string, Failure>> = {
+  SQLITE_BUSY: 'rejected',
+  CLIENT_CLOSED: 'rejected',
+  TRANSACTION_CLOSED: 'rejected',
+  SYNOD_OUTCOME_UNKNOWN: 'unknown',
+}
+
+if (backup !== undefined) await restoreFromBackup(config, backup)
+const client = createClient(config)
+const member = await client.member
+let hasList = false
+
+async function respond(request: Request): Promise<unknown> {
+  switch (request.type) {
+    case 'write':
+      return write(request.key)
+    case 'fill':
+      return (await client.batch(initialData, 'write')).length
+    case 'keys':
+      return (await client.execute('SELECT key FROM list ORDER BY rowid')).rows.map(({ key }) => key)
+    case 'index':
+      return member.metrics().decidedIndex
+    case 'leads':
+      return member.leads
+    case 'useTemporaryTable':
+      return useTemporaryTable()
+  }
+}
+
+/** Every tenth write is an interactive transaction. */
+async function write(key: string): Promise<void> {
+  if (!hasList) await client.execute(createList)
+  hasList = true
+
+  const statement = { sql: addToList, args: [key] }
+  if (!key.endsWith('0')) return void (await client.execute(statement))
+
+  const transaction = await client.transaction('write')
+  try {
+    await transaction.execute(statement)
+    await transaction.commit()
+  } finally {
+    transaction.close()
+  }
+}
+
+/** Copies the ballast's IDs to a temporary table, and counts them in a later call. */
+async function useTemporaryTable(): Promise<unknown> {
+  await client.batch(['DROP TABLE IF EXISTS temp.ids', 'CREATE TEMP TABLE ids AS SELECT id FROM ballast'], 'write')
+
+  const { rows } = await client.execute('SELECT count(*) AS count FROM ids')
+  return rows[0]?.['count']
+}
+
+process.on('SIGTERM', () => void client.close().then(() => process.exit(0)))
+serve(respond, (error) => (error instanceof LibsqlError ? failureOfCode[error.code] : undefined))
+
+const halt = await member.closed
+if (halt !== undefined) {
+  log.error(halt.message)
+  process.exit(1)
+}
