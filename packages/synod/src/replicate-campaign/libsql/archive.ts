@@ -4,11 +4,11 @@
  * @module
  */
 import { choose, messageOf, present, type RandomState } from '../../core/index.ts'
-import { libsqlMachine } from '../../libsql/machine.ts'
+import { parseKey } from '../../replicate/archive/layout.ts'
 import type { ArchiveSettings } from '../../replicate/archive/parts.ts'
 import type { Target } from '../../replicate/archive/restore/points.ts'
 import { replayArchive } from '../../replicate/archive/restore/replay.ts'
-import { surveyLineage } from '../../replicate/archive/restore/survey.ts'
+import { surveyLineage, type Survey } from '../../replicate/archive/restore/survey.ts'
 import type { MemoryStore } from '../../replicate/archive/stores/memory-store.ts'
 import { Draws, pick } from '../../simulator/index.ts'
 import type { SqlState } from '../../sqlite/interactive/contract.ts'
@@ -16,7 +16,8 @@ import { lineagesIn, lossBetween, metricOf, surveyOf } from '../archive/contents
 import { SimulatedStore, type StoreChange } from '../archive/simulated-store.ts'
 import { Violation } from '../guarantees.ts'
 import type { LibsqlGuarantee } from './guarantees.ts'
-import { append, readDatabase, statesOf, type FinalState } from './ledger.ts'
+import { append, hasBulkRows, readDatabase, statesOf, type FinalState } from './ledger.ts'
+import { fullMachine } from './machines.ts'
 import type { ArchivePlan } from './plan.ts'
 import type { LibsqlTrial } from './trial.ts'
 
@@ -79,6 +80,8 @@ export class ArchiveTrial {
     const { checks, replicas } = this.trial()
     const { contents } = this.store
     const before = surveyOf(contents)
+    if (type === 'put' && isLate && isBelowUnrecordedBase(before, key)) return
+
     apply()
     const after = surveyOf(contents)
 
@@ -174,6 +177,7 @@ export class ArchiveTrial {
       throw new Violation<LibsqlGuarantee>(sameState, messageOf(error))
     })
     checks.count('restores from the archive')
+    if (hasBulkRows(restored.summary)) checks.count('restores with the rows of a large transaction')
 
     const expected = present(this.final, 'the scenario has ended').ledger.slice(0, restored.ledger.length)
     const expectedState: Record<string, unknown> = { ...statesOf(expected).at(-1) }
@@ -200,11 +204,25 @@ export class ArchiveTrial {
   }
 }
 
+/**
+ * Whether the key is that of a snapshot below a base up to which retention has deleted without recording a gap, as it
+ * must in a full store. Such a snapshot looks like damage until the next pass deletes it. That is a documented limit, so
+ * the campaign lets its late put get lost.
+ */
+function isBelowUnrecordedBase({ lineage, listing }: Survey, key: string): boolean {
+  const name = parseKey(lineage, key)
+  const base = listing.snapshots[0]
+  if (name?.type !== 'snapshot' || base === undefined || name.index >= base.index) return false
+
+  const hasOlderLog = listing.segments.some(({ index }) => index <= name.index)
+  return !hasOlderLog && !listing.gaps.some(({ after, index }) => after === 0 && index >= base.index)
+}
+
 const sameState = 'a restore has the state that the cluster had then'
 
 async function restoreDatabase(store: MemoryStore, target: Target | undefined): Promise<FinalState> {
   const survey = await surveyLineage(store, present(lineagesIn(store)[0], 'the archive has a lineage'), {})
-  const replayed = await replayArchive(survey, target, { store, machineFor: () => libsqlMachine() })
+  const replayed = await replayArchive(survey, target, { store, machineFor: fullMachine })
 
   try {
     // A restore works around a bad object if it can, but there must be none.

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { expect, test } from 'vitest'
 import { testSeed } from '../../../../../scripts/seed.ts'
 import { libsqlGuarantees } from './guarantees.ts'
@@ -7,21 +8,24 @@ import { runLibsqlPlan } from './run.ts'
 // Goal: transactions are strictly serializable through faults, and succeed without them.
 // Method: run the campaign of `synod simulate libsql`, from seeds that change with every commit.
 
+type PlanKind = Pick<LibsqlPlan, 'faults' | 'timeLimit' | 'storage' | 'hasLargeTransactions'>
+
 /**
  * Returns the first plan of this kind from the test's seed on, so that the command can repeat it by its seed. A plan with
  * an archive has migrations too.
  */
-function freshPlan(faults: LibsqlPlan['faults'], timeLimit: number, hasArchive: boolean): LibsqlPlan {
+function freshPlan(kind: PlanKind, hasArchive: boolean): LibsqlPlan {
   for (let seed = testSeed(); ; seed++) {
     const plan = libsqlPlanOf(seed)
-    const isOfKind = plan.timeLimit === timeLimit && plan.members === 3 && plan.faults === faults
+    const isOfKind = plan.members === 3 && isDeepStrictEqual(plan, { ...plan, ...kind })
     const hasRightArchive = hasArchive ? plan.archive?.skewMs === 0 : plan.archive === undefined
     if (isOfKind && hasRightArchive && plan.hasMigrations === hasArchive) return plan
   }
 }
 
-test('a fresh seed with an ample time limit makes every check, and passes it', async () => {
-  const plan = freshPlan('aimed', ampleTimeLimit, /* hasArchive */ true)
+test('a fresh seed with an ample time limit and a switch to pages makes every check, and passes it', async () => {
+  const kind = { faults: 'aimed', timeLimit: ampleTimeLimit, storage: 'switch', hasLargeTransactions: false } as const
+  const plan = freshPlan(kind, /* hasArchive */ true)
 
   const { failure, checks } = await runLibsqlPlan(plan)
 
@@ -29,11 +33,12 @@ test('a fresh seed with an ample time limit makes every check, and passes it', a
   expect(checks.inForce).toEqual(new Set(libsqlGuarantees))
 })
 
-test('a fresh seed with a short time limit violates no guarantee', async () => {
-  const plan = freshPlan('random', 30, /* hasArchive */ false)
+test('a fresh seed with a short time limit and large transactions violates no guarantee', async () => {
+  const kind = { faults: 'random', timeLimit: 30, storage: 'pages', hasLargeTransactions: true } as const
+  const plan = freshPlan(kind, /* hasArchive */ false)
 
   const { failure, checks } = await runLibsqlPlan(plan)
 
   expect(failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
-  expect(checks.counts.get('calls that were committed')).toBeGreaterThan(0)
+  expect(checks.counts.get('large transactions that were committed')).toBeGreaterThan(0)
 })

@@ -17,7 +17,7 @@ const correctState: FinalState = { ledger: [beginning, first, second], summary: 
 function callWith(fields: Partial<Call>): Call {
   return {
     id: 'x',
-    kind: '',
+    kind: 'read',
     client: 'b',
     began: 50,
     ended: 60,
@@ -72,6 +72,10 @@ test.each<[LibsqlGuarantee, Partial<Call>]>([
   ['calls see everything that was seen before', { began: 21, ended: 22, before: [second] }],
   ['a read sees the earlier writes of its client', { client: 'a', isLocal: true, before: [first] }],
   ['a read sees the earlier writes of its client', { began: 31, follows: 'second', before: [first] }],
+  [
+    'the writes of a client are applied in the order of their calls',
+    { ...firstCall, kind: 'write', follows: 'second' },
+  ],
 ])('finds a call that violates "%s" (%#)', (guarantee, call) => {
   expect(verdictOn(call)).toBe(guarantee)
 })

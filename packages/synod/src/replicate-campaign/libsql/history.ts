@@ -37,7 +37,7 @@ export interface Call {
   readonly after: readonly Observation[]
   /** Whether it is a local read, which may miss the writes of other clients. */
   readonly isLocal?: boolean
-  /** The ID of a write that it must see, although that write was not awaited. */
+  /** The ID of a write that it must see or follow, although that write was not awaited. */
   readonly follows?: string
 }
 
@@ -153,9 +153,13 @@ function checkRealTime(checks: LibsqlChecks, placed: readonly PlacedCall[]): voi
 function checkClientOrder(checks: LibsqlChecks, placed: readonly PlacedCall[]): void {
   const writes = new Map(placed.filter(({ call }) => call.outcome === 'committed').map((one) => [one.call.id, one]))
 
-  for (const read of placed) {
-    const write = writes.get(read.call.follows ?? '')
-    demandOrder(checks, 'a read sees the earlier writes of its client', write, read)
+  for (const later of placed) {
+    const write = writes.get(later.call.follows ?? '')
+    const guarantee =
+      later.call.kind === 'read'
+        ? 'a read sees the earlier writes of its client'
+        : 'the writes of a client are applied in the order of their calls'
+    demandOrder(checks, guarantee, write, later)
   }
 }
 

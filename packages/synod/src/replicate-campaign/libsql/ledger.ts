@@ -8,7 +8,9 @@
 import type { SqlState } from '../../sqlite/interactive/contract.ts'
 
 /** What a transaction does besides appending its entry. An entry with `discard` must never be committed. */
-export type Action = 'append' | 'increment' | 'discard' | SchemaChange
+export type Action = 'append' | 'increment' | 'discard' | BulkChange | SchemaChange
+
+export type BulkChange = 'fill' | 'clear'
 
 export const schemaChanges = ['add column', 'rebuild', 'toggle index', 'toggle search'] as const
 
@@ -38,6 +40,9 @@ export interface State extends Entry {
   readonly searchTables: number
   /** The number of entries that a full-text search finds. */
   readonly matches: number
+  /** The ID of the call that has written the rows of the bulk table, or '' if it has none. */
+  readonly filledBy: string
+  readonly bulkRows: number
 }
 
 /** The part of a state that one statement has reported. */
@@ -60,23 +65,35 @@ const entryDefinition = '(place INTEGER PRIMARY KEY, id TEXT, action TEXT, after
 const lastEntry = 'FROM ledger ORDER BY place DESC LIMIT 1'
 const newMark = "random() || ' ' || datetime('now', 'subsec')"
 
+/** Each row of the bulk table takes a page, and a transaction of more than 1,024 pages is staged in parts. */
+const rowsPerFill = 1100
+
 /** May be run more than once. No column but `place` is unique, so that a transaction that is applied twice shows. */
 export const createSchema: readonly string[] = [
   `CREATE TABLE IF NOT EXISTS ledger ${entryDefinition}`,
   'CREATE TABLE IF NOT EXISTS counter (id INTEGER PRIMARY KEY, value INTEGER)',
+  'CREATE TABLE IF NOT EXISTS bulk (id INTEGER PRIMARY KEY, call TEXT, filler BLOB)',
   `INSERT OR IGNORE INTO ledger (${entryColumns}) VALUES (0, 'beginning', 'append', '', 'beginning')`,
   'INSERT OR IGNORE INTO counter VALUES (1, 0)',
 ]
 
 export const selectEntries: string = `SELECT ${entryColumns} FROM ledger ORDER BY place`
 
-/** Reports all of `State` but `matches`. It uses `*`, whose meaning changes with the schema. */
+/** Reports all of `State` but `matches` and `bulkRows`. It uses `*`, whose meaning changes with the schema. */
 export const selectState: string = `SELECT *, (SELECT value FROM counter) AS counter,
+  coalesce((SELECT call FROM bulk ORDER BY id DESC LIMIT 1), '') AS filledBy,
   (SELECT count(*) FROM sqlite_schema WHERE name = 'ledger_by_id') AS indexes,
   (SELECT count(*) FROM sqlite_schema WHERE name = 'search') AS searchTables ${lastEntry}`
 
 /** Needs the full-text table. */
 export const selectMatches = "SELECT count(*) AS matches FROM search WHERE search MATCH 'entry'"
+
+/** Reads every row, so a part that is missing shows. */
+const selectBulk = "SELECT count(*) AS bulkRows, coalesce(group_concat(DISTINCT call), '') AS filledBy FROM bulk"
+
+/** Takes the ID. The table must be empty. */
+export const fillBulk: string = `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ${rowsPerFill})
+  INSERT INTO bulk SELECT n, ?, zeroblob(3000) FROM numbers`
 
 /** Takes the ID, the action, and the mark that the program has read. */
 export const appendAfter: string = `INSERT INTO ledger (id, action, after, mark) VALUES (?, ?, ?, ${newMark})
@@ -124,9 +141,13 @@ export function readDatabase(state: SqlState): FinalState {
   }
 
   const ledger = select(selectEntries) as Entry[]
-  const summary = select(selectState)
+  const summary = [...select(selectState), ...select(selectBulk)]
   if (summary[0]?.searchTables === 1) summary.push(...select(selectMatches))
   return { ledger, summary }
+}
+
+export function hasBulkRows(summary: readonly Observation[]): boolean {
+  return summary.some(({ bulkRows }) => bulkRows === rowsPerFill)
 }
 
 /** Copies the ledger into a new table, as migrators do. That removes the added columns, the index and the search. */
@@ -161,12 +182,14 @@ export function statementsOf(change: SchemaChange, state: Observation): readonly
 
 /** Returns the state at each place, as a serial execution of the ledger's transactions would have left it. */
 export function statesOf(ledger: readonly Entry[]): State[] {
-  let summary = { counter: 0, addedColumns: 0, indexes: 0, searchTables: 0 }
+  let summary = { counter: 0, addedColumns: 0, indexes: 0, searchTables: 0, filledBy: '', bulkRows: 0 }
 
   return ledger.map((entry) => {
     const { counter, addedColumns, indexes, searchTables } = summary
     const changes: Partial<Record<Action, Partial<typeof summary>>> = {
       increment: { counter: counter + 1 },
+      fill: { filledBy: entry.id, bulkRows: rowsPerFill },
+      clear: { filledBy: '', bulkRows: 0 },
       'add column': { addedColumns: addedColumns + 1 },
       rebuild: { addedColumns: 0, indexes: 0, searchTables: 0 },
       'toggle index': { indexes: 1 - indexes },

@@ -4,10 +4,10 @@
  * @module
  */
 import { present } from '../../core/index.ts'
-import { expectError, recordCall, type Attempt, type Caller } from './caller.ts'
+import { expectError, recordCall, type Attempt, type Caller, type Program } from './caller.ts'
 import type { Call, Outcome } from './history.ts'
 import { append, failWithState, observationInMessage, observationsOf, rebuild, selectState } from './ledger.ts'
-import { selectEntries, type Entry, type FinalState } from './ledger.ts'
+import { fillBulk, selectEntries, type BulkChange, type Entry, type FinalState } from './ledger.ts'
 
 const incrementCounter = 'UPDATE counter SET value = value + 1'
 
@@ -46,6 +46,20 @@ export async function migrate({ caller, id, after }: Attempt): Promise<Outcome> 
   const results = await caller.client.migrate([...rebuild, { sql: append, args: [id, 'rebuild'] }, selectState])
   after.push(...results.flatMap((result) => observationsOf(result)))
   return 'committed'
+}
+
+/** Replaces the rows of the bulk table, or removes them. With `hasPages`, the latter also shrinks the file. */
+export function changeBulk(change: BulkChange, { hasPages }: { readonly hasPages: boolean }): Program {
+  return async ({ caller, id, before, after }) => {
+    const shrink = hasPages ? ['PRAGMA incremental_vacuum'] : []
+    const changes = ['DELETE FROM bulk', ...(change === 'fill' ? [{ sql: fillBulk, args: [id] }] : shrink)]
+    const statements = [selectState, ...changes, { sql: append, args: [id, change] }, selectState]
+    const results = await caller.client.batch(statements, 'write')
+
+    before.push(...observationsOf(present(results[0], 'each statement has a result')))
+    after.push(...results.slice(-2).flatMap((result) => observationsOf(result)))
+    return 'committed'
+  }
 }
 
 export async function failingWrite({ caller, before }: Attempt): Promise<Outcome> {

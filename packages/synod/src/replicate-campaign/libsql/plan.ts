@@ -25,6 +25,10 @@ export interface LibsqlPlan {
   readonly archive: ArchivePlan | undefined
   /** Whether members are restarted with migrations in `setup`, after the other faults. */
   readonly hasMigrations: boolean
+  /** How the database is replicated. With `switch`, the cluster begins with the replay, and switches during the faults. */
+  readonly storage: 'pages' | 'replay' | 'switch'
+  /** Whether some transactions change so many pages that they are staged in parts. */
+  readonly hasLargeTransactions: boolean
 }
 
 export interface ArchivePlan {
@@ -45,6 +49,12 @@ const faultTexts: Readonly<Record<LibsqlPlan['faults'], string>> = {
   random: 'random faults',
   lone: 'random faults without interactive transactions',
   failovers: 'one failover after another',
+}
+
+const storageTexts: Readonly<Record<LibsqlPlan['storage'], string>> = {
+  pages: 'pages',
+  replay: 'the replay of statements',
+  switch: 'a switch to pages',
 }
 
 export function libsqlPlanOf(seed: number): LibsqlPlan {
@@ -69,7 +79,19 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
     keepsLog: chance(stream, faults === 'failovers' ? 0.5 : 0.2),
     archive: chance(stream, 0.5) ? drawArchivePlan(stream) : undefined,
     hasMigrations: chance(stream, 0.5),
+    ...drawStorage(new Draws(seed).for('storage'), faults),
   }
+}
+
+function drawStorage(
+  stream: RandomState,
+  faults: LibsqlPlan['faults'],
+): Pick<LibsqlPlan, 'storage' | 'hasLargeTransactions'> {
+  if (chance(stream, 0.15)) return { storage: 'replay', hasLargeTransactions: false }
+
+  // A switch restarts members, and a plan with failovers has no phase in which calls may fail.
+  const switches = faults !== 'failovers' && chance(stream, 0.3)
+  return { storage: switches ? 'switch' : 'pages', hasLargeTransactions: chance(stream, 0.25) }
 }
 
 function drawArchivePlan(stream: RandomState): ArchivePlan {
@@ -81,11 +103,12 @@ function drawArchivePlan(stream: RandomState): ArchivePlan {
 }
 
 export function libsqlPlanText(plan: LibsqlPlan): string {
-  const parts = [`${plan.members} members of ${plan.engine}`, faultTexts[plan.faults]]
+  const parts = [`${plan.members} members of ${plan.engine}`, storageTexts[plan.storage], faultTexts[plan.faults]]
   parts.push(`a time limit of ${plan.timeLimit} ms`)
   if (plan.keepsLog) parts.push('a long log')
   if (plan.archive !== undefined) parts.push(archiveText(plan.archive))
   if (plan.hasMigrations) parts.push('migrations')
+  if (plan.hasLargeTransactions) parts.push('large transactions')
   return parts.join('; ')
 }
 

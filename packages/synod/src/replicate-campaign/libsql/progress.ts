@@ -7,6 +7,7 @@ import { pause } from '../trial.ts'
 import { chooseFrom, recordCall } from './caller.ts'
 import type { LibsqlGuarantee } from './guarantees.ts'
 import type { Call } from './history.ts'
+import { fillAndClear } from './large-transactions.ts'
 import { recordRead, write } from './lone-calls.ts'
 import { ampleTimeLimit } from './plan.ts'
 import { commit, inTransaction, readAndWrite } from './transactions.ts'
@@ -35,6 +36,12 @@ export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<vo
 
   await surviveCrash(trial, async () => crashHolder(trial))
   trial.checks.count('crashes of a lock holder that no other call noticed')
+}
+
+/** Large transactions must succeed among other writes, and must not make those fail. */
+export async function checkLargeTransactions(trial: LibsqlTrial): Promise<void> {
+  const calls = await trial.underLoad(mixes.lone, async () => fillAndClear(trial))
+  demandSuccess(trial, 'without faults, no call fails', calls)
 }
 
 function demandSuccess({ checks }: LibsqlTrial, guarantee: LibsqlGuarantee, calls: readonly Call[]): void {

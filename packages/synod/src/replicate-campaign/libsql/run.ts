@@ -1,4 +1,3 @@
-import { libsqlMachine } from '../../libsql/machine.ts'
 import { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
 import { Backups } from '../backups.ts'
 import { Checks } from '../checks.ts'
@@ -8,9 +7,13 @@ import { archiverWith } from '../../replicate/archive/archiver.ts'
 import { ArchiveTrial } from './archive.ts'
 import type { LibsqlCoverageGoal, LibsqlGuarantee } from './guarantees.ts'
 import type { LibsqlChecks } from './history.ts'
+import { fullMachine, replayMachine } from './machines.ts'
 import type { LibsqlPlan } from './plan.ts'
 import { playLibsqlScenario } from './scenario.ts'
 import { LibsqlTrial, type LibsqlReplicas } from './trial.ts'
+
+/** In the simulator's usual chunks, a snapshot of some megabytes would take minutes. */
+const largeChunkBytes = 256 * 1024
 
 /** Runs a plan. `beat` is as in `runPlan`. */
 export async function runLibsqlPlan(
@@ -24,11 +27,12 @@ export async function runLibsqlPlan(
 
   const replicas: LibsqlReplicas = new SimulatedReplicas(
     {
-      machine: libsqlMachine(),
+      machine: plan.storage === 'pages' ? fullMachine() : replayMachine(),
       engine: plan.engine,
       members: memberNames.slice(0, plan.members),
       disturbances: plan.faults === 'random' || plan.faults === 'lone',
       keepsLog: plan.keepsLog,
+      ...(plan.hasLargeTransactions && { snapshotChunkBytes: largeChunkBytes }),
       writeBackup: backups.write,
       archive: archive && archiverWith(archive.settings),
       observer: { disturbed: timeline.noteFault, warned: timeline.note },

@@ -1,12 +1,14 @@
-import { libsqlMachine } from '../../libsql/machine.ts'
 import type { SqlState } from '../../sqlite/interactive/contract.ts'
 import { changeLeader } from '../operator.ts'
 import { ignoreFailure, pause } from '../trial.ts'
 import { chooseFrom, failureOf, recordCall } from './caller.ts'
 import { checkHistory } from './history.ts'
-import { createSchema, readDatabase, type FinalState } from './ledger.ts'
+import { writeLargeTransactions } from './large-transactions.ts'
+import { createSchema, hasBulkRows, readDatabase, type FinalState } from './ledger.ts'
+import { fullMachine } from './machines.ts'
 import { playMigrations } from './migrations.ts'
-import { checkProgress } from './progress.ts'
+import { switchToPages } from './page-switch.ts'
+import { checkLargeTransactions, checkProgress } from './progress.ts'
 import type { LibsqlTrial } from './trial.ts'
 import { mixes } from './workload.ts'
 
@@ -20,6 +22,7 @@ export async function playLibsqlScenario(trial: LibsqlTrial): Promise<void> {
   const { plan, checks, calls } = trial
   await createTables(trial)
   if (plan.faults !== 'failovers') await loadWithFaults(trial)
+  if (plan.hasLargeTransactions) await checkLargeTransactions(trial)
   if (plan.hasMigrations) await playMigrations(trial)
 
   await checkProgress(trial, async () => backUpAndRestore(trial))
@@ -46,19 +49,35 @@ async function createTables(trial: LibsqlTrial): Promise<void> {
 }
 
 async function loadWithFaults(trial: LibsqlTrial): Promise<void> {
-  const { plan, replicas, aimedFaults, checks, calls } = trial
+  const { plan, replicas, checks, calls } = trial
 
   await trial.underLoad(plan.faults === 'lone' ? mixes.lone : mixes.all, async () => {
-    const operation = new AbortController()
-    aimedFaults.begin()
-    await Promise.all([operate(trial).then(() => operation.abort()), keepBackingUp(trial, operation.signal)])
+    const healing = new AbortController()
+    const faults = playFaults(trial).then(() => healing.abort())
+    await Promise.all([faults, plan.storage === 'switch' && switchToPages(trial, healing.signal)])
 
-    await aimedFaults.end()
+    // The switch may have restarted a member since.
     await replicas.heal()
   })
 
   // A wrong result is a better clue than the failed calls that it may cause later.
   checkHistory(checks, calls, await finalStates(trial))
+}
+
+async function playFaults(trial: LibsqlTrial): Promise<void> {
+  const { plan, replicas, aimedFaults } = trial
+  const operation = new AbortController()
+  const backUp = async (): Promise<void> => backUpAndRestore(trial).catch(ignoreFailure)
+
+  aimedFaults.begin()
+  await Promise.all([
+    operate(trial).then(() => operation.abort()),
+    keepBackingUp(trial, operation.signal),
+    plan.hasLargeTransactions && writeLargeTransactions(trial, backUp, operation.signal),
+  ])
+
+  await aimedFaults.end()
+  await replicas.heal()
 }
 
 /** Moves the leader and restarts members, and cuts the power of all of them halfway through. */
@@ -98,10 +117,12 @@ async function keepBackingUp(trial: LibsqlTrial, signal: AbortSignal): Promise<v
 async function backUpAndRestore(trial: LibsqlTrial): Promise<void> {
   const { replicas, backups, checks } = trial
   const member = chooseFrom(replicas, replicas.members)
+  const id = trial.newId(member)
 
-  await recordCall(trial.callerOf(member), { id: trial.newId(member), kind: 'backup' }, async ({ before }) => {
-    await replicas.replica(member).backup('latest')
-    backups.restore('latest', libsqlMachine(), (state) => before.push(...readDatabase(state as SqlState).summary))
+  await recordCall(trial.callerOf(member), { id, kind: 'backup' }, async ({ before }) => {
+    await replicas.replica(member).backup(id)
+    backups.restore(id, fullMachine(), (state) => before.push(...readDatabase(state as SqlState).summary))
+    if (hasBulkRows(before)) checks.count('backups with the rows of a large transaction')
     return 'confirmed'
   })
   checks.inForce.add('a backup restores the state that it was taken from')

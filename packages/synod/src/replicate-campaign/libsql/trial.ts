@@ -1,9 +1,11 @@
-import { Rejected } from '../../core/index.ts'
+import { overlay, Rejected } from '../../core/index.ts'
 import { LibsqlClient } from '../../libsql/client/client.ts'
 import { Gate } from '../../libsql/gate.ts'
 import { runSetup } from '../../libsql/setup.ts'
 import type { SqlSource } from '../../libsql/source.ts'
+import { libsqlVersions } from '../../machine/index.ts'
 import { replicaOf } from '../../replicate/replicated.ts'
+import type { Groupable } from '../../replicate/transactions/transaction-source.ts'
 import { Transactions } from '../../replicate/transactions/transactions.ts'
 import type { SqlChange, SqlState } from '../../sqlite/interactive/contract.ts'
 import type { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
@@ -71,6 +73,11 @@ export class LibsqlTrial {
     return id
   }
 
+  /** Whether the member's latest incarnation replicates pages. */
+  hasPages(member: string): boolean {
+    return replicaOf(this.replicas.replica(member)).machine.state.version === libsqlVersions.pages
+  }
+
   /** Returns the caller of the member's latest incarnation. */
   callerOf(member: string): SimulatedCaller {
     const handle = this.replicas.replica(member)
@@ -119,7 +126,7 @@ export class LibsqlTrial {
     }
 
     return {
-      client: new LibsqlClient(gate ?? transactions, { intMode: 'number', close }),
+      client: new LibsqlClient(this.countingGroups(gate ?? transactions), { intMode: 'number', close }),
       transactions,
       name: `${member}${this.callers.size}`,
       readsLocally,
@@ -133,6 +140,21 @@ export class LibsqlTrial {
       now: () => ++this.ticks,
       record: (call) => this.record(call),
     }
+  }
+
+  /** A caller cannot tell whether its writes were grouped, so this observes the call that runs a group. */
+  private countingGroups(source: SqlSource): SqlSource {
+    const counted = (groupable: Groupable<SqlChange>): Groupable<SqlChange> => ({
+      ...groupable,
+      runAll: (change, items) => {
+        this.checks.count('groups of writes that shared a run')
+        return groupable.runAll(change, items)
+      },
+    })
+
+    const write: SqlSource['write'] = (work, options) =>
+      source.write(work, options?.groupable ? { ...options, groupable: counted(options.groupable) } : options)
+    return overlay(source, { write })
   }
 
   private record(call: Call): void {
@@ -181,6 +203,7 @@ export class LibsqlTrial {
 function goalsOf({ kind, outcome, reason, isLocal }: Call): LibsqlCoverageGoal[] {
   switch (outcome) {
     case 'committed':
+      if (kind === 'fill') return ['calls that were committed', 'large transactions that were committed']
       return kind === 'schema' || kind === 'migrate'
         ? ['calls that were committed', 'schema changes']
         : ['calls that were committed']

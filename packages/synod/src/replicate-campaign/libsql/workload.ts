@@ -1,4 +1,5 @@
 import { chooseFrom, recordCall, type Caller, type Program } from './caller.ts'
+import type { Call } from './history.ts'
 import { batch, failingBatch, failingWrite, migrate, recordRead, write } from './lone-calls.ts'
 import * as transactions from './transactions.ts'
 import { inTransaction } from './transactions.ts'
@@ -32,9 +33,25 @@ function writeAndRead({ isOrdered }: { isOrdered: boolean }): Activity {
   }
 }
 
+/** Makes several single writes without awaiting any. With pages they share a run, which one that fails must not spoil. */
+async function writeAtOnce(caller: Caller, id: string): Promise<void> {
+  const writes: Promise<Call>[] = []
+  let order = {}
+
+  for (let left = 2 + caller.choose(4); left > 0; left--) {
+    const label = { id: `${id} write ${writes.length}`, ...order }
+    const fails = caller.choose(6) === 0
+
+    writes.push(recordCall(caller, { ...label, kind: fails ? 'failing write' : 'write' }, fails ? failingWrite : write))
+    if (!fails) order = { follows: label.id }
+  }
+  await Promise.all(writes)
+}
+
 const loneCalls = [
   ...times(16, async (caller, id) => recordRead(caller, { id })),
   ...calls(12, 'write', write),
+  ...times(4, writeAtOnce),
   ...calls(6, 'batch', batch),
   ...calls(1, 'migrate', migrate),
   ...calls(4, 'failing write', failingWrite),

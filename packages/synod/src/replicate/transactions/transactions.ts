@@ -95,6 +95,11 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     return this.submitWrite(this.jobParts, work, options)
   }
 
+  /** Whether the parts of a large transaction are on their way. A simulation aims its faults at that time. */
+  get isSendingParts(): boolean {
+    return this.scheduler.chain.isSendingParts
+  }
+
   private submitWrite<Result>(
     parts: InteractiveParts,
     work: (change: Change) => Result,

@@ -34,6 +34,8 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly limits?: SystemLimits
   /** @internal Whether members take snapshots and discard their log as rarely as in production. */
   readonly keepsLog?: boolean
+  /** @internal The size of the chunks in which snapshots are sent, unless `keepsLog` is set. */
+  readonly snapshotChunkBytes?: number
   /** @internal Stores the backups that the scenario takes. */
   readonly writeBackup?: WriteBackup
   /** @internal Builds each member's archiver. */

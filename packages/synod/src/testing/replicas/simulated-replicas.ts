@@ -213,8 +213,11 @@ export class SimulatedReplicas<
 
   /** Small limits make even a short run take snapshots. Quick retries overlap with their first attempts. */
   private get memberOptions(): Partial<MemberOptions> {
-    const snapshots = this.options.keepsLog === true && { snapshots: defaultMemberOptions.snapshots }
-    return { ...smallMemberOptions, ...quickRetries, ...snapshots }
+    const small = present(smallMemberOptions.snapshots, 'the small options have limits for snapshots')
+    const { keepsLog, snapshotChunkBytes: chunkBytes = small.chunkBytes } = this.options
+
+    const snapshots = keepsLog === true ? defaultMemberOptions.snapshots : { ...small, chunkBytes }
+    return { ...smallMemberOptions, ...quickRetries, snapshots }
   }
 
   private identityOf(self: NodeId): MemberIdentity {
