@@ -197,3 +197,13 @@ test('a member starts, applies pages and runs checkpoints with a schema that it 
 
   expect(follower.value(count)).toBe(0n)
 })
+
+test("the integrity check accepts a full-text table that has changed since the reader's last search", () => {
+  const { follower, write } = new PagePair()
+  write(['CREATE VIRTUAL TABLE notes USING fts5(body)', "INSERT INTO notes VALUES ('first')"])
+  follower.select("SELECT * FROM notes('first')")
+
+  write("INSERT INTO notes VALUES ('second')")
+
+  expect(follower.value('PRAGMA integrity_check')).toBe('ok')
+})

@@ -25,6 +25,20 @@ async function runOutside({ path }: PageMember, sql: string): Promise<void> {
   await new Subprocess(process.execPath, ['--eval', program, path, sql]).succeeded()
 }
 
+/** Starts a process that reads the database, and stays connected. When its input ends, it runs a checkpoint and exits. */
+async function startViewer({ path }: PageMember): Promise<Subprocess> {
+  const program = `const db = new (require('node:sqlite').DatabaseSync)(process.argv[1])
+    console.log(db.prepare('SELECT count(*) AS connected FROM t').get())
+    process.stdin.resume().on('end', () => {
+      db.exec('PRAGMA wal_checkpoint(PASSIVE)')
+      db.close()
+    })`
+
+  const viewer = new Subprocess(process.execPath, ['--eval', program, path])
+  await viewer.said(/connected/)
+  return viewer
+}
+
 function fileHasPendingRow({ path }: PageMember): boolean {
   return readFileSync(path).includes('pending')
 }
@@ -93,4 +107,31 @@ test('a member does not start if another program has written while it was stoppe
   await runOutside(member, "UPDATE t SET v = 'outside'")
 
   expect(() => member.start()).toThrow('restore the archive or a backup')
+})
+
+test('a program that stays connected across a restart cannot write its old WAL into the database', async () => {
+  const member = memberWithRow()
+  await member.sync()
+  await using viewer = await startViewer(member)
+  member.crash()
+  member.start()
+  member.apply(member.propose("UPDATE t SET v = 'later'"))
+  const replicated = member.finalBytes()
+
+  viewer.endInput()
+  await viewer.succeeded()
+
+  expect(readFileSync(member.path).equals(replicated)).toBe(true)
+})
+
+test('a member goes on after another program has started its empty WAL over', async () => {
+  const member = memberWithRow()
+  member.stop()
+  member.start()
+
+  await runOutside(member, 'PRAGMA wal_checkpoint(TRUNCATE)')
+  member.idle()
+  member.apply(member.propose("UPDATE t SET v = 'later'"))
+
+  expect(member.value('SELECT v FROM t')).toBe('later')
 })

@@ -46,7 +46,7 @@ test('outside Linux, the WAL index is not even written for a query that has lost
   expect(writeHeader).not.toHaveBeenCalled()
 })
 
-test("a member names the program's own connection, which keeps SQLite from rebuilding the index", () => {
+test('a member applies pages beside another connection, which keeps SQLite from rebuilding the index', () => {
   forbidWritingIndex()
   const { follower, write } = new PagePair()
   using db = new (nodeSqlite().DatabaseSync)(follower.path, { readOnly: true })
@@ -54,5 +54,5 @@ test("a member names the program's own connection, which keeps SQLite from rebui
 
   write('INSERT INTO t VALUES (1)')
 
-  expect(() => follower.save()).toThrow('this program has its own connection')
+  expect(follower.select('SELECT v FROM t')).toEqual([[1n]])
 })

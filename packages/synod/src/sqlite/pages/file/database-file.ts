@@ -6,20 +6,20 @@
  *
  * @module
  */
-import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, rmSync, statSync } from 'node:fs'
 import { open as openHandle } from 'node:fs/promises'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { StorageFailure } from '../../../machine/index.ts'
 import { codeOf, nodeSqlite } from '../../node-sqlite.ts'
 import { FrameWriter, pageOffsetInWal } from './frame-writer.ts'
 import { readAt } from './io.ts'
+import { busyCode, replaceWithCopy } from './other-connections.ts'
 import { lockPage, pageBytes } from './page.ts'
 import { ReadAhead } from './read-ahead.ts'
-import { field, framesIn, WalIndex, type IndexHeader } from './wal-index.ts'
+import { field, framesIn, showSameCommit, WalIndex, type IndexHeader } from './wal-index.ts'
 
 /** How long to wait for another program's lock. */
 const lockWaitMs = 5000
-const busyCode = 5
 
 /** Reads the database's header, but not its schema. */
 export const beginReadSql = 'BEGIN; PRAGMA schema_version'
@@ -134,14 +134,23 @@ export class DatabaseFile {
 
     // Such a program takes the write lock. Without it, this may have read half of a header that was being rebuilt.
     this.lock()
-    const header = this.opened.index.readHeader(this.header)
-    this.unlock()
-    if (header === this.header) return
+    try {
+      this.adoptEquivalentHeader()
+    } finally {
+      this.unlock()
+    }
+  }
 
-    throw new StorageFailure(
-      `another program has written to ${this.path}, which only Synod may do. Close that program, and restart this ` +
-        'member, which discards those changes. To change data, use `synod replicate sql --write`',
-    )
+  /** Another program may rebuild the index, or start an empty WAL over, without writing. The caller has the write lock. */
+  private adoptEquivalentHeader(): void {
+    const header = this.opened.index.readHeader(this.header)
+    if (!showSameCommit(header, this.header))
+      throw new StorageFailure(
+        `another program has written to ${this.path}, which only Synod may do. Close that program, and restart this ` +
+          'member, which discards those changes. To change data, use `synod replicate sql --write`',
+      )
+
+    this.header = header
   }
 
   /** Catches up with the member's own connections. Returns the last frame of each page that they have committed since. */
@@ -176,8 +185,8 @@ export class DatabaseFile {
 
   /** Takes the write lock until `commitFrames`. None of the member's own connections may have it. */
   beginFrames(): void {
-    this.checkUnchanged()
     this.lock()
+    this.adoptEquivalentHeader()
     this.opened.frameWriter.begin(this.header)
   }
 
@@ -198,17 +207,24 @@ export class DatabaseFile {
     }
 
     this.reopen()
+    if (this.frames !== end.frames) this.reopenAlone()
     if (this.frames !== end.frames) throw new StorageFailure(`SQLite has not accepted the pages in ${this.path}-wal`)
   }
 
-  /** Closes all connections, and lets SQLite rebuild the WAL index. */
+  /** Closes all connections. SQLite then rebuilds the WAL index, unless another program keeps that in use. */
   reopen(): void {
     this.closeOpened()
-
-    // Another program's connection would keep the old index in use.
-    rmSync(`${this.path}-shm`, { force: true })
     this.opened = open(this.path)
     this.header = this.opened.index.readHeader()
+  }
+
+  /** Like `reopen`, but leaves the other program behind with the old files. */
+  private reopenAlone(): void {
+    this.closeOpened()
+
+    for (const suffix of ['', '-wal']) replaceWithCopy(this.path + suffix)
+    rmSync(`${this.path}-shm`, { force: true })
+    this.reopen()
   }
 
   private lock(): true {
@@ -326,10 +342,6 @@ function open(path: string): Opened {
     // From here on, the keeper must not wait: a checkpoint would wait for every reader.
     keeper.exec(`${keeperSettings}; PRAGMA schema_version; PRAGMA busy_timeout = 0`)
     guard.exec(beginReadSql)
-
-    // The connections of one process share a WAL index, even one that was deleted.
-    if (!existsSync(`${path}-shm`))
-      throw new StorageFailure(`this program has its own connection to ${path}: close it, and restart this member`)
 
     const databaseFile = openFile('')
     const walFile = openFile('-wal')

@@ -36,6 +36,12 @@ export function framesIn(header: IndexHeader): number {
   return header[field.frames] as number
 }
 
+/** Whether two headers describe the same frames, or none. */
+export function showSameCommit(a: IndexHeader, b: IndexHeader): boolean {
+  if (framesIn(a) === 0) return framesIn(b) === 0
+  return a.subarray(field.frames, field.headerSum).every((word, at) => word === b[field.frames + at])
+}
+
 /** Adds a range of words to the two words of `sum`. The WAL and its index use the same checksum. */
 export function addToChecksum(sum: Int32Array, words: Int32Array, start: number, end: number): void {
   let first = sum[0] as number

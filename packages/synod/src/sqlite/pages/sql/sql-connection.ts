@@ -22,6 +22,8 @@ export interface Effects {
   optimizes: boolean
 }
 
+const integrityChecks = ['integrity_check', 'quick_check', 'pragma_integrity_check', 'pragma_quick_check']
+
 const noEffects = (): Effects => ({ writesTemporary: false, writesCatalog: false, optimizes: false })
 
 interface Prepared extends Effects {
@@ -123,6 +125,9 @@ export class SqlConnection {
 
   /** Runs a statement outside any transaction of the draft, where a commit would never be replicated. */
   query(statement: Statement, given: SqlArguments): SqlResult {
+    // FTS5 would check its index against the structure that it has cached before another connection's commit.
+    if (integrityChecks.some((name) => statement.names.has(name))) this.reloadSchema()
+
     return this.run(statement, given, false)
   }
 

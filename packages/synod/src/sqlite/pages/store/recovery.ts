@@ -19,6 +19,7 @@ import { syncDirectory } from '../../../runtime/index.ts'
 import { damaged } from '../../node-sqlite.ts'
 import { removeWal } from '../file/database-file.ts'
 import { writeAt } from '../file/io.ts'
+import { hasOtherConnection, replaceWithCopy } from '../file/other-connections.ts'
 import { emptyDatabase, hashOfPage, pageBytes } from '../file/page.ts'
 import { PageSums } from './page-sums.ts'
 import { stagingPath } from './staged-parts.ts'
@@ -115,6 +116,7 @@ export function recover(path: string): Recovered {
   const storedSums = takeStoredSums(path)
   // Whatever the WAL has was either never replicated, or is still in the log.
   removeWal(path)
+  if (hasOtherConnection(path)) replaceWithCopy(path)
 
   const file = openSync(path, 'r+')
   try {
