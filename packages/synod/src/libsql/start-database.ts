@@ -1,5 +1,6 @@
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { isError, messageOf, type Logger, type NodeId } from '../core/index.ts'
 import { importOnce } from '../replicate/backup/import-once.ts'
 import { repairFromPeers } from '../replicate/backup/offline.ts'
@@ -16,6 +17,9 @@ import { backupFromInteractiveDatabase } from '../sqlite/transfer/import-interac
 import type { MemberConfig, Settings } from './config.ts'
 import { loadReplayCode } from './replay-code.ts'
 
+const repairAttemptsMax = 10
+const repairPauseMs = 1000
+
 /** Starts a client's member. If another program has changed its database, it gets that of its peers instead. */
 export async function startDatabase(
   settings: Settings,
@@ -30,8 +34,7 @@ export async function startDatabase(
   } catch (error) {
     if (!isChangedOutside(error) || !hasPeers(member)) throw error
 
-    // The peers must form a quorum without this member. Otherwise its files stay as they are.
-    const oldState = await repairFromPeers(member).catch((cause: unknown) => {
+    const oldState = await repairOncePeersAreUp(member, launch.signal).catch((cause: unknown) => {
       log.error(`cannot get the database from the other members: ${messageOf(cause)}`, { error: cause })
       throw error
     })
@@ -42,6 +45,18 @@ export async function startDatabase(
 
     await loadReplayCode()
     return importAndStart(settings, log, launch)
+  }
+}
+
+/** The peers must form a quorum without this member, and may be starting too. Otherwise its files stay as they are. */
+async function repairOncePeersAreUp(member: MemberConfig, signal: AbortSignal | undefined): Promise<string> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await repairFromPeers(member)
+    } catch (error) {
+      if (attempt === repairAttemptsMax || signal?.aborted === true) throw error
+    }
+    await sleep(repairPauseMs)
   }
 }
 

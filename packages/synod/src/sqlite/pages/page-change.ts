@@ -11,7 +11,7 @@ import type { DatabaseFile } from './file/database-file.ts'
 import { pageBytes } from './file/page.ts'
 import { statementFailureOf } from './sql/failures.ts'
 import { statementOf, type Statement } from './sql/statement.ts'
-import { checkNeedsNoLostObject, forgetLostTarget } from './sql/temporary-objects.ts'
+import { checkFiresNoLostTrigger, checkNamesNoLostObject, forgetLostTarget } from './sql/temporary-objects.ts'
 import type { Writer } from './sql/writer.ts'
 import type { PendingCommit, PendingCommits } from './store/pending-commits.ts'
 
@@ -116,7 +116,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     if (statement.pragma !== undefined) checkPragma(writer, statement.pragma)
 
     if (session.lostObjects.length > 0) {
-      checkNeedsNoLostObject(session, statement)
+      checkNamesNoLostObject(session, statement)
 
       // SQLite would drop the table of the same name that the temporary one has hidden.
       const isDropped = forgetLostTarget(session, statement) && statement.verb === 'DROP'
@@ -126,7 +126,9 @@ export class PageChange implements SqlChange, InteractiveChange {
 
     writer.inputs.use(this.inputs)
     try {
-      const result = writer.run(statement, values)
+      const result = writer.run(statement, values, ({ writtenTables }) =>
+        checkFiresNoLostTrigger(session, writtenTables),
+      )
       if (statement.pragma !== undefined) this.followPragma(writer, statement, statement.pragma)
       return result
     } finally {

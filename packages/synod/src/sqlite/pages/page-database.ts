@@ -11,7 +11,7 @@ import { isSchemaError, schemaAdvice, statementFailureOf } from './sql/failures.
 import { Readers } from './sql/readers.ts'
 import type { SqlConnection } from './sql/sql-connection.ts'
 import { statementOf, type Statement } from './sql/statement.ts'
-import { checkNeedsNoLostObject, needsOwnConnection } from './sql/temporary-objects.ts'
+import { checkNamesNoLostObject, mayUseTemporaryObjects } from './sql/temporary-objects.ts'
 import { Writer } from './sql/writer.ts'
 import type { AppliedPages } from './store/applied-pages.ts'
 import { LargeTransaction } from './store/large-transaction.ts'
@@ -26,6 +26,8 @@ interface PageDatabaseParts {
   readonly settled: () => void
   readonly log: Logger | undefined
 }
+
+const wrongConnection = new Error("the query needs its client's connection")
 
 /** Runs this member's queries and transactions, and applies the transactions of the others. */
 export class PageDatabase implements ChangeHost {
@@ -83,10 +85,11 @@ export class PageDatabase implements ChangeHost {
 
     try {
       const statement = statementOf(sql)
-      if (context !== undefined && this.needsWriter(context.session, statement))
-        return this.queryOnWriter(statement, values, context)
+      if (context === undefined) return this.readerFor(undefined).query(statement, values)
 
-      return this.readerFor(context?.session).query(statement, values)
+      const needsWriter = this.needsWriter(context.session, statement)
+      const result = needsWriter ? undefined : this.queryOnReader(statement, values, context.session)
+      return result ?? this.queryOnWriter(statement, values, context)
     } catch (error) {
       if (error instanceof NeedsTransaction) throw error
 
@@ -98,10 +101,22 @@ export class PageDatabase implements ChangeHost {
   private needsWriter(session: SqlSession, statement: Statement): boolean {
     // Opening the connection again finds out which objects are lost.
     if (session.temporaryObjects.length > 0) this.writerOf(session)
-    if (session.lostObjects.length > 0) checkNeedsNoLostObject(session, statement)
+    if (session.lostObjects.length > 0) checkNamesNoLostObject(session, statement)
 
     // Directly behind a write, its connection has the pages in its cache, and a reader would have none.
-    return needsOwnConnection(session, statement) || (this.isInDraft && this.writers.has(session))
+    return mayUseTemporaryObjects(session, statement) || (this.isInDraft && this.writers.has(session))
+  }
+
+  /** Returns undefined if the query asks about its connection, perhaps through a view. */
+  private queryOnReader(statement: Statement, values: SqlArguments, session: SqlSession): SqlOutcome | undefined {
+    try {
+      return this.readerFor(session).query(statement, values, ({ readsConnection }) => {
+        if (readsConnection) throw wrongConnection
+      })
+    } catch (error) {
+      if (error === wrongConnection) return undefined
+      throw error
+    }
   }
 
   private readerFor(session: SqlSession | undefined): SqlConnection {

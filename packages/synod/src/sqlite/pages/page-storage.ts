@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { dirname } from 'node:path'
 import { messageOf, type Logger, type SnapshotSource } from '../../core/index.ts'
-import type { DigestSource, PageWrites, StorageFailure, StorageFiles, WriteRecorder } from '../../machine/index.ts'
+import { StorageFailure } from '../../machine/index.ts'
+import type { DigestSource, PageWrites, StorageFiles, WriteRecorder } from '../../machine/index.ts'
 import type { QueryRequest, QueryResult } from '../../replicate/admin/sql-access.ts'
 import { BackgroundScan } from '../checksums/background-scan.ts'
 import type { SqlState } from '../interactive/contract.ts'
@@ -16,7 +17,7 @@ import { AppliedPages } from './store/applied-pages.ts'
 import { Checkpoints } from './store/checkpoints.ts'
 import { DurableState } from './store/durable-state.ts'
 import { backupSnapshot, exactSnapshot } from './store/outgoing-snapshot.ts'
-import { recover } from './store/recovery.ts'
+import { ChangedOutside, recover } from './store/recovery.ts'
 import { StagedParts } from './store/staged-parts.ts'
 
 export interface PageStorageOptions {
@@ -80,7 +81,7 @@ export class PageStorage {
 
       this.checkpoints = this.createCheckpoints(isDurable, log)
       this.durable = isDurable ? this.createDurableState(bookmark) : undefined
-      this.scan.start({ hasChecksum: true, verify: (bytes) => isVerified || isNew || this.scanNext(bytes) })
+      this.scan.start({ hasChecksum: true, verify: (bytes) => isVerified || isNew || this.scanAtStart(bytes) })
     } catch (error) {
       file.close()
       throw error
@@ -237,6 +238,15 @@ export class PageStorage {
     database.closeUnusedWriters()
     checkpoints.review()
     this.tidyIfIdle(durable)
+  }
+
+  /** Damage from the time of a clean stop is handled like that after a crash. */
+  private scanAtStart(bytes: number): boolean {
+    try {
+      return this.scanNext(bytes)
+    } catch (error) {
+      throw error instanceof StorageFailure && error.code === 'corrupt' ? new ChangedOutside() : error
+    }
   }
 
   /** Returns true at the end of the database. */

@@ -207,3 +207,28 @@ test("the integrity check accepts a full-text table that has changed since the r
 
   expect(follower.value('PRAGMA integrity_check')).toBe('ok')
 })
+
+test("a view shows the counters of its client's connection", () => {
+  const { maker, write } = new PagePair()
+  const session = new SqlSession()
+  write('CREATE VIEW counters AS SELECT changes(), last_insert_rowid()')
+
+  write('INSERT INTO t (rowid) VALUES (7), (8)', contextOf(session))
+
+  expect(maker.select('SELECT * FROM counters', contextOf(session))).toEqual([[2n, 8n]])
+})
+
+test('a statement fails if it would have fired a lost trigger through another trigger', () => {
+  const { maker, write } = new PagePair()
+  const session = new SqlSession()
+  write([
+    'CREATE TABLE source (v)',
+    'CREATE TRIGGER copy AFTER INSERT ON source BEGIN INSERT INTO t VALUES (new.v); END',
+  ])
+  write("CREATE TEMP TRIGGER guard BEFORE INSERT ON t BEGIN SELECT raise(ABORT, 'refused'); END", contextOf(session))
+
+  maker.stop()
+  maker.start()
+
+  expect(() => maker.propose('INSERT INTO source VALUES (1)', contextOf(session))).toThrow('guard is lost')
+})

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { Subprocess } from '../../../../../scripts/subprocess.ts'
-import { PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
+import { insertPages, PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
 
 // Goal: a pending commit does not survive its process, which is point 2 of README.md.
 // Method: a real process ends with one, another program runs a checkpoint, and the member then starts without a peer.
@@ -134,4 +134,38 @@ test('a member goes on after another program has started its empty WAL over', as
   member.apply(member.propose("UPDATE t SET v = 'later'"))
 
   expect(member.value('SELECT v FROM t')).toBe('later')
+})
+
+test("a large commit that the undo log lacks is undone after a crash and another program's checkpoint", async () => {
+  const member = memberWithRow()
+  member.apply(member.propose(insertPages(1200)))
+  const replicated = member.finalBytes()
+  member.start()
+
+  member.enter(() => {
+    const change = member.begin()
+    change.execute('DELETE FROM t WHERE rowid = 1', [])
+    change.execute('UPDATE t SET v = zeroblob(length(v))', [])
+    member.finish(change)
+  })
+  member.crash()
+  await runOutside(member, 'PRAGMA wal_checkpoint(TRUNCATE)')
+  member.start()
+
+  expect(member.finalBytes().equals(replicated)).toBe(true)
+})
+
+test('a start that fails leaves the file as it is', async () => {
+  const member = memberWithRow()
+  member.apply(member.propose('CREATE TABLE other (v)'))
+  member.stop()
+  member.start()
+  member.apply(member.propose("UPDATE t SET v = 'later'"))
+  member.crash()
+  await runOutside(member, "INSERT INTO other VALUES ('outside')")
+  const before = readFileSync(member.path)
+
+  expect(() => member.start()).toThrow('does not match its checksum')
+
+  expect(readFileSync(member.path).equals(before)).toBe(true)
 })

@@ -11,7 +11,7 @@ import { open as openHandle } from 'node:fs/promises'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { StorageFailure } from '../../../machine/index.ts'
 import { codeOf, nodeSqlite } from '../../node-sqlite.ts'
-import { FrameWriter, pageOffsetInWal } from './frame-writer.ts'
+import { FrameWriter, invertSalt, pageOffsetInWal } from './frame-writer.ts'
 import { readAt } from './io.ts'
 import { busyCode, replaceWithCopy } from './other-connections.ts'
 import { lockPage, pageBytes } from './page.ts'
@@ -61,6 +61,8 @@ export class DatabaseFile {
   beforeClose: () => void = () => undefined
   private opened: Opened
   private readonly connections = new Set<DatabaseSync>()
+  /** The frame at which `hideFromRecovery` has cut the WAL off. */
+  private firstHiddenFrame: number | undefined
   private readsAhead = false
   private readonly databaseWindow = new ReadAhead()
   private readonly walWindow = new ReadAhead()
@@ -181,6 +183,17 @@ export class DatabaseFile {
     }
   }
 
+  /** Keeps a program that opens the database after a crash from finding the commits that follow this one. */
+  hideFromRecovery(header: IndexHeader): void {
+    this.firstHiddenFrame = framesIn(header) + 1
+    invertSalt(this.opened.walFile, this.firstHiddenFrame)
+  }
+
+  showToRecovery(): void {
+    if (this.firstHiddenFrame !== undefined) invertSalt(this.opened.walFile, this.firstHiddenFrame)
+    this.firstHiddenFrame = undefined
+  }
+
   // Commits that Synod makes
 
   /** Takes the write lock until `commitFrames`. None of the member's own connections may have it. */
@@ -199,6 +212,7 @@ export class DatabaseFile {
   commitFrames(pageCount: number): void {
     const { frameWriter, index } = this.opened
     const end = frameWriter.end(pageCount)
+    this.showToRecovery()
 
     if (this.writesIndex) {
       this.header = index.commit(this.header, frameWriter.pages, end)

@@ -6,7 +6,7 @@
  */
 import { randomFillSync } from 'node:crypto'
 import { assert } from '../../../core/index.ts'
-import { writeAt } from './io.ts'
+import { readAt, writeAt } from './io.ts'
 import { pageBytes } from './page.ts'
 import { addToChecksum, field, framesIn, isBigEndian, type IndexHeader, type WalEnd } from './wal-index.ts'
 
@@ -22,6 +22,18 @@ const formatVersion = 3_007_000
 /** Returns where a frame's page begins in the WAL. Frames are numbered from 1. */
 export function pageOffsetInWal(frame: number): number {
   return walHeaderBytes + (frame - 1) * frameBytes + frameHeaderBytes
+}
+
+/** Changes a frame's salt, or changes it back. SQLite's recovery ends before a frame with another salt, but reads ignore it. */
+export function invertSalt(file: number, frame: number): void {
+  const position = pageOffsetInWal(frame) - frameHeaderBytes + 8
+  const salt = readAt(file, new Uint8Array(8), position)
+
+  writeAt(
+    file,
+    salt.map((byte) => ~byte),
+    position,
+  )
 }
 
 /** Nobody sees the frames before the WAL index has them. The caller holds SQLite's write lock from `begin` to `end`. */

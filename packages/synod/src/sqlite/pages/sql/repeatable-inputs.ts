@@ -47,7 +47,7 @@ export class RepeatableInputs {
 
     // A function's number of arguments is that of its JavaScript function.
     for (const [name, compute] of Object.entries(functions)) db.function(name, compute)
-    db.function('randomblob', (length) => this.randomBlob(Math.trunc(Math.max(1, Number(length) || 1))))
+    db.function('randomblob', (length) => this.randomBlob(Math.max(1, integerOf(length))))
   }
 
   /** Called before each statement. Without inputs, the time is the real one, and the numbers are not repeatable. */
@@ -97,4 +97,10 @@ export class RepeatableInputs {
     this.block = this.keystream.update(zeros)
     this.used = 0
   }
+}
+
+/** Converts a value as SQLite does, which takes the digits at the beginning of a text. */
+function integerOf(value: unknown): number {
+  const number = typeof value === 'number' ? value : Number.parseInt(String(value), 10)
+  return Math.trunc(number) || 0
 }

@@ -20,11 +20,21 @@ export interface Effects {
   writesCatalog: boolean
   /** Whether it uses FTS4's function `optimize` or the table `pragma_optimize`, with which even a query writes. */
   optimizes: boolean
+  /** Whether it calls `changes()`, `total_changes()` or `last_insert_rowid()`, or asks whether foreign keys are on. */
+  readsConnection: boolean
+  /** The tables that it may write to, in lower case. */
+  readonly writtenTables: Set<string>
 }
 
 const integrityChecks = ['integrity_check', 'quick_check', 'pragma_integrity_check', 'pragma_quick_check']
 
-const noEffects = (): Effects => ({ writesTemporary: false, writesCatalog: false, optimizes: false })
+const noEffects = (): Effects => ({
+  writesTemporary: false,
+  writesCatalog: false,
+  optimizes: false,
+  readsConnection: false,
+  writtenTables: new Set(),
+})
 
 interface Prepared extends Effects {
   readonly native: StatementSync
@@ -56,22 +66,34 @@ export class SqlConnection {
     const { current } = this
     if (current === undefined) return codes.SQLITE_OK
 
-    const used = action === codes.SQLITE_FUNCTION ? second : first
-    const isUse = action === codes.SQLITE_FUNCTION || action === codes.SQLITE_READ
-    if (isUse && /^(?:pragma_)?optimize$/i.test(used ?? '')) this.effects.optimizes = true
-    if (action === codes.SQLITE_READ) return codes.SQLITE_OK
+    if (action === codes.SQLITE_READ) {
+      this.noteRead(foldCase(first ?? ''))
+      return codes.SQLITE_OK
+    }
+    if (action === codes.SQLITE_FUNCTION) this.noteCall(foldCase(second ?? ''))
 
     // Some pragmas take effect while they are prepared. One that Synod answers by itself only has its syntax checked.
     if (action === codes.SQLITE_PRAGMA && current.pragma !== undefined && !reachesSqlite(current.pragma))
       return codes.SQLITE_IGNORE
 
     const isWrite = action === codes.SQLITE_INSERT || action === codes.SQLITE_UPDATE || action === codes.SQLITE_DELETE
+    if (isWrite) this.effects.writtenTables.add(foldCase(first ?? ''))
     if (isWrite && database === 'temp') this.effects.writesTemporary = true
     if (isWrite && /^sqlite_(?:master|stat)/i.test(first ?? '')) this.effects.writesCatalog = true
 
     const refusal = refusalOf(action, foldCase(first ?? ''), second === null ? undefined : foldCase(second), current)
     this.refusal ??= refusal
     return refusal === undefined ? codes.SQLITE_OK : codes.SQLITE_DENY
+  }
+
+  private noteRead(table: string): void {
+    this.effects.optimizes ||= table === 'pragma_optimize'
+    this.effects.readsConnection ||= table === 'pragma_foreign_keys'
+  }
+
+  private noteCall(name: string): void {
+    this.effects.optimizes ||= name === 'optimize'
+    this.effects.readsConnection ||= name === 'changes' || name === 'total_changes' || name === 'last_insert_rowid'
   }
 
   /**
@@ -123,25 +145,32 @@ export class SqlConnection {
     this.forgetStatements()
   }
 
-  /** Runs a statement outside any transaction of the draft, where a commit would never be replicated. */
-  query(statement: Statement, given: SqlArguments): SqlResult {
+  /**
+   * Runs a statement outside any transaction of the draft, where a commit would never be replicated. `check` is as in
+   * `run`.
+   */
+  query(statement: Statement, given: SqlArguments, check?: (effects: Effects) => void): SqlResult {
+    if (!isQuery(statement)) throw new NeedsTransaction('a read cannot change the database')
+
     // FTS5 would check its index against the structure that it has cached before another connection's commit.
     if (integrityChecks.some((name) => statement.names.has(name))) this.reloadSchema()
 
-    return this.run(statement, given, false)
+    return this.run(statement, given, (effects) => {
+      if (effects.optimizes) throw new NeedsTransaction('the query writes to the database')
+      check?.(effects)
+    })
   }
 
-  run(statement: Statement, given: SqlArguments, mayWrite = true): SqlResult {
+  /** `check` is called once the statement is prepared, and may throw to keep it from running. */
+  run(statement: Statement, given: SqlArguments, check: (effects: Effects) => void): SqlResult {
     if (statement.kind === 'none') return noResult
-    if (!mayWrite && !isQuery(statement)) throw new NeedsTransaction('a read cannot change the database')
     const values = slotValuesOf(statement.slots, given)
 
     this.current = statement
     this.refusal = undefined
     try {
       const prepared = this.prepare(statement)
-      if (!mayWrite && prepared.optimizes) throw new NeedsTransaction('the query writes to the database')
-
+      check(prepared)
       return this.runPrepared(statement, prepared, values)
     } catch (cause) {
       throw this.refusal === undefined ? cause : new Error(this.refusal)
@@ -203,5 +232,5 @@ export class SqlConnection {
 }
 
 function isQuery({ kind, pragma }: Statement): boolean {
-  return kind === 'query' || kind === 'explain' || (pragma !== undefined && !hasEffect(pragma))
+  return kind === 'query' || kind === 'explain' || kind === 'none' || (pragma !== undefined && !hasEffect(pragma))
 }

@@ -19,8 +19,6 @@ export interface Statement {
   readonly pragma: Pragma | undefined
   /** Every token in lower case and without its quotes, which includes all names. Texts in single quotes may be names. */
   readonly names: ReadonlySet<string>
-  /** Whether it calls `changes()`, `total_changes()` or `last_insert_rowid()`, or asks whether foreign keys are on. */
-  readonly readsConnection: boolean
   /** Only for CREATE and DROP: the object's name, in lower case. */
   readonly target: string | undefined
 }
@@ -64,15 +62,8 @@ function parse(sql: string): Statement {
     slots: slotsOf(tokens),
     pragma: kind === 'pragma' ? parsePragma(tokens) : undefined,
     names,
-    readsConnection: callsCounter(tokens) || names.has('pragma_foreign_keys'),
     target: verb === 'CREATE' || verb === 'DROP' ? targetOf(tokens) : undefined,
   }
-}
-
-function callsCounter(tokens: readonly Token[]): boolean {
-  return tokens.some(
-    ({ name }, at) => tokens[at + 1]?.word === '(' && /^(?:(?:total_)?changes|last_insert_rowid)$/i.test(name),
-  )
 }
 
 /** The statement has the form `CREATE [TEMP] TABLE [IF NOT EXISTS] [schema.]name`, or a similar one. */

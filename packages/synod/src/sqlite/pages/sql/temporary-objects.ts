@@ -17,12 +17,17 @@ export function loseTemporaryObjects(session: SqlSession, objects: readonly Temp
   session.temporaryObjects = []
 }
 
-/** Throws if the statement may need an object that is lost. It goes by names, so it may also refuse one that does not. */
-export function checkNeedsNoLostObject({ lostObjects }: SqlSession, { names, kind, target }: Statement): void {
-  const isNeeded = ({ name, table }: TemporaryObject): boolean =>
-    name !== target && (names.has(name) || (kind === 'write' && table !== undefined && names.has(table)))
+/** Throws if the statement names an object that is lost. It may also refuse one that has a column of that name. */
+export function checkNamesNoLostObject({ lostObjects }: SqlSession, { names, target }: Statement): void {
+  refuseLost(lostObjects.find(({ name }) => name !== target && names.has(name)))
+}
 
-  const lost = lostObjects.find(isNeeded)
+/** Throws if a lost trigger would have fired. `writtenTables` includes those that triggers and foreign keys write to. */
+export function checkFiresNoLostTrigger({ lostObjects }: SqlSession, writtenTables: ReadonlySet<string>): void {
+  refuseLost(lostObjects.find(({ table }) => table !== undefined && writtenTables.has(table)))
+}
+
+function refuseLost(lost: TemporaryObject | undefined): void {
   if (lost === undefined) return
 
   throw new Error(
@@ -38,12 +43,8 @@ export function forgetLostTarget(session: SqlSession, { target }: Statement): bo
   return session.lostObjects.length < lostObjects.length
 }
 
-/** Whether a query may give another result on its session's connection than on any other. */
-export function needsOwnConnection(
-  { temporaryObjects }: SqlSession,
-  { names, kind, readsConnection }: Statement,
-): boolean {
-  if (readsConnection) return true
+/** Whether a query may need a temporary object, or list them. */
+export function mayUseTemporaryObjects({ temporaryObjects }: SqlSession, { names, kind }: Statement): boolean {
   if (temporaryObjects.length === 0) return false
 
   const readsCatalog = kind === 'pragma' || [...names].some((name) => /^(?:temp$|sqlite_temp_|pragma_)/.test(name))

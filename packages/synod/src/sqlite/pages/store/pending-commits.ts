@@ -94,6 +94,9 @@ export class PendingCommits {
     }
     this.commits.push(commit)
     this.newest = commit
+
+    // The undo log gets the pages of a large commit only as its parts are encoded.
+    if (commit.parts > 1 && written.size > 0) file.hideFromRecovery(headerBefore)
     return commit
   }
 
@@ -112,7 +115,10 @@ export class PendingCommits {
     this.applied.flushPreservers()
 
     const { pageCount, changesSchema, parts } = commit
-    const sum = position === parts - 1 ? commit.sum : 0
+    const isLast = position === parts - 1
+    if (isLast) this.file.showToRecovery()
+
+    const sum = isLast ? commit.sum : 0
     return this.encoder.finish({ pageCount, sum, changesSchema }, parts === 1)
   }
 

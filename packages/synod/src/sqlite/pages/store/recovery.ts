@@ -113,32 +113,50 @@ export function recover(path: string): Recovered {
   finishReplacement(path)
   if (!existsSync(path)) throw damaged(`it is missing, but ${undoLogPath(path)} is there: put the database back`)
 
-  const storedSums = takeStoredSums(path)
+  // Files that fail the check stay as they are, because they may be all that is left of some writes.
+  const recovered = checkRecoverable(path)
+  checkStagedParts(path, recovered.bookmark)
+
   // Whatever the WAL has was either never replicated, or is still in the log.
   removeWal(path)
   if (hasOtherConnection(path)) replaceWithCopy(path)
 
+  rollBack(path, recovered.bookmark)
+  return recovered
+}
+
+/** Throws unless the undo log would turn the file into the state of its bookmark. */
+function checkRecoverable(path: string): Recovered {
+  const storedSums = takeStoredSums(path)
+  const undoneHashes = new Map<number, number>()
+  const bookmark = readUndoLog(undoLogPath(path), (page, _image, hash) => undoneHashes.set(page, hash))
+
+  const matches = ({ pageCount, sum }: PageSums): boolean => pageCount === bookmark.pageCount && sum === bookmark.sum
+  if (storedSums !== undefined && matches(storedSums)) return { bookmark, sums: storedSums, isVerified: false }
+
+  const sums = withFile(path, (file) => PageSums.ofFile(file, bookmark.pageCount))
+  for (const [page, hash] of undoneHashes) sums.set(page, hash)
+
+  if (!matches(sums)) throw new ChangedOutside()
+  return { bookmark, sums, isVerified: true }
+}
+
+function rollBack(path: string, { pageCount }: Bookmark): void {
+  withFile(path, (file) => {
+    readUndoLog(undoLogPath(path), (page, image) => writeAt(file, image, (page - 1) * pageBytes))
+
+    if (fstatSync(file).size !== pageCount * pageBytes) ftruncateSync(file, pageCount * pageBytes)
+    fdatasyncSync(file)
+  })
+}
+
+function withFile<Result>(path: string, use: (file: number) => Result): Result {
   const file = openSync(path, 'r+')
   try {
-    const bookmark = rollBack(path, file)
-    const matches = ({ pageCount, sum }: PageSums): boolean => pageCount === bookmark.pageCount && sum === bookmark.sum
-
-    const sums =
-      storedSums !== undefined && matches(storedSums) ? storedSums : PageSums.ofFile(file, bookmark.pageCount)
-    if (!matches(sums)) throw new ChangedOutside()
-    checkStagedParts(path, bookmark)
-
-    // Until here, a file that is damaged loses nothing that it may have beyond the bookmark's size.
-    if (fstatSync(file).size !== bookmark.pageCount * pageBytes) ftruncateSync(file, bookmark.pageCount * pageBytes)
-    fdatasyncSync(file)
-    return { bookmark, sums, isVerified: sums !== storedSums }
+    return use(file)
   } finally {
     closeSync(file)
   }
-}
-
-function rollBack(path: string, file: number): Bookmark {
-  return readUndoLog(undoLogPath(path), (page, image) => writeAt(file, image, (page - 1) * pageBytes))
 }
 
 function checkStagedParts(path: string, { staging }: Bookmark): void {

@@ -105,15 +105,15 @@ function putRecord(buffer: Buffer, start: number, page: number, bytes: Uint8Arra
   return start + recordHeaderBytes + bytes.length
 }
 
-/** Passes each page of an undo log to `restore`, and returns its last bookmark. */
-export function readUndoLog(path: string, restore: (page: number, image: Uint8Array) => void): Bookmark {
+/** Passes each page of an undo log to `visit`, and returns its last bookmark. */
+export function readUndoLog(path: string, visit: (page: number, image: Uint8Array, hash: number) => void): Bookmark {
   const file = openSync(path, 'r')
   let bookmark: Bookmark | undefined
 
   try {
-    for (const { page, bytes } of recordsIn(file)) {
+    for (const { page, bytes, hash } of recordsIn(file)) {
       if (page === 0) bookmark = parseBookmark(bytes)
-      else restore(page, bytes)
+      else visit(page, bytes, hash)
     }
   } finally {
     closeSync(file)
@@ -124,7 +124,7 @@ export function readUndoLog(path: string, restore: (page: number, image: Uint8Ar
 }
 
 /** Ends at the first record that is incomplete. That one was never synced, so no checkpoint has relied on it. */
-function* recordsIn(file: number): Generator<{ page: number; bytes: Buffer }> {
+function* recordsIn(file: number): Generator<{ page: number; bytes: Buffer; hash: number }> {
   const { size } = fstatSync(file)
   const header = Buffer.alloc(recordHeaderBytes)
 
@@ -138,10 +138,11 @@ function* recordsIn(file: number): Generator<{ page: number; bytes: Buffer }> {
 
     const bytes = Buffer.allocUnsafe(length)
     readAt(file, bytes, position)
-    if (hashOfPage(page, bytes) !== header.readUInt32LE(8)) return
+    const hash = header.readUInt32LE(8)
+    if (hashOfPage(page, bytes) !== hash) return
 
     position += length
-    yield { page, bytes }
+    yield { page, bytes, hash }
   }
 }
 
