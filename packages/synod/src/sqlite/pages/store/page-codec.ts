@@ -136,7 +136,8 @@ export class PartDecoder {
     const number = this.readNumber()
     const kind = kinds[number % 4]
     this.page = Math.floor(number / 4)
-    if (kind === undefined || this.page === 0) throw new Malformed('a page of a transaction has an invalid number')
+    if (kind === undefined || this.page === 0 || this.page >= 2 ** 32)
+      throw new Malformed('a page of a transaction has an invalid number')
 
     this.kind = kind
     return true
