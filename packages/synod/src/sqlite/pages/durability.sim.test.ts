@@ -1,4 +1,4 @@
-import { readFileSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { backupOf, chunksOf, insertPages, recordsAt } from '../../../test/fixtures/sqlite/page-members.ts'
@@ -162,6 +162,25 @@ test.each([
   expect(readFiles().equals(installed)).toBe(true)
   expect(volume.syncs).toEqual([])
 })
+
+test.each([1, 2, 3, 4, 5, 6])(
+  'a sync renames nothing if the files close %i microtasks after its writes',
+  async (delay) => {
+    const { member, volume } = memberOnVolume()
+    member.apply(member.propose("UPDATE t SET v = 'new'"))
+    member.save()
+    member.files.sync(() => undefined)
+    await nextTick()
+
+    for (const complete of volume.syncs.splice(0)) complete()
+    for (let microtask = 0; microtask < delay; microtask++) await Promise.resolve()
+    member.crash()
+    const names = readdirSync(member.directory)
+    await nextTick()
+
+    expect(readdirSync(member.directory)).toEqual(names)
+  },
+)
 
 describe('a large transaction', () => {
   /** Returns two members that have staged the first two parts, and the entries that remain. */

@@ -123,15 +123,15 @@ export class DurableState {
     this.checkOpen()
 
     this.log.addBookmark(bookmark)
-    await this.step(syncFile(this.log.descriptor))
+    await syncFile(this.log.descriptor)
   }
 
   private async syncStaged({ staging }: Bookmark): Promise<void> {
     if (staging === undefined) return
 
-    await this.step(syncFile(this.parts.staged.descriptorOf(staging)))
+    await syncFile(this.parts.staged.descriptorOf(staging))
     const isNewFile = staging.stamp !== this.durable.bookmark.staging?.stamp
-    if (isNewFile) await this.step(syncDirectoryAsync(dirname(this.parts.file.path)))
+    if (isNewFile) await syncDirectoryAsync(dirname(this.parts.file.path))
   }
 
   /** Until the rename, both logs get each page that changes. */
@@ -147,7 +147,8 @@ export class DurableState {
     this.checkOpen()
 
     log.flush()
-    await this.step(Promise.all([syncFile(file.descriptor), syncFile(log.descriptor), this.syncStaged(bookmark)]))
+    await Promise.all([syncFile(file.descriptor), syncFile(log.descriptor), this.syncStaged(bookmark)])
+    this.checkOpen()
 
     // Windows cannot rename over an open file.
     applied.preservers.delete(this.log)
@@ -157,7 +158,7 @@ export class DurableState {
 
     renameSync(`${path}-aside`, path)
     this.renaming = syncDirectoryAsync(dirname(path))
-    await this.step(this.renaming)
+    await this.renaming
   }
 
   /** The database file lacks the pages that are in the WAL, unless a checkpoint comes first. */
@@ -166,22 +167,18 @@ export class DurableState {
     const checkpointsBefore = this.checkpoints
     const pages = [...applied.frames.keys(), ...pending.pages()]
 
-    if (expectsCheckpoint()) await this.step(whenCheckpointed())
+    if (expectsCheckpoint()) await whenCheckpointed()
 
     // A page that the log still needs has not changed since the bookmark.
     for (let start = 0; start < pages.length && this.checkpoints === checkpointsBefore; start += pagesPerStep) {
-      if (start > 0) await this.step(nextTick())
+      if (start > 0) await nextTick()
+      this.checkOpen()
+
       for (const page of pages.slice(start, start + pagesPerStep)) if (log.needs(page)) applied.preserve(page)
     }
   }
 
-  /** Waits for the work, and then throws if the files were closed meanwhile. */
-  private async step(work: Promise<unknown>): Promise<void> {
-    await work
-    this.checkOpen()
-  }
-
-  /** The descriptor of a closed file may already belong to another. */
+  /** Must directly follow a wait, because the descriptor of a closed file may already belong to another. */
   private checkOpen(): void {
     if (!this.parts.file.isOpen) throw new Error('the database was closed')
   }
