@@ -4,6 +4,9 @@ import type { Mutant } from './mutant.ts'
 
 /** The file for a module's mutants. Each protocol, each other folder of the library, and each other package has one. */
 export function fileFor(module: string): string {
+  // The storage that replicates pages has a safety argument of its own.
+  if (module.startsWith('packages/synod/src/sqlite/pages/')) return 'verify/mutants/pages.txt'
+
   const [, owner] = /^packages\/(?:synod\/src\/(?:protocols\/)?)?([^/]+)\//.exec(module) ?? []
   return `verify/mutants/${owner}.txt`
 }
