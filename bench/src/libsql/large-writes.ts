@@ -153,8 +153,10 @@ async function usageOnceSettled(members: readonly Subprocess[]): Promise<Usage[]
   const untilApplied = await usageOf(members)
   await sleep(settleMs)
 
-  return (await usageOf(members)).map((later, index) => ({
-    ...later,
+  const afterward = await usageOf(members)
+  return afterward.map((later, index) => ({
+    leads: later.leads,
+    peakMemoryMb: later.peakMemoryMb,
     cpuMs: later.cpuMs + (untilApplied[index]?.cpuMs ?? 0),
     longestStallMs: Math.max(later.longestStallMs, untilApplied[index]?.longestStallMs ?? 0),
   }))

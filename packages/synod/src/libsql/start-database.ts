@@ -12,7 +12,7 @@ import { startWaits, type LaunchSettings } from '../replicate/startup/launch-rep
 import { hasMember } from '../runtime/index.ts'
 import { databaseName } from '../sqlite/database-name.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
-import { ChangedOutside, hasPageFiles } from '../sqlite/pages/store/recovery.ts'
+import { ChangedOutside, hasPageFiles } from '../sqlite/pages/state/recovery.ts'
 import { backupFromInteractiveDatabase } from '../sqlite/transfer/import-interactive.ts'
 import type { MemberConfig, Settings } from './config.ts'
 import { loadReplayCode } from './replay-code.ts'

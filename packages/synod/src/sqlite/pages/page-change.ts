@@ -13,7 +13,7 @@ import { statementFailureOf } from './sql/failures.ts'
 import { statementOf, type Statement } from './sql/statement.ts'
 import { checkFiresNoLostTrigger, checkNamesNoLostObject, forgetLostTarget } from './sql/temporary-objects.ts'
 import type { Writer } from './sql/writer.ts'
-import type { PendingCommit, PendingCommits } from './store/pending-commits.ts'
+import type { PendingCommit, PendingCommits } from './state/pending-commits.ts'
 
 /** What a change needs of its storage. */
 export interface ChangeHost {

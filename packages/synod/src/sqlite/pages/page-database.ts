@@ -13,10 +13,10 @@ import type { SqlConnection } from './sql/sql-connection.ts'
 import { statementOf, type Statement } from './sql/statement.ts'
 import { checkNamesNoLostObject, mayUseTemporaryObjects } from './sql/temporary-objects.ts'
 import { Writer } from './sql/writer.ts'
-import type { AppliedPages } from './store/applied-pages.ts'
-import { LargeTransaction } from './store/large-transaction.ts'
-import { PendingCommits } from './store/pending-commits.ts'
-import type { StagedParts } from './store/staged-parts.ts'
+import type { AppliedPages } from './state/applied-pages.ts'
+import { LargeTransaction } from './state/large-transaction.ts'
+import { PendingCommits } from './state/pending-commits.ts'
+import type { StagedParts } from './state/staged-parts.ts'
 
 interface PageDatabaseParts {
   readonly file: DatabaseFile

@@ -13,12 +13,12 @@ import { newImage, pageBytes } from './file/page.ts'
 import { obstacleToWritingIndex } from './file/probe.ts'
 import { PageDatabase } from './page-database.ts'
 import { pendingMaxWithoutIndex } from './sql/readers.ts'
-import { AppliedPages } from './store/applied-pages.ts'
-import { Checkpoints } from './store/checkpoints.ts'
-import { DurableState } from './store/durable-state.ts'
-import { backupSnapshot, exactSnapshot } from './store/outgoing-snapshot.ts'
-import { ChangedOutside, recover } from './store/recovery.ts'
-import { StagedParts } from './store/staged-parts.ts'
+import { AppliedPages } from './state/applied-pages.ts'
+import { Checkpoints } from './state/checkpoints.ts'
+import { DurableState } from './state/durable-state.ts'
+import { backupSnapshot, exactSnapshot } from './state/outgoing-snapshot.ts'
+import { ChangedOutside, recover } from './state/recovery.ts'
+import { StagedParts } from './state/staged-parts.ts'
 
 export interface PageStorageOptions {
   /** The path of the database, whose files must exist. */

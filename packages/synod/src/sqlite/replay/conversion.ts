@@ -9,8 +9,8 @@ import { StorageFailure, type StorageProgress } from '../../machine/index.ts'
 import { withDatabase } from '../node-sqlite.ts'
 import { removeWal } from '../pages/file/database-file.ts'
 import { pageBytes } from '../pages/file/page.ts'
-import { PageSums } from '../pages/store/page-sums.ts'
-import { resetUndoLog, storeSums } from '../pages/store/recovery.ts'
+import { PageSums } from '../pages/state/page-sums.ts'
+import { resetUndoLog, storeSums } from '../pages/state/recovery.ts'
 import { dropOwnTablesSql } from './user-version.ts'
 
 /** Whether a database has tables, but not Synod's, and so is not that of a replay. */

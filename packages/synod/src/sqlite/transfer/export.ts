@@ -8,7 +8,7 @@ import { readBackup, reportingErrors } from '../../replicate/backup/backup-file.
 import { syncDirectory } from '../../runtime/index.ts'
 import { withDatabase } from '../node-sqlite.ts'
 import { pageBytes } from '../pages/file/page.ts'
-import { SnapshotHeaderReader } from '../pages/store/snapshot-header.ts'
+import { SnapshotHeaderReader } from '../pages/state/snapshot-header.ts'
 import { dropOwnTablesSql } from '../replay/user-version.ts'
 
 /**

@@ -15,9 +15,9 @@ import { sourceOf } from '../files/compacted-copy.ts'
 import { needsWriteAccess, withDatabase } from '../node-sqlite.ts'
 import { writeAt } from '../pages/file/io.ts'
 import { pageBytes } from '../pages/file/page.ts'
-import { chunksOfFile } from '../pages/store/outgoing-snapshot.ts'
-import { PageSums } from '../pages/store/page-sums.ts'
-import { encodeSnapshotHeader } from '../pages/store/snapshot-header.ts'
+import { chunksOfFile } from '../pages/state/outgoing-snapshot.ts'
+import { PageSums } from '../pages/state/page-sums.ts'
+import { encodeSnapshotHeader } from '../pages/state/snapshot-header.ts'
 import { checkIntegrity, firstValueOf, hasTable, snapshotHead } from './source-file.ts'
 
 const readOnly = { readOnly: true }

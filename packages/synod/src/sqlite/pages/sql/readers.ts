@@ -1,7 +1,7 @@
 import type { DatabaseFile } from '../file/database-file.ts'
 import { beginReadSql } from '../file/database-file.ts'
 import type { IndexHeader } from '../file/wal-index.ts'
-import type { PendingCommits } from '../store/pending-commits.ts'
+import type { PendingCommits } from '../state/pending-commits.ts'
 import { SqlConnection } from './sql-connection.ts'
 
 /** Without `writesIndex`, each pending commit needs a connection, so their number is limited. */

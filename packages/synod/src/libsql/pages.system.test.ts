@@ -1,0 +1,89 @@
+import fs, { readFileSync, statSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
+import { folder } from '../../test/fixtures/sqlite-store.ts'
+import { databaseName } from '../sqlite/database-name.ts'
+import { withDatabase } from '../sqlite/node-sqlite.ts'
+
+// Goal: what a user sees of the replication of pages beyond the results of SQL. Method: real members on loopback.
+
+/** It has enough pages for staged parts, and for a checkpoint on a thread. */
+const largeBytes = 20_000_000
+const untilTrue = { timeout: 30_000 }
+
+test('a transaction beyond the size of a log entry reaches every member, and its space is freed again', async () => {
+  const configs = Object.values(await clusterOf('a', 'b', 'c'))
+  const clients = configs.map((config) => open(config))
+  const paths = configs.map(({ data }) => join(data, databaseName))
+  const sizes = (): number[] => paths.map((path) => statSync(path).size)
+
+  await clients[0]?.batch(['CREATE TABLE t (v)', `INSERT INTO t VALUES (randomblob(${largeBytes}))`])
+
+  for (const client of clients) expect(await column(client, 'SELECT length(v) FROM t')).toEqual([largeBytes])
+  await expect.poll(() => Math.min(...sizes()), untilTrue).toBeGreaterThan(largeBytes)
+
+  await clients[1]?.execute('DELETE FROM t')
+
+  await expect.poll(() => Math.max(...sizes()), untilTrue).toBeLessThan(largeBytes / 4)
+})
+
+test('a large transaction fails with SQLITE_FULL before it is proposed if the disk lacks space for it', async () => {
+  const client = open({ data: folder() })
+  await client.execute('CREATE TABLE t (v)')
+  const usage = fs.statfsSync('.')
+  const statfs = vi.spyOn(fs, 'statfsSync').mockReturnValue({ ...usage, bavail: largeBytes / usage.bsize })
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    statfs.mockRestore()
+    syncBuiltinESMExports()
+  })
+
+  const insert = client.execute(`INSERT INTO t VALUES (zeroblob(${largeBytes}))`)
+
+  await expect(insert).rejects.toMatchObject({ code: 'SQLITE_FULL', message: expect.stringContaining('disk space') })
+  await client.execute('INSERT INTO t VALUES (1)')
+  expect(await column(client, 'SELECT v FROM t')).toEqual([1])
+})
+
+test("a member whose file another program has changed gets its peers' database", async () => {
+  const { a, b, c } = await clusterOf('a', 'b', 'c')
+  const peers = [open(a), open(b)]
+  const before = open(c)
+  await before.executeMultiple("CREATE TABLE t (v); INSERT INTO t VALUES ('replicated')")
+  await before.close()
+  withDatabase(join(c.data, databaseName), (db) => db.exec("UPDATE t SET v = 'outside'"))
+
+  const after = open(c)
+
+  expect(await column(after, 'SELECT v FROM t')).toEqual(['replicated'])
+  await Promise.all([...peers, after].map(async (client) => client.close()))
+  expect(readFileSync(join(c.data, databaseName)).includes('outside')).toBe(false)
+})
+
+test('statements that wait together share a commit, and each has the outcome that it would have alone', async () => {
+  const client = open({ data: folder() })
+  await client.execute('CREATE TABLE t (v UNIQUE)')
+  const member = await client.member
+  const commitsBefore = member.metrics().commands
+
+  const statements = ['INSERT INTO t VALUES (1)', 'INSERT OR ROLLBACK INTO t VALUES (1)', 'INSERT INTO t VALUES (2)']
+  const outcomes = await Promise.allSettled(statements.map(async (sql) => client.execute(sql)))
+
+  expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled'])
+  expect(await column(client, 'SELECT v FROM t')).toEqual([1, 2])
+  expect(member.metrics().commands - commitsBefore).toBe(1)
+})
+
+test('a read between two statements keeps them apart', async () => {
+  const client = open({ data: folder() })
+  await client.execute('CREATE TABLE t (v)')
+
+  const first = client.execute('INSERT INTO t VALUES (1)')
+  const between = column(client, 'SELECT v FROM t')
+  const second = client.execute('INSERT INTO t VALUES (2)')
+  await Promise.all([first, second])
+
+  expect(await between).toEqual([1])
+})
