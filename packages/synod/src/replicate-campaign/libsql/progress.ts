@@ -26,8 +26,8 @@ export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<vo
   demandSuccess(trial, guarantee, await trial.underLoad(mixes.lone, async () => replicas.sleep(500)))
   if (plan.timeLimit < ampleTimeLimit) return
 
-  await readBesideTransaction(trial, backUp)
   demandSuccess(trial, guarantee, await trial.underLoad(mixes.all, async () => replicas.sleep(1500)))
+  await readBesideTransaction(trial, backUp)
 
   for (let left = plan.faults === 'failovers' ? manyFailovers : 1; left > 0; left--) {
     await surviveCrash(trial, async () => crashLeader(trial))
