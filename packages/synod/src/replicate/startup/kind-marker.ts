@@ -25,9 +25,9 @@ const pagesMarker = 'libsql-pages'
  */
 export function checkKind(directory: string, fileNames: readonly string[], code: MachineCode): void {
   const codeKinds = [...code.kinds.values()]
-  const markedKinds = fileNames.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
-  const acceptedKinds = code.isLibsql ? [...codeKinds, pagesMarker] : codeKinds
-  if (markedKinds.length === 0 || markedKinds.some((kind) => acceptedKinds.includes(kind))) return
+  const markers = fileNames.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
+  const markedKinds = [...new Set(markers.map((marker) => (marker === pagesMarker ? 'libsql' : marker)))]
+  if (markedKinds.length === 0 || markedKinds.some((kind) => codeKinds.includes(kind))) return
 
   const newestKind = codeKinds.at(-1) ?? ''
   const message = wrongKindMessage(directory, markedKinds.join(' or '), newestKind)
