@@ -13,6 +13,7 @@ import { StorageFailure } from '../../../machine/index.ts'
 import { codeOf, nodeSqlite } from '../../node-sqlite.ts'
 import { FrameWriter, invertSalt, pageOffsetInWal } from './frame-writer.ts'
 import { readAt } from './io.ts'
+import { LastCommit } from './last-commit.ts'
 import { busyCode, replaceWithCopy } from './other-connections.ts'
 import { lockPage, pageBytes } from './page.ts'
 import { ReadAhead } from './read-ahead.ts'
@@ -63,6 +64,7 @@ export class DatabaseFile {
   private readonly connections = new Set<DatabaseSync>()
   /** The frame at which `hideFromRecovery` has cut the WAL off. */
   private firstHiddenFrame: number | undefined
+  private readonly lastCommit = new LastCommit()
   private readsAhead = false
   private readonly databaseWindow = new ReadAhead()
   private readonly walWindow = new ReadAhead()
@@ -108,6 +110,12 @@ export class DatabaseFile {
   /** Reads a page from a frame, or from the database file if `frame` is 0. */
   read(page: number, frame: number, into: Uint8Array): Uint8Array {
     if (frame === 0 && page === lockPage) return into.fill(0)
+
+    const loaded = this.lastCommit.imageIn(frame)
+    if (loaded !== undefined) {
+      into.set(loaded)
+      return into
+    }
 
     const file = frame === 0 ? this.descriptor : this.opened.walFile
     const position = frame === 0 ? (page - 1) * pageBytes : pageOffsetInWal(frame)
@@ -157,12 +165,13 @@ export class DatabaseFile {
 
   /** Catches up with the member's own connections. Returns the last frame of each page that they have committed since. */
   followCommits(): Map<number, number> {
-    const { index } = this.opened
-    const framesBefore = this.frames
+    const { index, walFile } = this.opened
+    const first = this.frames + 1
     this.header = index.readHeader(this.header)
 
     const frames = new Map<number, number>()
-    index.forEachFrame(framesBefore + 1, this.frames, (frame, page) => frames.set(page, frame))
+    const visit = (frame: number, page: number): unknown => frames.set(page, frame)
+    if (!this.lastCommit.load(walFile, first, this.frames, visit)) index.forEachFrame(first, this.frames, visit)
     return frames
   }
 
@@ -274,6 +283,7 @@ export class DatabaseFile {
 
   /** Copies the frames into the database file, and empties the WAL. Returns false if another program's read prevents it. */
   checkpoint(): boolean {
+    this.lastCommit.forget()
     const isComplete = this.runCheckpoint('TRUNCATE')
     this.header = this.opened.index.readHeader()
     return isComplete

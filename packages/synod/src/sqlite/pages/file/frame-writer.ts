@@ -11,8 +11,8 @@ import { pageBytes } from './page.ts'
 import { addToChecksum, field, framesIn, isBigEndian, type IndexHeader, type WalEnd } from './wal-index.ts'
 
 const walHeaderBytes = 32
-const frameHeaderBytes = 24
-const frameBytes = frameHeaderBytes + pageBytes
+export const frameHeaderBytes = 24
+export const frameBytes: number = frameHeaderBytes + pageBytes
 const framesPerWrite = 64
 
 /** The lowest bit says in which byte order the checksums read their words. */

@@ -150,13 +150,12 @@ export class DurableState {
     await Promise.all([syncFile(file.descriptor), syncFile(log.descriptor), this.syncStaged(bookmark)])
     this.checkOpen()
 
-    // Windows cannot rename over an open file.
-    applied.preservers.delete(this.log)
-    release(this.log.descriptor)
+    const previous = this.log
+    applied.preservers.delete(previous)
     this.log = log
     this.nextLog = undefined
 
-    renameSync(`${path}-aside`, path)
+    renameOver(`${path}-aside`, path, previous.descriptor)
     this.renaming = syncDirectoryAsync(dirname(path))
     await this.renaming
   }
@@ -235,5 +234,18 @@ export class DurableState {
   close(): void {
     this.closeLogs()
     for (const done of this.waiting.splice(0)) done(undefined)
+  }
+}
+
+/** Replaces a file that is open, and closes its descriptor. */
+function renameOver(from: string, to: string, replaced: number): void {
+  // Windows cannot rename over an open file. Elsewhere, the descriptor keeps the rename from freeing the blocks, which is slow.
+  const closesFirst = process.platform === 'win32'
+  if (closesFirst) release(replaced)
+
+  try {
+    renameSync(from, to)
+  } finally {
+    if (!closesFirst) release(replaced)
   }
 }

@@ -105,8 +105,9 @@ export class PartEncoder implements DifferenceSink {
   }
 }
 
-/** The earlier content of the page that is being patched. */
-const original = new Uint8Array(pageBytes)
+/** The page that is being patched, and behind it its earlier content. Copying within one array needs no views. */
+const workspace = new Uint8Array(2 * pageBytes)
+const patched = workspace.subarray(0, pageBytes)
 
 /** Reads the pages of one part in order. Its methods throw `Malformed`. */
 export class PartDecoder {
@@ -147,7 +148,8 @@ export class PartDecoder {
   patch(image: Uint8Array): void {
     const { body } = this
     if (this.kind === 'new') image.fill(0)
-    original.set(image)
+    workspace.set(image)
+    workspace.set(image, pageBytes)
 
     let position = 0
     for (let mark = this.readNumber(); mark !== 0; mark = this.readNumber()) {
@@ -155,15 +157,20 @@ export class PartDecoder {
       const isMoved = mark % 2 === 1
       position += this.readNumber()
 
-      const source = isMoved ? original : body
+      const sourceBytes = isMoved ? pageBytes : body.length
       const start = isMoved ? this.readNumber() : this.at
-      if (position + length > pageBytes || start + length > source.length)
+      if (position + length > pageBytes || start + length > sourceBytes)
         throw new Malformed('a range of a transaction lies outside its page')
 
-      copyBytes(source, start, length, image, position)
-      if (!isMoved) this.at += length
+      if (isMoved) {
+        workspace.copyWithin(position, pageBytes + start, pageBytes + start + length)
+      } else {
+        copyBytes(body, start, length, workspace, position)
+        this.at += length
+      }
       position += length
     }
+    image.set(patched)
   }
 
   private readNumber(): number {

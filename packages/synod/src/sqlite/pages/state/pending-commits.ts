@@ -25,6 +25,8 @@ interface PageVersion {
   readonly hash: number
 }
 
+const recentImagesMax = 64
+
 /** Finds out what this member's commits have changed, and later keeps or undoes them. They follow the applied state. */
 export class PendingCommits {
   private readonly file: DatabaseFile
@@ -33,6 +35,8 @@ export class PendingCommits {
   private newest: PendingCommit | undefined
   /** The pages that the commits have changed. A commit with several parts is left out, because none follows it. */
   private readonly changed = new Map<number, PageVersion>()
+  /** Pages that this member has just written, by their number modulo the length. SQLite has those in its cache too. */
+  private readonly recentImages: { readonly page: number; readonly hash: number; readonly image: Uint8Array }[] = []
   private readonly encoder = new PartEncoder()
   private readonly before = newImage()
   private readonly after = newImage()
@@ -128,8 +132,7 @@ export class PendingCommits {
     const old = this.changed.get(page) ?? { frame: applied.frames.get(page) ?? 0, hash: applied.sums.hashOf(page) }
     const hasExisted = page <= commit.pageCountBefore
 
-    // SQLite may have read a page that the disk has damaged. This finds that out before the damage is replicated.
-    const before = hasExisted ? applied.readChecked(page, old.frame, old.hash, this.before) : undefined
+    const before = hasExisted ? this.readBefore(page, old) : undefined
     applied.preserve(page, this.changed.has(page) ? undefined : before)
 
     let version: PageVersion = { frame: 0, hash: 0 }
@@ -140,6 +143,7 @@ export class PendingCommits {
       const after = this.file.read(page, frame, this.after)
       encoder.add(page, commit.isWhole ? undefined : before, after)
       version = { frame, hash: hashOfPage(page, after) }
+      if (commit.parts === 1) this.remember(page, version.hash, after)
     }
 
     const isFirstTime = at === commit.hashes.length
@@ -148,6 +152,22 @@ export class PendingCommits {
     commit.hashes.push(version.hash)
     commit.sum = (commit.sum - (hasExisted ? old.hash : 0) + version.hash) >>> 0
     if (commit.parts === 1) this.changed.set(page, version)
+  }
+
+  private readBefore(page: number, { frame, hash }: PageVersion): Uint8Array {
+    const recent = this.recentImages[page % recentImagesMax]
+    if (frame > 0 && recent?.page === page && recent.hash === hash) return recent.image
+
+    // SQLite may have read a page that the disk has damaged. This finds that out before the damage is replicated.
+    return this.applied.readChecked(page, frame, hash, this.before)
+  }
+
+  private remember(page: number, hash: number, content: Uint8Array): void {
+    const slot = page % recentImagesMax
+    const image = this.recentImages[slot]?.image ?? newImage()
+
+    image.set(content)
+    this.recentImages[slot] = { page, hash, image }
   }
 
   /** Makes the oldest commit a part of the applied state. */
