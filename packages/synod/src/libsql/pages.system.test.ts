@@ -33,7 +33,8 @@ test('a large transaction fails with SQLITE_FULL before it is proposed if the di
   const client = open({ data: folder() })
   await client.execute('CREATE TABLE t (v)')
   const usage = fs.statfsSync('.')
-  const statfs = vi.spyOn(fs, 'statfsSync').mockReturnValue({ ...usage, bavail: largeBytes / usage.bsize })
+  usage.bavail = largeBytes / usage.bsize
+  const statfs = vi.spyOn(fs, 'statfsSync').mockReturnValue(usage)
   syncBuiltinESMExports()
   onTestFinished(() => {
     statfs.mockRestore()

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { Malformed, present, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
@@ -80,8 +80,7 @@ export class LibsqlStorage
     const { directory } = this.options
     if (directory !== undefined) return resolve(directory, databaseName)
 
-    // SQLite needs real files for a WAL, so a simulation uses some in memory if it can.
-    this.temporaryDirectory ??= mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'synod-'))
+    this.temporaryDirectory ??= mkdtempSync(join(placeForSimulation(), 'synod-'))
     return join(this.temporaryDirectory, databaseName)
   }
 
@@ -388,6 +387,15 @@ export class LibsqlStorage
     this.releaseTemporaryFiles = undefined
     if (this.temporaryDirectory !== undefined) rmSync(this.temporaryDirectory, { recursive: true, force: true })
   }
+}
+
+/** SQLite needs real files for a WAL, so a simulation uses some in memory. A container has only 64 MB for those. */
+function placeForSimulation(): string {
+  const inMemory = '/dev/shm'
+  if (!existsSync(inMemory)) return tmpdir()
+
+  const { bavail: freeBlocks, bsize: blockBytes } = statfsSync(inMemory)
+  return freeBlocks * blockBytes >= 2 ** 30 ? inMemory : tmpdir()
 }
 
 function hasContent(path: string): boolean {
