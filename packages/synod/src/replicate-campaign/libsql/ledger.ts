@@ -63,7 +63,8 @@ export interface Rows {
 const entryColumns = 'place, id, action, after, mark'
 const entryDefinition = '(place INTEGER PRIMARY KEY, id TEXT, action TEXT, after TEXT, mark TEXT)'
 const lastEntry = 'FROM ledger ORDER BY place DESC LIMIT 1'
-const newMark = "random() || ' ' || datetime('now', 'subsec')"
+/** With an argument such as 'now', a date function would read the real clock, and a seed would not repeat its run. */
+const newMark = "random() || ' ' || julianday()"
 
 /** Each row of the bulk table takes a page, and a transaction of more than 1,024 pages is staged in parts. */
 const rowsPerFill = 1100
