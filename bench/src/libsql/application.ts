@@ -3,11 +3,12 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Subprocess } from '../../../scripts/subprocess.ts'
-import { freePorts } from '../cluster.ts'
 import { median } from '../median.ts'
 import { forkMember, stopMembers } from '../replicate/forked-members.ts'
 import type { Timing } from '../replicate/timed-calls.ts'
-import type { CallerSettings, Methods, Request } from './caller-process.ts'
+import type { CallerSettings, Methods } from './caller-process.ts'
+import { placeMembers } from './placements.ts'
+import { remoteCall } from './remote-methods.ts'
 import type { WorkloadName } from './workloads.ts'
 
 export interface Load {
@@ -26,6 +27,7 @@ export interface Measurement extends Timing {
 }
 
 const callerProgram = join(import.meta.dirname, 'caller-process.ts')
+const call = remoteCall<Methods>()
 
 /** The application's processes: three Synod members, or one process that calls PostgreSQL. */
 export class Application implements AsyncDisposable {
@@ -39,13 +41,7 @@ export class Application implements AsyncDisposable {
     folder: string,
     program: string = callerProgram,
   ): Promise<Application> {
-    const parent = mkdtempSync(join(folder, `${kind}-`))
-    const ports = await freePorts(3)
-    const members = Object.fromEntries(['a', 'b', 'c'].map((node, index) => [node, `127.0.0.1:${ports[index]}`]))
-
-    const placements = Object.entries(members).map(([node, listen]) => {
-      return { node, listen, members, data: join(parent, node) }
-    })
+    const placements = await placeMembers(mkdtempSync(join(folder, `${kind}-`)))
     return new Application(await Promise.all(placements.map(async (placement) => fork({ kind, placement }, program))))
   }
 
@@ -138,16 +134,6 @@ export class Application implements AsyncDisposable {
 
 async function fork(settings: CallerSettings, program: string = callerProgram): Promise<Subprocess> {
   return forkMember(program, JSON.stringify(settings))
-}
-
-type ResultOf<Name extends keyof Methods> = Awaited<ReturnType<Methods[Name]>>
-
-async function call<Name extends keyof Methods>(
-  member: Subprocess,
-  method: Name,
-  ...args: Parameters<Methods[Name]>
-): Promise<ResultOf<Name>> {
-  return member.ask<ResultOf<Name>>({ method, args } satisfies Request)
 }
 
 /** On a busy machine, a starved leader can lose its place under load. */

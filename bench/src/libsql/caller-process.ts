@@ -1,6 +1,7 @@
 import { startProfile, threadCpuUs } from '../cpu-profile.ts'
 import type { Placement } from '../replicate/services.ts'
 import { timeCalls, type Callers, type CountedTiming } from '../replicate/timed-calls.ts'
+import { serveMethods } from './remote-methods.ts'
 import type { Database, WorkloadName } from './workloads.ts'
 
 // The application's process: a Synod member with its callers, or the callers of PostgreSQL.
@@ -8,12 +9,6 @@ import type { Database, WorkloadName } from './workloads.ts'
 export type CallerSettings =
   | { readonly kind: 'client' | 'commands'; readonly placement: Placement }
   | { readonly kind: 'postgres'; readonly url: string; readonly poolSizes: readonly number[] }
-
-/** The parent calls one of `methods`, and gets its result as the next message. */
-export interface Request {
-  readonly method: keyof Methods
-  readonly args: readonly unknown[]
-}
 
 export type Methods = typeof methods
 
@@ -65,12 +60,4 @@ const methods = {
   },
 }
 
-/** A failure is an unhandled rejection, which prints the error and ends this process and the benchmark. */
-async function respond({ method, args }: Request): Promise<void> {
-  const result: unknown = await Reflect.apply(methods[method], undefined, args)
-  process.send?.(result ?? null)
-}
-
-process.on('message', (request: Request) => void respond(request))
-process.on('disconnect', () => process.exit())
-process.send?.('ready')
+serveMethods(methods)

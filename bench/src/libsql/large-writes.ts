@@ -3,13 +3,14 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Subprocess } from '../../../scripts/subprocess.ts'
-import { freePorts } from '../cluster.ts'
 import { table } from '../engines/tables.ts'
 import { conditions } from '../machine.ts'
 import { positiveInteger, readOptions, runProgram } from '../options.ts'
 import { forkMember, stopMembers } from '../replicate/forked-members.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 import type { Usage } from './large-writes-member.ts'
+import { statementsToFill } from './orders.ts'
+import { placeMembers } from './placements.ts'
 
 interface Options {
   readonly rows: number
@@ -21,9 +22,7 @@ interface LocalCost {
   readonly wallMs: number
 }
 
-const schema = 'CREATE TABLE orders (id INTEGER PRIMARY KEY, email TEXT, total INTEGER, cents INTEGER, note TEXT)'
 const statements = ['UPDATE orders SET cents = total * 100', 'CREATE INDEX orders_by_email ON orders (email)']
-const rowsPerInsert = 5000
 /** Long enough for the checkpoint and the syncs that follow a large transaction. */
 const settleMs = 4000
 
@@ -58,7 +57,7 @@ async function run({ rows, stopsFollower }: Options): Promise<number> {
     const [maker, ...followers] = await leaderFirst(members)
     if (maker === undefined) throw new Error('the cluster has no leader')
 
-    for (const sql of [schema, ...insertsOf(rows)]) await execute(maker, sql)
+    for (const sql of statementsToFill(rows)) await execute(maker, sql)
     if (stopsFollower) await followers.pop()?.kill()
     await usageOnceSettled([maker, ...followers])
 
@@ -100,21 +99,11 @@ async function measure(
   ]
 }
 
-function insertsOf(rows: number): string[] {
-  return Array.from({ length: Math.ceil(rows / rowsPerInsert) }, (_, index) => {
-    const first = index * rowsPerInsert + 1
-    const last = Math.min(rows, first + rowsPerInsert - 1)
-    return `WITH RECURSIVE ids (id) AS (SELECT ${first} UNION ALL SELECT id + 1 FROM ids WHERE id < ${last})
-      INSERT INTO orders
-      SELECT id, 'user' || (id * 7919 % 1000003) || '@example.com', id % 9973, NULL, hex(randomblob(123)) FROM ids`
-  })
-}
-
 /** Each statement's cost includes its checkpoint. */
 function measureLocalFile(path: string, rows: number): LocalCost[] {
   using db = new DatabaseSync(path)
-  db.exec(`PRAGMA journal_mode = WAL; ${schema}`)
-  for (const sql of insertsOf(rows)) db.exec(sql)
+  db.exec('PRAGMA journal_mode = WAL')
+  for (const sql of statementsToFill(rows)) db.exec(sql)
 
   return statements.map((sql) => {
     const cpuBefore = process.cpuUsage()
@@ -127,16 +116,8 @@ function measureLocalFile(path: string, rows: number): LocalCost[] {
 }
 
 async function startMembers(parent: string): Promise<Subprocess[]> {
-  const ports = await freePorts(3)
-  const members = Object.fromEntries(['a', 'b', 'c'].map((node, index) => [node, `127.0.0.1:${ports[index]}`]))
   const program = join(import.meta.dirname, 'large-writes-member.ts')
-
-  const placements = Object.entries(members).map(([node, listen]) => ({
-    node,
-    listen,
-    members,
-    data: join(parent, node),
-  }))
+  const placements = await placeMembers(parent)
   return Promise.all(placements.map(async (placement) => forkMember(program, JSON.stringify(placement))))
 }
 
