@@ -17,7 +17,7 @@ export interface Load {
   /** The members in which the callers run. With `all`, they are divided evenly. */
   readonly on: 'leader' | 'follower' | 'all'
   readonly pauseMs?: number
-  /** The number of connections to PostgreSQL. */
+  /** The number of connections to PostgreSQL that each process may open. */
   readonly poolSize?: number
 }
 
@@ -26,27 +26,32 @@ export interface Measurement extends Timing {
   readonly cpuUs: number
 }
 
+export const processCount = 3
+
 const callerProgram = join(import.meta.dirname, 'caller-process.ts')
 const call = remoteCall<Methods>()
 
-/** The application's processes: three Synod members, or one process that calls PostgreSQL. */
+/** The application's processes: three Synod members, or three processes that call PostgreSQL. */
 export class Application implements AsyncDisposable {
   private readonly processes: readonly Subprocess[]
   /** The writes that callers have seen succeed. */
   private readonly acknowledged = { events: 0, deposits: 0 }
 
-  /** `program` is the `callerProgram` of the clone whose code the members run. */
+  /** A client's `library` may be the URL of `synod/libsql` in another clone. */
   static async onSynod(
     kind: 'client' | 'commands',
     folder: string,
-    program: string = callerProgram,
+    library: string = 'synod/libsql',
   ): Promise<Application> {
     const placements = await placeMembers(mkdtempSync(join(folder, `${kind}-`)))
-    return new Application(await Promise.all(placements.map(async (placement) => fork({ kind, placement }, program))))
+    return new Application(await Promise.all(placements.map(async (placement) => fork({ kind, placement, library }))))
   }
 
   static async onPostgres(url: string, poolSizes: readonly number[]): Promise<Application> {
-    return new Application([await fork({ kind: 'postgres', url, poolSizes })])
+    // The first process creates the tables, so they start one after another.
+    const processes: Subprocess[] = []
+    while (processes.length < processCount) processes.push(await fork({ kind: 'postgres', url, poolSizes }))
+    return new Application(processes)
   }
 
   private constructor(processes: readonly Subprocess[]) {
@@ -132,8 +137,8 @@ export class Application implements AsyncDisposable {
   }
 }
 
-async function fork(settings: CallerSettings, program: string = callerProgram): Promise<Subprocess> {
-  return forkMember(program, JSON.stringify(settings))
+async function fork(settings: CallerSettings): Promise<Subprocess> {
+  return forkMember(callerProgram, JSON.stringify(settings))
 }
 
 /** On a busy machine, a starved leader can lose its place under load. */

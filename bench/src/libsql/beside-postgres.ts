@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { table } from '../engines/tables.ts'
 import { conditions } from '../machine.ts'
 import { median } from '../median.ts'
 import { readOptions, runProgram, WrongOption } from '../options.ts'
 import { formatMedian, ratioWithRange } from '../rounds.ts'
 import { scratchFolder } from '../scratch-folder.ts'
-import { Application } from './application.ts'
+import { Application, processCount, type Load } from './application.ts'
 import { startPostgres } from './postgres-cluster.ts'
 import { measureRow, scheduleOf, scheduleOptions, scheduleUsage, warmUp, type Schedule, type Side } from './schedule.ts'
 import type { WorkloadName } from './workloads.ts'
@@ -16,18 +17,37 @@ interface Row {
   readonly title: string
   readonly workload: WorkloadName
   readonly callers: number
+  /** Whether the callers are divided among three processes. Otherwise, they are all in one. */
+  readonly isSpread: boolean
+}
+
+/** What Synod is compared with. */
+interface Comparison {
+  readonly sidesOf: (row: Row) => Side[]
+  /** `rates` has the rounds of each side, in the order of the sides. */
+  readonly cellsOf: (row: Row, rates: readonly number[][]) => string[]
+  /** The titles of the cells that precede Synod's. */
+  readonly firstColumns: readonly string[]
 }
 
 const workloads = [
   { name: 'read', title: 'Point read', workload: 'read' },
+  { name: 'range-read', title: 'Read of 20 rows by an index', workload: 'range-read' },
   { name: 'insert', title: 'Insert', workload: 'insert' },
   { name: 'hot-row', title: 'Transaction on one row', workload: 'hot-deposit' },
   { name: 'many-rows', title: 'Transaction on 1,000 rows', workload: 'deposit' },
 ] as const
 
-const rows: readonly Row[] = workloads.flatMap(({ name, title, workload }) =>
-  [1, 64].map((callers) => ({ name: `${name}-${callers}`, title, workload, callers })),
-)
+const spreadWorkloads = workloads.filter(({ name }) => name === 'insert' || name === 'many-rows')
+
+const rows: readonly Row[] = [
+  ...workloads.flatMap(({ name, title, workload }) =>
+    [1, 64].map((callers) => ({ name: `${name}-${callers}`, title, workload, callers, isSpread: false })),
+  ),
+  ...spreadWorkloads.map(({ name, title, workload }) => {
+    return { name: `${name}-spread`, title, workload, callers: 64, isSpread: true }
+  }),
+]
 const rowNames = rows.map(({ name }) => name)
 
 /**
@@ -37,6 +57,7 @@ const rowNames = rows.map(({ name }) => name)
 const poolSizes = [10, 64]
 
 const synodColumns = ['Synod, on the leader', 'Ratio (range)', 'Synod, on a follower', 'Ratio (range)']
+const spreadColumns = ['Synod, on all members', 'Ratio (range)']
 
 const usage = `Compares synod/libsql on three members with a PostgreSQL primary and two standbys, one of which must confirm each
 commit. Both run the same Drizzle code, and are loaded in turn.
@@ -47,8 +68,8 @@ ${scheduleUsage(rowNames)}  --against FOLDER compare with Synod in another clone
 `
 
 interface Options extends Schedule {
-  /** The callers' program in the clone of `--against`. */
-  readonly otherProgram: string | undefined
+  /** The URL of `synod/libsql` in the clone of `--against`. */
+  readonly otherLibrary: string | undefined
 }
 
 /** Returns the exit code. */
@@ -58,61 +79,46 @@ export async function main(args: string[]): Promise<number> {
 
 function read(args: string[]): Options {
   const { against, ...values } = readOptions(args, { ...scheduleOptions, against: { type: 'string' } })
-  return { ...scheduleOf(values, rowNames), otherProgram: against === undefined ? undefined : programIn(against) }
+  return { ...scheduleOf(values, rowNames), otherLibrary: against === undefined ? undefined : libraryIn(against) }
 }
 
-function programIn(clone: string): string {
-  const program = resolve(clone, 'bench/src/libsql/caller-process.ts')
+function libraryIn(clone: string): string {
+  const source = resolve(clone, 'packages/synod/src/api/libsql.ts')
   // Without packages of its own, a clone inside this one would run this source.
-  const missing = [program, resolve(clone, 'node_modules/synod')].find((path) => !existsSync(path))
-  if (missing === undefined) return program
+  const missing = [source, resolve(clone, 'node_modules/synod')].find((path) => !existsSync(path))
+  if (missing === undefined) return pathToFileURL(source).href
 
   throw new WrongOption(`--against: ${missing} is missing: name a clone of 0.3.0 or later, and run npm ci in it`)
 }
 
-async function run({ otherProgram, ...schedule }: Options): Promise<number> {
-  return otherProgram === undefined ? compareWithPostgres(schedule) : compareWithClone(schedule, otherProgram)
+async function run({ otherLibrary, ...schedule }: Options): Promise<number> {
+  return otherLibrary === undefined ? compareWithPostgres(schedule) : compareWithClone(schedule, otherLibrary)
 }
 
-async function compareWithClone(schedule: Schedule, otherProgram: string): Promise<number> {
+async function compareWithClone(schedule: Schedule, otherLibrary: string): Promise<number> {
   const folder = scratchFolder()
   console.log(`${conditions(folder)}\n`)
 
-  await using own = await Application.onSynod('client', folder)
-  await using other = await Application.onSynod('client', folder, otherProgram)
+  // A cluster that starts later tends to be faster, so both start together.
+  const started = await Promise.all([
+    Application.onSynod('client', folder),
+    Application.onSynod('client', folder, otherLibrary),
+  ])
+  await using own = started[0]
+  await using other = started[1]
 
-  const sidesOf = ({ workload, callers }: Row): Side[] =>
-    (['leader', 'follower'] as const).flatMap((on) => [
-      { name: `synod-on-${on}`, application: own, load: { workload, callers, on } },
-      { name: `other-on-${on}`, application: other, load: { workload, callers, on } },
+  const sidesOf = (row: Row): Side[] =>
+    synodLoads(row).flatMap((load) => [
+      { name: `synod-on-${load.on}`, application: own, load },
+      { name: `other-on-${load.on}`, application: other, load },
     ])
 
-  const lines = await measureRows(schedule, sidesOf, ({ title, callers }, rates) => {
-    const [ownOnLeader = [], otherOnLeader = [], ownOnFollower = [], otherOnFollower = []] = rates
-    const onLeader = [formatMedian(ownOnLeader, 0), ratioWithRange(ownOnLeader, otherOnLeader)]
-    const onFollower = [formatMedian(ownOnFollower, 0), ratioWithRange(ownOnFollower, otherOnFollower)]
-    return [title, `${callers}`, ...onLeader, ...onFollower]
-  })
-  console.log(table(['Calls per second', 'Callers', ...synodColumns], lines))
+  // Each of our sides is followed by the other clone's.
+  const cellsOf = (row: Row, rates: readonly number[][]): string[] =>
+    synodLoads(row).flatMap((_, index) => compare(rates[2 * index], rates[2 * index + 1]))
+
+  await measureAndPrint(schedule, { sidesOf, cellsOf, firstColumns: [] })
   return 0
-}
-
-/** Returns the table's line for each chosen row. `toLine` gets the rates of each side's rounds. */
-async function measureRows(
-  schedule: Schedule,
-  sidesOf: (row: Row) => Side[],
-  toLine: (row: Row, rates: readonly number[][]) => string[],
-): Promise<string[][]> {
-  const chosen = rows.filter(({ name }) => schedule.rows.includes(name))
-  await warmUp(chosen.flatMap(sidesOf), schedule)
-
-  const lines: string[][] = []
-  for (const row of chosen) {
-    const sides = await measureRow(row.name, sidesOf(row), schedule)
-    const rates = sides.map((measurements) => measurements.map(({ perSecond }) => perSecond))
-    lines.push(toLine(row, rates))
-  }
-  return lines
 }
 
 async function compareWithPostgres(schedule: Schedule): Promise<number> {
@@ -124,31 +130,59 @@ async function compareWithPostgres(schedule: Schedule): Promise<number> {
   await using synod = await Application.onSynod('client', folder)
   console.log(`${machine}; ${servers.version}\n`)
 
-  const sidesOf = ({ workload, callers }: Row): Side[] => [
-    { name: 'synod-on-leader', application: synod, load: { workload, callers, on: 'leader' } },
-    { name: 'synod-on-follower', application: synod, load: { workload, callers, on: 'follower' } },
-    ...poolSizesFor(callers).map((poolSize): Side => {
-      return { name: `postgres-${poolSize}`, application: postgres, load: { workload, callers, on: 'all', poolSize } }
-    }),
+  const sidesOf = (row: Row): Side[] => [
+    ...synodLoads(row).map((load) => ({ name: `synod-on-${load.on}`, application: synod, load })),
+    ...postgresLoads(row).map((load) => ({ name: `postgres-${load.poolSize}`, application: postgres, load })),
   ]
 
-  const lines = await measureRows(schedule, sidesOf, lineOf)
-  console.log(table(['Calls per second', 'Callers', 'PostgreSQL (connections)', ...synodColumns], lines))
+  await measureAndPrint(schedule, { sidesOf, cellsOf: cellsBesidePostgres, firstColumns: ['PostgreSQL (connections)'] })
   return 0
 }
 
-/** One caller uses one connection, whatever the pool's size. */
-function poolSizesFor(callers: number): number[] {
-  return callers === 1 ? poolSizes.slice(0, 1) : poolSizes
+/** Prints one table for the chosen rows whose callers are in one process, and one for the others. */
+async function measureAndPrint(schedule: Schedule, { sidesOf, cellsOf, firstColumns }: Comparison): Promise<void> {
+  const chosen = rows.filter(({ name }) => schedule.rows.includes(name))
+  await warmUp(chosen.flatMap(sidesOf), schedule)
+
+  for (const isSpread of [false, true]) {
+    const lines: string[][] = []
+    for (const row of chosen.filter((each) => each.isSpread === isSpread)) {
+      const sides = await measureRow(row.name, sidesOf(row), schedule)
+      const rates = sides.map((measurements) => measurements.map(({ perSecond }) => perSecond))
+      lines.push([row.title, `${row.callers}`, ...cellsOf(row, rates)])
+    }
+
+    const head = ['Calls per second', 'Callers', ...firstColumns, ...(isSpread ? spreadColumns : synodColumns)]
+    if (lines.length > 0) console.log(table(head, lines))
+  }
 }
 
-/** The rates of each side's rounds are in the order of the sides. */
-function lineOf({ title, callers }: Row, [onLeader = [], onFollower = [], ...byPool]: readonly number[][]): string[] {
-  const medians = byPool.map((rates) => median(rates))
+function synodLoads({ workload, callers, isSpread }: Row): Load[] {
+  const places: Load['on'][] = isSpread ? ['all'] : ['leader', 'follower']
+  return places.map((on) => ({ workload, callers, on }))
+}
+
+function postgresLoads({ workload, callers, isSpread }: Row): Load[] {
+  // One caller uses one connection, whatever the pool's size.
+  const sizes = callers === 1 ? poolSizes.slice(0, 1) : poolSizes
+  return sizes.map((poolSize) => ({ workload, callers, on: isSpread ? 'all' : 'leader', poolSize }))
+}
+
+/** Synod's sides come first, and then one for each size of PostgreSQL's pools. */
+function cellsBesidePostgres(row: Row, rates: readonly number[][]): string[] {
+  const ofSynod = rates.slice(0, synodLoads(row).length)
+  const byPool = rates.slice(ofSynod.length)
+
+  const medians = byPool.map((ofPool) => median(ofPool))
   const fastest = medians.indexOf(Math.max(...medians))
   const postgres = byPool[fastest] ?? []
-  const connections = Math.min(callers, poolSizes[fastest] ?? Number.NaN)
 
-  const synod = [onLeader, onFollower].flatMap((rates) => [formatMedian(rates, 0), ratioWithRange(rates, postgres)])
-  return [title, `${callers}`, `${formatMedian(postgres, 0)} (${connections})`, ...synod]
+  const pools = row.isSpread ? processCount : 1
+  const connections = Math.min(row.callers, pools * (poolSizes[fastest] ?? Number.NaN))
+  return [`${formatMedian(postgres, 0)} (${connections})`, ...ofSynod.flatMap((own) => compare(own, postgres))]
+}
+
+/** The cells for our median, and for its ratio to the other side's. */
+function compare(own: readonly number[] = [], other: readonly number[] = []): string[] {
+  return [formatMedian(own, 0), ratioWithRange(own, other)]
 }

@@ -7,7 +7,7 @@ import type { Database, WorkloadName } from './workloads.ts'
 // The application's process: a Synod member with its callers, or the callers of PostgreSQL.
 
 export type CallerSettings =
-  | { readonly kind: 'client' | 'commands'; readonly placement: Placement }
+  | { readonly kind: 'client' | 'commands'; readonly placement: Placement; readonly library: string }
   | { readonly kind: 'postgres'; readonly url: string; readonly poolSizes: readonly number[] }
 
 export type Methods = typeof methods
@@ -16,7 +16,7 @@ export type Methods = typeof methods
 async function open(settings: CallerSettings): Promise<Database> {
   switch (settings.kind) {
     case 'client':
-      return (await import('./client-database.ts')).openClient(settings.placement)
+      return (await import('./client-database.ts')).openClient(settings.placement, settings.library)
     case 'commands':
       return (await import('./commands-database.ts')).openCommands(settings.placement)
     case 'postgres':

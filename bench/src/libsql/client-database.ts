@@ -1,5 +1,5 @@
 import { drizzle } from 'drizzle-orm/libsql'
-import { createClient } from 'synod/libsql'
+import type * as Libsql from 'synod/libsql'
 import type { Placement } from '../replicate/services.ts'
 import { insertSql } from '../replicate/sqlite-table.ts'
 import {
@@ -12,10 +12,11 @@ import {
   type Orm,
 } from './workloads.ts'
 
-type Client = ReturnType<typeof createClient>
+type Client = ReturnType<typeof Libsql.createClient>
 
-/** Starts a member with `synod/libsql`. */
-export async function openClient(placement: Placement): Promise<Database> {
+/** Starts a member with `library`, which is `synod/libsql` or that module's URL in another clone. */
+export async function openClient(placement: Placement, library: string): Promise<Database> {
+  const { createClient } = (await import(library)) as typeof Libsql
   const client = createClient({
     ...placement,
     async setup(setupClient) {

@@ -23,6 +23,7 @@ const standbys = ['standby1', 'standby2']
 const settings = `
 listen_addresses = '127.0.0.1'
 unix_socket_directories = ''
+max_connections = 200
 fsync = on
 synchronous_commit = on
 synchronous_standby_names = 'ANY 1 (${standbys.join(', ')})'

@@ -11,12 +11,18 @@ const postgresTables = {
     balance: integer().notNull(),
   }),
   events: pgTable('events', { id: serial().primaryKey(), body: text().notNull() }),
+  invoices: pgTable('invoices', {
+    id: integer().primaryKey(),
+    account: integer().notNull(),
+    amount: integer().notNull(),
+  }),
 }
 
-/** Connects to the primary with one pool of each size, and creates the tables. */
+/** Connects to the primary with one pool of each size, and creates the tables if they are missing. */
 export async function openPostgres(url: string, poolSizes: readonly number[]): Promise<Database> {
   const admin = new Pool({ connectionString: url, max: 1 })
-  await admin.query(`${schemaScript('SERIAL')}; ANALYZE accounts`)
+  const { rowCount } = await admin.query("SELECT FROM pg_tables WHERE tablename = 'accounts'")
+  if (rowCount === 0) await admin.query(`${schemaScript('SERIAL')}; ANALYZE accounts, invoices`)
 
   const workloadsByPoolSize = new Map(
     poolSizes.map((max) => {

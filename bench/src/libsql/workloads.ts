@@ -3,6 +3,7 @@ import { integer, sqliteTable, text, type BaseSQLiteDatabase } from 'drizzle-orm
 import { rowOf } from '../replicate/sqlite-table.ts'
 
 export const accountCount = 1000
+const invoicesPerAccount = 20
 
 /** The text of each inserted event. */
 export const eventBody = rowOf(256)
@@ -15,27 +16,40 @@ export const sqliteTables = {
     balance: integer().notNull(),
   }),
   events: sqliteTable('events', { id: integer().primaryKey(), body: text().notNull() }),
+  invoices: sqliteTable('invoices', {
+    id: integer().primaryKey(),
+    account: integer().notNull(),
+    amount: integer().notNull(),
+  }),
 }
 
 export type Tables = typeof sqliteTables
 
-/** Creates the tables and the empty accounts. `generatedKey` is the dialect's type for a key that counts up. */
+/**
+ * Creates the tables, the empty accounts and their invoices. `generatedKey` is the dialect's type for a key that counts
+ * up.
+ */
 export function schemaScript(generatedKey: string): string {
   const accounts = Array.from({ length: accountCount }, (_, index) => `(${index + 1}, 0)`)
   return `
     CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL);
     CREATE TABLE deposits (id ${generatedKey} PRIMARY KEY, account INTEGER NOT NULL, balance INTEGER NOT NULL);
     CREATE TABLE events (id ${generatedKey} PRIMARY KEY, body TEXT NOT NULL);
-    INSERT INTO accounts VALUES ${accounts.join(', ')}`
+    CREATE TABLE invoices (id INTEGER PRIMARY KEY, account INTEGER NOT NULL, amount INTEGER NOT NULL);
+    CREATE INDEX invoices_by_account ON invoices (account);
+    INSERT INTO accounts VALUES ${accounts.join(', ')};
+    WITH RECURSIVE ids (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM ids WHERE id < ${accountCount * invoicesPerAccount})
+      INSERT INTO invoices SELECT id, 1 + id % ${accountCount}, id FROM ids`
 }
 
 /**
  * - `read` selects one of the accounts by its key.
+ * - `range-read` selects the invoices of an account, through an index that is not unique.
  * - `insert` adds an event through Drizzle, and `bare-insert` does so with an SQL text.
  * - `hot-deposit` is a transaction that reads the first account, increments its balance, and inserts a deposit.
  * - `deposit` does the same with a random account.
  */
-export type WorkloadName = 'read' | 'insert' | 'bare-insert' | 'hot-deposit' | 'deposit'
+export type WorkloadName = 'read' | 'range-read' | 'insert' | 'bare-insert' | 'hot-deposit' | 'deposit'
 
 export type Workloads = Partial<Record<WorkloadName, () => Promise<unknown>>>
 
@@ -48,7 +62,7 @@ export interface Totals {
 
 /** A database as one process sees it. */
 export interface Database {
-  /** Whether this process is the leader. For PostgreSQL, it is true. */
+  /** Whether this process is the leader. For PostgreSQL, it is true, so the first process counts as the leader. */
   leads(): boolean
   /** `poolSize` matters only for PostgreSQL. */
   workloads(poolSize: number | undefined): Workloads
@@ -68,10 +82,17 @@ export interface Orm {
 }
 
 /** The application's code, which is the same for Synod and for PostgreSQL. */
-export function drizzleWorkloads({ db, tables: { accounts, deposits, events }, forUpdate }: Orm): Workloads {
+export function drizzleWorkloads({ db, tables, forUpdate }: Orm): Workloads {
+  const { accounts, deposits, events, invoices } = tables
+
   async function read(id: number): Promise<void> {
     const [account] = await db.select().from(accounts).where(eq(accounts.id, id))
     if (account?.id !== id) throw new Error(`reading account ${id} returned ${JSON.stringify(account)}`)
+  }
+
+  async function readInvoices(id: number): Promise<void> {
+    const found = await db.select().from(invoices).where(eq(invoices.account, id))
+    if (found.length !== invoicesPerAccount) throw new Error(`account ${id} has ${found.length} invoices`)
   }
 
   async function deposit(id: number): Promise<unknown> {
@@ -87,6 +108,7 @@ export function drizzleWorkloads({ db, tables: { accounts, deposits, events }, f
 
   return {
     read: async () => read(randomAccount()),
+    'range-read': async () => readInvoices(randomAccount()),
     insert: async () => db.insert(events).values({ body: eventBody }),
     'hot-deposit': async () => deposit(1),
     deposit: async () => deposit(randomAccount()),
