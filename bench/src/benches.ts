@@ -68,6 +68,10 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'an UPDATE and a CREATE INDEX on a million rows through synod/libsql, against a local file',
     run: async (options) => (await import('./libsql/large-writes.ts')).main(options),
   },
+  'real-size': {
+    about: 'synod/libsql on a million rows: the delays that slow statements cause, and writes on distant members',
+    run: async (options) => (await import('./real-size/main.ts')).main(options),
+  },
   postgres: {
     about: 'synod/libsql against PostgreSQL with a synchronous standby: reads, inserts and transactions in Drizzle',
     run: async (options) => (await import('./libsql/beside-postgres.ts')).main(options),

@@ -40,6 +40,7 @@ test.each([
   { line: 'replicate --rounds 0', reason: '--rounds is 0: expected a positive integer' },
   { line: 'execution --only prisma', reason: '--only names prisma: expected one of drizzle, insert, collections' },
   { line: 'libsql --rows delete', reason: '--rows names delete: expected one of transaction-leader' },
+  { line: 'real-size --only vacuum', reason: '--only names vacuum: expected one of reports, read-transaction' },
   { line: 'failover --round 1', reason: "Unknown option '--round'" },
   { line: 'capacity --keys 1e12', reason: '--keys is 1000000000000: they need about' },
   { line: 'scale --keys 1000', reason: '--keys is 1000: expected more than 1000' },
