@@ -74,8 +74,8 @@ test('only the default time limit of a transaction is longer while nobody waits'
   const byDefault = readConfig({ data })
   const chosen = readConfig({ data, transactionTimeLimit: 5000 })
 
-  expect(byDefault.transactionTimeLimits).toEqual({ contended: 5000, uncontended: 600_000 })
-  expect(chosen.transactionTimeLimits).toEqual({ contended: 5000, uncontended: 5000 })
+  expect(byDefault.transactionTimeLimits).toMatchObject({ contended: 5000, uncontended: 600_000 })
+  expect(chosen.transactionTimeLimits).toMatchObject({ contended: 5000, uncontended: 5000 })
 })
 
 test('a joining member imports nothing', () => {

@@ -11,9 +11,11 @@ import type { TimeLimits } from '../replicate/transactions/scheduler.ts'
 import { standardErrorLogger } from '../runtime/index.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
+import type { StatementOptions } from '../sqlite/pages/page-storage.ts'
 import type { Client as SqlClient, IntMode } from './client/client-interface.ts'
 import { pathInFileUrl } from './file-url.ts'
 import { libsqlMachine } from './machine.ts'
+import { loadedReplayCode } from './replay-code.ts'
 
 /** The options with which the member is started. */
 export type MemberConfig = ReplicateOptions<SqlState, never, unknown, unknown>
@@ -70,9 +72,15 @@ export interface Config extends Undefinable<SharedOptions> {
   readonly reads?: 'linearizable' | 'local' | undefined
   /**
    * How long a transaction may stay open, in milliseconds. Other writers wait for it. By default, the limit is 5,000
-   * while one waits on any member, and 600,000 otherwise. A value that you set applies in both cases.
+   * while one waits on any member, and 600,000 otherwise. A value that you set applies in both cases. A transaction of
+   * the mode `read` delays nobody, and may stay open for 600,000, or for your value if that is higher.
    */
   readonly transactionTimeLimit?: number | undefined
+  /**
+   * How long a statement on a thread may run without a warning, in milliseconds. A single write or a batch that takes
+   * longer is rolled back as soon as another call waits for it. Default: 600,000.
+   */
+  readonly statementTimeLimit?: number | undefined
   /** How long `setup` may take, in milliseconds. Replicating its statements does not count. Default: 600,000. */
   readonly setupTimeLimit?: number | undefined
   /**
@@ -139,6 +147,7 @@ const rules = {
   setup: aFunction,
   reads: oneOf('linearizable', 'local'),
   transactionTimeLimit: aTimeLimit,
+  statementTimeLimit: aTimeLimit,
   setupTimeLimit: aTimeLimit,
   switchToPages: aBoolean,
   signal: { expected: 'an AbortSignal', accepts: (value: unknown) => 'addEventListener' in Object(value) },
@@ -179,13 +188,15 @@ export function readConfig(config: Config): Settings {
   checkOptions('createClient', given, rules, advice)
 
   const { url, setup, signal, intMode = 'number', reads = 'linearizable' } = config
-  const { transactionTimeLimit, setupTimeLimit = 600_000, switchToPages = false } = config
+  const { transactionTimeLimit, statementTimeLimit = 600_000, setupTimeLimit = 600_000, switchToPages = false } = config
   const transactionTimeLimits = {
     contended: transactionTimeLimit ?? 5000,
     uncontended: transactionTimeLimit ?? 600_000,
+    statement: statementTimeLimit,
   }
+  const readTimeLimit = Math.max(transactionTimeLimits.uncontended, 600_000)
   const file = url === undefined ? undefined : pathInFileUrl(url)
-  const member = memberConfigOf(given)
+  const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit })
   const importedFile = readJoin(config.join) === true ? undefined : file
 
   return { member, importedFile, setup, signal, intMode, reads, transactionTimeLimits, setupTimeLimit, switchToPages }
@@ -212,7 +223,10 @@ function refuseLookalikes({ engine, tls, data }: Readonly<Record<string, unknown
     throw new TypeError("data is the path of a directory, such as './data': pass a file to import as `url`")
 }
 
-function memberConfigOf(given: Readonly<Record<string, unknown>>): Settings['member'] {
+function memberConfigOf(
+  given: Readonly<Record<string, unknown>>,
+  statementOptions: StatementOptions,
+): Settings['member'] {
   const { data } = given
   if (typeof data !== 'string' || data === '') {
     const forUrl = 'url' in given ? '. The file in `url` is imported into it once, and is not modified' : ''
@@ -238,7 +252,7 @@ function memberConfigOf(given: Readonly<Record<string, unknown>>): Settings['mem
     log: standardErrorLogger,
     ...shared,
     data: resolve(data),
-    machine: libsqlMachine(),
+    machine: libsqlMachine(loadedReplayCode, statementOptions),
   }
 
   checkReplicateOptions(member)

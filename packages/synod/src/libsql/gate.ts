@@ -1,3 +1,4 @@
+import type { Eventual } from '../core/eventual.ts'
 import type { OpenTransaction, WriteOptions } from '../replicate/transactions/transaction-source.ts'
 import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
 import type { SqlSource } from './source.ts'
@@ -31,7 +32,10 @@ export class Gate implements SqlSource {
     return this.pass((source) => source.read(select))
   }
 
-  write<Result>(work: (change: SqlChange) => Result, options?: WriteOptions<SqlChange>): Promise<Result> {
+  write<Result>(
+    work: (change: SqlChange) => Eventual<Result>,
+    options?: WriteOptions<SqlState, SqlChange>,
+  ): Promise<Result> {
     return this.pass((source) => source.write(work, options))
   }
 

@@ -9,6 +9,7 @@ import { Transactions } from '../replicate/transactions/transactions.ts'
 import { guardedLogger } from '../runtime/index.ts'
 import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
 import { LibsqlClient } from './client/client.ts'
+import { guestWrites } from './client/portable-writes.ts'
 import type { Settings } from './config.ts'
 import { claimDirectory, releaseDirectory, type Claimant } from './directory-claims.ts'
 import { Gate } from './gate.ts'
@@ -92,7 +93,14 @@ export class Incarnation implements Claimant {
     await claimDirectory(member.data, this).catch(throwWithCode)
 
     const replicated = await this.launch().catch(throwWithCode)
-    return { replicated, transactions: new Transactions<SqlState, SqlChange>(replicated, { timeLimits, reads }) }
+    return {
+      replicated,
+      transactions: new Transactions<SqlState, SqlChange>(replicated, {
+        timeLimits,
+        reads,
+        guestWrites: guestWrites(),
+      }),
+    }
   }
 
   /** Calls time out while the start waits for something, but not while it works, as during an import. */

@@ -3,9 +3,11 @@
  *
  * @module
  */
+import { andThen, type Eventual } from '../core/eventual.ts'
 import { messageOf, Unknown, type Logger } from '../core/index.ts'
 import type { OpenTransaction } from '../replicate/transactions/transaction-source.ts'
 import type { Transactions } from '../replicate/transactions/transactions.ts'
+import type { SqlValue } from '../sqlite/database.ts'
 import type { SqlChange, SqlContext, SqlState } from '../sqlite/interactive/contract.ts'
 import { connectionSettings, isReadOnly, parsePragma, verbOf } from '../sqlite/interactive/statement-kind.ts'
 import { scanTokens } from '../sqlite/statements/sql-tokens.ts'
@@ -103,12 +105,19 @@ class CommitWatch {
     const execute: SqlChange['execute'] = (sql, values, context) => {
       if (effect.hasChanges || !mayChangeData(sql)) return change.execute(sql, values, context)
 
-      // Most migrators begin with a CREATE TABLE IF NOT EXISTS for their journal, which changes nothing.
       const verb = verbOf(scanTokens(sql))
-      const definitionsBefore = verb === 'CREATE' || verb === 'DROP' ? countDefinitions(change, context) : undefined
-      const outcome = change.execute(sql, values, context)
-      effect.hasChanges = definitionsBefore === undefined || definitionsBefore !== countDefinitions(change, context)
-      return outcome
+      effect.hasChanges = verb !== 'CREATE' && verb !== 'DROP'
+      if (effect.hasChanges) return change.execute(sql, values, context)
+
+      // Most migrators begin with a CREATE TABLE IF NOT EXISTS for their journal, which changes nothing.
+      return andThen(countDefinitions(change, context), (before) =>
+        andThen(change.execute(sql, values, context), (outcome) =>
+          andThen(countDefinitions(change, context), (after) => {
+            effect.hasChanges = before === undefined || before !== after
+            return outcome
+          }),
+        ),
+      )
     }
     return { execute, finish: () => change.finish() }
   }
@@ -121,7 +130,7 @@ function mayChangeData(sql: string): boolean {
 }
 
 /** Returns undefined if the transaction has failed. */
-function countDefinitions(change: SqlChange, context: SqlContext | undefined): unknown {
-  const outcome = change.execute('SELECT count(*) FROM sqlite_master', [], context)
-  return outcome.type === 'result' ? outcome.rows[0]?.[0] : undefined
+function countDefinitions(change: SqlChange, context: SqlContext | undefined): Eventual<SqlValue | undefined> {
+  const counting = change.execute('SELECT count(*) FROM sqlite_master', [], context)
+  return andThen(counting, (outcome) => (outcome.type === 'result' ? outcome.rows[0]?.[0] : undefined))
 }

@@ -7,6 +7,7 @@
 import { existsSync, mkdtempSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import type { Eventual } from '../core/eventual.ts'
 import { Malformed, present, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { libsqlVersions, StorageFailure } from '../machine/index.ts'
 import type { DatabaseStorage, DigestSource, ExtraSums, ExtraSumsKeeper, RecordingStorage } from '../machine/index.ts'
@@ -18,7 +19,7 @@ import { keepTemporaryFilesIn } from '../sqlite/files/temporary-directory.ts'
 import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
 import { failureOf, orFail } from '../sqlite/node-sqlite.ts'
 import { runScriptIn } from '../sqlite/operator/write-script.ts'
-import { PageStorage } from '../sqlite/pages/page-storage.ts'
+import { PageStorage, type StatementOptions } from '../sqlite/pages/page-storage.ts'
 import { IncomingSnapshot } from '../sqlite/pages/state/incoming-snapshot.ts'
 import { ChangedOutside, createEmptyDatabase, hasPageFiles } from '../sqlite/pages/state/recovery.ts'
 import { undoLogPath } from '../sqlite/pages/state/undo-log.ts'
@@ -40,13 +41,19 @@ const noProgress: StorageProgress = { index: 0, records: new Map() }
 export class LibsqlStorage
   implements Storage<SqlState, never, never>, DatabaseStorage, RecordingStorage, ExtraSumsKeeper, SqlAccess
 {
-  readonly state: SqlState = { query: (sql, values, context) => this.current.state.query(sql, values, context) }
+  readonly state: SqlState = {
+    query: (sql, values, context) => this.current.state.query(sql, values, context),
+    viewIfSlow: (statements, context) => this.pages?.state.viewIfSlow?.(statements, context),
+    beginRead: (context) => this.pages?.state.beginRead?.(context),
+    assess: (statements, context) => this.pages?.state.assess?.(statements, context) ?? 'short',
+  }
   readonly files: StorageFiles | undefined
   readonly hasOtherLineEnds = false
   /** Set from the switch in the log until the database is converted, which needs Synod's records for the same index. */
   awaitsSaveAfterMigration = false
   private readonly options: StorageOptions
   private readonly replayCode: () => ReplayCode
+  private readonly statementOptions: StatementOptions
   // At most one of these is set. A new member has neither until it learns the cluster's version.
   private pages: PageStorage | undefined
   private replay: ReplayStorage | undefined
@@ -60,8 +67,9 @@ export class LibsqlStorage
   private temporaryDirectory: string | undefined
   private releaseTemporaryFiles: (() => void) | undefined
 
-  constructor(options: StorageOptions, replayCode: () => ReplayCode) {
+  constructor(options: StorageOptions, replayCode: () => ReplayCode, statementOptions: StatementOptions = {}) {
     this.options = options
+    this.statementOptions = statementOptions
     this.replayCode = replayCode
     if (options.directory === undefined) return
 
@@ -128,7 +136,8 @@ export class LibsqlStorage
 
   private openPages(isNew: boolean): void {
     const { path, options } = this
-    this.pages = new PageStorage({ path, isDurable: options.directory !== undefined, isNew, log: options.log })
+    const isDurable = options.directory !== undefined
+    this.pages = new PageStorage({ ...this.statementOptions, path, isDurable, isNew, log: options.log })
     this.earlyProgress = undefined
     removeProgress(path)
   }
@@ -313,7 +322,7 @@ export class LibsqlStorage
     }
   }
 
-  writeIn(change: SqlChange, request: WriteRequest): WriteResult {
+  writeIn(change: SqlChange, request: WriteRequest): Eventual<WriteResult> {
     return runScriptIn(change, request)
   }
 

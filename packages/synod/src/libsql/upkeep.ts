@@ -1,3 +1,4 @@
+import { immediately } from '../core/eventual.ts'
 import { messageOf, Rejected, Unknown, type Logger } from '../core/index.ts'
 import type { Replica } from '../replicate/replica.ts'
 import { SqlError, type SqlChange } from '../sqlite/interactive/contract.ts'
@@ -57,6 +58,6 @@ export class Upkeep {
 }
 
 function shrink(change: SqlChange): void {
-  const outcome = change.execute(shrinkSql, [])
+  const outcome = immediately(change.execute(shrinkSql, []))
   if (outcome.type === 'failure') throw new SqlError(outcome)
 }

@@ -36,9 +36,9 @@ export type { Guard, Place } from './contract/guard.ts'
 export type { EndedEntry, MachineObserver } from './contract/observer.ts'
 
 // Values, outcomes and errors
-export { canonicalText, plainText } from './values/plain-value.ts'
+export { canonicalText, isShortPlain, plainText } from './values/plain-value.ts'
 export { answerText, outcomeText } from './system/outcome-text.ts'
-export { sessionsMax } from './apply/sessions.ts'
+export { sessionsMax, writtenAnswerMax } from './apply/sessions.ts'
 export type { Outcome, Thrown } from './values/outcome.ts'
 export { rejectionOf, thrownOf } from './values/thrown.ts'
 export { checkValue, decodeValue, encodeValue, isEncodable, isRichText } from './values/values.ts'

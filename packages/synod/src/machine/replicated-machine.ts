@@ -370,6 +370,11 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     return this.haltOnFailure(() => speculation.enter(maker, () => work(speculation))) === true
   }
 
+  /** Lets `select` look at the storage's state. Returns undefined if the machine has halted. */
+  inspect<Value>(select: (state: unknown) => Value): Value | undefined {
+    return this.haltOnFailure(() => select(this.state.storage.state))
+  }
+
   /** Returns a part of the large run that the draft holds, or undefined if the machine has halted. */
   partOfDraft(position: number): Uint8Array | undefined {
     return this.haltOnFailure(() => this.state.recorder?.pages?.partAt(position))

@@ -70,7 +70,7 @@ export class LibsqlClient implements Client {
   async transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
     this.#checkOpen()
     checkMode(mode)
-    return await withClientErrors(this.#connection.begin(new Error(originMessage)))
+    return await withClientErrors(this.#connection.begin(new Error(originMessage), mode === 'read'))
   }
 
   async executeMultiple(sql: string): Promise<void> {
@@ -105,7 +105,6 @@ export class LibsqlClient implements Client {
   }
 }
 
-/** The mode has no other effect. A local file allows writes in the mode `read` too. */
 function checkMode(mode: unknown): void {
   if (mode !== 'write' && mode !== 'read' && mode !== 'deferred')
     throw new RangeError('Unknown transaction mode, supported values are "write", "read" and "deferred"')

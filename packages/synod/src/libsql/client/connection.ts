@@ -1,5 +1,6 @@
 import { present } from '../../core/assert.ts'
-import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
+import { andThen, immediately, inSequence, type Eventual } from '../../core/eventual.ts'
+import type { OpenTransaction, WritePlan } from '../../replicate/transactions/transaction-source.ts'
 import {
   NeedsTransaction,
   type SqlChange,
@@ -7,9 +8,12 @@ import {
   SqlError,
   type SqlFailure,
   type SqlOutcome,
+  type SqlState,
+  type SqlView,
+  ViewEnded,
 } from '../../sqlite/interactive/contract.ts'
 import { SqlSession } from '../../sqlite/interactive/session.ts'
-import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
+import { isReadOnly, mayCreateTemporaryObject } from '../../sqlite/interactive/statement-kind.ts'
 import type { SqlSource } from '../source.ts'
 import { CallOrder } from './call-order.ts'
 import type { IntMode, ResultSet } from './client-interface.ts'
@@ -17,15 +21,19 @@ import { beginsTransaction, type Control, TransactionExtent } from './control.ts
 import { clientClosedError, interruptedScriptError, isRejection, statementErrorOf } from './errors.ts'
 import {
   batchResultOf,
+  eachOutcomeOf,
   emptyResult,
   failureOf,
   firstFailureOf,
   foreignKeysResult,
   nestedBegin,
   outcomeOf,
+  readResultOf,
   throwFailure,
   unlessFatal,
 } from './outcomes.ts'
+import { portableOf } from './portable-writes.ts'
+import { ReadTransaction } from './read-transaction.ts'
 import { partAt, type ScriptPart } from './script.ts'
 import type { Statement } from './statement.ts'
 import { LibsqlTransaction } from './transaction.ts'
@@ -64,8 +72,9 @@ export class Connection {
 
   /** The number of calls of `begin` that wait for the write lock. */
   #waitingTransactions = 0
-  /** The last result of `begin`. Because of the write lock, no earlier one can be open. */
+  /** The last result of `begin` that has taken the write lock. Because of that, no earlier one can be open. */
   #latestTransaction: LibsqlTransaction | undefined
+  #readTransactions: LibsqlTransaction[] = []
   #isClosed = false
 
   constructor(source: SqlSource, intMode: IntMode) {
@@ -110,18 +119,49 @@ export class Connection {
   }
 
   /** If the transaction reaches its time limit, the log shows the stack of `origin`. */
-  begin(origin: Error): Promise<LibsqlTransaction> {
+  begin(origin: Error, isRead: boolean): Promise<LibsqlTransaction> {
     return this.#enter(async () => {
       this.#refuseNesting()
 
-      this.#waitingTransactions++
-      try {
-        this.#latestTransaction = await this.#openTransaction(origin)
-        return this.#latestTransaction
-      } finally {
-        this.#waitingTransactions--
-      }
+      const context = this.#context()
+      const reading = isRead ? await this.#beginRead(origin, context) : undefined
+      if (reading !== undefined) return reading
+
+      this.#latestTransaction = new LibsqlTransaction(await this.#waitForLock(origin), this.#intMode, context)
+      return this.#latestTransaction
     })
+  }
+
+  async #waitForLock(origin: Error): Promise<OpenTransaction<SqlChange>> {
+    this.#waitingTransactions++
+    try {
+      return await this.#open(origin)
+    } finally {
+      this.#waitingTransactions--
+    }
+  }
+
+  /** Returns undefined if the storage has no views. */
+  async #beginRead(origin: Error, context: SqlContext): Promise<LibsqlTransaction | undefined> {
+    const views = new Set<SqlView | undefined>()
+    let view: SqlView | undefined
+    try {
+      view = await this.#source.read((state) => noted(views, state.beginRead?.(context)))
+    } finally {
+      for (const other of views) if (other !== view || this.#isClosed) other?.close()
+    }
+
+    if (this.#isClosed) throw clientClosedError()
+    if (view === undefined) return undefined
+
+    const beginOrdinary = async (): Promise<OpenTransaction<SqlChange>> => {
+      const open = await this.#waitForLock(origin)
+      this.#latestTransaction = transaction
+      return open
+    }
+    const transaction = new LibsqlTransaction(new ReadTransaction(view, beginOrdinary), this.#intMode, context)
+    this.#readTransactions = [...this.#readTransactions.filter(({ closed }) => !closed), transaction]
+    return transaction
   }
 
   runScript(script: readonly Statement[]): Promise<void> {
@@ -132,6 +172,7 @@ export class Connection {
   close(): void {
     this.#isClosed = true
     this.#latestTransaction?.close()
+    for (const transaction of this.#readTransactions) transaction.close()
     this.#sqlTransaction?.transaction.close()
     this.release()
   }
@@ -185,64 +226,91 @@ export class Connection {
 
   #writeAlone(statement: Statement): Promise<SqlOutcome> {
     const context = this.#context(true)
+    const runAll = (change: SqlChange, statements: readonly unknown[]): Eventual<SqlOutcome[]> =>
+      eachOutcomeOf(change, statements as Statement[], context)
+    const work = (change: SqlChange): Eventual<SqlOutcome> => andThen(runAll(change, [statement]), onlyOf)
 
-    // A failure is returned, so that the write commits what SQLite keeps of the statement, as with OR FAIL.
-    const work = (change: SqlChange): SqlOutcome =>
-      unlessFatal(change.execute(statement.sql, statement.values, context))
-    if (this.#needsLock([statement])) return this.#source.write(work, { needsLock: true })
-    if (!/^\s*(?:insert|update|delete|replace)\b/i.test(statement.sql)) return this.#source.write(work)
+    const needsLock = this.#needsLock([statement])
+    if (needsLock || !/^\s*(?:insert|update|delete|replace)\b/i.test(statement.sql))
+      return this.#source.write(work, { needsLock, plan: this.#planOf([statement], context, onlyOf) })
 
-    const runAll = (change: SqlChange, statements: readonly unknown[]): SqlOutcome[] =>
-      present(change.executeEach?.(statements as Statement[], context), 'only pages have groups')
-    return this.#source.write(work, { groupable: { key: this.#groupKey, item: statement, runAll } })
+    const planAll = (statements: readonly unknown[]): WritePlan<SqlState> =>
+      this.#planOf(statements as Statement[], context, (outcomes) => outcomes)
+    return this.#source.write(work, { groupable: { key: this.#groupKey, item: statement, runAll, planAll } })
   }
 
-  #read(statement: Statement): Promise<SqlOutcome> {
-    const context = this.#context()
-    const reading = this.#source.read((state) => state.query(statement.sql, statement.values, context))
-    return orAsTransaction(reading, () => this.#writeAlone(statement))
-  }
+  /** With `resultOf`, the leader may run the statements. That function then gives the write's result. */
+  #planOf(
+    statements: readonly Statement[],
+    context: SqlContext,
+    resultOf?: (outcomes: SqlOutcome[]) => unknown,
+  ): WritePlan<SqlState> {
+    const assess: WritePlan<SqlState>['assess'] = (state) => state.assess?.(statements, context) ?? 'short'
+    if (resultOf === undefined) return { assess }
 
-  #write<Result>(statements: readonly Statement[], work: (change: SqlChange) => Result): Promise<Result> {
-    return this.#source.write(work, { needsLock: this.#needsLock(statements) })
+    return { assess, portable: portableOf({ statements, context, intMode: this.#intMode }, resultOf) }
   }
 
   /** A write that uses a temporary object cannot be repeated, so its first attempt must not be in vain. */
   #needsLock(statements: readonly Statement[]): boolean {
-    this.#mayHaveTemporaryObjects ||= statements.some(mayCreateTemporaryObject)
+    this.#mayHaveTemporaryObjects ||= statements.some(({ sql }) => mayCreateTemporaryObject(sql))
     return this.#mayHaveTemporaryObjects || this.#session.temporaryObjects.length > 0
+  }
+
+  #read(statement: Statement): Promise<SqlOutcome> {
+    const reading = this.#query([statement], this.#context()).then(onlyOf)
+    return orAsTransaction(reading, () => this.#writeAlone(statement))
   }
 
   #readBatch(statements: readonly Statement[]): Promise<ResultSet[]> {
     const context = this.#context()
-    const reading = this.#source.read((state) =>
-      statements.map(({ sql, values }, index) =>
-        batchResultOf(state.query(sql, values, context), index, this.#intMode),
-      ),
+    const reading = this.#query(statements, context).then((outcomes) =>
+      inSequence(outcomes, (outcome, index) => readResultOf(outcome, index, this.#intMode)),
     )
     return orAsTransaction(reading, () => this.#writeBatch(statements, context.hasForeignKeys))
+  }
+
+  /** Runs queries on one state, up to the first that fails. Slow ones run only once that state is known to count. */
+  async #query(statements: readonly Statement[], context: SqlContext): Promise<SqlOutcome[]> {
+    const views = new Set<SqlView | undefined>()
+    const runAll = (query: SqlView['query']): Eventual<SqlOutcome[]> =>
+      inSequence(statements, ({ sql, values }) => query(sql, values), isFailure)
+
+    const select = (state: SqlState): SqlView | SqlOutcome[] =>
+      noted(views, state.viewIfSlow?.(statements, context)) ??
+      immediately(runAll((sql, values) => state.query(sql, values, context)))
+
+    try {
+      const found = await this.#source.read(select)
+      return Array.isArray(found) ? found : await runAll(found.query)
+    } catch (error) {
+      // The member has received a snapshot, for example.
+      if (!(error instanceof ViewEnded)) throw error
+    } finally {
+      for (const view of views) view?.close()
+    }
+    return this.#query(statements, context)
   }
 
   /** The results are converted inside the write, because an integer that is out of range must undo the batch too. */
   #writeBatch(statements: readonly Statement[], hasForeignKeys: boolean): Promise<ResultSet[]> {
     const context = this.#context(false, hasForeignKeys)
-    const work = (change: SqlChange): ResultSet[] =>
-      statements.map((statement, index) => {
-        const outcome = outcomeOf(change, statement, context)
-        return batchResultOf(outcome, index, this.#intMode)
-      })
-    return this.#write(statements, work)
+    const resultAt = (outcome: SqlOutcome, index: number): ResultSet => batchResultOf(outcome, index, this.#intMode)
+
+    const work = (change: SqlChange): Eventual<ResultSet[]> =>
+      inSequence(statements, (statement, index) =>
+        andThen(outcomeOf(change, statement, context), (outcome) => resultAt(outcome, index)),
+      )
+    const plan = this.#planOf(statements, context, (outcomes) => outcomes.map(resultAt))
+    return this.#source.write(work, { needsLock: this.#needsLock(statements), plan })
   }
 
-  async #openTransaction(origin: Error): Promise<LibsqlTransaction> {
-    const context = this.#context()
+  async #open(origin: Error): Promise<OpenTransaction<SqlChange>> {
     const open = await this.#source.begin(origin)
+    if (!this.#isClosed) return open
 
-    if (this.#isClosed) {
-      open.abandon()
-      throw clientClosedError()
-    }
-    return new LibsqlTransaction(open, this.#intMode, context)
+    open.abandon()
+    throw clientClosedError()
   }
 
   /** Runs COMMIT, ROLLBACK or `PRAGMA foreign_keys` while no transaction is open. */
@@ -268,7 +336,8 @@ export class Connection {
     const release = this.#order.hold()
 
     try {
-      const transaction = await this.#openTransaction(origin)
+      const context = this.#context()
+      const transaction = new LibsqlTransaction(await this.#open(origin), this.#intMode, context)
       this.#sqlTransaction = { transaction, extent }
 
       const outcome = control.type === 'savepoint' ? transaction.run(statement) : emptyResult
@@ -346,17 +415,19 @@ export class Connection {
     }
 
     const context = this.#context()
-    const work = (change: SqlChange): SqlFailure | undefined => {
-      const failure = firstFailureOf(change, statements, context)
+    const conclude = (failure: SqlFailure | undefined): SqlFailure | undefined => {
       if (type === 'autocommit') return unlessFatal(failure)
 
       if (failure !== undefined) throw new SqlError(failure)
       if (type === 'rollback') throw scriptRollback
       return undefined
     }
+    const work = (change: SqlChange): Eventual<SqlFailure | undefined> =>
+      andThen(firstFailureOf(change, statements, context), conclude)
 
     try {
-      throwFailure(await this.#write(statements, work))
+      const options = { needsLock: this.#needsLock(statements), plan: this.#planOf(statements, context) }
+      throwFailure(await this.#source.write(work, options))
     } catch (error) {
       // OR ROLLBACK or a deferred constraint has undone the whole write, but should undo only one statement.
       if (error instanceof SqlError && type === 'autocommit' && statements.length > 1) return 'split'
@@ -370,8 +441,18 @@ function isRead(statement: Statement): boolean {
   return statement.control === undefined && isReadOnly(statement.sql)
 }
 
-function mayCreateTemporaryObject({ sql }: Statement): boolean {
-  return /\btemp(?:orary)?\b/i.test(sql) && /\bcreate\b/i.test(sql)
+function isFailure({ type }: SqlOutcome): boolean {
+  return type === 'failure'
+}
+
+function onlyOf(outcomes: readonly SqlOutcome[]): SqlOutcome {
+  return present(outcomes[0], 'a statement has an outcome')
+}
+
+/** A read may be made several times, and each view that it opens must be closed. */
+function noted(views: Set<SqlView | undefined>, view: SqlView | undefined): SqlView | undefined {
+  views.add(view)
+  return view
 }
 
 /** Settles like a read, unless the storage can run its statements only as a transaction. */

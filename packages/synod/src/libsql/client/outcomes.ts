@@ -3,6 +3,8 @@
  *
  * @module
  */
+import { andThen, inSequence, type Eventual } from '../../core/eventual.ts'
+import { present } from '../../core/assert.ts'
 import {
   type SqlChange,
   type SqlContext,
@@ -10,11 +12,12 @@ import {
   type SqlFailure,
   type SqlOutcome,
   type SqlResult,
+  type SqlStatement,
 } from '../../sqlite/interactive/contract.ts'
 import type { IntMode, ResultSet } from './client-interface.ts'
 import { batchErrorOf, statementErrorOf } from './errors.ts'
 import { resultCodes } from './result-codes.ts'
-import { LibsqlResultSet } from './result-set.ts'
+import { resultSetInSlices, LibsqlResultSet } from './result-set.ts'
 import type { Statement } from './statement.ts'
 
 export const emptyResult: SqlResult = {
@@ -43,7 +46,7 @@ export function foreignKeysResult(isOn: boolean): SqlResult {
 }
 
 /** Runs one statement. */
-export function outcomeOf(change: SqlChange, statement: Statement, context: SqlContext): SqlOutcome {
+export function outcomeOf(change: SqlChange, statement: Statement, context: SqlContext): Eventual<SqlOutcome> {
   switch (statement.control?.type) {
     case 'begin':
       return nestedBegin
@@ -68,12 +71,28 @@ export function firstFailureOf(
   change: SqlChange,
   statements: readonly Statement[],
   context: SqlContext,
-): SqlFailure | undefined {
-  for (const statement of statements) {
-    const outcome = outcomeOf(change, statement, context)
-    if (outcome.type === 'failure') return outcome
-  }
-  return undefined
+): Eventual<SqlFailure | undefined> {
+  const failureOfOne = (statement: Statement): Eventual<SqlFailure | undefined> =>
+    andThen(outcomeOf(change, statement, context), (outcome) => (outcome.type === 'failure' ? outcome : undefined))
+
+  const failures = inSequence(statements, failureOfOne, (failure) => failure !== undefined)
+  return andThen(failures, (all) => all.at(-1))
+}
+
+/**
+ * Runs statements that the program has called outside any transaction. A failure is returned, so that the write commits
+ * what SQLite keeps of the statement, as with OR FAIL.
+ */
+export function eachOutcomeOf(
+  change: SqlChange,
+  statements: readonly SqlStatement[],
+  context: SqlContext,
+): Eventual<SqlOutcome[]> {
+  const [first, second] = statements
+  if (first !== undefined && second === undefined)
+    return andThen(change.execute(first.sql, first.values, context), (outcome) => [unlessFatal(outcome)])
+
+  return present(change.executeEach?.(statements, context), 'only pages have groups')
 }
 
 /** Throws a failure that ends the transaction. An error of a step aborts it, so that no queued statement runs. */
@@ -92,8 +111,13 @@ export function batchResultOf(outcome: SqlOutcome, index: number, intMode: IntMo
   return new LibsqlResultSet(outcome, intMode)
 }
 
+/** Like `batchResultOf`, outside any write, where a large result may take its time. */
+export function readResultOf(outcome: SqlOutcome, index: number, intMode: IntMode): Eventual<ResultSet> {
+  return outcome.type === 'failure' ? batchResultOf(outcome, index, intMode) : resultSetInSlices(outcome, intMode)
+}
+
 /** Returns the result of a single statement, or throws its error. */
-export function resultOf(outcome: SqlOutcome, intMode: IntMode): ResultSet {
+export function resultOf(outcome: SqlOutcome, intMode: IntMode): Eventual<ResultSet> {
   if (outcome.type === 'failure') throw statementErrorOf(outcome)
-  return new LibsqlResultSet(outcome, intMode)
+  return resultSetInSlices(outcome, intMode)
 }

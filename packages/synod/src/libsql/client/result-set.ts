@@ -1,9 +1,13 @@
+import { setImmediate as nextTick } from 'node:timers/promises'
+import type { Eventual } from '../../core/eventual.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
 import type { SqlResult } from '../../sqlite/interactive/contract.ts'
 import type { IntMode, ResultSet, Row, Value } from './client-interface.ts'
 
 const maxSafeInteger = BigInt(Number.MAX_SAFE_INTEGER)
 const minSafeInteger = -maxSafeInteger
+/** Converting this many values takes some milliseconds. */
+const valuesPerSlice = 20_000
 
 /**
  * A statement's result as the program gets it. It shares no array or buffer with the original, which the member may
@@ -34,6 +38,24 @@ export class LibsqlResultSet implements ResultSet {
       lastInsertRowid: this.lastInsertRowid?.toString() ?? null,
     }
   }
+}
+
+/** Converts a large result in slices, between which the member serves its peers. */
+export function resultSetInSlices(result: SqlResult, intMode: IntMode): Eventual<ResultSet> {
+  const isLarge = result.rows.length * result.columns.length > valuesPerSlice
+  return isLarge ? convertInSlices(result, intMode) : new LibsqlResultSet(result, intMode)
+}
+
+async function convertInSlices(result: SqlResult, intMode: IntMode): Promise<ResultSet> {
+  const { rows, columns } = result
+  const converted = new LibsqlResultSet({ ...result, rows: [] }, intMode)
+  const rowsPerSlice = Math.ceil(valuesPerSlice / columns.length)
+
+  for (const values of rows) {
+    const count = converted.rows.push(rowOf(values, columns, intMode))
+    if (count % rowsPerSlice === 0) await nextTick()
+  }
+  return converted
 }
 
 /** Whether `intMode` can represent all integers of the result. */

@@ -1,13 +1,14 @@
+import { andThen, inSequence, type Eventual } from '../../core/eventual.ts'
 import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
 import { type SqlChange, type SqlContext, SqlError, type SqlOutcome } from '../../sqlite/interactive/contract.ts'
 import { CallOrder } from './call-order.ts'
 import type { InArgs, InStatement, IntMode, ResultSet, Transaction } from './client-interface.ts'
 import { batchErrorOf, clientErrorOf, transactionClosedError, withClientErrors } from './errors.ts'
 import {
-  batchResultOf,
   emptyResult,
   firstFailureOf,
   outcomeOf,
+  readResultOf,
   resultOf,
   throwFailure,
   unlessFatal,
@@ -50,13 +51,13 @@ export class LibsqlTransaction implements Transaction {
 
     const runBody = async (body: readonly Statement[]): Promise<void> => {
       const outcomes = await this.#performBatch(body)
-      for (const outcome of outcomes) results.push(batchResultOf(outcome, results.length, this.#intMode))
+      for (const outcome of outcomes) results.push(await readResultOf(outcome, results.length, this.#intMode))
     }
     const completed = await this.#runUntilEnd(statements, runBody)
     if (completed < statements.length) throw batchErrorOf(transactionClosedError(), completed)
 
     // The last statement was a COMMIT or ROLLBACK.
-    if (results.length < completed) results.push(resultOf(emptyResult, this.#intMode))
+    if (results.length < completed) results.push(await resultOf(emptyResult, this.#intMode))
     return results
   }
 
@@ -64,7 +65,9 @@ export class LibsqlTransaction implements Transaction {
     const statements = splitScript(sql)
 
     const runBody = async (body: readonly Statement[]): Promise<void> => {
-      const failure = await this.#open.perform((change) => unlessFatal(firstFailureOf(change, body, this.#context)))
+      const failure = await this.#open.perform((change) =>
+        andThen(firstFailureOf(change, body, this.#context), unlessFatal),
+      )
       throwFailure(failure)
     }
     const completed = await this.#runUntilEnd(statements, runBody)
@@ -94,7 +97,7 @@ export class LibsqlTransaction implements Transaction {
     const type = statement.control?.type
     if (type === 'commit' || type === 'rollback') return this.end(type)
 
-    return this.#open.perform((change) => unlessFatal(outcomeOf(change, statement, this.#context)))
+    return this.#open.perform((change) => andThen(outcomeOf(change, statement, this.#context), unlessFatal))
   }
 
   /** Submits the commit or the rollback at once. Errors are those of the layers below. */
@@ -140,16 +143,18 @@ export class LibsqlTransaction implements Transaction {
     // The step may be repeated. These are the outcomes of each run that has failed, by its failure.
     const runs = new Map<SqlOutcome, SqlOutcome[]>()
 
-    const step = (change: SqlChange): SqlOutcome[] => {
-      const outcomes: SqlOutcome[] = []
-      for (const statement of statements) {
-        const outcome = outcomeOf(change, statement, this.#context)
-        outcomes.push(outcome)
-        if (outcome.type === 'failure') runs.set(outcome, outcomes)
-        unlessFatal(outcome)
-        if (outcome.type === 'failure' || !isRepresentable(outcome, this.#intMode)) break
-      }
-      return outcomes
+    const isLast = (outcome: SqlOutcome): boolean =>
+      outcome.type === 'failure' || !isRepresentable(outcome, this.#intMode)
+
+    const step = (change: SqlChange): Eventual<SqlOutcome[]> => {
+      const running = inSequence(statements, (statement) => outcomeOf(change, statement, this.#context), isLast)
+
+      return andThen(running, (outcomes) => {
+        const last = outcomes.at(-1)
+        if (last?.type === 'failure') runs.set(last, outcomes)
+        unlessFatal(last)
+        return outcomes
+      })
     }
 
     try {

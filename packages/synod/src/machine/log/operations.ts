@@ -170,6 +170,8 @@ export interface RunOperation {
   readonly rowSumChange?: number | undefined
   /** Takes the place of `writes` in a storage that replicates pages. Undefined if no page has changed. */
   readonly pages?: PageWrites | undefined
+  /** The member that has run a forwarded write. It is that member's write lock that counts, and not the caller's. */
+  readonly maker?: NodeId | undefined
 }
 
 /** The pages that a run has changed, in the storage's own format. */

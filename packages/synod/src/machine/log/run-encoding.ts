@@ -24,12 +24,15 @@ import type { Requested, RunOperation } from './operations.ts'
 const timerMark = 0x80
 /** This flag of a call says that the run has pages. They take the place of its writes, and of all fields after those. */
 const pagesFlag = 0x40
+/** This flag of a call says that the run's maker follows the subject. It too is set only in a cluster that has pages. */
+const makerFlag = 0x20
 
 export function writeRun(out: Writer, run: RunOperation): void {
   out.u53(run.basis)
   out.u53(run.version)
   out.u53(run.stamp)
-  writeSubject(out, run.subject, run.pages === undefined ? 0 : pagesFlag)
+  writeSubject(out, run.subject, (run.pages === undefined ? 0 : pagesFlag) | (run.maker === undefined ? 0 : makerFlag))
+  if (run.maker !== undefined) out.text(run.maker)
 
   out.u53(run.time)
   out.text(run.outcome)
@@ -52,13 +55,27 @@ export function readRun(input: Reader): RunOperation {
   const stamp = input.u53()
   const mark = input.u8()
   const subject = readSubject(input, mark)
+  const maker = (mark & makerFlag) === 0 ? undefined : { maker: input.text() }
   const time = input.u53()
   const outcome = input.text()
 
   if ((mark & pagesFlag) !== 0) {
     const pages = { parts: input.u32(), bytes: input.bytes() }
     const requested = { timers: [], events: [] }
-    return { type: 'run', basis, version, stamp, subject, time, outcome, writes: '', effects: [], requested, pages }
+    return {
+      type: 'run',
+      basis,
+      version,
+      stamp,
+      subject,
+      time,
+      outcome,
+      writes: '',
+      effects: [],
+      requested,
+      pages,
+      ...maker,
+    }
   }
 
   return {
@@ -73,6 +90,7 @@ export function readRun(input: Reader): RunOperation {
     effects: readTexts(input),
     requested: { timers: readTimers(input), events: readTexts(input) },
     rowSumChange: hasLaterField(input) ? input.u32() : undefined,
+    ...maker,
   }
 }
 
@@ -97,7 +115,7 @@ function writeSubject(out: Writer, subject: RunOperation['subject'], runFlags: n
 function readSubject(input: Reader, parts: number): RunOperation['subject'] {
   if (parts === timerMark) return { type: 'timer', name: input.text(), time: input.u53(), sum: input.u32() }
 
-  const unknownFlags = parts & ~(commandParts.key | commandParts.client | pagesFlag)
+  const unknownFlags = parts & ~(commandParts.key | commandParts.client | pagesFlag | makerFlag)
   if (unknownFlags !== 0) throw new Malformed(`a run has the invalid flags ${parts}`)
 
   return {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { present } from '../../core/index.ts'
+import { present, type NodeId } from '../../core/index.ts'
 import type { CommandRunner } from '../apply/command-runner.ts'
 import type { Sessions } from '../apply/sessions.ts'
 import type { Deduplicator } from '../apply/deduplicator.ts'
@@ -60,13 +60,13 @@ export class RunApplier {
   }
 
   /** The run of a timer may be void for one more reason, which `applyTimerRun` checks. */
-  private isVoid({ basis, version, stamp, subject, pages }: RunOperation): boolean {
+  private isVoid({ basis, version, stamp, subject, pages, maker }: RunOperation): boolean {
     const { state } = this
     if (basis !== state.stamp || version !== state.version) return true
     if (subject.type === 'timer') return false
 
     // An earlier attempt may have given the call an outcome.
-    if (!state.deduplicator.isNew(subject) || this.isLockedOut(subject)) return true
+    if (!state.deduplicator.isNew(subject) || this.isLockedOut(subject, maker)) return true
     return pages !== undefined && pages.parts > 0 && this.pageRecorder.stagedParts(stamp) !== pages.parts
   }
 
@@ -83,12 +83,13 @@ export class RunApplier {
     return true
   }
 
-  /** Does some of the work for a large run that is about to be applied. Returns true if more is left. */
+  /** Makes way for a run that is about to be applied, and does some of the work for a large one. Returns true if more is left. */
   prepare(run: RunOperation): boolean {
     const hasParts = run.pages !== undefined && run.pages.parts > 0
-    if (!hasParts || this.isVoid(run) || this.state.speculation.canKeep(run)) return false
+    const isRunning = this.state.recorder?.pages?.isRunning === true
+    if ((!hasParts && !isRunning) || this.isVoid(run) || this.state.speculation.canKeep(run)) return false
 
-    return this.pageRecorder.prepareStaged()
+    return this.pageRecorder.awaitsStatement() || (hasParts && this.pageRecorder.prepareStaged())
   }
 
   private applyCallRun(entry: Entry, run: RunOperation, subject: CallIdentity): void {
@@ -99,11 +100,11 @@ export class RunApplier {
     this.parts.observer?.concluded?.(subject, outcome)
   }
 
-  /** Whether a member other than the call's own holds the write lock. */
-  private isLockedOut({ session }: Pick<CallIdentity, 'session'>): boolean {
+  /** Whether a member other than the run's maker holds the write lock. By default, the call's own member has made it. */
+  private isLockedOut({ session }: Pick<CallIdentity, 'session'>, maker?: NodeId): boolean {
     const { writeLock, sessions } = this.state
     const { holder } = writeLock
-    return holder !== undefined && holder.member !== sessions.owners.get(session)?.member
+    return holder !== undefined && holder.member !== (maker ?? sessions.owners.get(session)?.member)
   }
 
   /** Applies the run of a timer's command, unless the timer has been cancelled or replaced since the leader ran it. */

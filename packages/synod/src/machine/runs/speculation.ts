@@ -18,7 +18,7 @@
  *
  * @module
  */
-import { assert, present, Queue } from '../../core/index.ts'
+import { assert, present, Queue, type NodeId } from '../../core/index.ts'
 import { usualCommandRules, type CommandRules } from '../log/levels.ts'
 import type { CallIdentity, CommandOperation, Requested, RunOperation } from '../log/operations.ts'
 import type { CommandHost } from '../apply/command-runner.ts'
@@ -71,7 +71,7 @@ export interface OpenChange {
 }
 
 /** What a command has done: its outcome, its writes, and the effects, timers and events that it has requested. */
-type Changes = Pick<RunOperation, 'outcome' | 'writes' | 'effects' | 'requested' | 'rowSumChange' | 'pages'>
+type Changes = Pick<RunOperation, 'outcome' | 'writes' | 'effects' | 'requested' | 'rowSumChange' | 'pages' | 'maker'>
 
 const nothingRequested: Requested = { timers: [], events: [] }
 
@@ -266,7 +266,7 @@ export class Speculation {
     subject: RunOperation['subject'],
     stamp: number,
     time: number,
-    { outcome, writes, effects, requested, rowSumChange, pages }: Changes,
+    { outcome, writes, effects, requested, rowSumChange, pages, maker }: Changes,
     isChanged: boolean,
   ): RunOperation {
     assert(this.unfinished === undefined, 'a run ends outside any open change')
@@ -286,6 +286,7 @@ export class Speculation {
       requested,
       rowSumChange,
       pages,
+      maker,
     } as const
     this.addToDraft(run, isChanged)
     return run
@@ -316,14 +317,14 @@ export class Speculation {
   }
 
   /**
-   * Keeps the open change in the draft, and returns the run to propose, whose result is `answer`. If the storage refuses
-   * the change, or it is too large, this throws and leaves it open.
+   * Keeps the open change in the draft, and returns the run to propose. `answer` gives its result, once the change is
+   * finished. If that throws, or the storage refuses the change, or it is too large, this throws and leaves it open.
    */
-  commitChange(call: CallIdentity, answer: number): RunOperation {
+  commitChange(call: CallIdentity, answer: () => unknown, maker?: NodeId): RunOperation {
     const { change, writes, time, rowSumBefore } = present(this.unfinished, 'a change is open')
     change.finish()
 
-    const outcome = answerText(answer)
+    const outcome = answerText(answer())
     const text = writes.textIfFitsWith([outcome])
     const rowSumChange = rowSumChangeSince(rowSumBefore, this.recorder)
     const changes = {
@@ -333,6 +334,7 @@ export class Speculation {
       requested: nothingRequested,
       rowSumChange,
       pages: change.pages,
+      maker,
     }
 
     this.unfinished = undefined

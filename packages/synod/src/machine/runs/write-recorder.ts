@@ -27,10 +27,16 @@ export interface ChangeInputs {
   readonly now: number
   /** Returns a new, unpredictable text. A step that is repeated gets the same texts again. */
   seed(): string
+  /** Asks the storage to make the change on another thread. Its steps may then return promises. */
+  readonly mayBeSlow?: boolean
+  /** Makes `finish` throw if the run would need parts. */
+  readonly mustBeSmall?: boolean
 }
 
 /** A tentative change that is made step by step. Each storage adds its own methods for the steps. */
 export interface InteractiveChange {
+  /** Does the slow part of `finish`. If it returns a promise, that must resolve first. */
+  flush?(): unknown
   /** Called before the change is committed. Throws if it must be rolled back instead. */
   finish(): void
   /** Only with a `PageRecorder`, and if a page has changed. It is read after `finish`, and `commit` must then follow. */
@@ -43,6 +49,12 @@ export interface InteractiveChange {
 export interface PageRecorder {
   /** While this is false, the draft takes no further change. It becomes true once the runs in flight have landed. */
   readonly canBeginChange: boolean
+  /** Whether a change that may be slow leaves the member's thread free. */
+  readonly hasThreads: boolean
+  /** Whether a step of a change is running on another thread. */
+  readonly isRunning: boolean
+  /** Discards the draft, for a run that it does not have. Returns true for as long as that run must wait for the step. */
+  awaitsStatement(): boolean
   /** Returns a part of the draft's last run. */
   partAt(position: number): Uint8Array
   /** Returns how many parts of the run with this stamp are staged. */

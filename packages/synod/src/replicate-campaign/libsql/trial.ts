@@ -1,5 +1,6 @@
 import { overlay, Rejected } from '../../core/index.ts'
 import { LibsqlClient } from '../../libsql/client/client.ts'
+import { guestWrites } from '../../libsql/client/portable-writes.ts'
 import { Gate } from '../../libsql/gate.ts'
 import { runSetup } from '../../libsql/setup.ts'
 import type { SqlSource } from '../../libsql/source.ts'
@@ -119,7 +120,11 @@ export class LibsqlTrial {
 
     const timeLimits = { contended: timeLimit, uncontended: timeLimit }
     const reads = readsLocally ? 'local' : 'linearizable'
-    const transactions = new Transactions<SqlState, SqlChange>(handle, { timeLimits, reads })
+    const transactions = new Transactions<SqlState, SqlChange>(handle, {
+      timeLimits,
+      reads,
+      guestWrites: guestWrites(),
+    })
     const close = async (): Promise<void> => {
       await transactions.drain()
       await handle.close()
@@ -144,10 +149,10 @@ export class LibsqlTrial {
 
   /** A caller cannot tell whether its writes were grouped, so this observes the call that runs a group. */
   private countingGroups(source: SqlSource): SqlSource {
-    const counted = (groupable: Groupable<SqlChange>): Groupable<SqlChange> => ({
+    const counted = (groupable: Groupable<SqlState, SqlChange>): Groupable<SqlState, SqlChange> => ({
       ...groupable,
       runAll: (change, items) => {
-        this.checks.count('groups of writes that shared a run')
+        if (items.length > 1) this.checks.count('groups of writes that shared a run')
         return groupable.runAll(change, items)
       },
     })

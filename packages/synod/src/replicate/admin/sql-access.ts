@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Eventual } from '../../core/eventual.ts'
 
 /** A value in a query's result. A number is a safe integer. The tagged forms keep all other values exact. */
 export type SqlCell =
@@ -56,7 +57,7 @@ export interface SqlAccess {
   /** Runs a query on the state as it was last saved, without blocking the member. */
   querySaved(request: QueryRequest, signal: AbortSignal): Promise<QueryResult>
   /** Runs the statements in an interactive transaction. Only the storage of `synod/libsql` has those. */
-  writeIn?(change: unknown, request: WriteRequest): WriteResult
+  writeIn?(change: unknown, request: WriteRequest): Eventual<WriteResult>
 }
 
 export function sqlAccessOf(storage: object): SqlAccess | undefined {

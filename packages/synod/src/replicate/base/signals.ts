@@ -1,5 +1,5 @@
 import type { Index, NodeId, Rejected } from '../../core/index.ts'
-import type { Note } from '../../machine/index.ts'
+import type { CallIdentity, Note, Outcome } from '../../machine/index.ts'
 
 /** Calls its listeners at once, in the order in which they were added. */
 export class Signal<Value = void> {
@@ -38,11 +38,15 @@ export class Signals {
    * a message from the entry's `origin` to its peers.
    */
   readonly noteDecided: Signal<{ readonly index: Index; readonly origin: NodeId; readonly note: Note }> = new Signal()
+  /** A peer's replica has sent a message. The bytes are valid only during the call. */
+  readonly received: Signal<{ readonly from: NodeId; readonly bytes: Uint8Array }> = new Signal()
 
   // From the machine
 
   /** The machine has performed some operations: a whole entry, or a part of one. */
   readonly applied: Signal = new Signal()
+  /** The machine has applied the run or the `repeat` of any member's call, and no later operation yet. */
+  readonly concluded: Signal<{ readonly call: CallIdentity; readonly outcome: Outcome | undefined }> = new Signal()
   /**
    * The replay of a run in the entry at this index has changed the rows otherwise than its command did. Besides the
    * comparison, the simulator listens to it.

@@ -1,13 +1,12 @@
+import { andThen, type Eventual } from '../../core/eventual.ts'
 import { present, Queue, Rejected } from '../../core/index.ts'
 import type { OpenChange, RunOperation, Speculation } from '../../machine/index.ts'
 import { withResolvers, type Resolvers } from '../../platform/with-resolvers.ts'
-import { settle, TransactionJob, type JobParts, type Settlement } from './job.ts'
+import { settleEventually, TransactionJob, type JobParts, type Settlement } from './job.ts'
 import type { OpenTransaction } from './transaction-source.ts'
 import { Transcript } from './transcript.ts'
 
 export interface InteractiveParts extends JobParts {
-  /** Tells the scheduler that the program has asked for something. */
-  readonly wake: () => void
   readonly committing: (job: TransactionJob) => void
 }
 
@@ -24,8 +23,6 @@ interface PendingStep<Change> {
 export class InteractiveJob<Change> extends TransactionJob implements OpenTransaction<Change> {
   /** Has the stack of the call that began the transaction. */
   readonly origin: Error
-  /** For how many milliseconds the job was open before it last had to wait. */
-  openMs = 0
   readonly needsLock = true
   private readonly interactiveParts: InteractiveParts
   private readonly beginning: Resolvers<OpenTransaction<Change>> = withResolvers()
@@ -38,8 +35,9 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   private aborted: { readonly reason: unknown } | undefined
   /** Whether the program has caused the abort, or has been told of it. */
   private isAbortSeen = false
-  /** The last change in which the transcript's results were right. */
   private current: OpenChange | undefined
+  /** The last change in which the transcript's results were right. */
+  private verified: OpenChange | undefined
 
   constructor(parts: InteractiveParts, order: number, origin: Error) {
     super(parts, order)
@@ -58,7 +56,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
     return this.isInteractive && this.aborted === undefined
   }
 
-  perform<Result>(step: (change: Change) => Result): Promise<Result> {
+  perform<Result>(step: (change: Change) => Eventual<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.checkOpen()
       this.exclusive?.noteActivity()
@@ -111,7 +109,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   }
 
   get hasWork(): boolean {
-    return this.pending.length > 0 || this.ending !== undefined
+    return !this.isRunning && (this.pending.length > 0 || this.ending !== undefined)
   }
 
   isOpenIn({ openChange }: Pick<Speculation, 'openChange'>): boolean {
@@ -121,47 +119,61 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   protected work(speculation: Speculation): RunOperation | undefined {
     this.beginning.resolve(this)
 
-    const open = this.resume(speculation)
-    if (open === undefined) return this.conflict(speculation)
+    if (!this.isOpenIn(speculation)) this.current = speculation.beginChange(this.inputsIn(speculation, false))
+    const open = present(this.current, 'the job has a change')
 
-    while (this.pending.length > 0 && this.stepFailure === undefined) this.takeNextStep(open)
+    if (this.verified !== open) {
+      const repeated = this.resultIn(open, () => this.repeatIn(open, speculation))
+      if (repeated === undefined) return undefined
+      if (!repeated.isSame) return this.conflict(speculation)
+      this.verified = open
+    }
+
+    while (this.pending.length > 0 && this.stepFailure === undefined) if (!this.takeNextStep(open)) return undefined
 
     // Even an error and a rollback are confirmed, because the program may act on what it has seen.
     if (this.stepFailure !== undefined) return this.emptyAttempt(speculation, this.stepFailure)
     if (this.ending === undefined) return undefined
-    if (this.ending.isCommit) return this.commitAttempt(speculation, undefined)
-    return this.emptyAttempt(speculation, { result: undefined })
+    if (!this.ending.isCommit) return this.emptyAttempt(speculation, { result: undefined })
+
+    const flushed = this.resultIn(open, () => andThen(open.change.flush?.(), () => open))
+    return flushed === undefined ? undefined : this.commitAttempt(speculation, undefined)
   }
 
-  /** Returns the change with all steps so far, which it may have to make again. Returns undefined after a conflict. */
-  private resume(speculation: Speculation): OpenChange | undefined {
-    const { current } = this
-    if (current !== undefined && current === speculation.openChange) return current
-
-    const open = speculation.beginChange(this.inputsIn(speculation))
+  /** Takes all steps so far again, in a new change. */
+  private repeatIn(open: OpenChange, speculation: Speculation): Eventual<{ readonly isSame: boolean }> {
     // A storage that replicates pages allows steps that are not deterministic, so their results are always compared.
-    const isSameState = current?.basis === open.basis && speculation.hasDeterministicSteps
-    const isSame = this.transcript.repeat(open, isSameState, (position) => this.beginStep(position))
-    if (!isSame) return undefined
-
-    this.current = open
-    return open
+    const isSameState = this.verified?.basis === open.basis && speculation.hasDeterministicSteps
+    const repeating = this.transcript.repeat(open, isSameState, (position) => this.beginStep(position))
+    return andThen(repeating, (isSame) => ({ isSame }))
   }
 
-  private takeNextStep({ change, writes }: OpenChange): void {
+  /** Returns false if the step is still running. */
+  private takeNextStep(open: OpenChange): boolean {
+    const { change, writes } = open
     const { step, resolve } = present(this.pending.first, 'a step is pending')
-    this.beginStep(this.transcript.length)
-    const settlement = settle(() => step(change as Change))
+
+    const settlement = this.resultIn(open, () => {
+      this.beginStep(this.transcript.length)
+      return settleEventually(() => step(change as Change))
+    })
+    if (settlement === undefined) return false
 
     if ('error' in settlement) {
+      const failAgain = (again: Change): unknown =>
+        andThen(
+          settleEventually(() => step(again)),
+          errorTextOf,
+        )
       this.stepFailure = settlement
-      this.transcript.add((again) => errorTextOf(settle(() => step(again))), errorTextOf(settlement), writes.size)
-      return
+      this.transcript.add(failAgain, errorTextOf(settlement), writes.size)
+      return true
     }
 
     this.pending.shift()
     this.transcript.add(step, settlement.result, writes.size)
     resolve(settlement.result as never)
+    return true
   }
 
   private conflict(speculation: Speculation): RunOperation | undefined {
@@ -178,7 +190,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   }
 
   /** Ends a transaction that has no attempt in flight. Its waiting and later calls get the reason. */
-  abort(reason: Rejected): void {
+  override abort(reason: Rejected): void {
     this.rejectCalls(reason)
     this.fail(reason)
   }

@@ -1,9 +1,11 @@
+import { andThen, orElse, type Eventual } from '../../core/eventual.ts'
 import { present, Rejected, Unknown, type Failure } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
-import type { CallIdentity, ChangeInputs, CommandOperation, RunOperation, Speculation } from '../../machine/index.ts'
+import type { CallIdentity, ChangeInputs, OpenChange, Outcome, RunOperation, Speculation } from '../../machine/index.ts'
 import type { Proposer } from '../calls/proposer.ts'
 import type { SentCommand } from '../execution/execution.ts'
 import type { ExclusiveWork } from './exclusive-work.ts'
+import type { Portable, WriteKind, WritePlan } from './transaction-source.ts'
 
 /** What a callback has returned or thrown. */
 export type Settlement = { readonly result: unknown } | { readonly error: unknown }
@@ -13,15 +15,39 @@ export function settle(call: () => unknown): Settlement {
   try {
     return { result: call() }
   } catch (error) {
-    if (error instanceof StorageFailure) throw error
-    return { error }
+    return failedWith(error)
   }
 }
 
+/** Like `settle`, for code that may return a promise. */
+export function settleEventually(call: () => unknown): Eventual<Settlement> {
+  return orElse<Settlement>(() => andThen(call(), (result) => ({ result })), failedWith)
+}
+
+function failedWith(error: unknown): Settlement {
+  if (error instanceof StorageFailure) throw error
+  return { error }
+}
+
+/** Work on a change that has returned a promise. */
+interface Awaited {
+  readonly open: OpenChange
+  /** Undefined until the promise has settled. */
+  settlement: Settlement | undefined
+}
+
+/** The number of the attempts that the leader makes. The member's own are numbered from 1. */
+const leadersAttempt = 0
+
+/** Gets a job's outcome. */
+type Recipient = Pick<SentCommand, 'applied' | 'failed'>
+
 /** Follows a job's attempts. */
 export interface JobListener {
-  /** Called inside the speculation, directly after the run of this attempt was made. */
+  /** Called while the storage shows the state directly after this attempt, which was begun after `listen`. */
   ran(attempt: number): void
+  /** Called when the job has gone to the leader. `ran` follows before any later job's run is applied. */
+  forwarded(): void
   /** `attempt` is the one that was applied, or undefined if the job has failed. */
   ended(attempt: number | undefined): void
 }
@@ -30,6 +56,10 @@ export interface JobParts {
   readonly proposer: Pick<Proposer, 'propose'>
   /** Gives the job to the scheduler, once the proposer has numbered it. */
   readonly enqueue: (job: TransactionJob) => void
+  /** Tells the scheduler that the job can go on. */
+  readonly wake: () => void
+  /** Returns undefined if the member has no state yet. */
+  readonly assess: (plan: Pick<WritePlan<never>, 'assess'>) => WriteKind | undefined
   readonly now: () => number
   readonly seed: () => string
   /** The work to which the job belongs, if any. */
@@ -44,8 +74,12 @@ export abstract class TransactionJob {
   /** Jobs are numbered in the order of their calls. */
   readonly order: number
   /** It is `numbering` while the proposer has the job, and `open` while it is the one that the scheduler works on. */
-  phase: 'numbering' | 'waiting' | 'open' | 'inFlight' | 'ended' = 'numbering'
+  phase: 'numbering' | 'waiting' | 'open' | 'inFlight' | 'forwarded' | 'ended' = 'numbering'
   attempts = 0
+  /** How often the job was sent to a leader. */
+  forwardings = 0
+  /** For how many milliseconds the job was open before it last had to wait. */
+  openMs = 0
   /** The run of the last attempt. */
   lastRun: RunOperation | undefined
   /** Whether the member has lost track of an attempt, which may have been applied, or may still be. */
@@ -53,10 +87,13 @@ export abstract class TransactionJob {
   /** When its caller began to wait. */
   waitingSince: number
   protected readonly parts: JobParts
-  private numbered: { readonly call: CallIdentity; readonly sent: SentCommand } | undefined
+  private numbered: { readonly call: CallIdentity; readonly sent: Recipient } | undefined
+  private awaited: Awaited | undefined
   /** What the caller gets if an attempt is applied, by the attempt's number. */
   private readonly settlements: Settlement[] = []
   private listeners: JobListener[] | undefined
+  /** How many of them were there when the job was first forwarded. */
+  private earlyListeners = 0
   /** Whether any attempt has had writes. */
   private hasWritten = false
   /** False once an attempt has had an effect that outlasts its draft. */
@@ -84,6 +121,21 @@ export abstract class TransactionJob {
   get exclusive(): ExclusiveWork | undefined {
     const { exclusive } = this.parts
     return exclusive?.isCompleted === true ? undefined : exclusive
+  }
+
+  /** Whether an attempt may have been applied without this job's knowledge. */
+  get mayBeDecided(): boolean {
+    return this.attempts > 0 || this.forwardings > 0
+  }
+
+  /** Describes the job to the leader, if that may run it. */
+  get portable(): Portable | undefined {
+    return undefined
+  }
+
+  /** Whether the job waits for a statement on another thread. */
+  get isRunning(): boolean {
+    return this.awaited !== undefined && this.awaited.settlement === undefined
   }
 
   /** Whether the job may keep the scheduler waiting for its program. */
@@ -115,13 +167,16 @@ export abstract class TransactionJob {
 
   submit(): void {
     this.parts.proposer.propose(null, { via: this, timeout: this.exclusive?.timeLimit }).then(
-      (attempt) => this.end(attempt as number, this.settlements[attempt as number] ?? { result: undefined }),
+      (answer) => {
+        const attempt = typeof answer === 'number' ? answer : leadersAttempt
+        this.end(attempt, this.settlements[attempt] ?? { result: undefined })
+      },
       (failure: Failure) => this.end(undefined, { error: this.forCaller(failure) }),
     )
   }
 
   /** Called by the proposer, and again if the session has expired. Returns a size, for the proposer's limits. */
-  send(call: CommandOperation, sent: SentCommand): number {
+  send(call: CallIdentity, sent: Recipient): number {
     this.numbered = { call, sent }
     // A run with the expired session would be void.
     this.lastRun = undefined
@@ -136,12 +191,41 @@ export abstract class TransactionJob {
   }
 
   /** Ends the job with the outcome that the session has for it, or has it numbered again if the session has expired. */
-  report(outcome: Parameters<SentCommand['applied']>[0]): void {
+  report(outcome: Outcome | undefined): void {
     const isLost = outcome === undefined && this.isInDoubt
     if (isLost) return this.fail(sessionExpired())
 
+    // The leader wraps its answer in an array. The client's later jobs depend on it, so it cannot wait for a promise.
+    const answer = outcome?.type === 'answer' ? outcome.answer : undefined
+    if (Array.isArray(answer)) this.settlements[leadersAttempt] = settle(() => this.resultOfAnswer(answer[0]))
+
     this.phase = outcome === undefined ? 'numbering' : 'ended'
     this.numbered?.sent.applied(outcome, this.call.session)
+  }
+
+  /** Like `report`, directly after the leader's run was applied. */
+  reportAtOnce(outcome: Outcome | undefined): void {
+    this.report(outcome)
+    for (const listener of this.listeners?.slice(0, this.earlyListeners) ?? []) listener.ran(leadersAttempt)
+  }
+
+  protected resultOfAnswer(_answer: unknown): unknown {
+    return undefined
+  }
+
+  /** Called when the job is sent to the leader. */
+  forwarded(): void {
+    if (this.forwardings++ === 0) this.earlyListeners = this.listeners?.length ?? 0
+    this.phase = 'forwarded'
+    this.isInDoubt = true
+    this.hasWritten = true
+
+    for (const listener of this.listeners?.slice(0, this.earlyListeners) ?? []) listener.forwarded()
+  }
+
+  /** Ends a job that is open. */
+  abort(reason: Rejected): void {
+    this.fail(reason)
   }
 
   /** Gives the job up. No attempt may be in flight. */
@@ -188,9 +272,52 @@ export abstract class TransactionJob {
   // Making attempts
 
   /** Every attempt gets the same time and the same random numbers, so that its results can be the same too. */
-  protected inputsIn(speculation: Speculation): ChangeInputs {
+  protected inputsIn(speculation: Speculation, mayBeSlow: boolean): ChangeInputs {
     this.time ??= speculation.time
-    return { now: this.time, seed: () => this.nextSeed() }
+    return { now: this.time, seed: () => this.nextSeed(), mayBeSlow: mayBeSlow || this.exclusive !== undefined }
+  }
+
+  /** The change of the work whose result `resultIn` has yet to return. */
+  protected get awaitedChange(): OpenChange | undefined {
+    return this.awaited?.open
+  }
+
+  /**
+   * Returns the result of `work`. If that is a promise, it returns undefined, and wakes the scheduler later. The next
+   * call for the same change then returns the result, without calling its own `work`.
+   */
+  protected resultIn<Result extends object>(open: OpenChange, work: () => Eventual<Result>): Result | undefined {
+    if (this.awaited?.open === open) return this.takeAwaited() as Result | undefined
+    this.awaited = undefined
+
+    const result = work()
+    if (!(result instanceof Promise)) return result
+
+    const awaited: Awaited = { open, settlement: undefined }
+    const began = this.parts.now()
+    const ended = (settlement: Settlement): void => {
+      const now = this.parts.now()
+      this.exclusive?.noteStatements(now - began, now)
+
+      awaited.settlement = settlement
+      this.parts.wake()
+    }
+
+    this.awaited = awaited
+    result.then(
+      (value) => ended({ result: value }),
+      (error: unknown) => ended({ error }),
+    )
+    return undefined
+  }
+
+  private takeAwaited(): unknown {
+    const settlement = this.awaited?.settlement
+    if (settlement === undefined) return undefined
+
+    this.awaited = undefined
+    if ('error' in settlement) throw settlement.error
+    return settlement.result
   }
 
   protected beginStep(step: number): void {
@@ -213,7 +340,7 @@ export abstract class TransactionJob {
 
     const attempt = this.attempts + 1
     const change = speculation.openChange?.change
-    const committed = settle(() => speculation.commitChange(this.call, attempt))
+    const committed = settle(() => speculation.commitChange(this.call, () => attempt))
     if ('error' in committed) return this.emptyAttempt(speculation, committed)
 
     this.isRepeatable = change?.isRepeatable !== false
@@ -226,7 +353,7 @@ export abstract class TransactionJob {
     return this.noteAttempt(speculation.emptyRun(this.call, this.attempts + 1), settlement)
   }
 
-  private noteAttempt(run: RunOperation, settlement: Settlement): RunOperation {
+  protected noteAttempt(run: RunOperation, settlement: Settlement): RunOperation {
     this.attempts++
     this.settlements[this.attempts] = settlement
     this.lastRun = run
@@ -235,40 +362,6 @@ export abstract class TransactionJob {
 
     for (const listener of this.listeners ?? []) listener.ran(this.attempts)
     return run
-  }
-}
-
-/** A transaction that is one function. Its caller sees no result before the commit, so it can simply run again. */
-export class SingleWrite<Change> extends TransactionJob {
-  readonly isInteractive = false
-  readonly hasWork = true
-  readonly needsLock: boolean
-  private readonly write: (change: Change) => unknown
-  protected readonly conclude: (settlement: Settlement) => void
-
-  constructor(
-    parts: JobParts,
-    order: number,
-    { work, needsLock }: { readonly work: (change: Change) => unknown; readonly needsLock: boolean },
-    conclude: (settlement: Settlement) => void,
-  ) {
-    super(parts, order)
-    this.write = work
-    this.needsLock = needsLock
-    this.conclude = conclude
-  }
-
-  isOpenIn(): boolean {
-    return false
-  }
-
-  protected work(speculation: Speculation): RunOperation {
-    const { change } = speculation.beginChange(this.inputsIn(speculation))
-    this.beginStep(0)
-
-    const settlement = settle(() => this.write(change as Change))
-    if ('error' in settlement) return this.emptyAttempt(speculation, settlement)
-    return this.commitAttempt(speculation, settlement.result)
   }
 }
 

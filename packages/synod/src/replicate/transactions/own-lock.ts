@@ -57,6 +57,11 @@ export class OwnLock implements MachineContext {
     return this.operationsInFlight > 0 || this.ticket !== undefined
   }
 
+  /** Whether the member has asked for the lock, and has not given it up since. */
+  get isWanted(): boolean {
+    return this.terms !== undefined
+  }
+
   private get ticket(): LockTicket | undefined {
     return this.parts.machine.writeLock.ticketOf(this.parts.member.self)
   }

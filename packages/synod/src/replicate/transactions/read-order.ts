@@ -21,7 +21,8 @@ interface WaitingRead {
  *
  * A read follows the last write before it. If that write has yet to run, the read runs directly behind it in the
  * speculation, and gets its result with the write's commit. That is linearizable, because the run was made after the
- * read was called. If the write is in flight, the read waits for it, and later writes wait for the read.
+ * read was called. If the leader makes that run, the read runs as soon as it is applied here. If the write has already
+ * left the member, the read waits for it, and later writes wait for the read.
  */
 export class ReadOrder {
   private readonly holds = new Queue<Hold>()
@@ -76,6 +77,9 @@ export class ReadOrder {
     job.listen({
       ran: (attempt) => {
         if (isAttached()) settlements[attempt] = settle(read.select)
+        read.hold.isReleased = true
+      },
+      forwarded: () => {
         read.hold.isReleased = true
       },
       ended: (attempt) => {

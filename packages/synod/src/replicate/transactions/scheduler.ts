@@ -5,7 +5,7 @@
  *
  * 1. It ends the jobs that cannot go on: those past a time limit, and those whose outcome has turned up.
  * 2. It lets the open job work, and then the waiting ones, for as long as they are complete at once.
- * 3. It asks for the write lock, or passes it on.
+ * 3. It asks for the write lock, or passes it on. Or it gives the waiting jobs to the leader instead.
  *
  * @module
  */
@@ -22,6 +22,7 @@ import { isRetryable } from '../calls/proposer.ts'
 import type { Transitions } from '../transitions.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
 import { AttemptChain } from './attempt-chain.ts'
+import { Forwarding } from './forwarding.ts'
 import { InteractiveJob } from './interactive-job.ts'
 import type { TransactionJob } from './job.ts'
 import { OwnLock, type LockTerms } from './own-lock.ts'
@@ -33,6 +34,8 @@ export interface TimeLimits {
   readonly contended: number
   /** The limit otherwise. It is not below the other one. */
   readonly uncontended: number
+  /** The limit of a single write on a thread, while another call waits for it. By default, there is none. */
+  readonly statement?: number
 }
 
 export interface SchedulerParts {
@@ -43,7 +46,7 @@ export interface SchedulerParts {
   readonly state: ReplicaState
   readonly signals: Signals
   readonly transitions: Pick<Transitions, 'obstacle'>
-  readonly readOrder: Pick<ReadOrder, 'holdsBack'>
+  readonly readOrder: Pick<ReadOrder, 'holdsBack' | 'hasWaiting'>
   readonly log: Logger
   /** Whether the member has caught up, and reaches a quorum. */
   readonly isReady: () => boolean
@@ -64,12 +67,17 @@ const sliceFactor = 3
 const consecutiveRunsMax = 3
 /** How often to check whether a busy storage has become ready. */
 const busyMs = 2
+/** After this time, a write on a thread gets a ticket with its time limit. Other members' reads then stop waiting for it. */
+const slowWriteMs = 100
 
 export class Scheduler {
   readonly lock: OwnLock
   readonly chain: AttemptChain
+  readonly forwarding: Forwarding
   /** While this is set, the member keeps the lock, for work that has this time limit. */
   exclusiveLimit: number | undefined
+  /** Whether that work's program has lost the lock before, perhaps because it blocks the member by itself. */
+  wasExclusiveInterrupted = false
   /** Once this is set, no transaction stays open, and the lock is released as soon as possible. */
   isClosing = false
   private readonly parts: SchedulerParts
@@ -87,11 +95,15 @@ export class Scheduler {
   private slowMs = 0
   /** When the member last had a job, or one of its runs in flight. */
   private busyAt = -Infinity
+  /** Whether that was so after the last `advance`. The last run may have landed long after that. */
+  private wasBusy = false
   /** When the cluster was last seen to work, and the stamp at that time. */
   private contactAt = -Infinity
   private contactStamp = 0
   /** After a failure, the lock is left alone until this time. */
   private lockRetryAt = 0
+  /** The waiting jobs go to the leader only after a tick, because the callers of the last ones may be about to add more. */
+  private bundleStage: 'none' | 'gathering' | 'due' = 'none'
 
   constructor(parts: SchedulerParts) {
     const { member, machine, host, state, signals } = parts
@@ -105,6 +117,16 @@ export class Scheduler {
       machine: machine.state,
       firstId: this.lastStamp,
       landed: (failure) => this.lockLanded(failure),
+    })
+
+    this.forwarding = new Forwarding({
+      member,
+      machine: machine.state,
+      isReady: parts.isReady,
+      requeue: (jobs) => {
+        this.queueFirst(jobs)
+        this.wake()
+      },
     })
 
     const wakeIfActive = (): void => {
@@ -122,6 +144,10 @@ export class Scheduler {
     signals.ticked.on(() => {
       if (this.sliceEnd !== undefined && this.hasWork) this.wake()
       this.sliceEnd = undefined
+
+      if (this.bundleStage !== 'gathering') return
+      this.bundleStage = 'due'
+      this.wake()
     })
     wakeIfActive()
   }
@@ -135,7 +161,8 @@ export class Scheduler {
   }
 
   get isIdle(): boolean {
-    return this.open === undefined && this.waiting.length === 0 && this.chain.isEmpty && !this.chain.isBroken
+    const { chain, forwarding } = this
+    return this.open === undefined && this.waiting.length === 0 && chain.isEmpty && !chain.isBroken && forwarding.isIdle
   }
 
   /** Whether the waiting jobs wait for the program of a transaction, here or on another member. */
@@ -145,7 +172,7 @@ export class Scheduler {
 
   /** Whether only a call or a step of the program can give the scheduler more to do. */
   get waitsForProgram(): boolean {
-    return this.chain.isEmpty && !this.hasWork
+    return this.chain.isEmpty && !this.hasWork && this.open?.isRunning !== true
   }
 
   get waitsForLock(): boolean {
@@ -165,10 +192,11 @@ export class Scheduler {
   private advance(): void {
     const now = this.member.now()
     this.isClosing ||= this.parts.state.name === 'closing'
-    if (!this.isIdle) this.busyAt = now
+    if (!this.isIdle || this.wasBusy) this.busyAt = now
 
     this.reviewOpen(now)
     if (this.chain.isBroken && this.chain.isEmpty) this.queueFirst(this.chain.restart())
+    this.forwarding.review(now)
     this.reviewWaiting(now)
 
     this.workIfPossible(now)
@@ -177,6 +205,10 @@ export class Scheduler {
     // The request for the lock goes ahead of a large run's parts.
     this.reviewLock(now)
     this.chain.sendParts()
+    this.forwardIfDue()
+    this.wasBusy = !this.isIdle
+
+    this.alarm.at(this.forwarding.deadline)
     if (this.waiting.length > 0) this.alarm.at(now + retryMs)
     this.parts.advanced()
   }
@@ -185,12 +217,12 @@ export class Scheduler {
 
   private reviewOpen(now: number): void {
     const job = this.open
-    if (!(job instanceof InteractiveJob)) return
+    if (job === undefined) return
 
     const refusal = job.phase === 'open' ? job.refusalAt(this.parts.machine.state.stamp) : undefined
     if (refusal !== undefined) job.abort(refusal)
 
-    const { timeLimit } = this
+    const timeLimit = this.timeLimitOf(job)
     const deadline = this.openSince + timeLimit - job.openMs
     if (job.phase === 'open' && now >= deadline) this.abortOverdue(job, timeLimit)
     if (job.phase === 'open' && this.isClosing && job.isInteractive) job.abort(closed())
@@ -211,15 +243,21 @@ export class Scheduler {
   }
 
   /** The limit that applies to the open transaction at the moment. Exclusive work has a limit only as a whole. */
-  private get timeLimit(): number {
+  private timeLimitOf(job: TransactionJob): number {
     if (this.exclusiveLimit !== undefined) return Infinity
 
-    const { contended, uncontended } = this.parts.timeLimits
-    const delaysOthers = this.lock.isContended || this.next() !== undefined
-    return delaysOthers ? contended : uncontended
+    const { timeLimits, readOrder } = this.parts
+    const delaysWriters = this.lock.isContended || this.next() !== undefined
+    if (job instanceof InteractiveJob) return delaysWriters ? timeLimits.contended : timeLimits.uncontended
+
+    // The client's later reads wait for a single write too.
+    const isInTheWay = job.isRunning && (delaysWriters || readOrder.hasWaiting)
+    return isInTheWay ? (timeLimits.statement ?? Infinity) : Infinity
   }
 
-  private abortOverdue(job: InteractiveJob<unknown>, timeLimit: number): void {
+  private abortOverdue(job: TransactionJob, timeLimit: number): void {
+    if (!(job instanceof InteractiveJob)) return job.abort(slowWrite(timeLimit))
+
     const { uncontended } = this.parts.timeLimits
     const condition = timeLimit < uncontended ? ', and another writer waited' : ''
     const problem = `a transaction was rolled back, because it was open for more than ${timeLimit} ms${condition}`
@@ -262,7 +300,7 @@ export class Scheduler {
 
     for (let job = this.waiting.first; job !== undefined; job = this.waiting.first) {
       // An attempt that was given up for lost may have been applied after all, and must not be made again.
-      const isDecided = job.phase === 'waiting' && job.attempts > 0 && !state.isNew(job.call)
+      const isDecided = job.phase === 'waiting' && job.mayBeDecided && !state.isNew(job.call)
       if (isDecided) job.report(state.sessions.outcomeOf(job.call))
       if (job.phase === 'waiting' && this.isClosing && job.isInteractive) job.fail(closed())
 
@@ -330,7 +368,7 @@ export class Scheduler {
   /** Returns the job that may work now, unless it has to wait until the storage takes another change. */
   private workable(): TransactionJob | undefined {
     const job = this.runnable()
-    if (job === undefined || job === this.open || job.isOpenIn(this.speculation)) return job
+    if (job === undefined || job.isOpenIn(this.speculation)) return job
 
     return this.parts.machine.state.recorder?.pages?.canBeginChange === false ? undefined : job
   }
@@ -341,9 +379,12 @@ export class Scheduler {
     if (this.open !== undefined) return this.open.hasWork ? this.open : undefined
 
     const job = this.next()
-    if (job === undefined || !this.mayWrite(job) || this.mustPassLockOn) return undefined
-    const isHeldBack = !(job instanceof InteractiveJob) && job.attempts === 0 && this.parts.readOrder.holdsBack(job)
-    return isHeldBack ? undefined : job
+    if (job === undefined || this.reliesOnLeader || !this.mayWrite(job) || this.mustPassLockOn) return undefined
+    return this.isHeldBack(job) ? undefined : job
+  }
+
+  private isHeldBack(job: TransactionJob): boolean {
+    return !(job instanceof InteractiveJob) && job.attempts === 0 && this.parts.readOrder.holdsBack(job)
   }
 
   private workIfPossible(now: number): void {
@@ -407,9 +448,8 @@ export class Scheduler {
     job.phase = 'open'
     this.open = job
 
-    if (!(job instanceof InteractiveJob)) return
     this.openSince = this.member.now()
-    this.alarm.at(this.openSince + this.parts.timeLimits.contended - job.openMs)
+    if (job instanceof InteractiveJob) this.alarm.at(this.openSince + this.parts.timeLimits.contended - job.openMs)
   }
 
   // 3. The write lock
@@ -432,10 +472,12 @@ export class Scheduler {
     if (this.mustPassLockOn) this.passLockOn()
 
     const job = this.open ?? this.next()
-    const needsLock = job !== undefined && (lock.isHeld || !this.mayWrite(job))
+    const needsLock = job !== undefined && (lock.isHeld || (!this.reliesOnLeader && !this.mayWrite(job)))
+    if (job?.isRunning === true && now < this.openSince + slowWriteMs) this.alarm.at(this.openSince + slowWriteMs)
+
     // Another member's write would make all the parts of a large run void.
     const protectsParts = this.chain.isSendingParts && !this.isAlone
-    if (needsLock || protectsParts || this.exclusiveLimit !== undefined) return lock.request(this.termsFor(job))
+    if (needsLock || protectsParts || this.exclusiveLimit !== undefined) return lock.request(this.termsFor(job, now))
     if (!this.isIdle) return
 
     this.slowMs = 0
@@ -445,14 +487,19 @@ export class Scheduler {
     else lock.leave()
   }
 
-  private termsFor(job: TransactionJob | undefined): LockTerms {
-    const usualLimit = job instanceof InteractiveJob ? this.parts.timeLimits.contended : 0
+  private termsFor(job: TransactionJob | undefined, now: number): LockTerms {
+    const { timeLimits, machine } = this.parts
+    const isSlowWrite = job?.isRunning === true && job.openMs + now - this.openSince >= slowWriteMs
+    const singleLimit = isSlowWrite ? (timeLimits.statement ?? Infinity) : 0
+    const usualLimit = job instanceof InteractiveJob ? timeLimits.contended : singleLimit
 
     // A statement that was slow once may have cost the member its lock, and must not do so again and again. One
-    // statement of exclusive work may take all of that work's time.
-    const longestStatementMs = Math.max(this.slowMs, this.exclusiveLimit ?? 0)
-    const silence = Math.min(Math.ceil(consecutiveRunsMax * longestStatementMs), Number.MAX_SAFE_INTEGER)
-    return { limit: Math.ceil(Math.max(usualLimit, silence)), silence }
+    // statement of exclusive work may take all of that work's time, but does not block the member if it has threads.
+    const exclusiveMs = consecutiveRunsMax * (this.exclusiveLimit ?? 0)
+    const mayBlock = machine.state.recorder?.pages?.hasThreads !== true || this.wasExclusiveInterrupted
+    const silence = Math.max(consecutiveRunsMax * this.slowMs, mayBlock ? exclusiveMs : 0)
+
+    return { limit: wholeMs(Math.max(usualLimit, exclusiveMs, silence)), silence: wholeMs(silence) }
   }
 
   /** Gives up the current ticket. If jobs are waiting, the member asks for another. */
@@ -470,6 +517,29 @@ export class Scheduler {
     this.wake()
   }
 
+  /** Whether the leader has some of the member's jobs, or is going to get the waiting ones. */
+  private get reliesOnLeader(): boolean {
+    if (!this.forwarding.isIdle) return true
+
+    const isFree = !this.lock.isWanted && this.open === undefined && this.exclusiveLimit === undefined
+    return isFree && this.canServe && this.forwarding.suits(this.waiting)
+  }
+
+  private forwardIfDue(): void {
+    const { chain, forwarding } = this
+    const peek = (): TransactionJob | undefined => {
+      const job = this.next()
+      return job === undefined || this.isHeldBack(job) ? undefined : job
+    }
+
+    const isPossible =
+      chain.isEmpty && !chain.isBroken && forwarding.isIdle && peek() !== undefined && this.reliesOnLeader
+    if (isPossible && this.bundleStage === 'due') forwarding.send(peek, () => void this.waiting.shift())
+
+    this.bundleStage = isPossible && this.bundleStage !== 'due' ? 'gathering' : 'none'
+    if (this.bundleStage === 'gathering') this.member.requestTick()
+  }
+
   private lockLanded(failure: Failure | undefined): void {
     this.wake()
     if (failure === undefined) return
@@ -483,6 +553,18 @@ export class Scheduler {
 }
 
 const rulesAmongDialects = { ...usualCommandRules, isAmongDialects: true }
+
+function wholeMs(milliseconds: number): number {
+  return Math.min(Math.ceil(milliseconds), Number.MAX_SAFE_INTEGER)
+}
+
+function slowWrite(timeLimit: number): Rejected {
+  return new Rejected(
+    `the write was rolled back, because it had run for more than ${timeLimit} ms, and another call waited: split it, ` +
+      'or raise `statementTimeLimit`',
+    { code: 'too-slow' },
+  )
+}
 
 export function closed(): Rejected {
   return new Rejected('this member is closing', { code: 'stopping' })

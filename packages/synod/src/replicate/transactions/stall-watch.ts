@@ -12,6 +12,8 @@ interface StallWatchParts {
   readonly scheduler: Pick<Scheduler, 'waitsForProgram' | 'waitsForLock'>
   /** The work that has begun under the write lock, if any. */
   readonly exclusive: () => ExclusiveWork | undefined
+  /** How long an ordinary transaction may keep others waiting, in milliseconds. */
+  readonly transactionLimit: number
   readonly log: Logger
 }
 
@@ -68,12 +70,12 @@ export class StallWatch {
   }
 
   private checkHolder(): void {
-    const { member, machine, scheduler, log } = this.parts
+    const { member, machine, scheduler, transactionLimit, log } = this.parts
     const { holder } = machine.writeLock
 
-    // Only the ticket for a setup or a slow statement allows silence. Any other holder passes the lock on by itself.
-    const isWaiting = scheduler.waitsForLock && holder !== undefined && holder.silence > 0
-    if (!isWaiting || holder.member === member.self) {
+    // Only the ticket for a setup or a slow statement has such terms. Any other holder passes the lock on by itself.
+    const isLong = holder !== undefined && (holder.silence > 0 || holder.limit > transactionLimit)
+    if (!scheduler.waitsForLock || !isLong || holder.member === member.self) {
       this.awaitedTicket = undefined
       return
     }

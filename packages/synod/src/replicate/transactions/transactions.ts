@@ -1,18 +1,26 @@
+import type { Eventual } from '../../core/eventual.ts'
+import { Malformed, type NodeId } from '../../core/index.ts'
 import { withResolvers } from '../../platform/with-resolvers.ts'
+import { nameIn } from '../base/names.ts'
 import type { Replica } from '../replica.ts'
 import { replicaOf, type Replicated } from '../replicated.ts'
 import { ExclusiveWork } from './exclusive-work.ts'
+import { decodeForwardingMessage, isForwardingMessage } from './forwarding-messages.ts'
+import { receiveBundle } from './guests.ts'
 import { InteractiveJob, type InteractiveParts } from './interactive-job.ts'
-import { SingleWrite, type Settlement } from './job.ts'
+import type { Settlement } from './job.ts'
 import { ReadOrder, type Hold } from './read-order.ts'
 import { closed, Scheduler, type TimeLimits } from './scheduler.ts'
+import { SingleWrite } from './single-write.ts'
 import { StallWatch } from './stall-watch.ts'
-import type { Groupable, OpenTransaction, TransactionSource, WriteOptions } from './transaction-source.ts'
+import type { Groupable, GuestWrites, OpenTransaction, TransactionSource, WriteOptions } from './transaction-source.ts'
 import { WriteGroup } from './write-group.ts'
 
-export interface TransactionsOptions {
+export interface TransactionsOptions<State = unknown, Change = unknown> {
   readonly timeLimits: TimeLimits
   readonly reads: 'linearizable' | 'local'
+  /** Without this, the member returns all writes that others forward to it. */
+  readonly guestWrites?: GuestWrites<State, Change>
 }
 
 /** Work is `interrupted` if another member's write has made it fail, or one of its calls. */
@@ -28,7 +36,7 @@ export const transactionsOf: WeakMap<Replica, Pick<TransactionSource<unknown, un
 export class Transactions<State, Change> implements TransactionSource<State, Change> {
   private readonly handle: Pick<Replicated<State, never, unknown>, 'read'>
   private readonly replica: Replica
-  private readonly options: TransactionsOptions
+  private readonly options: TransactionsOptions<State, Change>
   private readonly readOrder = new ReadOrder()
   private readonly scheduler: Scheduler
   private readonly jobParts: InteractiveParts
@@ -37,13 +45,13 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   private exclusive: ExclusiveWork | undefined
   private lastOrder = 0
   /** The group that a write may join, unless another call has come after it. */
-  private lastGroup: { readonly group: WriteGroup<Change>; readonly job: SingleWrite<Change> } | undefined
+  private lastGroup: { readonly group: WriteGroup<State, Change>; readonly job: SingleWrite<Change> } | undefined
   /** The reads and single writes that have no outcome yet. */
   private calls = 0
   /** Each is called when something may have changed, until it returns true. */
   private readonly watchers = new Set<() => boolean>()
 
-  constructor(replicated: Replicated<State, never, unknown>, options: TransactionsOptions) {
+  constructor(replicated: Replicated<State, never, unknown>, options: TransactionsOptions<State, Change>) {
     const replica = replicaOf(replicated)
     const { local: member, machine, clock, state, signals, transitions, proposer, events } = replica
     const { host, log, timeout } = replica.parts
@@ -74,6 +82,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       machine: machine.state,
       scheduler,
       exclusive: () => (scheduler.exclusiveLimit === undefined ? undefined : this.exclusive),
+      transactionLimit: options.timeLimits.contended,
       log,
     })
     this.jobParts = {
@@ -82,16 +91,38 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       seed: () => host.seed(),
       enqueue: (job) => scheduler.add(job),
       wake: scheduler.wake,
+      assess: (plan) => (scheduler.canServe ? machine.inspect((current) => plan.assess(current as never)) : undefined),
       committing: (job) => readOrder.noteWrite(job),
     }
 
     // The scheduler does not run while the member has no jobs for it, or has stopped.
     for (const signal of [state.changed, signals.statusChanged, signals.healthChanged]) signal.on(() => this.review())
+
+    signals.concluded.on(({ call, outcome }) => scheduler.forwarding.concluded(call, outcome))
+    signals.received.on(({ from, bytes }) => isForwardingMessage(bytes) && this.received(from, bytes))
+  }
+
+  private received(from: NodeId, bytes: Uint8Array): void {
+    const { scheduler, jobParts, options } = this
+    const { local: member, parts } = this.replica
+    const isOpen = (): boolean => !scheduler.isClosing && scheduler.exclusiveLimit === undefined
+
+    try {
+      const message = decodeForwardingMessage(bytes)
+      if (message.type === 'returned') scheduler.forwarding.returned(message.call)
+      else receiveBundle({ member, jobParts, writesOf: options.guestWrites, isOpen }, from, message)
+    } catch (error) {
+      if (!(error instanceof Malformed)) throw error
+      parts.log.warn('dropped a message about writes that cannot be read', { from: nameIn(from), why: error.message })
+    }
   }
 
   // Writes
 
-  write<Result>(work: (change: Change) => Result, options: WriteOptions<Change> = {}): Promise<Result> {
+  write<Result>(
+    work: (change: Change) => Eventual<Result>,
+    options: WriteOptions<State, Change> = {},
+  ): Promise<Result> {
     return this.submitWrite(this.jobParts, work, options)
   }
 
@@ -102,8 +133,8 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
 
   private submitWrite<Result>(
     parts: InteractiveParts,
-    work: (change: Change) => Result,
-    { needsLock = false, groupable }: WriteOptions<Change>,
+    work: (change: Change) => Eventual<Result>,
+    { needsLock = false, plan, groupable }: WriteOptions<State, Change>,
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.checkNotClosing()
@@ -116,27 +147,26 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       this.calls++
 
       const hasPages = this.replica.machine.state.recorder?.pages !== undefined
-      if (groupable !== undefined && hasPages) this.submitToGroup(groupable, work, conclude)
-      else this.submitJob(new SingleWrite(parts, ++this.lastOrder, { work, needsLock }, conclude))
+      if (groupable !== undefined && hasPages) this.submitToGroup(groupable, conclude)
+      else this.submitJob(new SingleWrite(parts, ++this.lastOrder, { work, needsLock, plan }, conclude))
     })
   }
 
-  private submitToGroup(
-    groupable: Groupable<Change>,
-    work: (change: Change) => unknown,
-    conclude: (settlement: Settlement) => void,
-  ): void {
+  private submitToGroup(groupable: Groupable<State, Change>, conclude: (settlement: Settlement) => void): void {
     const { lastGroup, jobParts } = this
-    const write = { work, item: groupable.item, conclude }
 
     const isLastCall = lastGroup?.job.order === this.lastOrder
-    if (isLastCall && lastGroup.group.canTake(groupable, lastGroup.job, jobParts.now()))
-      return lastGroup.group.add(write)
+    if (isLastCall && lastGroup.group.canTake(groupable, lastGroup.job, jobParts.now())) {
+      lastGroup.group.add(groupable.item, conclude)
+      lastGroup.job.assessAgain()
+      return
+    }
 
     const group = new WriteGroup(groupable)
-    group.add(write)
+    group.add(groupable.item, conclude)
 
-    const job = new SingleWrite(jobParts, ++this.lastOrder, { work: group.work, needsLock: false }, group.conclude)
+    const write = { work: group.work, needsLock: false, plan: group.plan }
+    const job = new SingleWrite(jobParts, ++this.lastOrder, write, group.conclude)
     this.lastGroup = { group, job }
     this.submitJob(job)
   }
@@ -147,10 +177,10 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   }
 
   /** Exclusive work would not see this write, so the write waits for it, as the program's other calls do. */
-  private async writeForOperator<Result>(work: (change: Change) => Result): Promise<Result> {
+  private async writeForOperator<Result>(work: (change: Change) => Eventual<Result>): Promise<Result> {
     const isAllowed = (): boolean => this.scheduler.exclusiveLimit === undefined
     while (!isAllowed() && this.replica.local.refusal === undefined) await this.until(isAllowed)
-    return this.write(work)
+    return this.write(work, { plan: { assess: () => 'slow' } })
   }
 
   begin(origin: Error): Promise<OpenTransaction<Change>> {
@@ -198,7 +228,8 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     if (write === undefined) return { result: await this.handle.read(select, { consistency: this.consistency }) }
 
     // A write in flight may have been committed long ago, and so says nothing about how recent the state is.
-    const needsBarrier = write.phase === 'inFlight' && this.consistency === 'linearizable'
+    const hasLeft = write.phase === 'inFlight' || write.forwardings > 0
+    const needsBarrier = hasLeft && this.consistency === 'linearizable'
     const barrier = needsBarrier ? reads.untilLinearizable() : undefined
 
     const following = this.readOrder.follow(write, () => select(machine.state.storage.state as State), hold)
@@ -278,6 +309,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       const running = this.runExclusive(exclusive, work)
       do {
         const outcome = await this.within(exclusive.deadline - member.now(), running)
+        scheduler.wasExclusiveInterrupted ||= outcome?.type === 'interrupted'
         if (outcome !== undefined) return outcome
       } while (member.now() < exclusive.deadline)
 

@@ -1,7 +1,8 @@
 import { createHash, type Hash } from 'node:crypto'
+import { andThen, inSequence, type Eventual } from '../../core/eventual.ts'
 import { isInstance } from '../../core/index.ts'
 import type { OpenChange } from '../../machine/index.ts'
-import { settle } from './job.ts'
+import { settleEventually } from './job.ts'
 
 interface Entry<Change> {
   readonly step: (change: Change) => unknown
@@ -36,19 +37,26 @@ export class Transcript<Change> {
    * steps that write are needed, and it is enough that they write as much again. They do not if a statement is now
    * refused, because a member with another SQLite has appeared.
    */
-  repeat({ change, writes }: OpenChange, isSameState: boolean, beginStep: (position: number) => void): boolean {
-    for (const [position, { step, seen, isHashed, writtenSize }] of this.entries.entries()) {
-      if (isSameState && writtenSize === writes.size) continue
+  repeat(
+    { change, writes }: OpenChange,
+    isSameState: boolean,
+    beginStep: (position: number) => void,
+  ): Eventual<boolean> {
+    const isSame = ({ step, seen, isHashed, writtenSize }: Entry<Change>, position: number): Eventual<boolean> => {
+      if (isSameState && writtenSize === writes.size) return true
 
       beginStep(position)
-      const repeated = settle(() => step(change as Change))
-      if ('error' in repeated || writes.size !== writtenSize) return false
-      if (isSameState) continue
-
-      const seenHash = isHashed ? seen : hashOf(seen)
-      if (hashOf(repeated.result) !== seenHash) return false
+      return andThen(
+        settleEventually(() => step(change as Change)),
+        (repeated) => {
+          if ('error' in repeated || writes.size !== writtenSize) return false
+          return isSameState || hashOf(repeated.result) === (isHashed ? seen : hashOf(seen))
+        },
+      )
     }
-    return true
+
+    const verdicts = inSequence(this.entries, isSame, (verdict) => !verdict)
+    return andThen(verdicts, (all) => all.at(-1) !== false)
   }
 }
 

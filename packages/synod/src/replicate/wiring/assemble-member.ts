@@ -111,7 +111,10 @@ function observerOf(parts: ReplicaParts, outer: OuterParts): MachineObserver {
     applied: () => signals.applied.emit(),
     ...(parts.archive && { entryEnded: (entry) => outer.archiver?.entryEnded(entry) }),
     changed: () => outer.changes.publishOrSkip(),
-    concluded: (call, outcome) => outer.onLeader?.concluded(call, outcome),
+    concluded: (call, outcome) => {
+      outer.onLeader?.concluded(call, outcome)
+      signals.concluded.emit({ call, outcome })
+    },
     replayDiffered: (index) => signals.replayDiffered.emit(index),
     batchApplied: (text, outcomes) => signals.batchApplied.emit({ text, outcomes }),
     queriesOrdered: (text, index) => signals.queriesOrdered.emit({ text, index }),

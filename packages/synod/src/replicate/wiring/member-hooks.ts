@@ -92,7 +92,10 @@ export function hooksOf(
     opened: () => signals.opened.emit(),
 
     decided,
-    received: (from, bytes) => outer.onLeader?.received(from, bytes),
+    received: (from, bytes) => {
+      outer.onLeader?.received(from, bytes)
+      signals.received.emit({ from, bytes })
+    },
     proposing: () => outer.onLeader?.endTick(),
     flushed: () => signals.ticked.emit(),
 

@@ -3,6 +3,8 @@
  *
  * @module
  */
+import type { Eventual } from '../../core/eventual.ts'
+import type { WriteKind } from '../../replicate/transactions/transaction-source.ts'
 import type { SqlValue } from '../database.ts'
 import type { SessionState, SqlSession } from './session.ts'
 
@@ -56,23 +58,44 @@ export interface SqlContext {
 export interface SqlState {
   /** Runs one query, or one pragma that only reports something. May throw `NeedsTransaction`. */
   query(sql: string, values: SqlArguments, context?: SqlContext): SqlOutcome
+  /** Returns a view of this state, unless `query` should run these statements at once. */
+  viewIfSlow?(statements: readonly SqlStatement[], context: SqlContext): SqlView | undefined
+  /** Returns a view of this state for a read transaction, or undefined if the storage has none. */
+  beginRead?(context: SqlContext): SqlView | undefined
+  /** Says where a transaction with these statements should run. */
+  assess?(statements: readonly SqlStatement[], context: SqlContext): WriteKind
 }
+
+/** One state, which stays as it is while others write. It must be closed. */
+export interface SqlView {
+  /** Like `SqlState.query`, but a query that may be slow runs on another thread. May also throw `ViewEnded`. */
+  readonly query: (sql: string, values: SqlArguments) => Eventual<SqlOutcome>
+  isOpen(): boolean
+  /** Whether the state is still the same. Inside a transaction, it is compared with the state on which that has begun. */
+  isCurrent(): boolean
+  close(): void
+}
+
+/** Thrown by a view that the storage has had to give up. The message says why. */
+export class ViewEnded extends Error {}
 
 /** Thrown for a query that can run only as a transaction, because it writes, or needs its client's busy connection. */
 export class NeedsTransaction extends Error {}
 
-/** One transaction. */
+/** One transaction. Its methods return promises only if it runs on another thread. */
 export interface SqlChange {
   /**
    * Runs any one statement except `BEGIN`, `COMMIT` and a `ROLLBACK` without `TO`. Throws if the transaction has become
    * too large. Without a context, the transaction has a connection of its own.
    */
-  execute(sql: string, values: SqlArguments, context?: SqlContext): SqlOutcome
+  execute(sql: string, values: SqlArguments, context?: SqlContext): Eventual<SqlOutcome>
   /**
    * Runs each statement as if it were a transaction of its own. They are INSERT, UPDATE or DELETE statements, and all
    * that the change runs. Only a storage that replicates pages has this.
    */
-  executeEach?(statements: readonly SqlStatement[], context: SqlContext): SqlOutcome[]
+  executeEach?(statements: readonly SqlStatement[], context: SqlContext): Eventual<SqlOutcome[]>
+  /** Does the slow part of `finish`, which must wait for that. */
+  flush?(): Eventual<unknown>
   /** Ends the open savepoints, and checks the deferred constraints. Throws a `SqlError` if one is violated. */
   finish(): void
 }

@@ -26,11 +26,15 @@ export function tokensOfOne(sql: string): Token[] {
 /** Prepares a statement. Throws if another follows it. */
 export function prepareOne(db: DatabaseSync, sql: string): StatementSync {
   const native = db.prepare(sql)
-
-  const rest = sql.slice(native.sourceSQL.length)
-  if (rest !== '' && scanTokens(rest).next().done !== true) throw new Error(severalStatements)
+  checkNothingFollows(sql, native.sourceSQL.length)
 
   // Node.js would refuse a statement that has both `:id` and `@id`.
   native.setAllowBareNamedParameters(false)
   return native
+}
+
+/** Throws if another statement follows the characters that SQLite has prepared. */
+export function checkNothingFollows(sql: string, preparedLength: number): void {
+  const rest = sql.slice(preparedLength)
+  if (rest !== '' && scanTokens(rest).next().done !== true) throw new Error(severalStatements)
 }

@@ -1,3 +1,5 @@
+import type { SqlContext } from './contract.ts'
+
 /** What SQLite remembers for a connection from one transaction to the next, as far as Synod can restore it. */
 export interface SessionState {
   /** For each setting that differs from its default, the pragma that has set it. */
@@ -5,6 +7,8 @@ export interface SessionState {
   readonly lastInsertRowid: bigint
   /** The result of `changes()`. */
   readonly changes: bigint
+  /** The result of `total_changes()`. */
+  readonly totalChanges: bigint
 }
 
 /** A temporary table, view, index or trigger. Its names are in lower case. */
@@ -14,21 +18,44 @@ export interface TemporaryObject {
   readonly table: string | undefined
 }
 
-export const initialSessionState: SessionState = { settings: new Map(), lastInsertRowid: 0n, changes: 0n }
+export const initialSessionState: SessionState = {
+  settings: new Map(),
+  lastInsertRowid: 0n,
+  changes: 0n,
+  totalChanges: 0n,
+}
 
 /**
  * Stands for one client's connection to the database. It outlasts SQLite's own connection, which the storage may have to
- * open again, as after a snapshot. Only the storage changes it, except for `isClosed`.
+ * open again, as after a snapshot.
  */
 export class SqlSession {
   /** As of the client's last transaction, even if that is not replicated yet. */
   state: SessionState = initialSessionState
   /** How many transactions have begun, and the position of the one that has run last. */
-  transactions = 0
-  lastPosition = 0
+  private transactions = 0
+  private lastPosition = 0
   temporaryObjects: readonly TemporaryObject[] = []
   /** The temporary objects that went with an earlier connection, and that the program may still rely on. */
   lostObjects: readonly TemporaryObject[] = []
   /** Once this is set, the storage closes the connection when it is next idle. */
   isClosed = false
+
+  /** Called when a transaction begins. One that is repeated must not see what its earlier attempt has left here. */
+  rewind(context: SqlContext): void {
+    context.position ??= ++this.transactions
+
+    // If an earlier transaction was repeated since, the session continues from that one.
+    const isAhead = this.lastPosition >= context.position
+    if (isAhead) this.state = context.stateAtStart ?? this.state
+
+    context.stateAtStart = this.state
+    this.lastPosition = context.position
+  }
+
+  /** Called when a transaction has run on another member, and has left this state there. */
+  follow(context: SqlContext, state: SessionState): void {
+    this.rewind(context)
+    this.state = state
+  }
 }

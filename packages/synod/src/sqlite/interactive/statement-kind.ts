@@ -38,6 +38,10 @@ export function isReadOnly(sql: string): boolean {
   return kind === 'query' || kind === 'explain' || kind === 'none'
 }
 
+export function mayCreateTemporaryObject(sql: string): boolean {
+  return /\bcreate\b/i.test(sql) && /\bcreate\s+temp(?:orary)?\b|\btemp["'`\]]?\s*\./i.test(sql)
+}
+
 /** The settings that belong to a client's connection, with their defaults. */
 export const connectionSettings: ReadonlyMap<string, number> = new Map([
   ['case_sensitive_like', 0],

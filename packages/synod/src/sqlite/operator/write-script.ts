@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { andThen, inSequence, orElse, type Eventual } from '../../core/eventual.ts'
 import { isError, messageOf } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import { dryRunCode, type WriteRequest, type WriteResult } from '../../replicate/admin/sql-access.ts'
@@ -15,47 +16,54 @@ import { refuseParameters } from './parameters.ts'
 /** An open transaction. */
 export interface ScriptTarget {
   /** Runs one statement, and returns the number of rows that it has changed. */
-  execute(sql: string): number
+  execute(sql: string): Eventual<number>
   /** Throws if the transaction could not be committed. */
-  finish(): void
+  finish(): Eventual<void>
 }
 
 /** An error shows this many characters of its statement. */
 const shownLength = 80
 
 /** Throws if the transaction must be rolled back, as it is at the end of a dry run. */
-export function runScript({ sql, isDryRun }: WriteRequest, target: ScriptTarget): WriteResult {
+export function runScript({ sql, isDryRun }: WriteRequest, target: ScriptTarget): Eventual<WriteResult> {
   const statements = withoutOwnTransaction(splitStatements(sql))
   if (statements.length === 0) throw new Error('the SQL contains no statement')
 
-  let changes = 0
-  for (const [at, statement] of statements.entries()) {
-    try {
-      const tokens = [...scanTokens(statement)]
-      checkStatement(statement, tokens)
+  const counts = inSequence(statements, (statement, at) =>
+    orElse(
+      () => changesOf(statement, target),
+      (error) => {
+        throw withPlace(error, at + 1, statement)
+      },
+    ),
+  )
 
-      const changed = target.execute(statement)
-      if (kindOf(verbOf(tokens)) === 'write') changes += changed
-    } catch (error) {
-      throw withPlace(error, at + 1, statement)
-    }
-  }
+  return andThen(counts, (all) => {
+    const result = { statements: statements.length, changes: all.reduce((sum, count) => sum + count, 0) }
+    if (!isDryRun) return result
 
-  const result = { statements: statements.length, changes }
-  if (!isDryRun) return result
+    return andThen(target.finish(), () => {
+      throw Object.assign(new Error('the dry run has ended'), { code: dryRunCode, data: result })
+    })
+  })
+}
 
-  target.finish()
-  throw Object.assign(new Error('the dry run has ended'), { code: dryRunCode, data: result })
+/** Checks and runs a statement. */
+function changesOf(statement: string, target: ScriptTarget): Eventual<number> {
+  const tokens = [...scanTokens(statement)]
+  checkStatement(statement, tokens)
+
+  return andThen(target.execute(statement), (changed) => (kindOf(verbOf(tokens)) === 'write' ? changed : 0))
 }
 
 /** Like `runScript`, in a transaction of `synod/libsql`. */
-export function runScriptIn(change: SqlChange, request: WriteRequest): WriteResult {
-  const execute = (sql: string): number => {
-    const outcome = change.execute(sql, [])
-    if (outcome.type === 'failure') throw new SqlError(outcome)
-    return outcome.changes
-  }
-  return runScript(request, { execute, finish: () => change.finish() })
+export function runScriptIn(change: SqlChange, request: WriteRequest): Eventual<WriteResult> {
+  const execute = (sql: string): Eventual<number> =>
+    andThen(change.execute(sql, []), (outcome) => {
+      if (outcome.type === 'failure') throw new SqlError(outcome)
+      return outcome.changes
+    })
+  return runScript(request, { execute, finish: () => andThen(change.flush?.(), () => change.finish()) })
 }
 
 /** Tools enclose their output in BEGIN and COMMIT. The script is one transaction anyway. */
@@ -80,7 +88,7 @@ function checkStatement(sql: string, tokens: readonly Token[]): void {
   if (hasWord('RETURNING')) throw new Error('--write prints no rows: remove RETURNING')
   refuseParameters(tokens)
 
-  // A write runs on the member's main thread, where nothing can interrupt it.
+  // Nothing can interrupt a write.
   if (hasRecursion(tokens))
     throw new Error(
       'a recursive query might never end, and would then block the member: run it without --write, and list its ' +

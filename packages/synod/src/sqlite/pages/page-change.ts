@@ -1,4 +1,5 @@
 import { statfsSync } from 'node:fs'
+import { andThen, immediately, inSequence, orElse, type Eventual } from '../../core/eventual.ts'
 import { messageOf } from '../../core/index.ts'
 import type { ChangeInputs, InteractiveChange, PageWrites } from '../../machine/index.ts'
 import { SqlError, type SqlArguments, type SqlChange, type SqlContext } from '../interactive/contract.ts'
@@ -13,14 +14,19 @@ import { statementFailureOf } from './sql/failures.ts'
 import { statementOf, type Statement } from './sql/statement.ts'
 import { checkFiresNoLostTrigger, checkNamesNoLostObject, forgetLostTarget } from './sql/temporary-objects.ts'
 import type { Writer } from './sql/writer.ts'
+import type { Writers } from './sql/writers.ts'
 import type { PendingCommit, PendingCommits } from './state/pending-commits.ts'
+import type { SqlThread } from './threads/sql-thread.ts'
 
 /** What a change needs of its storage. */
 export interface ChangeHost {
   readonly file: DatabaseFile
   readonly pending: PendingCommits
-  /** Returns the session's connection, ready for a transaction. */
-  writerFor(context: SqlContext): Writer
+  readonly writers: Pick<Writers, 'threadFor'>
+  /** Returns the session's connection on this thread, or on the member's, ready for a transaction. */
+  writerFor(context: SqlContext, thread: SqlThread | undefined): Writer
+  /** Called when a statement on a thread has ended. */
+  statementEnded(): void
   /** Throws a `StorageFailure` if a statement's error is due to a damaged file. */
   checkDamage(error: unknown): void
   /** Called when the newest commit was taken back. */
@@ -49,6 +55,11 @@ export class PageChange implements SqlChange, InteractiveChange {
   changesSchema = false
   private readonly host: ChangeHost
   private readonly inputs: ChangeInputs
+  private thread: SqlThread | undefined
+  /** Settles when the statement on the thread has ended, and its effects are noted. */
+  private running: Promise<unknown> | undefined
+  /** Once this is set, no further statement begins. */
+  private isStopped = false
   private encoded: Uint8Array | undefined
   private stage: 'new' | 'open' | 'committed' | 'rolledBack' = 'new'
   /** Whether a statement has changed the schema with `writable_schema`, which switches SQLite's checks off. */
@@ -66,52 +77,99 @@ export class PageChange implements SqlChange, InteractiveChange {
     return this.stage === 'open'
   }
 
-  execute(sql: string, values: SqlArguments, context?: SqlContext): SqlOutcome {
+  get isRunning(): boolean {
+    return this.running !== undefined
+  }
+
+  execute(sql: string, values: SqlArguments, context?: SqlContext): Eventual<SqlOutcome> {
     if (this.fatal !== undefined) return this.fatal
+    if (this.writer !== undefined) return this.executeOn(this.writer, sql, values)
 
-    const writer = this.writer ?? orFail(() => this.begin(context ?? ownContext(), sql))
+    return andThen(this.begin(context ?? ownContext(), sql), (writer) => this.executeOn(writer, sql, values))
+  }
+
+  private executeOn(writer: Writer, sql: string, values: SqlArguments): Eventual<SqlOutcome> {
+    this.checkNotStopped()
     const wasInTransaction = writer.db.isTransaction
-    try {
-      return this.run(writer, statementOf(sql), values)
-    } catch (error) {
-      this.host.checkDamage(error)
 
-      const failure = statementFailureOf(error, wasInTransaction && !writer.db.isTransaction)
-      if (failure.endsTransaction) this.fatal = failure
-      return failure
-    }
+    const outcome = orElse<SqlOutcome>(
+      () => this.run(writer, statementOf(sql), values),
+      (error) => this.noteFailure(error, !writer.db.isOpen || (wasInTransaction && !writer.db.isTransaction)),
+    )
+    return this.whileRunning(outcome)
   }
 
-  executeEach(statements: readonly SqlStatement[], context: SqlContext): SqlOutcome[] {
-    const runAll = (): SqlOutcome[] => statements.map(({ sql, values }) => this.execute(sql, values, context))
+  private noteFailure(error: unknown, endsTransaction: boolean): SqlFailure {
+    if (!this.isStopped) this.host.checkDamage(error)
 
-    const writer = orFail(() => this.begin(context, ''))
-    if (!writer.db.isTransaction && writer.allowsGrouping) writer.begin.run()
+    const failure = statementFailureOf(error, endsTransaction)
+    if (endsTransaction) this.fatal = failure
+    return failure
+  }
 
-    const outcomes = runAll()
-    if (this.fatal === undefined) return outcomes
+  private whileRunning<Result>(work: Eventual<Result>): Eventual<Result> {
+    if (!(work instanceof Promise)) return work
 
-    // A statement has rolled back the others too, as with OR ROLLBACK, so each needs a transaction of its own.
-    this.fatal = undefined
-    orFail(() => {
-      writer.saveState()
-      this.host.writerFor(context)
+    const running = work.finally(() => {
+      this.running = undefined
+      this.host.statementEnded()
     })
-    return runAll()
+    this.running = running
+    return running
   }
 
-  private begin(context: SqlContext, firstSql: string): Writer {
-    const writer = this.host.writerFor(context)
-    this.writer = writer
+  /** The job has given this change up, and ignores the error. */
+  private checkNotStopped(): void {
+    if (this.isStopped) throw new Error('the transaction was rolled back')
+  }
+
+  executeEach(statements: readonly SqlStatement[], context: SqlContext): Eventual<SqlOutcome[]> {
+    const runAll = (): Eventual<SqlOutcome[]> =>
+      inSequence(statements, ({ sql, values }) => this.execute(sql, values, context))
+
+    return andThen(this.begin(context, ''), (writer) => {
+      this.checkNotStopped()
+      if (!writer.db.isTransaction && writer.allowsGrouping) writer.db.rows('BEGIN')
+
+      return andThen(runAll(), (outcomes) => {
+        if (this.fatal === undefined) return outcomes
+        if (!writer.db.isOpen) throw new SqlError(this.fatal)
+        this.checkNotStopped()
+
+        // A statement has rolled back the others too, as with OR ROLLBACK, so each needs a transaction of its own.
+        this.fatal = undefined
+        orFail(() => {
+          writer.saveState()
+          this.host.writerFor(context, this.thread)
+        })
+        return runAll()
+      })
+    })
+  }
+
+  private begin(context: SqlContext, firstSql: string): Eventual<Writer> {
+    const { host } = this
     this.stage = 'open'
 
-    // An edit of the schema table needs a second statement in its transaction. See `finish`.
-    const mayEditSchema = writer.session.state.settings.has('writable_schema') && !/^\s*vacuum\b/i.test(firstSql)
-    if (!context.isAutocommit || mayEditSchema) writer.begin.run()
-    return writer
+    const beginOn = (thread: SqlThread | undefined): Writer => {
+      const writer = host.writerFor(context, thread)
+      this.writer = writer
+      this.thread = thread
+      host.file.writingThread = thread
+
+      // An edit of the schema table needs a second statement in its transaction. See `flush`.
+      const mayEditSchema = writer.session.state.settings.has('writable_schema') && !/^\s*vacuum\b/i.test(firstSql)
+      if (!context.isAutocommit || mayEditSchema) writer.db.rows('BEGIN')
+      return writer
+    }
+
+    return andThen(host.writers.threadFor(context.session, this.inputs.mayBeSlow === true), (thread) => {
+      this.checkNotStopped()
+      return orFail(() => beginOn(thread))
+    })
   }
 
-  private run(writer: Writer, statement: Statement, values: SqlArguments): SqlResult {
+  private run(writer: Writer, statement: Statement, values: SqlArguments): Eventual<SqlResult> {
     const { session } = writer
     if (statement.pragma !== undefined) checkPragma(writer, statement.pragma)
 
@@ -124,16 +182,22 @@ export class PageChange implements SqlChange, InteractiveChange {
       if (isDropped) return noResult
     }
 
-    writer.inputs.use(this.inputs)
-    try {
-      const result = writer.run(statement, values, ({ writtenTables }) =>
-        checkFiresNoLostTrigger(session, writtenTables),
-      )
+    writer.db.useInputs(this.inputs)
+    const running = orElse(
+      () => writer.run(statement, values, ({ writtenTables }) => checkFiresNoLostTrigger(session, writtenTables)),
+      (error) => {
+        if (writer.db.isOpen) this.followEffects(writer, statement)
+        throw error
+      },
+    )
+
+    return andThen(running, (result) => {
+      if (!writer.db.isOpen) throw new Error("the statement's connection was closed")
+
       if (statement.pragma !== undefined) this.followPragma(writer, statement, statement.pragma)
-      return result
-    } finally {
       this.followEffects(writer, statement)
-    }
+      return result
+    })
   }
 
   private followPragma(writer: Writer, { sql }: Statement, { name, value }: Pragma): void {
@@ -142,8 +206,7 @@ export class PageChange implements SqlChange, InteractiveChange {
 
     const { session } = writer
     const settings = new Map(session.state.settings).set(name, sql)
-    if (name === 'writable_schema' && writer.db.prepare('PRAGMA writable_schema').get()?.[name] === 0)
-      settings.delete(name)
+    if (name === 'writable_schema' && writer.pragma(name) === 0n) settings.delete(name)
 
     session.state = { ...session.state, settings }
     writer.noteSettings(settings)
@@ -166,12 +229,29 @@ export class PageChange implements SqlChange, InteractiveChange {
     if (writesTemporary && before.length + session.temporaryObjects.length > 0) this.earlierTemporaryObjects ??= before
   }
 
+  /** Commits in SQLite, which may take a while. `finish` reports a failure. */
+  flush(): Eventual<unknown> {
+    const { writer } = this
+    if (writer?.db.isTransaction !== true || this.fatal !== undefined) return undefined
+
+    const commit = (): Eventual<unknown> => {
+      // Without a new version, the connections of other programs would keep the old schema.
+      if (this.hasEditedSchema) writer.db.exec(`PRAGMA schema_version = ${writer.pragma('schema_version') + 1n}`)
+      return writer.db.commit()
+    }
+    return this.whileRunning(orElse(commit, (error) => this.noteFailure(error, true)))
+  }
+
   /** Commits. Throws a `SqlError` if SQLite or Synod refuses that, and `rollBack` must then follow. */
   finish(): void {
+    immediately(this.flush())
     if (this.fatal !== undefined) throw new SqlError(this.fatal)
 
-    this.commitInSqlite()
-    this.commit = orFail(() => this.host.pending.capture(this.changesSchema, true))
+    orFail(() => {
+      this.writer?.saveState()
+      this.commit = this.host.pending.capture(this.changesSchema, true)
+    })
+    this.host.file.writingThread = undefined
     this.stage = 'committed'
     if (this.earlierTemporaryObjects !== undefined) this.isRepeatable = false
 
@@ -179,7 +259,10 @@ export class PageChange implements SqlChange, InteractiveChange {
     if (commit === undefined) return
 
     if (this.hasEditedSchema) this.checkSchemaLoads()
-    if (commit.parts > 1) this.checkDiskSpace(commit)
+    if (commit.parts === 1) return
+
+    if (this.inputs.mustBeSmall === true) throw new Error('the transaction needs several parts')
+    this.checkDiskSpace(commit)
   }
 
   /** The pages of a change that is finished. A large one has them encoded later, one part at a time. */
@@ -190,21 +273,6 @@ export class PageChange implements SqlChange, InteractiveChange {
 
     this.encoded ??= orFail(() => this.host.pending.encode(0))
     return { parts: 0, bytes: this.encoded }
-  }
-
-  private commitInSqlite(): void {
-    const { writer } = this
-    if (writer === undefined) return
-
-    try {
-      // Without a new version, the connections of other programs would keep the old schema.
-      if (this.hasEditedSchema) writer.db.exec(`PRAGMA schema_version = ${schemaVersionOf(writer) + 1n}`)
-      if (writer.db.isTransaction) writer.commit.run()
-    } catch (error) {
-      this.host.checkDamage(error)
-      throw new SqlError(statementFailureOf(error, true))
-    }
-    orFail(() => writer.saveState())
   }
 
   private checkSchemaLoads(): void {
@@ -234,11 +302,19 @@ export class PageChange implements SqlChange, InteractiveChange {
     throw new SqlError({ type: 'failure', message, code: fullCode, endsTransaction: true })
   }
 
+  /** Lets no further statement begin. If one is running that cannot be interrupted, `rollBack` must wait for the result. */
+  stop(): Promise<unknown> | undefined {
+    this.isStopped = true
+    return this.running === undefined || this.thread?.interrupt() === true ? undefined : this.running
+  }
+
   /** Undoes the transaction, whose `pages` nobody has asked for. */
   rollBack(): void {
     const { writer, host } = this
     if (this.stage === 'rolledBack') return
     this.stage = 'rolledBack'
+    this.isStopped = true
+    host.file.writingThread = undefined
 
     const wasInTransaction = writer?.db.isOpen === true && (writer.db.isTransaction || this.fatal !== undefined)
     if (wasInTransaction) return this.rollBackInSqlite(writer)
@@ -282,12 +358,8 @@ function ownContext(): SqlContext {
 function checkPragma(writer: Writer, { name, value }: Pragma): void {
   if (name !== 'schema_version' || value === undefined) return
 
-  const current = schemaVersionOf(writer)
+  const current = writer.pragma('schema_version')
   const wanted = integerOf(value)
   if (wanted <= current || wanted >= 2n ** 31n)
     throw new Error(`PRAGMA schema_version can only be raised, and is ${current}`)
-}
-
-function schemaVersionOf({ db }: Writer): bigint {
-  return BigInt(Number(db.prepare('PRAGMA schema_version').get()?.['schema_version']))
 }

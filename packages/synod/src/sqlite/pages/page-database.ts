@@ -1,43 +1,59 @@
 import { Malformed, present, type Logger } from '../../core/index.ts'
 import type { ChangeInputs, PageWrites } from '../../machine/index.ts'
-import { NeedsTransaction, type SqlArguments, type SqlContext, type SqlOutcome } from '../interactive/contract.ts'
+import { NeedsTransaction, type SqlContext } from '../interactive/contract.ts'
 import { initialSessionState, type SqlSession } from '../interactive/session.ts'
 import { damaged, isCorruption, orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
 import { newImage } from './file/page.ts'
+import type { IndexHeader } from './file/wal-index.ts'
 import { PageChange, type ChangeHost } from './page-change.ts'
 import { PageDraft } from './page-draft.ts'
-import { isSchemaError, schemaAdvice, statementFailureOf } from './sql/failures.ts'
+import { isSchemaError, schemaAdvice } from './sql/failures.ts'
+import { Plans } from './sql/plans.ts'
 import { Readers } from './sql/readers.ts'
 import type { SqlConnection } from './sql/sql-connection.ts'
-import { statementOf, type Statement } from './sql/statement.ts'
-import { checkNamesNoLostObject, mayUseTemporaryObjects } from './sql/temporary-objects.ts'
-import { Writer } from './sql/writer.ts'
+import type { Writer } from './sql/writer.ts'
+import { Writers } from './sql/writers.ts'
 import type { AppliedPages } from './state/applied-pages.ts'
 import { LargeTransaction } from './state/large-transaction.ts'
 import { PendingCommits } from './state/pending-commits.ts'
 import type { StagedParts } from './state/staged-parts.ts'
+import type { SqlThread } from './threads/sql-thread.ts'
+import type { Threads } from './threads/threads.ts'
 
 interface PageDatabaseParts {
   readonly file: DatabaseFile
   readonly applied: AppliedPages
   readonly staged: StagedParts
+  readonly threads: Threads
   /** Called when a pending commit was kept or undone, or a transaction has ended without one. */
   readonly settled: () => void
+  readonly statementEnded: () => void
+  /** Called with the error of work in the background. */
+  readonly failed: (error: unknown) => void
   readonly log: Logger | undefined
 }
 
-const wrongConnection = new Error("the query needs its client's connection")
+/** A discarded draft that cannot be undone yet, because its statement is still running, and has SQLite's write lock. */
+interface Abandoned {
+  readonly draft: PageDraft
+  readonly since: number
+  /** Whether the next log entry waits for it. */
+  blocksLog: boolean
+}
 
-/** Runs this member's queries and transactions, and applies the transactions of the others. */
+/** Runs this member's transactions, applies those of the others, and knows which state a query must see. */
 export class PageDatabase implements ChangeHost {
   readonly file: DatabaseFile
   readonly pending: PendingCommits
   readonly readers: Readers
+  readonly writers: Writers
+  readonly statementEnded: () => void
   /** Counts how often pending commits were taken back. */
   undoCount = 0
+  abandoned: Abandoned | undefined
   private readonly parts: PageDatabaseParts
-  private readonly writers = new Map<SqlSession, Writer>()
+  private readonly newestPlans: Plans
   private draft: PageDraft | undefined
   private large: LargeTransaction | undefined
   /** These identify the schema of the applied state, and that after the pending commits. No ID is used for two. */
@@ -52,10 +68,14 @@ export class PageDatabase implements ChangeHost {
   private verifiedSchemaId: number | undefined
 
   constructor(parts: PageDatabaseParts) {
+    const { file, applied, threads } = parts
     this.parts = parts
-    this.file = parts.file
-    this.pending = new PendingCommits(parts.file, parts.applied)
-    this.readers = new Readers(parts.file, this.pending)
+    this.file = file
+    this.pending = new PendingCommits(file, applied)
+    this.readers = new Readers(file, this.pending)
+    this.writers = new Writers(file, threads)
+    this.newestPlans = new Plans(file, () => orFail(() => applied.publish()))
+    this.statementEnded = parts.statementEnded
   }
 
   /** Whether the WAL has nothing but the applied state, and nobody is writing to it. */
@@ -63,8 +83,14 @@ export class PageDatabase implements ChangeHost {
     return this.pending.length === 0 && !this.isWriting
   }
 
-  private get isWriting(): boolean {
-    return this.draft?.current?.isOpen === true || this.isPreparing
+  /** Whether one of the member's own connections may have SQLite's write lock. */
+  get isWriting(): boolean {
+    return this.draft?.current?.isOpen === true || this.isPreparing || this.abandoned !== undefined
+  }
+
+  /** Whether a statement of a transaction is running on a thread. */
+  get isRunning(): boolean {
+    return this.draft?.current?.isRunning === true || this.abandoned !== undefined
   }
 
   /** Whether another member's large transaction is being written to the WAL. */
@@ -76,74 +102,55 @@ export class PageDatabase implements ChangeHost {
     return this.draft?.isEntered === true
   }
 
-  // Queries
-
-  /** Inside the draft, a query sees the pending commits. Otherwise it sees the applied state. */
-  query(sql: string, values: SqlArguments, context: SqlContext | undefined): SqlOutcome {
-    if (!this.file.isOpen) throw new Error('the database is closed, because its member has stopped')
-    orFail(() => this.parts.applied.publish())
-
-    try {
-      const statement = statementOf(sql)
-      if (context === undefined) return this.readerFor(undefined).query(statement, values)
-
-      const needsWriter = this.needsWriter(context.session, statement)
-      const result = needsWriter ? undefined : this.queryOnReader(statement, values, context.session)
-      return result ?? this.queryOnWriter(statement, values, context)
-    } catch (error) {
-      if (error instanceof NeedsTransaction) throw error
-
-      this.checkDamage(error)
-      return statementFailureOf(error, false)
-    }
+  /** The plans of statements, as of the newest commit. */
+  get plans(): Plans {
+    this.newestPlans.useSchema(this.newestSchemaId)
+    return this.newestPlans
   }
 
-  private needsWriter(session: SqlSession, statement: Statement): boolean {
-    // Opening the connection again finds out which objects are lost.
-    if (session.temporaryObjects.length > 0) this.writerOf(session)
-    if (session.lostObjects.length > 0) checkNamesNoLostObject(session, statement)
+  // Connections for queries
 
-    // Directly behind a write, its connection has the pages in its cache, and a reader would have none.
-    return mayUseTemporaryObjects(session, statement) || (this.isInDraft && this.writers.has(session))
+  /** Inside the draft, a query sees the pending commits. Otherwise it sees the applied state, which must be published. */
+  get visibleState(): { readonly header: IndexHeader; readonly schemaId: number; readonly changes: number } {
+    const { file, pending } = this
+    const { changes } = this.parts.applied
+
+    if (this.isInDraft) return { header: file.header, schemaId: this.newestSchemaId, changes: changes + pending.length }
+    return { header: pending.appliedHeader, schemaId: this.appliedSchemaId, changes }
   }
 
-  /** Returns undefined if the query asks about its connection, perhaps through a view. */
-  private queryOnReader(statement: Statement, values: SqlArguments, session: SqlSession): SqlOutcome | undefined {
-    try {
-      return this.readerFor(session).query(statement, values, ({ readsConnection }) => {
-        if (readsConnection) throw wrongConnection
-      })
-    } catch (error) {
-      if (error === wrongConnection) return undefined
-      throw error
-    }
+  /** Whether `readerFor` will succeed if it is called at once. */
+  canReadNow(): boolean {
+    return this.file.writingThread === undefined || this.tryReader() !== undefined
   }
 
-  private readerFor(session: SqlSession | undefined): SqlConnection {
-    const { isInDraft } = this
-    if (!isInDraft && !this.readers.canSee(this.pending.appliedHeader)) this.discardDraft()
+  readerFor(session: SqlSession | undefined): SqlConnection {
+    const reader = this.tryReader()
+    if (reader === undefined) throw new NeedsTransaction('the query must wait for a statement on a thread')
 
-    const header = isInDraft ? this.file.header : this.pending.appliedHeader
-    const reader = orFail(() => this.readers.at(header, this.isWriting))
-
-    reader.useSchema(isInDraft ? this.newestSchemaId : this.appliedSchemaId)
     reader.useSettings((session?.state ?? initialSessionState).settings)
     return reader
   }
 
+  private tryReader(): SqlConnection | undefined {
+    if (!this.isInDraft && !this.readers.canSee(this.pending.appliedHeader)) this.discardDraft()
+
+    const { header, schemaId } = this.visibleState
+    const reader = orFail(() => this.readers.at(header, this.isWriting))
+    reader?.useSchema(schemaId)
+    return reader
+  }
+
   /** The session's own connection shows what is not replicated yet, so it serves only if there is nothing of that kind. */
-  private queryOnWriter(
-    statement: Statement,
-    values: SqlArguments,
-    { session, hasForeignKeys }: SqlContext,
-  ): SqlOutcome {
-    if (!this.isInDraft && this.draft?.isEmpty === false)
+  writerForQuery({ session, hasForeignKeys }: SqlContext): Writer {
+    const isInUse = !this.isInDraft && (this.draft?.isEmpty === false || this.abandoned !== undefined)
+    if (isInUse || this.writers.isTiedToThread(session))
       throw new NeedsTransaction("the query needs its client's connection, which is in use")
 
-    const writer = this.writerOf(session)
-    orFail(() => writer.prepareFor(this.newestSchemaId, hasForeignKeys))
-    writer.inputs.use(undefined)
-    return writer.query(statement, values)
+    const writer = this.writers.connectionOf(session)
+    orFail(() => writer.prepareFor(this.newestSchemaId, hasForeignKeys, 'query'))
+    writer.db.useInputs(undefined)
+    return writer
   }
 
   /** SQLite reports damage in the same way whether the disk has caused it or a statement, as with `writable_schema`. */
@@ -158,7 +165,7 @@ export class PageDatabase implements ChangeHost {
 
   /** Warns if another member has written a definition that this member's SQLite cannot read. */
   reportUnreadableSchema(): void {
-    if (this.reportedSchemaId === this.appliedSchemaId || this.isPreparing) return
+    if (this.reportedSchemaId === this.appliedSchemaId || this.isPreparing || this.isRunning) return
     this.reportedSchemaId = this.appliedSchemaId
 
     this.parts.applied.publish()
@@ -176,7 +183,11 @@ export class PageDatabase implements ChangeHost {
   // This member's transactions
 
   openDraft(): PageDraft {
-    this.draft = new PageDraft({ keep: (change) => this.keep(change), undoPending: () => this.undoPending() })
+    this.draft = new PageDraft({
+      keep: (change) => this.keep(change),
+      undoPending: () => this.undoPending(),
+      abandon: (draft, running) => void this.undoAfter(draft, running),
+    })
     return this.draft
   }
 
@@ -188,22 +199,13 @@ export class PageDatabase implements ChangeHost {
     return draft.current
   }
 
-  writerFor(context: SqlContext): Writer {
-    present(this.draft, 'a change belongs to a draft').rewindSession(context)
+  writerFor(context: SqlContext, thread: SqlThread | undefined): Writer {
+    context.session.rewind(context)
     this.file.checkUnchanged()
     this.readers.keepCurrentCommit()
 
-    const writer = this.writerOf(context.session)
-    writer.prepareFor(this.newestSchemaId, context.hasForeignKeys)
-    return writer
-  }
-
-  private writerOf(session: SqlSession): Writer {
-    const existing = this.writers.get(session)
-    if (existing?.db.isOpen === true) return existing
-
-    const writer = orFail(() => new Writer(this.file, session))
-    this.writers.set(session, writer)
+    const writer = this.writers.forTransaction(context.session, thread)
+    writer.prepareFor(this.newestSchemaId, context.hasForeignKeys, 'transaction')
     return writer
   }
 
@@ -248,12 +250,50 @@ export class PageDatabase implements ChangeHost {
 
   /** Closes the connections of the clients that are closed. */
   closeUnusedWriters(): void {
-    for (const [session, writer] of this.writers) {
-      if (!session.isClosed || this.draft?.uses(writer) === true) continue
+    if (this.abandoned === undefined) this.writers.closeUnused((writer) => this.draft?.uses(writer) === true)
+  }
 
-      this.writers.delete(session)
-      if (writer.db.isOpen) writer.db.close()
+  // A statement that is no longer wanted
+
+  private async undoAfter(draft: PageDraft, running: Promise<unknown>): Promise<void> {
+    const abandoned = { draft, since: performance.now(), blocksLog: false }
+    this.abandoned = abandoned
+
+    await Promise.allSettled([running])
+    if (this.abandoned !== abandoned || !this.file.isOpen) return
+
+    try {
+      this.undoAbandoned()
+    } catch (error) {
+      this.parts.failed(error)
     }
+  }
+
+  private undoAbandoned(): void {
+    const { draft } = present(this.abandoned, 'a draft is abandoned')
+    this.abandoned = undefined
+
+    draft.undo()
+    this.statementEnded()
+  }
+
+  /** Called when the files were replaced with a copy of the applied state. */
+  filesReplaced(): void {
+    if (this.abandoned === undefined) return
+
+    this.writers.dropThread()
+    this.pending.clear()
+    this.undone()
+    this.undoAbandoned()
+  }
+
+  /** Called before a run is applied that the draft does not have. Returns whether that must wait for a statement. */
+  awaitsStatement(): boolean {
+    this.discardDraft()
+
+    const { abandoned } = this
+    if (abandoned !== undefined) abandoned.blocksLog = true
+    return abandoned !== undefined
   }
 
   // The other members' transactions

@@ -1,6 +1,5 @@
 import { assert, present, Queue } from '../../core/index.ts'
 import type { Draft } from '../../machine/index.ts'
-import type { SqlContext } from '../interactive/contract.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { PageChange } from './page-change.ts'
 import type { Writer } from './sql/writer.ts'
@@ -11,6 +10,8 @@ interface DraftHost {
   keep(change: PageChange | undefined): void
   /** Takes back all pending commits. */
   undoPending(): void
+  /** Called if the draft is discarded while a statement runs on a thread. `undo` must follow once that has ended. */
+  abandon(draft: PageDraft, running: Promise<unknown>): void
 }
 
 /** The member's transactions that the log has not applied yet. */
@@ -35,7 +36,6 @@ export class PageDraft implements Draft {
 
   /** Whether a transaction that is open or in flight has run on this connection. */
   uses(writer: Writer): boolean {
-    if (!this.isOpen) return false
     return this.current?.writer === writer || [...this.runs].some(({ change }) => change?.writer === writer)
   }
 
@@ -58,19 +58,6 @@ export class PageDraft implements Draft {
     }
   }
 
-  /** Called when a transaction begins. One that is repeated must not see what its earlier attempt has left in its session. */
-  rewindSession(context: SqlContext): void {
-    const { session } = context
-    context.position ??= ++session.transactions
-
-    // If an earlier transaction was repeated since, the session continues from that one.
-    const isAhead = session.lastPosition >= context.position
-    if (isAhead) session.state = context.stateAtStart ?? session.state
-
-    context.stateAtStart = session.state
-    session.lastPosition = context.position
-  }
-
   rollBackCurrent(): void {
     const { current } = this
     this.current = undefined
@@ -91,10 +78,17 @@ export class PageDraft implements Draft {
     if (!this.isOpen) return
     this.isOpen = false
 
+    const running = this.current?.stop()
+    if (running === undefined) this.undo()
+    else this.host.abandon(this, running)
+  }
+
+  undo(): void {
     this.rollBackCurrent()
+
     orFail(() => {
       this.host.undoPending()
-      for (const { change } of this.runs) change?.dropConnectionIfChanged()
+      while (this.runs.length > 0) this.runs.shift()?.change?.dropConnectionIfChanged()
     })
   }
 }

@@ -12,6 +12,8 @@ import { DatabaseFile } from './file/database-file.ts'
 import { newImage, pageBytes } from './file/page.ts'
 import { obstacleToWritingIndex } from './file/probe.ts'
 import { PageDatabase } from './page-database.ts'
+import { PageQueries } from './page-queries.ts'
+import { assessWrite } from './sql/assessment.ts'
 import { pendingMaxWithoutIndex } from './sql/readers.ts'
 import { AppliedPages } from './state/applied-pages.ts'
 import { Checkpoints } from './state/checkpoints.ts'
@@ -19,8 +21,23 @@ import { DurableState } from './state/durable-state.ts'
 import { backupSnapshot, exactSnapshot } from './state/outgoing-snapshot.ts'
 import { ChangedOutside, recover } from './state/recovery.ts'
 import { StagedParts } from './state/staged-parts.ts'
+import { startWorkerThread, type StartThread } from './threads/sql-thread.ts'
+import { Threads } from './threads/threads.ts'
+import { Views } from './views.ts'
 
-export interface PageStorageOptions {
+/** What a program can set for the statements of all its members. Times are in milliseconds. */
+export interface StatementOptions {
+  /** How long a statement on a thread may run without a warning. */
+  readonly statementTimeLimit?: number | undefined
+  /** How long a read transaction may stay open. */
+  readonly readTimeLimit?: number | undefined
+  /** To how many bytes reads may make the WAL grow. Default: 1 GiB. */
+  readonly readWalLimit?: number | undefined
+  /** By default, a real member starts worker threads, and a simulated one has no threads. */
+  readonly startThread?: StartThread | undefined
+}
+
+export interface PageStorageOptions extends StatementOptions {
   /** The path of the database, whose files must exist. */
   readonly path: string
   /** False in a simulation, where the files are temporary, and nothing may happen in the background. */
@@ -37,6 +54,8 @@ const spare = { pages: 1024, share: 0.25 }
 /** Where the number of free pages is in the first page. */
 const freePagesOffset = 36
 const pollMs = 5
+/** How long a write that is no longer wanted may still run, before the member copies the database to get rid of it. */
+const abandonedMsMax = 2000
 
 /** One member's storage for a `libsql` machine of version 2, which replicates pages. README.md explains it. */
 export class PageStorage {
@@ -48,6 +67,10 @@ export class PageStorage {
   private readonly applied: AppliedPages
   private readonly staged: StagedParts
   private readonly database: PageDatabase
+  private readonly queries: PageQueries
+  private readonly views = new Views()
+  private readonly threads: Threads
+  private readonly readTimeLimit: number
   private readonly checkpoints: Checkpoints
   private readonly durable: DurableState | undefined
   /** The run between `replay` and `commit`. */
@@ -62,11 +85,25 @@ export class PageStorage {
   private readonly log: Logger | undefined
   private isClosed = false
 
-  constructor({ path, isDurable, isNew = false, log }: PageStorageOptions) {
+  constructor(options: PageStorageOptions) {
+    const { path, isDurable, isNew = false, log, statementTimeLimit = Infinity, readTimeLimit = Infinity } = options
     const { bookmark, sums, isVerified } = recover(path)
 
     const obstacle = obstacleToWritingIndex(dirname(path))
-    if (obstacle !== undefined) log?.info(`applying other members' writes in a slower way, because ${obstacle}`)
+    if (obstacle !== undefined)
+      log?.info(
+        `applying other members' writes in a slower way, and running all statements without threads, because ${obstacle}`,
+      )
+
+    // The slower way closes all connections for each commit, which a statement on a thread would prevent.
+    const { startThread = isDurable ? startWorkerThread : undefined } = options
+    const threads = new Threads({
+      startThread: obstacle === undefined ? startThread : undefined,
+      statementTimeLimit,
+      log,
+    })
+    this.threads = threads
+    this.readTimeLimit = readTimeLimit
 
     const file = new DatabaseFile(path, obstacle === undefined)
     this.file = file
@@ -74,12 +111,22 @@ export class PageStorage {
     try {
       const applied = new AppliedPages(file, sums, bookmark.isShared)
       const staged = new StagedParts(path, bookmark.staging)
-      const database = new PageDatabase({ file, applied, staged, log, settled: () => this.checkpoints.review() })
+      const database = new PageDatabase({
+        file,
+        applied,
+        staged,
+        threads,
+        log,
+        settled: () => this.checkpoints.review(),
+        statementEnded: () => this.views.notify(),
+        failed: (error) => this.fail(error),
+      })
       this.applied = applied
       this.staged = staged
       this.database = database
+      this.queries = new PageQueries({ database, applied, threads, views: this.views })
 
-      this.checkpoints = this.createCheckpoints(isDurable, log)
+      this.checkpoints = this.createCheckpoints(options)
       this.durable = isDurable ? this.createDurableState(bookmark) : undefined
       this.scan.start({ hasChecksum: true, verify: (bytes) => isVerified || isNew || this.scanAtStart(bytes) })
     } catch (error) {
@@ -87,20 +134,34 @@ export class PageStorage {
       throw error
     }
 
-    this.state = { query: (sql, values, context) => this.database.query(sql, values, context) }
+    this.state = {
+      query: (sql, values, context) => this.queries.query(sql, values, context),
+      viewIfSlow: (statements, context) => this.queries.viewIfSlow(statements, context),
+      beginRead: (context) => this.queries.beginRead(context),
+      assess: (statements, context) => assessWrite(statements, context, this.database),
+    }
     this.writeRecorder = this.createRecorder()
     this.files = this.durable && this.filesOf(this.durable)
   }
 
-  private createCheckpoints(isDurable: boolean, log: Logger | undefined): Checkpoints {
-    const { file, applied, database } = this
+  private createCheckpoints({ isDurable, readWalLimit = 2 ** 30, log }: PageStorageOptions): Checkpoints {
+    const { file, applied, database, views } = this
+    const { pool } = this.queries
 
     const checkpoints = new Checkpoints({
       file,
       applied,
       log,
       isQuiet: () => database.isQuiet && this.outsideQueries === 0,
-      endReads: () => database.readers.endAll(),
+      appliedHeader: () => database.pending.appliedHeader,
+      views,
+      readWalLimit,
+      readingSince: () => pool.readingSince,
+      endReads: () => {
+        database.readers.endAll()
+        pool.endReads()
+      },
+      replaced: () => database.filesReplaced(),
       syncUndoLogs: isDurable ? async () => this.durable?.syncUndoLogs() : undefined,
       completed: () => this.durable?.checkpointed(),
       failed: (error) => this.fail(error),
@@ -127,7 +188,7 @@ export class PageStorage {
   // Runs
 
   private createRecorder(): WriteRecorder {
-    const { database, staged } = this
+    const { database, staged, threads } = this
     const canBeginChange = (): boolean => this.canBeginChange
 
     return {
@@ -143,6 +204,13 @@ export class PageStorage {
         get canBeginChange() {
           return canBeginChange()
         },
+        get hasThreads() {
+          return threads.canStart
+        },
+        get isRunning() {
+          return database.isRunning
+        },
+        awaitsStatement: () => database.awaitsStatement(),
         partAt: (position) => orFail(() => database.pending.encode(position)),
         stagedParts: (stamp) => staged.countOf(stamp),
         stage: (stamp, bytes) => orFail(() => staged.add(stamp, bytes)),
@@ -153,8 +221,8 @@ export class PageStorage {
   }
 
   private get canBeginChange(): boolean {
-    const { pending, isPreparing } = this.database
-    if (pending.large !== undefined || isPreparing) return false
+    const { pending, isPreparing, isRunning } = this.database
+    if (pending.large !== undefined || isPreparing || isRunning) return false
     if (!this.file.writesIndex && pending.length >= pendingMaxWithoutIndex) return false
 
     // An operator's query may take a while, and has a time limit.
@@ -221,12 +289,15 @@ export class PageStorage {
 
   /** Without `writesIndex`, applying pages would remove the WAL index from under an operator's query. */
   private get isBusy(): boolean {
+    if (this.database.abandoned?.blocksLog === true) return true
     return this.checkpoints.stage === 'running' || (this.outsideQueries > 0 && !this.file.writesIndex)
   }
 
   private verify(durable: DurableState): void {
     const { file, database, checkpoints } = this
     if (this.failure !== undefined) throw this.failure
+
+    this.reviewThreads()
     if (checkpoints.stage === 'running' || database.isPreparing) return
 
     if (file.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
@@ -238,6 +309,21 @@ export class PageStorage {
     database.closeUnusedWriters()
     checkpoints.review()
     this.tidyIfIdle(durable)
+  }
+
+  private reviewThreads(): void {
+    const { readTimeLimit } = this
+    const now = performance.now()
+    this.threads.review()
+    this.queries.pool.review()
+
+    this.views.endWhere(
+      ({ isTransaction, openedAt }) => isTransaction && now - openedAt > readTimeLimit,
+      `it was open for more than ${readTimeLimit} ms`,
+    )
+
+    const { abandoned } = this.database
+    if (abandoned !== undefined && now - abandoned.since > abandonedMsMax) this.checkpoints.requestCopy()
   }
 
   /** Damage from the time of a clean stop is handled like that after a crash. */
@@ -287,6 +373,9 @@ export class PageStorage {
       this.outsideQueries--
 
       const isValid = (): boolean => file.isOpen && database.undoCount === undoCount
+      const hasUnknownCommit = (): boolean => file.writingThread !== undefined && file.hasNewCommit
+      while (isValid() && hasUnknownCommit()) await sleep(pollMs, undefined, { signal })
+
       const lastChange = this.applied.changes + database.pending.length
       while (isValid() && this.applied.changes < lastChange) await sleep(pollMs, undefined, { signal })
 
@@ -316,6 +405,7 @@ export class PageStorage {
     const { file, database, durable, checkpoints } = this
 
     try {
+      this.queries.close()
       if (file.isOpen) database.discardDraft()
 
       const canFinish = file.isOpen && this.failure === undefined && database.isQuiet && durable?.isSaved === true
@@ -335,7 +425,9 @@ export class PageStorage {
     if (this.isClosed) return
     this.isClosed = true
 
+    this.queries.close()
     this.file.close()
+    this.threads.close()
     this.durable?.close()
     this.staged.close()
   }

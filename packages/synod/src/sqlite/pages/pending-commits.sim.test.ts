@@ -143,7 +143,7 @@ test('a statement of a group that violates a deferred key of a temporary table f
   const outcomes = maker.enter(() => change.executeEach(statements, contextOf(session, true)))
   commit([maker.finish(change)])
 
-  expect(outcomes.map(({ type }) => type)).toEqual(['failure', 'result'])
+  expect(outcomes).toMatchObject([{ type: 'failure' }, { type: 'result' }])
 })
 
 describe('with writable_schema', () => {

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { immediately } from '../../core/eventual.ts'
 import { testSeed } from '../../../../../scripts/seed.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { dataOf } from '../../../test/fixtures/sqlite/interactive.ts'
@@ -217,12 +218,12 @@ class World {
     const { kind, statements } = job.script
 
     if (kind === 'group') {
-      const outcomes = member.enter(() => change.executeEach(statements, job.context))
+      const outcomes = member.enter(() => immediately(change.executeEach(statements, job.context)))
       observed.push(...outcomes.map((outcome, at) => observe(statements[at]?.sql ?? '', outcome)))
     }
 
     for (const { sql, values } of statements.slice(observed.length)) {
-      const outcome = member.enter(() => change.execute(sql, values, job.context))
+      const outcome = member.enter(() => immediately(change.execute(sql, values, job.context)))
       observed.push(observe(sql, outcome))
 
       if (outcome.type === 'failure' && outcome.endsTransaction) {

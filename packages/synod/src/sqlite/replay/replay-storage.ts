@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import type { Eventual } from '../../core/eventual.ts'
 import { assert } from '../../core/index.ts'
 import type { ChangeInputs, DatabaseStorage, RecordingStorage, Storage } from '../../machine/index.ts'
 import type { StorageOptions, WriteRecorder, Writes } from '../../machine/index.ts'
@@ -83,7 +84,7 @@ export class ReplayStorage
   }
 
   /** Runs an operator's statements in this transaction. */
-  writeIn(change: SqlChange, request: WriteRequest): WriteResult {
+  writeIn(change: SqlChange, request: WriteRequest): Eventual<WriteResult> {
     return runScriptIn(change, request)
   }
 

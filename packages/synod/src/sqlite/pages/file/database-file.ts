@@ -1,15 +1,19 @@
 /**
  * A SQLite database in WAL mode, whose pages Synod reads and writes beside SQLite's own connections.
  *
- * Two connections are Synod's own. The _keeper_ takes SQLite's write lock, and runs checkpoints. The _guard_ always has
- * a read transaction open, so that no other program can run a checkpoint. Neither needs a readable schema.
+ * Three connections are Synod's own, and need no readable schema. The _keeper_ takes SQLite's write lock, and runs
+ * checkpoints. The _guard_ always has a read transaction open, so that no other program can run a checkpoint. The _anchor_
+ * has one at the WAL's first commit. A reader needs one of four marks, with a commit that is not later than its own, and
+ * can always share the anchor's.
  *
  * @module
  */
-import { closeSync, fstatSync, openSync, rmSync, statSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, renameSync, rmSync, statSync } from 'node:fs'
 import { open as openHandle } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { StorageFailure } from '../../../machine/index.ts'
+import { syncDirectory } from '../../../runtime/index.ts'
 import { codeOf, nodeSqlite } from '../../node-sqlite.ts'
 import { FrameWriter, invertSalt, pageOffsetInWal } from './frame-writer.ts'
 import { readAt } from './io.ts'
@@ -23,7 +27,7 @@ import { field, framesIn, showSameCommit, WalIndex, type IndexHeader } from './w
 const lockWaitMs = 5000
 
 /** Reads the database's header, but not its schema. */
-export const beginReadSql = 'BEGIN; PRAGMA schema_version'
+const beginReadSql = 'BEGIN; PRAGMA schema_version'
 
 /** `writable_schema` makes SQLite ignore a schema that it cannot read. Synod syncs the database by itself. */
 export const keeperSettings = 'PRAGMA writable_schema = ON; PRAGMA synchronous = OFF; PRAGMA wal_autocheckpoint = 0'
@@ -34,11 +38,26 @@ interface Opened {
   readonly lock: StatementSync
   readonly unlock: StatementSync
   readonly guard: DatabaseSync
+  readonly anchor: DatabaseSync
   readonly databaseFile: number
   readonly walFile: number
   readonly indexFile: number
   readonly index: WalIndex
   readonly frameWriter: FrameWriter
+}
+
+/** A connection on any thread. */
+interface Connection {
+  readonly isOpen: boolean
+  exec(sql: string): void
+  close(): void
+}
+
+/** Another thread with connections to the file. */
+interface Thread<Db = Connection> {
+  /** Undefined unless a statement is running there. */
+  readonly statement: object | undefined
+  connect(path: string, options: object): Db
 }
 
 /** The files that are open in this process. */
@@ -60,8 +79,10 @@ export class DatabaseFile {
   header: IndexHeader
   /** Called before the files are closed, which must not happen while a thread uses them. */
   beforeClose: () => void = () => undefined
+  /** Set while the member's open transaction is on another thread. That may commit whenever its statement runs. */
+  writingThread: Thread | undefined
   private opened: Opened
-  private readonly connections = new Set<DatabaseSync>()
+  private readonly connections = new Set<Connection>()
   /** The frame at which `hideFromRecovery` has cut the WAL off. */
   private firstHiddenFrame: number | undefined
   private readonly lastCommit = new LastCommit()
@@ -100,9 +121,17 @@ export class DatabaseFile {
 
   /** Opens a connection for the user's SQL. Its owner must expect it to be closed by any later `commitFrames`. */
   connect({ readOnly }: { readonly readOnly: boolean }): DatabaseSync {
-    for (const db of this.connections) if (!db.isOpen) this.connections.delete(db)
+    return this.track(new (nodeSqlite().DatabaseSync)(this.path, optionsFor(readOnly)))
+  }
 
-    const db = new (nodeSqlite().DatabaseSync)(this.path, { readOnly, timeout: lockWaitMs, defensive: false })
+  /** Like `connect`, on another thread. It needs `writesIndex`. */
+  connectOn<Db extends Connection>(thread: Thread<Db>, { readOnly }: { readonly readOnly: boolean }): Db {
+    return this.track(thread.connect(this.path, optionsFor(readOnly)))
+  }
+
+  private track<Db extends Connection>(db: Db): Db {
+    for (const other of this.connections) if (!other.isOpen) this.connections.delete(other)
+
     this.connections.add(db)
     return db
   }
@@ -138,9 +167,14 @@ export class DatabaseFile {
 
   // Commits that SQLite has made
 
+  /** Whether the WAL has a commit that `header` lacks. */
+  get hasNewCommit(): boolean {
+    return this.opened.index.readHeader(this.header) !== this.header
+  }
+
   /** Throws if another program has written to the database. */
   checkUnchanged(): void {
-    if (this.opened.index.readHeader(this.header) === this.header) return
+    if (this.writingThread !== undefined || !this.hasNewCommit) return
 
     // Such a program takes the write lock. Without it, this may have read half of a header that was being rebuilt.
     this.lock()
@@ -168,6 +202,7 @@ export class DatabaseFile {
     const { index, walFile } = this.opened
     const first = this.frames + 1
     this.header = index.readHeader(this.header)
+    this.placeAnchor()
 
     const frames = new Map<number, number>()
     const visit = (frame: number, page: number): unknown => frames.set(page, frame)
@@ -175,21 +210,50 @@ export class DatabaseFile {
     return frames
   }
 
-  /**
-   * Calls `beginRead`, whose read transaction then sees an earlier commit since the last checkpoint. It needs
-   * `writesIndex`. `isWriting` says that one of the member's own connections may have the write lock.
-   */
-  showEarlierCommit(header: IndexHeader, isWriting: boolean, beginRead: () => void): void {
-    const { index } = this.opened
-    const hasLocked = isWriting ? this.tryLock() : this.lock()
+  /** Begins the anchor's read transaction, if this is the WAL's first commit. */
+  private placeAnchor(): void {
+    const { anchor } = this.opened
+    if (this.writesIndex && this.frames > 0 && !anchor.isTransaction) anchor.exec(beginReadSql)
+  }
 
+  /**
+   * Begins a read transaction that sees any commit since the last checkpoint. An earlier one than the newest needs
+   * `writesIndex`. `isWriting` says that one of the member's own connections may have the write lock.
+   *
+   * Returns false if that has to wait until the statement of `writingThread` has ended.
+   */
+  beginRead(db: Connection, header: IndexHeader, isWriting: boolean): boolean {
+    const { writingThread } = this
+    const { index } = this.opened
+    if (writingThread?.statement !== undefined) return this.beginReadBesideThread(db, header)
+
+    const newest = writingThread === undefined ? this.header : index.readHeader(this.header)
+    if (header === newest) {
+      db.exec(beginReadSql)
+      return true
+    }
+
+    const hasLocked = isWriting ? this.tryLock() : this.lock()
     try {
       index.writeHeader(header)
-      beginRead()
+      db.exec(beginReadSql)
     } finally {
-      index.writeHeader(this.header)
+      index.writeHeader(newest)
       if (hasLocked) this.unlock()
     }
+    return true
+  }
+
+  /** A writer that saw an earlier header in the index would overwrite committed frames, so only the newest can be read. */
+  private beginReadBesideThread(db: Connection, header: IndexHeader): boolean {
+    const isNewest = (): boolean => this.opened.index.readHeader(header) === header
+    if (!isNewest()) return false
+
+    db.exec(beginReadSql)
+    if (isNewest()) return true
+
+    db.exec('COMMIT')
+    return false
   }
 
   /** Keeps a program that opens the database after a crash from finding the commits that follow this one. */
@@ -226,6 +290,7 @@ export class DatabaseFile {
     if (this.writesIndex) {
       this.header = index.commit(this.header, frameWriter.pages, end)
       this.unlock()
+      this.placeAnchor()
       return
     }
 
@@ -237,6 +302,7 @@ export class DatabaseFile {
   /** Closes all connections. SQLite then rebuilds the WAL index, unless another program keeps that in use. */
   reopen(): void {
     this.closeOpened()
+    this.lastCommit.forget()
     this.opened = open(this.path)
     this.header = this.opened.index.readHeader()
   }
@@ -244,9 +310,23 @@ export class DatabaseFile {
   /** Like `reopen`, but leaves the other program behind with the old files. */
   private reopenAlone(): void {
     this.closeOpened()
+    this.moveToCopies()
+    this.reopen()
+  }
 
+  private moveToCopies(): void {
     for (const suffix of ['', '-wal']) replaceWithCopy(this.path + suffix)
     rmSync(`${this.path}-shm`, { force: true })
+  }
+
+  /** Continues with another database file, and an empty WAL. Statements that still run are left with the old files. */
+  replaceWith(path: string): void {
+    this.closeOpened()
+    this.writingThread = undefined
+
+    removeWal(this.path)
+    renameSync(path, this.path)
+    syncDirectory(dirname(this.path))
     this.reopen()
   }
 
@@ -277,8 +357,8 @@ export class DatabaseFile {
 
   /** Lets any connection run a checkpoint, until `guardAgain`. The member's own readers must have ended. */
   allowCheckpoints(): void {
-    const { guard } = this.opened
-    if (guard.isTransaction) guard.exec('COMMIT')
+    const { guard, anchor } = this.opened
+    for (const db of [anchor, guard]) if (db.isTransaction) db.exec('COMMIT')
   }
 
   /** Copies the frames into the database file, and empties the WAL. Returns false if another program's read prevents it. */
@@ -334,17 +414,24 @@ export class DatabaseFile {
 
     this.beforeClose()
     this.closeOpened()
+
+    // That thread's connection will be the last one, and SQLite would let it run a checkpoint.
+    if (this.writingThread?.statement !== undefined) this.moveToCopies()
   }
 
   private closeOpened(): void {
-    const { keeper, guard, databaseFile, walFile, indexFile } = this.opened
+    const { keeper, guard, anchor, databaseFile, walFile, indexFile } = this.opened
     if (!guard.isOpen) return
 
     // The guard is last, because a connection that cannot write runs no checkpoint.
-    for (const db of [...this.connections, keeper, guard]) if (db.isOpen) db.close()
+    for (const db of [...this.connections, keeper, anchor, guard]) if (db.isOpen) db.close()
     this.connections.clear()
     for (const file of [databaseFile, walFile, indexFile]) closeSync(file)
   }
+}
+
+function optionsFor(readOnly: boolean): object {
+  return { readOnly, timeout: lockWaitMs, defensive: false }
 }
 
 function open(path: string): Opened {
@@ -360,6 +447,8 @@ function open(path: string): Opened {
   try {
     const guard = new DatabaseSync(path, { readOnly: true, timeout: lockWaitMs })
     closers.unshift(() => guard.close())
+    const anchor = new DatabaseSync(path, { readOnly: true, timeout: lockWaitMs })
+    closers.unshift(() => anchor.close())
     const keeper = new DatabaseSync(path, { timeout: lockWaitMs, defensive: false })
     closers.unshift(() => keeper.close())
 
@@ -375,6 +464,7 @@ function open(path: string): Opened {
       lock: keeper.prepare('BEGIN IMMEDIATE'),
       unlock: keeper.prepare('COMMIT'),
       guard,
+      anchor,
       databaseFile,
       walFile,
       indexFile,

@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../../core/index.ts'
-import { beginReadSql, DatabaseFile, removeWal } from './database-file.ts'
+import { DatabaseFile, removeWal } from './database-file.ts'
 import { emptyDatabase } from './page.ts'
 
 /** Where `PRAGMA user_version` is stored in the first page. */
@@ -49,7 +49,7 @@ function tryWritingIndex(path: string): void {
     commitUserVersion(file, 3)
     expectUserVersion(writer, 3)
 
-    file.showEarlierCommit(earlier, false, () => reader.exec(beginReadSql))
+    file.beginRead(reader, earlier, false)
     expectUserVersion(reader, 2)
   } finally {
     file.close()

@@ -1,7 +1,7 @@
 import type { DatabaseFile } from '../file/database-file.ts'
-import { beginReadSql } from '../file/database-file.ts'
 import type { IndexHeader } from '../file/wal-index.ts'
 import type { PendingCommits } from '../state/pending-commits.ts'
+import { LocalDatabase, type Database } from './database.ts'
 import { SqlConnection } from './sql-connection.ts'
 
 /** Without `writesIndex`, each pending commit needs a connection, so their number is limited. */
@@ -9,8 +9,15 @@ export const pendingMaxWithoutIndex = 16
 
 const settings = `PRAGMA writable_schema = ON; PRAGMA cache_size = -${32 * 1024}; PRAGMA writable_schema = RESET`
 
+/** `db` is a new connection that cannot write. */
+export function newReader(db: Database): SqlConnection {
+  db.exec(settings)
+  return new SqlConnection(db)
+}
+
 /**
- * The connections on which queries run. Each keeps a read transaction open for as long as its commit is wanted.
+ * The connections on which queries run, on the member's thread.
+ * Each keeps a read transaction open for as long as its commit is wanted.
  *
  * A query must see the applied state, although the WAL may already have later commits. With `writesIndex`, one
  * connection is enough, because it can begin at any commit. Otherwise one has to begin before each commit.
@@ -36,8 +43,8 @@ export class Readers {
     return reader?.db.isOpen === true && reader.db.isTransaction ? reader : undefined
   }
 
-  /** Returns a connection that sees this commit. `isWriting` says whether the member has a transaction open. */
-  at(header: IndexHeader, isWriting: boolean): SqlConnection {
+  /** Returns a connection that sees this commit. See `DatabaseFile.beginRead` for `isWriting`, and for when there is none. */
+  at(header: IndexHeader, isWriting: boolean): SqlConnection | undefined {
     const { file } = this
     const existing = this.readerAt(header)
     if (existing !== undefined) return existing
@@ -46,12 +53,8 @@ export class Readers {
       if (file.writesIndex || other === header || !this.pending.mayBecomeApplied(other)) this.endRead(other)
 
     const reader = this.takeIdle()
-    const beginRead = (): void => reader.db.exec(beginReadSql)
-    if (header === file.header) beginRead()
-    else file.showEarlierCommit(header, isWriting, beginRead)
-
     this.reading.set(header, reader)
-    return reader
+    return file.beginRead(reader.db, header, isWriting) ? reader : undefined
   }
 
   /** Called before each of the member's transactions. */
@@ -61,12 +64,7 @@ export class Readers {
 
   private takeIdle(): SqlConnection {
     this.idle = this.idle.filter(({ db }) => db.isOpen)
-    const idle = this.idle.pop()
-    if (idle !== undefined) return idle
-
-    const db = this.file.connect({ readOnly: true })
-    db.exec(settings)
-    return new SqlConnection(db)
+    return this.idle.pop() ?? newReader(new LocalDatabase(this.file.connect({ readOnly: true })))
   }
 
   private endRead(header: IndexHeader): void {

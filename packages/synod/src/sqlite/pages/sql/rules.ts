@@ -25,6 +25,18 @@ export function reachesSqlite(pragma: Pragma): boolean {
   return isReport || isNativePragma(pragma) || hasEffect(pragma)
 }
 
+/** The only actions for which `refusalOf` may return a reason. */
+export function refusableActions(): number[] {
+  const codes = sqliteConstants()
+  return [
+    codes.SQLITE_ATTACH,
+    codes.SQLITE_DETACH,
+    codes.SQLITE_TRANSACTION,
+    codes.SQLITE_FUNCTION,
+    codes.SQLITE_PRAGMA,
+  ]
+}
+
 /** Returns why a part of a statement is refused. The arguments are those of SQLite's authorizer, in lower case. */
 export function refusalOf(
   action: number,

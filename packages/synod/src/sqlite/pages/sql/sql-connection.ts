@@ -1,13 +1,13 @@
-import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import { andThen, orElse, type Eventual } from '../../../core/eventual.ts'
 import type { SqlValue } from '../../database.ts'
 import { NeedsTransaction, type SqlArguments, type SqlResult } from '../../interactive/contract.ts'
-import { prepareOne } from '../../interactive/one-statement.ts'
 import { nativeArgumentsOf, slotValuesOf } from '../../interactive/parameters.ts'
 import { ignorePragma, noResult } from '../../interactive/pragmas.ts'
 import { initialSessionState, type SessionState } from '../../interactive/session.ts'
 import { connectionSettings, hasEffect } from '../../interactive/statement-kind.ts'
 import { failureOf, isCorruption, sqliteConstants } from '../../node-sqlite.ts'
 import { foldCase } from '../../statements/sql-tokens.ts'
+import type { Database, NativeStatement } from './database.ts'
 import { allowsGrouping } from './grouping.ts'
 import { reachesSqlite, refusalOf } from './rules.ts'
 import { addToCache, type Statement } from './statement.ts'
@@ -37,14 +37,12 @@ const noEffects = (): Effects => ({
 })
 
 interface Prepared extends Effects {
-  readonly native: StatementSync
-  readonly columns: readonly string[]
-  readonly columnTypes: readonly string[]
+  readonly native: NativeStatement
 }
 
 /** One of SQLite's connections, on which the user's statements run. Its methods throw for a statement that fails. */
 export class SqlConnection {
-  readonly db: DatabaseSync
+  readonly db: Database
   /** Those of the last statement, even if it has failed. */
   effects: Effects = noEffects()
   private readonly prepared = new Map<string, Prepared>()
@@ -56,7 +54,7 @@ export class SqlConnection {
   private refusal: string | undefined
   private isSchemaPlain: boolean | undefined
 
-  constructor(db: DatabaseSync) {
+  constructor(db: Database) {
     this.db = db
     db.setAuthorizer((action, first, second, database) => this.authorize(action, first, second, database))
   }
@@ -149,7 +147,7 @@ export class SqlConnection {
    * Runs a statement outside any transaction of the draft, where a commit would never be replicated. `check` is as in
    * `run`.
    */
-  query(statement: Statement, given: SqlArguments, check?: (effects: Effects) => void): SqlResult {
+  query(statement: Statement, given: SqlArguments, check?: (effects: Effects) => void): Eventual<SqlResult> {
     if (!isQuery(statement)) throw new NeedsTransaction('a read cannot change the database')
 
     // FTS5 would check its index against the structure that it has cached before another connection's commit.
@@ -162,21 +160,44 @@ export class SqlConnection {
   }
 
   /** `check` is called once the statement is prepared, and may throw to keep it from running. */
-  run(statement: Statement, given: SqlArguments, check: (effects: Effects) => void): SqlResult {
+  run(statement: Statement, given: SqlArguments, check: (effects: Effects) => void): Eventual<SqlResult> {
     if (statement.kind === 'none') return noResult
     const values = slotValuesOf(statement.slots, given)
 
-    this.current = statement
-    this.refusal = undefined
-    try {
+    const runChecked = (): Eventual<SqlResult> => {
       const prepared = this.prepare(statement)
       check(prepared)
-      return this.runPrepared(statement, prepared, values)
-    } catch (cause) {
-      throw this.refusal === undefined ? cause : new Error(this.refusal)
-    } finally {
-      this.current = undefined
+      this.beforeRunning(statement, prepared)
+      return andThen(this.runPrepared(statement, prepared.native, values), this.succeeded)
     }
+
+    this.current = statement
+    this.refusal = undefined
+    return orElse(runChecked, this.failed)
+  }
+
+  /** Called once the user's statement is prepared, and allowed. */
+  protected beforeRunning(_statement: Statement, _effects: Effects): void {}
+
+  /** Lets `work` run Synod's own SQL, to which the rules do not apply, although a user's statement is under way. */
+  protected aside(work: () => void): void {
+    const { current } = this
+    this.current = undefined
+    try {
+      work()
+    } finally {
+      this.current = current
+    }
+  }
+
+  private readonly succeeded = (result: SqlResult): SqlResult => {
+    this.current = undefined
+    return result
+  }
+
+  private readonly failed = (cause: unknown): never => {
+    this.current = undefined
+    throw this.refusal === undefined ? cause : new Error(this.refusal)
   }
 
   private prepare(statement: Statement): Prepared {
@@ -188,46 +209,38 @@ export class SqlConnection {
     }
 
     this.effects = noEffects()
-    const native = prepareOne(this.db, sql)
-    native.setReadBigInts(true)
-    native.setReturnArrays(true)
-
-    const described = native.columns()
-    const columns = described.map(({ name }) => name)
-    const columnTypes = described.map(({ type }) => type ?? '')
-    const prepared = Object.assign(this.effects, { native, columns, columnTypes })
+    const prepared = Object.assign(this.effects, { native: this.db.prepare(sql) })
 
     const isReusable = kind === 'query' || kind === 'write' || kind === 'savepoint'
     return isReusable ? addToCache(this.prepared, sql, prepared) : prepared
   }
 
-  private runPrepared(statement: Statement, { native, columns, columnTypes }: Prepared, values: SqlValue[]): SqlResult {
+  private runPrepared(statement: Statement, native: NativeStatement, values: SqlValue[]): Eventual<SqlResult> {
     const { kind, pragma, slots } = statement
     if (pragma !== undefined && !reachesSqlite(pragma)) return ignorePragma(pragma)
 
+    const { columns, columnTypes } = native
     const parameters = nativeArgumentsOf(slots, values)
-    if (columns.length > 0) {
-      const rows = native.all(...parameters) as unknown as SqlValue[][]
-      return { type: 'result', columns, columnTypes, rows, changes: 0, lastInsertRowid: undefined }
-    }
+    if (columns.length > 0)
+      return andThen(native.all(parameters), (rows): SqlResult => {
+        return { type: 'result', columns, columnTypes, rows, changes: 0, lastInsertRowid: undefined }
+      })
 
     // `run` would stop at the first row, of which `incremental_vacuum` has an empty one for each page.
-    if (pragma !== undefined) {
-      native.all()
-      return noResult
-    }
+    if (pragma !== undefined) return andThen(native.all([]), () => noResult)
 
-    // After any other statement, SQLite still reports the count of the last write.
-    const { changes, lastInsertRowid } = native.run(...parameters)
-    const changedRows = kind === 'write' ? Number(changes) : 0
-    return {
-      type: 'result',
-      columns,
-      columnTypes,
-      rows: [],
-      changes: changedRows,
-      lastInsertRowid: BigInt(lastInsertRowid),
-    }
+    return andThen(native.run(parameters), ({ changes, lastInsertRowid }): SqlResult => {
+      // After any other statement, SQLite still reports the count of the last write.
+      const changedRows = kind === 'write' ? Number(changes) : 0
+      return {
+        type: 'result',
+        columns,
+        columnTypes,
+        rows: [],
+        changes: changedRows,
+        lastInsertRowid: BigInt(lastInsertRowid),
+      }
+    })
   }
 }
 

@@ -7,6 +7,7 @@ import { tokensOfOne } from '../../interactive/one-statement.ts'
 import { slotsOf, type Slots } from '../../interactive/parameters.ts'
 import { kindOf, parsePragma, verbOf, type Pragma, type StatementKind } from '../../interactive/statement-kind.ts'
 import { foldCase, type Token } from '../../statements/sql-tokens.ts'
+import { mayUseTimeZone } from './time-zone.ts'
 
 export interface Statement {
   /** It begins with its first token. */
@@ -21,6 +22,10 @@ export interface Statement {
   readonly names: ReadonlySet<string>
   /** Only for CREATE and DROP: the object's name, in lower case. */
   readonly target: string | undefined
+  /** The tokens, with a question mark for each literal that is an operand. */
+  readonly shape: string
+  /** See time-zone.ts. */
+  readonly usesTimeZone: boolean
 }
 
 /** A longer statement probably has its values in its text, and would only fill the cache's memory. */
@@ -45,6 +50,15 @@ export function statementOf(sql: string): Statement {
   return statements.get(sql) ?? addToCache(statements, sql, parse(sql))
 }
 
+/** Returns undefined instead of throwing. Such a statement reports its error when it runs. */
+export function tryStatementOf(sql: string): Statement | undefined {
+  try {
+    return statementOf(sql)
+  } catch {
+    return undefined
+  }
+}
+
 function parse(sql: string): Statement {
   const tokens = tokensOfOne(sql)
   const verb = verbOf(tokens) ?? ''
@@ -63,7 +77,15 @@ function parse(sql: string): Statement {
     pragma: kind === 'pragma' ? parsePragma(tokens) : undefined,
     names,
     target: verb === 'CREATE' || verb === 'DROP' ? targetOf(tokens) : undefined,
+    shape: shapeOf(tokens),
+    usesTimeZone: mayUseTimeZone(tokens),
   }
+}
+
+function shapeOf(tokens: readonly Token[]): string {
+  const isOperand = ({ word }: Token, at: number): boolean =>
+    /^['\d]/.test(word) && /^[(,=]/.test(tokens[at - 1]?.word ?? '')
+  return tokens.map((token, at) => (isOperand(token, at) ? '?' : token.word)).join(' ')
 }
 
 /** The statement has the form `CREATE [TEMP] TABLE [IF NOT EXISTS] [schema.]name`, or a similar one. */

@@ -1,7 +1,12 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
-import type { Logger } from '../../../core/index.ts'
+import { messageOf, type Logger } from '../../../core/index.ts'
+import { StorageFailure } from '../../../machine/index.ts'
 import { keeperSettings, type DatabaseFile } from '../file/database-file.ts'
 import { pageBytes } from '../file/page.ts'
+import type { IndexHeader } from '../file/wal-index.ts'
+import type { Views } from '../views.ts'
+import { writeAppliedCopy } from './applied-copy.ts'
 import type { AppliedPages } from './applied-pages.ts'
 
 interface CheckpointsParts {
@@ -9,10 +14,20 @@ interface CheckpointsParts {
   readonly applied: AppliedPages
   /** Whether the WAL has nothing but the applied state, and no transaction is open. */
   readonly isQuiet: () => boolean
+  /** Shows the applied state, once that is published. */
+  readonly appliedHeader: () => IndexHeader
+  readonly views: Views
+  /** The member's own reads may prevent checkpoints until the WAL has this many bytes. */
+  readonly readWalLimit: number
+  /** When the oldest query began that is running on a thread. Undefined if there is none. */
+  readonly readingSince: () => number | undefined
+  /** Ends the read transactions of the connections on which no query is running. */
   readonly endReads: () => void
   /** Makes it safe to overwrite the database file. Undefined if that need not survive a crash. */
   readonly syncUndoLogs: (() => Promise<void>) | undefined
   readonly completed: () => void
+  /** Called when the files were replaced with a copy, before `completed`. */
+  readonly replaced: () => void
   readonly failed: (error: unknown) => void
   readonly log: Logger | undefined
 }
@@ -22,6 +37,10 @@ const framesMax = { usual: 8192, withoutIndex: 512 }
 /** A checkpoint of more pages than this runs on a thread. */
 const pagesOnMainThreadMax = 4096
 const firstWarningBytes = 64 * 2 ** 20
+/** How long the member pauses for its own reads, for each checkpoint that they have prevented. */
+const patience = { stepMs: 25, maxMs: 1000 }
+/** After a copy has failed, as on a full disk, the next attempt waits this long. */
+const copyRetryMs = 30_000
 
 // The states of the thread. Both threads access the current one atomically, in shared memory.
 const ended = 0
@@ -50,13 +69,17 @@ const program = `
  * Keeps the WAL short. A checkpoint copies all of it into the database file, so it needs a pause in two stages:
  *
  * - While it is `draining`, this member begins no transaction, and waits until its pending commits have landed.
- * - While it is `running`, the member applies nothing either. Reads go on.
+ * - While it is `running`, the member applies nothing either. Short reads go on.
+ *
+ * A statement on a thread cannot be interrupted. If one is in the way for too long, the member instead writes the applied
+ * state to a new file, and leaves the statement behind with the old one.
  */
 export class Checkpoints {
   stage: 'idle' | 'draining' | 'running' = 'idle'
   private readonly parts: CheckpointsParts
   /** The number of frames with which the last checkpoint has left the WAL. It is 0 unless a reader was in the way. */
   private framesLeft = 0
+  private copyRetryAt = 0
   private warnAtBytes = firstWarningBytes
   private readonly threadState = new Int32Array(new SharedArrayBuffer(4))
   private readonly waiting: (() => void)[] = []
@@ -75,45 +98,129 @@ export class Checkpoints {
 
   request(): void {
     if (this.stage === 'running') return
+    if (this.yieldsToReads) return this.postpone()
+
     this.stage = 'draining'
     if (!this.parts.isQuiet()) return
 
-    const { syncUndoLogs } = this.parts
-    if (syncUndoLogs === undefined) {
-      this.runNow()
-      this.stage = 'idle'
-      return
+    if (this.parts.syncUndoLogs === undefined) {
+      this.parts.applied.publish()
+      if (!this.yieldsToReads) this.runNow()
+      return this.postpone()
     }
 
     // The caller may be in the middle of a log entry.
     queueMicrotask(() => {
-      if (this.stage === 'draining' && this.parts.file.isOpen && this.parts.isQuiet()) void this.run(syncUndoLogs)
+      const canRun = this.stage === 'draining' && this.parts.file.isOpen && this.parts.isQuiet()
+      if (canRun) void this.pauseFor(() => this.runAfterReads())
     })
   }
 
-  private async run(syncUndoLogs: () => Promise<void>): Promise<void> {
-    const { file, applied } = this.parts
+  /** Gets rid of a write that is no longer wanted, and that does not end. */
+  requestCopy(): void {
+    if (this.stage !== 'running' && performance.now() >= this.copyRetryAt) void this.pauseFor(() => this.runByCopy())
+  }
+
+  private postpone(): void {
+    this.stage = 'idle'
+    this.framesLeft = this.parts.file.frames
+  }
+
+  /** When the oldest of the member's own reads began that is in the way. Undefined if there is none. */
+  private get obstructedSince(): number | undefined {
+    const { file, views, readingSince } = this.parts
+    const view = views.oldestBefore(file.header)
+    return view === undefined ? readingSince() : Math.min(view.openedAt, readingSince() ?? Infinity)
+  }
+
+  /** Whether a read is in the way that is unlikely to end soon. */
+  private get yieldsToReads(): boolean {
+    const since = this.obstructedSince
+    if (since === undefined) return false
+
+    // A simulation has no real time.
+    return this.parts.syncUndoLogs === undefined || (!this.isOverdue && performance.now() - since > this.patienceMs)
+  }
+
+  private get isOverdue(): boolean {
+    const { file, readWalLimit } = this.parts
+    return file.frames * pageBytes >= readWalLimit && performance.now() >= this.copyRetryAt
+  }
+
+  private get patienceMs(): number {
+    return Math.min(patience.stepMs * Math.ceil(this.parts.file.frames / framesMax.usual), patience.maxMs)
+  }
+
+  private async pauseFor(checkpoint: () => Promise<void>): Promise<void> {
+    const { file, applied, views, syncUndoLogs } = this.parts
     this.stage = 'running'
 
     try {
       applied.publish()
-      await syncUndoLogs()
+      await syncUndoLogs?.()
 
-      if (file.isOpen && applied.frames.size > pagesOnMainThreadMax) await this.runInBackground()
-      if (file.isOpen) this.runNow()
+      views.heldHeader = file.header
+      if (file.isOpen) await checkpoint()
     } catch (error) {
       if (file.isOpen) this.parts.failed(error)
     }
 
     this.stage = 'idle'
+    views.heldHeader = undefined
+    views.notify()
     for (const wake of this.waiting.splice(0)) wake()
+  }
+
+  private async runAfterReads(): Promise<void> {
+    const { file, applied, views, readWalLimit } = this.parts
+    const { isOverdue } = this
+    if (isOverdue)
+      views.endWhere(
+        ({ isTransaction, header }) => isTransaction && header !== file.header,
+        `it has kept ${Math.round(readWalLimit / 2 ** 20)} MiB of writes in the WAL`,
+      )
+
+    const deadline = performance.now() + this.patienceMs
+    while (this.obstructedSince !== undefined && performance.now() < deadline) await sleep(1)
+    if (!file.isOpen) return
+    if (this.obstructedSince !== undefined) return isOverdue ? this.runByCopy() : this.postpone()
+
+    if (applied.frames.size > pagesOnMainThreadMax) await this.runInBackground()
+    if (file.isOpen) this.runNow()
+  }
+
+  private async runByCopy(): Promise<void> {
+    const { file, applied, views, log, appliedHeader, replaced, completed } = this.parts
+    log?.warn('copying the database, to leave a statement that cannot be interrupted behind with the old file')
+
+    const path = await writeAppliedCopy(file, applied).catch((error: unknown) => this.copyFailed(error))
+    if (path === undefined || !file.isOpen) return
+
+    const header = appliedHeader()
+    file.replaceWith(path)
+    applied.frames.clear()
+    this.framesLeft = 0
+
+    views.carryOver(header, file.header)
+    replaced()
+    completed()
+  }
+
+  private copyFailed(error: unknown): undefined {
+    if (error instanceof StorageFailure) throw error
+
+    this.parts.log?.warn(`cannot copy the database, and will try again: ${messageOf(error)}`, { error })
+    this.copyRetryAt = performance.now() + copyRetryMs
+    this.postpone()
+    return undefined
   }
 
   /** Returns false if another program's read is in the way. The undo logs must be synced. */
   runNow(): boolean {
-    const { file, applied, endReads, completed } = this.parts
+    const { file, applied, views, endReads, completed } = this.parts
     applied.publish()
     endReads()
+    const { header } = file
 
     file.allowCheckpoints()
     const isComplete = file.checkpoint()
@@ -126,6 +233,7 @@ export class Checkpoints {
       applied.rewrite([])
     }
     file.guardAgain()
+    views.carryOver(header, file.header)
 
     this.framesLeft = file.frames
     this.reportObstruction()

@@ -210,7 +210,8 @@ export class PendingCommits {
     this.newest = commits.at(-1)
   }
 
-  private clear(): void {
+  /** Forgets all commits. The WAL must no longer show them. */
+  clear(): void {
     this.commits = new Queue()
     this.newest = undefined
     this.changed.clear()

@@ -1,0 +1,137 @@
+import { isDeepStrictEqual } from 'node:util'
+import { Rejected } from '../../core/errors.ts'
+import type { Eventual } from '../../core/eventual.ts'
+import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
+import { NeedsTransaction, ViewEnded, type SqlChange, type SqlView } from '../../sqlite/interactive/contract.ts'
+import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
+import { CallOrder } from './call-order.ts'
+
+type Step<Result = unknown> = (change: SqlChange) => Eventual<Result>
+
+/**
+ * A transaction of the mode `read`. It runs on a view, and takes no lock. A local file lets such a transaction write all
+ * the same. So at its first write, it becomes an ordinary transaction, provided that its reads still give the same results.
+ */
+export class ReadTransaction implements OpenTransaction<SqlChange> {
+  readonly #view: SqlView
+  readonly #begin: () => Promise<OpenTransaction<SqlChange>>
+  readonly #order = new CallOrder()
+  /** The steps that have run on the view. Their results may be large, so they are not kept. */
+  #steps: Step[] = []
+  #ordinary: OpenTransaction<SqlChange> | undefined
+  #aborted: { readonly reason: unknown } | undefined
+  #isEnded = false
+
+  /** `begin` begins the ordinary transaction. */
+  constructor(view: SqlView, begin: () => Promise<OpenTransaction<SqlChange>>) {
+    this.#view = view
+    this.#begin = begin
+  }
+
+  get isOpen(): boolean {
+    return !this.#isEnded && this.#aborted === undefined && (this.#ordinary?.isOpen ?? this.#view.isOpen())
+  }
+
+  perform<Result>(step: Step<Result>): Promise<Result> {
+    return this.#order.enter(async () => {
+      if (this.#aborted !== undefined) throw this.#aborted.reason
+      if (this.#ordinary !== undefined) return this.#ordinary.perform(step)
+
+      const release = this.#order.hold()
+      try {
+        return await this.#performOnView(step)
+      } catch (error) {
+        throw this.#abort(error)
+      } finally {
+        release()
+      }
+    })
+  }
+
+  readonly #change: SqlChange = {
+    execute: (sql, values) => {
+      if (!isReadOnly(sql)) throw new NeedsTransaction('the statement writes')
+      return this.#view.query(sql, values)
+    },
+    finish: () => undefined,
+  }
+
+  async #performOnView<Result>(step: Step<Result>): Promise<Result> {
+    try {
+      const result = await step(this.#change)
+      this.#steps.push(step)
+      return result
+    } catch (error) {
+      if (!(error instanceof NeedsTransaction)) throw error
+    }
+
+    const ordinary = await this.#begin()
+    this.#ordinary = ordinary
+    if (this.#aborted !== undefined) throw this.#aborted.reason
+
+    await this.#checkReadsIn(ordinary)
+    this.#closeView()
+    return ordinary.perform(step)
+  }
+
+  /** These checks are steps, so they are made again if the ordinary transaction has to be repeated. */
+  async #checkReadsIn(ordinary: OpenTransaction<SqlChange>): Promise<void> {
+    if (this.#steps.length === 0 || (await ordinary.perform(() => this.#view.isCurrent()))) return
+
+    for (const step of this.#steps) {
+      const seen = await step(this.#change)
+      if (!isDeepStrictEqual(await ordinary.perform(step), seen)) throw staleReads()
+    }
+  }
+
+  /** Returns the reason that all calls get from now on. */
+  #abort(error: unknown): unknown {
+    const reason = error instanceof ViewEnded ? viewEnded(error) : error
+    this.#aborted ??= { reason }
+
+    this.#ordinary?.abandon()
+    this.#closeView()
+    return this.#aborted.reason
+  }
+
+  #closeView(): void {
+    this.#view.close()
+    this.#steps = []
+  }
+
+  /** Every result has come from a committed state, so there is nothing to confirm unless the transaction has written. */
+  commit(): Promise<void> {
+    return this.#end(async () => {
+      if (this.#aborted !== undefined) throw this.#aborted.reason
+      return this.#ordinary?.commit()
+    })
+  }
+
+  rollback(): Promise<void> {
+    return this.#end(async () => this.#ordinary?.rollback())
+  }
+
+  #end(end: () => Promise<void>): Promise<void> {
+    this.#isEnded = true
+
+    return this.#order.enter(() => {
+      this.#closeView()
+      return end()
+    })
+  }
+
+  abandon(): void {
+    if (!this.#isEnded) this.#abort(new Rejected('the transaction was rolled back', { code: 'aborted' }))
+  }
+}
+
+function viewEnded({ message }: ViewEnded): Rejected {
+  return new Rejected(`the read transaction was ended, because ${message}: run it again`, { code: 'aborted' })
+}
+
+function staleReads(): Rejected {
+  return new Rejected(
+    "the transaction was rolled back, because it tried to write after others had changed what it has read: begin it with the mode 'write'",
+    { code: 'conflict' },
+  )
+}

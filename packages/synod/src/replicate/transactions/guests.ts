@@ -1,0 +1,134 @@
+import { present, Rejected, type NodeId } from '../../core/index.ts'
+import {
+  writtenAnswerMax,
+  isShortPlain,
+  type Outcome,
+  type RunOperation,
+  type Speculation,
+} from '../../machine/index.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import { encodeForwardingMessage, type Bundle, type CallNumber } from './forwarding-messages.ts'
+import { settle, TransactionJob, type JobParts } from './job.ts'
+import type { GuestWrite, GuestWrites } from './transaction-source.ts'
+
+interface GuestsParts<State, Change> {
+  readonly member: Pick<LocalMember, 'self' | 'status' | 'sendToPeer'>
+  readonly jobParts: JobParts
+  readonly writesOf: GuestWrites<State, Change> | undefined
+  /** Whether the member takes further writes of others. */
+  readonly isOpen: () => boolean
+}
+
+/** What the jobs of one bundle share. */
+interface Visit {
+  /** The position of the first job that must not be run here. A job relies on the counters that those before it have left. */
+  end: number
+  /** The position of the first job that was returned. */
+  returnedFrom: number
+  readonly isWelcome: () => boolean
+  readonly maker: NodeId
+  readonly giveBack: (call: CallNumber) => void
+}
+
+/** On the leader: turns the bundles of other members into jobs. */
+export function receiveBundle<State, Change>(parts: GuestsParts<State, Change>, origin: NodeId, bundle: Bundle): void {
+  const { member, jobParts, writesOf, isOpen } = parts
+  const [first] = bundle.writes
+  if (first === undefined) return
+
+  const isWelcome = (): boolean => member.status.leading && isOpen()
+  const giveBack = (call: CallNumber): void =>
+    void member.sendToPeer(origin, encodeForwardingMessage({ type: 'returned', call }))
+
+  const opened = settle(() => {
+    const descriptions = bundle.writes.map(({ description }): unknown => JSON.parse(description))
+    return writesOf?.(origin, JSON.parse(bundle.connection), descriptions)
+  })
+  const writes = 'result' in opened ? (opened.result as readonly GuestWrite<State, Change>[] | undefined) : undefined
+  if (writes === undefined || !isWelcome()) return giveBack(first.call)
+
+  const visit = { end: writes.length, returnedFrom: writes.length, isWelcome, maker: member.self, giveBack }
+  for (const [position, write] of writes.entries()) {
+    const { call } = present(bundle.writes[position], 'each write has a call')
+    new GuestJob(jobParts, visit, position, write).arrive(call)
+  }
+}
+
+const returned = new Rejected('the write was returned to its member', { code: 'aborted' })
+
+/** Another member's write. Its run has that member's call, and the result, which so outlasts this member. */
+class GuestJob<State, Change> extends TransactionJob {
+  readonly isInteractive = false
+  readonly hasWork = true
+  readonly needsLock = false
+  private readonly visit: Visit
+  private readonly position: number
+  private readonly write: GuestWrite<State, Change>
+
+  constructor(parts: JobParts, visit: Visit, position: number, write: GuestWrite<State, Change>) {
+    // None of this member's reads holds the job back.
+    const order = 0
+    super(parts, order)
+    this.visit = visit
+    this.position = position
+    this.write = write
+  }
+
+  arrive(call: CallNumber): void {
+    const { visit, position } = this
+
+    const failed = (): void => {
+      visit.end = Math.min(visit.end, position)
+      if (position < visit.returnedFrom) visit.giveBack(call)
+      visit.returnedFrom = Math.min(visit.returnedFrom, position)
+    }
+    this.send({ ...call, key: undefined, client: undefined }, { applied: () => undefined, failed })
+  }
+
+  override get mayBeDecided(): boolean {
+    return true
+  }
+
+  override report(outcome: Outcome | undefined): void {
+    // Unless its run has just been applied, another member may have run the write.
+    if (this.phase !== 'inFlight') this.visit.end = Math.min(this.visit.end, this.position + 1)
+    this.phase = 'ended'
+    if (outcome === undefined) this.visit.end = 0
+  }
+
+  override refusalAt(): Rejected | undefined {
+    return this.position < this.visit.end && this.visit.isWelcome() ? undefined : returned
+  }
+
+  isOpenIn(): boolean {
+    return false
+  }
+
+  protected work(speculation: Speculation): RunOperation | undefined {
+    const made = settle(() => this.makeRun(speculation))
+    if ('result' in made) return this.noteAttempt(made.result as RunOperation, { result: undefined })
+
+    // The write's own member will get the same error, or do without the limits here.
+    speculation.rollBackChange()
+    this.fail(returned)
+    return undefined
+  }
+
+  private makeRun(speculation: Speculation): RunOperation {
+    if (this.parts.assess(this.write) !== 'portable') throw returned
+
+    const { change } = speculation.beginChange({ ...this.inputsIn(speculation, false), mustBeSmall: true })
+    this.beginStep(0)
+    const answerOf = this.write.work(change as Change)
+
+    const answer = (): unknown => {
+      // A snapshot would not keep a longer one.
+      const wrapped = [answerOf()]
+      if (!isShortPlain(wrapped, writtenAnswerMax)) throw returned
+      return wrapped
+    }
+    return speculation.commitChange(this.call, answer, this.visit.maker)
+  }
+
+  protected conclude(): void {}
+}

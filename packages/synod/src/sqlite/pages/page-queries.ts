@@ -1,0 +1,216 @@
+import { immediately, orElse, type Eventual } from '../../core/eventual.ts'
+import { NeedsTransaction, ViewEnded, type SqlArguments, type SqlContext } from '../interactive/contract.ts'
+import type { SqlOutcome, SqlResult, SqlStatement, SqlView } from '../interactive/contract.ts'
+import type { SqlSession } from '../interactive/session.ts'
+import { orFail } from '../node-sqlite.ts'
+import type { IndexHeader } from './file/wal-index.ts'
+import type { PageDatabase } from './page-database.ts'
+import { statementFailureOf } from './sql/failures.ts'
+import type { Effects, SqlConnection } from './sql/sql-connection.ts'
+import { statementOf, tryStatementOf, type Statement } from './sql/statement.ts'
+import { checkNamesNoLostObject, mayUseTemporaryObjects } from './sql/temporary-objects.ts'
+import type { AppliedPages } from './state/applied-pages.ts'
+import { ReadPool } from './threads/read-pool.ts'
+import type { Threads } from './threads/threads.ts'
+import type { View, Views } from './views.ts'
+
+interface PageQueriesParts {
+  readonly database: PageDatabase
+  readonly applied: AppliedPages
+  readonly views: Views
+  readonly threads: Threads
+}
+
+const wrongConnection = new NeedsTransaction("the query needs its client's connection")
+
+/**
+ * Runs this member's queries. A short one runs at once. Any other gets a view of the same state, and then waits for a
+ * thread. Inside the draft, that state has the pending commits, and otherwise it is the applied one.
+ */
+export class PageQueries {
+  readonly pool: ReadPool
+  private readonly parts: PageQueriesParts
+  private readonly database: PageDatabase
+  /** Each rejects a query that waits, or that runs on a thread. */
+  private readonly unfinished = new Set<(error: unknown) => void>()
+
+  constructor(parts: PageQueriesParts) {
+    this.parts = parts
+    this.database = parts.database
+    this.pool = new ReadPool(parts.threads, parts.database.file)
+  }
+
+  // On the member's thread
+
+  query(sql: string, values: SqlArguments, context: SqlContext | undefined): SqlOutcome {
+    this.publish()
+
+    try {
+      return immediately(this.queryNow(statementOf(sql), values, context))
+    } catch (error) {
+      return this.failureOf(error)
+    }
+  }
+
+  private publish(): void {
+    if (!this.database.file.isOpen) throw new Error('the database is closed, because its member has stopped')
+    orFail(() => this.parts.applied.publish())
+  }
+
+  private queryNow(statement: Statement, values: SqlArguments, context: SqlContext | undefined): Eventual<SqlResult> {
+    const { database } = this
+    if (context === undefined) return database.readerFor(undefined).query(statement, values)
+
+    // Directly behind a write, its connection has the pages in its cache, and a reader would have none.
+    const { session } = context
+    const needsWriter = this.usesTemporaryObjects(session, statement)
+    if (needsWriter || (database.isInDraft && database.writers.isWarm(session)))
+      return database.writerForQuery(context).query(statement, values)
+
+    try {
+      return database.readerFor(session).query(statement, values, refuseReadOfConnection)
+    } catch (error) {
+      if (error === wrongConnection) return database.writerForQuery(context).query(statement, values)
+      throw error
+    }
+  }
+
+  /** Throws if the statement needs one that is lost. */
+  private usesTemporaryObjects(session: SqlSession, statement: Statement): boolean {
+    const { writers } = this.database
+
+    // Opening the connection again finds out which objects are lost.
+    if (session.temporaryObjects.length > 0 && !writers.isTiedToThread(session)) writers.connectionOf(session)
+    if (session.lostObjects.length > 0) checkNamesNoLostObject(session, statement)
+    return mayUseTemporaryObjects(session, statement)
+  }
+
+  private failureOf(error: unknown): SqlOutcome {
+    if (error instanceof NeedsTransaction || error instanceof ViewEnded) throw error
+
+    if (this.database.file.isOpen) this.database.checkDamage(error)
+    return statementFailureOf(error, false)
+  }
+
+  // Views
+
+  /** See `SqlState`. */
+  viewIfSlow(statements: readonly SqlStatement[], context: SqlContext): SqlView | undefined {
+    const { database } = this
+    if (!this.parts.threads.canStart && database.file.writingThread === undefined) return undefined
+    this.publish()
+
+    let isShort = true
+    for (const { sql } of statements) {
+      const statement = tryStatementOf(sql)
+      if (statement === undefined) break
+
+      const plan = database.plans.of(statement, context.hasForeignKeys)
+      if (plan.readsConnection || mayUseTemporaryObjects(context.session, statement)) return undefined
+      isShort &&= plan.isShort
+    }
+    return isShort && database.canReadNow() ? undefined : this.newView(context, false)
+  }
+
+  /** See `SqlState`. */
+  beginRead(context: SqlContext): SqlView | undefined {
+    if (!this.database.file.writesIndex) return undefined
+
+    this.publish()
+    return this.newView(context, true)
+  }
+
+  private newView(context: SqlContext, isTransaction: boolean): SqlView {
+    const { views } = this.parts
+    const { session } = context
+    const { header, schemaId, changes } = this.database.visibleState
+
+    const view: View = {
+      header,
+      schemaId,
+      session,
+      settings: session.state.settings,
+      isTransaction,
+      openedAt: performance.now(),
+    }
+    views.add(view)
+
+    return {
+      query: (sql, values) => orElse(() => this.queryIn(view, statementOf(sql), values, context), this.recover),
+      isOpen: () => view.endReason === undefined,
+      isCurrent: () => this.database.file.isOpen && this.database.visibleState.changes === changes,
+      close: () => views.end(view, 'it was closed'),
+    }
+  }
+
+  private readonly recover = (error: unknown): SqlOutcome => this.failureOf(error)
+
+  private queryIn(view: View, statement: Statement, values: SqlArguments, context: SqlContext): Eventual<SqlResult> {
+    checkOpen(view)
+    if (this.usesTemporaryObjects(view.session, statement)) throw wrongConnection
+
+    const run = (reader: SqlConnection): Eventual<SqlResult> => {
+      reader.useSchema(view.schemaId)
+      reader.useSettings(view.settings)
+      return reader.query(statement, values, refuseReadOfConnection)
+    }
+
+    const { isShort } = this.database.plans.of(statement, context.hasForeignKeys)
+    const reader = isShort ? this.readerAt(view.header) : undefined
+    return reader === undefined ? this.unlessClosed(this.runWhenPossible(view, isShort, run)) : run(reader)
+  }
+
+  private readerAt(header: IndexHeader): SqlConnection | undefined {
+    const { readers, isWriting } = this.database
+    return orFail(() => readers.at(header, isWriting))
+  }
+
+  private async runWhenPossible(
+    view: View,
+    isShort: boolean,
+    run: (reader: SqlConnection) => Eventual<SqlResult>,
+  ): Promise<SqlResult> {
+    const { views } = this.parts
+
+    for (;;) {
+      const { changed } = views
+      const lent = isShort ? undefined : await this.pool.take()
+
+      try {
+        checkOpen(view)
+        const isHeld = lent !== undefined && view.header === views.heldHeader
+        const begin = (): SqlConnection | undefined =>
+          lent === undefined ? this.readerAt(view.header) : lent.at(view.header, this.database.isWriting)
+
+        const reader = isHeld ? undefined : orFail(begin)
+        if (reader !== undefined) return await run(reader)
+      } finally {
+        if (lent !== undefined) this.pool.giveBack(lent)
+      }
+      await changed
+    }
+  }
+
+  /** A query that never ends must not keep its caller waiting once the storage is closed. */
+  private unlessClosed(query: Promise<SqlResult>): Promise<SqlResult> {
+    return new Promise((resolve, reject) => {
+      this.unfinished.add(reject)
+      void query.then(resolve, reject).finally(() => this.unfinished.delete(reject))
+    })
+  }
+
+  close(): void {
+    const reason = 'this member has stopped, or has fallen behind and received a snapshot'
+    this.parts.views.endWhere(() => true, reason)
+    for (const reject of this.unfinished) reject(new ViewEnded(reason))
+  }
+}
+
+function checkOpen({ endReason }: View): void {
+  if (endReason !== undefined) throw new ViewEnded(endReason)
+}
+
+/** A query may ask about its connection through a view. */
+function refuseReadOfConnection({ readsConnection }: Effects): void {
+  if (readsConnection) throw wrongConnection
+}

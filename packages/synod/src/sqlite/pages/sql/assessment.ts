@@ -1,0 +1,50 @@
+import type { WriteKind } from '../../../replicate/transactions/transaction-source.ts'
+import type { SqlContext, SqlStatement } from '../../interactive/contract.ts'
+import { bytesOf } from '../../interactive/parameters.ts'
+import type { SqlSession } from '../../interactive/session.ts'
+import { mayCreateTemporaryObject } from '../../interactive/statement-kind.ts'
+import type { Plans } from './plans.ts'
+import { tryStatementOf, type Statement } from './statement.ts'
+import type { Writers } from './writers.ts'
+
+/** Short statements take some microseconds each, so a batch of more than this many is slow. */
+const shortStatementsMax = 10_000
+const portableBytesMax = 2 ** 18
+
+/** Says where a transaction with these statements should run. */
+export function assessWrite(
+  given: readonly SqlStatement[],
+  { session, hasForeignKeys }: SqlContext,
+  { plans, writers }: { readonly plans: Plans; readonly writers: Writers },
+): WriteKind {
+  if (session.temporaryObjects.length > 0) return writers.isTiedToThread(session) ? 'slow' : 'short'
+
+  // On a thread, a temporary object would make all of the client's later statements run there.
+  if (given.some(({ sql }) => mayCreateTemporaryObject(sql))) return 'short'
+  if (given.length > shortStatementsMax) return 'slow'
+
+  const isPortable = (statement: Statement): boolean =>
+    (statement.kind === 'write' || statement.kind === 'query') &&
+    plans.of(statement, hasForeignKeys).functions !== undefined &&
+    !plans.usesTimeZone(statement, hasForeignKeys)
+
+  let bytes = 0
+  let kind: WriteKind = isSessionPortable(session) ? 'portable' : 'short'
+  for (const { sql, values } of given) {
+    const statement = tryStatementOf(sql)
+    if (statement === undefined) return 'short'
+
+    // The later statements would have other plans.
+    const changesPlans = statement.kind === 'schema' && given.length > 1
+    if (changesPlans || !plans.of(statement, hasForeignKeys).isShort) return 'slow'
+
+    bytes += sql.length + bytesOf(Object.values(values))
+    if (bytes > portableBytesMax || !isPortable(statement)) kind = 'short'
+  }
+  return kind
+}
+
+/** The first of these settings ends with a transaction, and the second makes a write change the schema. */
+function isSessionPortable({ lostObjects, state: { settings } }: SqlSession): boolean {
+  return lostObjects.length === 0 && !settings.has('defer_foreign_keys') && !settings.has('writable_schema')
+}

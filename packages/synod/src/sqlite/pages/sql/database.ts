@@ -1,0 +1,105 @@
+import type { DatabaseSync, StatementResultingChanges, StatementSync } from 'node:sqlite'
+import type { Eventual } from '../../../core/eventual.ts'
+import type { ChangeInputs } from '../../../machine/index.ts'
+import type { SqlValue } from '../../database.ts'
+import { prepareOne } from '../../interactive/one-statement.ts'
+import type { nativeArgumentsOf } from '../../interactive/parameters.ts'
+import { RepeatableInputs } from './repeatable-inputs.ts'
+
+export type Authorizer = NonNullable<Parameters<DatabaseSync['setAuthorizer']>[0]>
+export type NativeArguments = ReturnType<typeof nativeArgumentsOf>
+
+/** One of the user's statements. Rows are arrays, and integers are of the type `bigint`. */
+export interface NativeStatement {
+  readonly columns: readonly string[]
+  readonly columnTypes: readonly string[]
+  all(parameters: NativeArguments): Eventual<SqlValue[][]>
+  run(parameters: NativeArguments): Eventual<StatementResultingChanges>
+}
+
+/**
+ * One of SQLite's connections, on the member's thread or on another. On another, whatever may be slow returns a promise.
+ * Until that has settled, only `close` may be called, on any connection of that thread.
+ */
+export interface Database {
+  readonly isOpen: boolean
+  readonly isTransaction: boolean
+  setAuthorizer(authorize: Authorizer): void
+  /** Fixes the time and the random numbers of the next statement, if this connection is able to. */
+  useInputs(inputs: ChangeInputs | undefined): void
+  /** Runs some of Synod's own statements. */
+  exec(sql: string): void
+  /** Runs one of Synod's own statements, and keeps it prepared. */
+  rows(sql: string): SqlValue[][]
+  /** Throws if another statement follows the first. */
+  prepare(sql: string): NativeStatement
+  commit(): Eventual<unknown>
+  close(): void
+}
+
+/** A connection on the member's thread. */
+export class LocalDatabase implements Database {
+  private readonly db: DatabaseSync
+  private readonly ownStatements = new Map<string, StatementSync>()
+  private inputs: RepeatableInputs | undefined
+
+  constructor(db: DatabaseSync) {
+    this.db = db
+  }
+
+  get isOpen(): boolean {
+    return this.db.isOpen
+  }
+
+  get isTransaction(): boolean {
+    return this.db.isTransaction
+  }
+
+  setAuthorizer(authorize: Authorizer): void {
+    this.db.setAuthorizer(authorize)
+  }
+
+  useInputs(inputs: ChangeInputs | undefined): void {
+    this.inputs ??= new RepeatableInputs(this.db)
+    this.inputs.use(inputs)
+  }
+
+  exec(sql: string): void {
+    this.db.exec(sql)
+  }
+
+  rows(sql: string): SqlValue[][] {
+    let native = this.ownStatements.get(sql)
+    if (native === undefined) {
+      native = withPlainRows(this.db.prepare(sql))
+      this.ownStatements.set(sql, native)
+    }
+    return native.all() as unknown as SqlValue[][]
+  }
+
+  prepare(sql: string): NativeStatement {
+    const native = withPlainRows(prepareOne(this.db, sql))
+    const described = native.columns()
+
+    return {
+      columns: described.map(({ name }) => name),
+      columnTypes: described.map(({ type }) => type ?? ''),
+      all: (parameters) => native.all(...parameters) as unknown as SqlValue[][],
+      run: (parameters) => native.run(...parameters),
+    }
+  }
+
+  commit(): Eventual<unknown> {
+    return this.rows('COMMIT')
+  }
+
+  close(): void {
+    this.db.close()
+  }
+}
+
+function withPlainRows(native: StatementSync): StatementSync {
+  native.setReadBigInts(true)
+  native.setReturnArrays(true)
+  return native
+}

@@ -1,0 +1,195 @@
+/**
+ * Finds out from SQLite's bytecode what can be promised about a statement before it runs. The bytecode includes views,
+ * triggers, defaults and the actions of foreign keys. See https://sqlite.org/opcode.html.
+ *
+ * Statements that differ only in their literals share a plan. That is rarely wrong, and then costs only time.
+ *
+ * @module
+ */
+import type { DatabaseSync } from 'node:sqlite'
+import { sqliteConstants } from '../../node-sqlite.ts'
+import { scanTokens } from '../../statements/sql-tokens.ts'
+import type { DatabaseFile } from '../file/database-file.ts'
+import { addToCache, cachedLengthMax, type Statement } from './statement.ts'
+import { dateFunctions, mayUseTimeZone } from './time-zone.ts'
+
+export interface Plan {
+  /** Whether its time depends only on its text and its parameters, and not on the size of any table. */
+  readonly isShort: boolean
+  /** Whether it calls `changes()` or a similar function, which only its client's connection can answer. */
+  readonly readsConnection: boolean
+  /** The functions that it calls. Undefined if it has no bytecode, or if SQLite refuses it. */
+  readonly functions: ReadonlySet<string> | undefined
+}
+
+interface Instruction {
+  readonly addr: number
+  readonly opcode: string
+  readonly p1: number
+  readonly p2: number
+  readonly p4: string | null
+  readonly p5: number
+}
+
+interface SchemaFacts {
+  /** The root pages of SQLite's own tables, which are small. Each INSERT with AUTOINCREMENT scans one. */
+  readonly smallTables: ReadonlySet<number>
+  readonly usesTimeZone: boolean
+}
+
+/** Each of these may visit every row of a table. */
+const slowOpcodes = new Set(['Clear', 'Count', 'Destroy', 'IntegrityCk', 'SqlExec', 'VCreate', 'VDestroy', 'VFilter'])
+const slowPragmas = new Set(['foreign_key_check', 'incremental_vacuum', 'integrity_check', 'optimize', 'quick_check'])
+/** An INSERT of one of these texts into a full-text table is a command that processes the whole index. */
+const fullTextCommands = ['delete-all', 'integrity-check', 'merge', 'optimize', 'rebuild']
+/** OPFLAG_P2ISREG, which is set for a table that the statement itself creates. */
+const rootIsInRegister = 0x10
+const connectionFunctions = ['changes', 'last_insert_rowid', 'total_changes']
+
+const short: Plan = { isShort: true, readsConnection: false, functions: undefined }
+const slow: Plan = { ...short, isShort: false }
+
+/** The plans for one schema at a time. They come from a connection of their own, which runs nothing. */
+export class Plans {
+  private readonly file: DatabaseFile
+  /** Makes the file show the newest schema. */
+  private readonly publish: () => void
+  private db: DatabaseSync | undefined
+  private schemaId: number | undefined
+  private readonly withForeignKeys = new Map<string, Plan>()
+  private readonly withoutForeignKeys = new Map<string, Plan>()
+  private schema: SchemaFacts | undefined
+  /** Whether the last statement that SQLite has prepared has a recursive query. */
+  private isRecursive = false
+
+  constructor(file: DatabaseFile, publish: () => void) {
+    this.file = file
+    this.publish = publish
+  }
+
+  /** Must be called first. */
+  useSchema(schemaId: number): void {
+    if (schemaId === this.schemaId) return
+    this.schemaId = schemaId
+
+    if (this.db?.isOpen === true) this.db.close()
+    this.withForeignKeys.clear()
+    this.withoutForeignKeys.clear()
+    this.schema = undefined
+  }
+
+  of(statement: Statement, hasForeignKeys: boolean): Plan {
+    const { kind, verb, pragma, shape, names } = statement
+    if (pragma !== undefined) return slowPragmas.has(pragma.name) ? slow : short
+    if (kind !== 'query' && kind !== 'write' && kind !== 'schema') return verb === 'VACUUM' ? slow : short
+    if (shape.length > cachedLengthMax) return slow
+
+    const plan = this.cached(shape, statement, hasForeignKeys)
+    const isCommand = plan.functions?.has(virtualUpdate) === true && fullTextCommands.some((name) => names.has(name))
+    return isCommand ? slow : plan
+  }
+
+  /** Whether the result of a statement that SQLite accepts may depend on the time zone of the member that runs it. */
+  usesTimeZone(statement: Statement, hasForeignKeys: boolean): boolean {
+    if (statement.usesTimeZone) return true
+    if (this.schema?.usesTimeZone === false) return false
+
+    // Any date function may be the one from that definition. A plan of another text is not good enough here.
+    const { functions } = this.cached(statement.sql, statement, hasForeignKeys)
+    return dateFunctions.some((name) => functions?.has(name) !== false)
+  }
+
+  private cached(key: string, statement: Statement, hasForeignKeys: boolean): Plan {
+    const cache = hasForeignKeys ? this.withForeignKeys : this.withoutForeignKeys
+    return cache.get(key) ?? addToCache(cache, key, this.explain(statement, hasForeignKeys))
+  }
+
+  private get connection(): DatabaseSync {
+    this.publish()
+    if (this.db?.isOpen === true) return this.db
+
+    const { SQLITE_RECURSIVE, SQLITE_OK } = sqliteConstants()
+    this.db = this.file.connect({ readOnly: true })
+    this.db.setAuthorizer((action) => {
+      this.isRecursive ||= action === SQLITE_RECURSIVE
+      return SQLITE_OK
+    })
+    return this.db
+  }
+
+  private explain({ sql, names }: Statement, hasForeignKeys: boolean): Plan {
+    const db = this.connection
+    let program: Instruction[]
+    try {
+      this.schema ??= factsOf(db)
+      db.exec(`PRAGMA foreign_keys = ${hasForeignKeys ? 'ON' : 'OFF'}`)
+
+      this.isRecursive = false
+      program = db.prepare(`EXPLAIN ${sql}`).all() as unknown as Instruction[]
+    } catch {
+      // The statement will report its error when it runs.
+      return short
+    }
+
+    const functions = functionsIn(program)
+    return {
+      isShort: !this.isRecursive && !visitsManyRows(program, this.schema),
+      readsConnection: names.has('pragma_foreign_keys') || connectionFunctions.some((name) => functions.has(name)),
+      functions,
+    }
+  }
+}
+
+function factsOf(db: DatabaseSync): SchemaFacts {
+  const sequence = db.prepare("SELECT rootpage FROM sqlite_master WHERE name = 'sqlite_sequence'").get()
+  const definitions = db.prepare('SELECT sql FROM sqlite_master WHERE sql IS NOT NULL').all()
+
+  return {
+    smallTables: new Set([1, Number(sequence?.['rootpage'])]),
+    usesTimeZone: definitions.some(({ sql }) => mayUseTimeZone([...scanTokens(String(sql))])),
+  }
+}
+
+/** Stands for a write to a virtual table among a plan's functions. */
+const virtualUpdate = 'VUpdate'
+
+function functionsIn(program: readonly Instruction[]): Set<string> {
+  const functions = new Set<string>()
+
+  for (const { opcode, p4 } of program) {
+    // The operand has the form `name(arguments)`.
+    if (opcode === 'Function' || opcode === 'PureFunc') functions.add(p4?.split('(')[0] ?? '')
+    if (opcode === virtualUpdate) functions.add(opcode)
+  }
+  return functions
+}
+
+/**
+ * A loop over a table or an index may be long. One over a temporary list is not, because only such a loop or a recursive
+ * query could put more into that list than the statement's text has.
+ */
+function visitsManyRows(program: readonly Instruction[], { smallTables }: SchemaFacts): boolean {
+  const storedCursors = new Set<number>()
+  let skipUntil = 0
+
+  for (const { addr, opcode, p1: cursor, p2: target, p5: flags } of program) {
+    // Each trigger follows as a program of its own.
+    if (addr === 0) {
+      storedCursors.clear()
+      skipUntil = 0
+    }
+
+    // SQLite searches for the children of a new row only while some foreign key is violated.
+    if (opcode === 'FkIfZero') skipUntil = Math.max(skipUntil, target)
+    if (addr < skipUntil) continue
+
+    // The target of these is a root page.
+    const opens = opcode === 'OpenRead' || opcode === 'OpenWrite' || opcode === 'ReopenIdx'
+    if (opens && smallTables.has(target) && (flags & rootIsInRegister) === 0) storedCursors.delete(cursor)
+    else if (opens) storedCursors.add(cursor)
+
+    const isLoop = opcode === 'Next' || opcode === 'Prev'
+    if (slowOpcodes.has(opcode) || (isLoop && storedCursors.has(cursor))) return true
+  }
+  return false
+}

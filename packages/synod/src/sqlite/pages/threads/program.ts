@@ -1,0 +1,162 @@
+/**
+ * The code of a thread that runs SQL, and the messages that it exchanges with the member.
+ *
+ * The code is a string so that it needs no file of its own, which a bundler might leave out. It therefore decides
+ * nothing: the rules for statements stay in the member's modules.
+ *
+ * @module
+ */
+import type { MessagePort } from 'node:worker_threads'
+import type { Authorizer, NativeArguments } from '../sql/database.ts'
+
+/** The places of the two counters of messages, in shared memory. Each side sleeps until the other raises its counter. */
+export const counters = { toThread: 0, toMember: 1 } as const
+
+export interface ThreadData {
+  readonly port: MessagePort
+  readonly signals: Int32Array
+  /** The actions for which the thread asks the member's authorizer. It allows all others, and reports them afterward. */
+  readonly refusableActions: readonly number[]
+}
+
+export type Request = { readonly connection: number } & (
+  | { readonly type: 'open'; readonly path: string; readonly options: object }
+  | { readonly type: 'exec' | 'rows' | 'prepare'; readonly sql: string }
+  | { readonly type: 'all' | 'run'; readonly sql: string; readonly parameters: NativeArguments }
+  /** Fetches the next rows of the last `all`. */
+  | { readonly type: 'more' }
+  /** With `isSilent`, the thread sends no response. */
+  | { readonly type: 'close'; readonly isSilent: boolean }
+  | { readonly type: 'stop' }
+)
+
+export interface Question {
+  readonly question: Parameters<Authorizer>
+}
+
+export interface Response {
+  readonly value?: unknown
+  readonly error?: { readonly message: string; readonly code: unknown; readonly errcode: unknown }
+  readonly isTransaction: boolean
+  /** The actions that the thread has allowed by itself. */
+  readonly actions: readonly Parameters<Authorizer>[]
+}
+
+/** Receiving a message blocks the member, so one has about this many bytes of rows at most. */
+const sliceBytes = 2 ** 18
+/** The member prepares a statement before it runs it. One that is no longer cached here is prepared again. */
+const cachedLengthMax = 2 ** 21
+
+export const program: string = `
+  const { workerData, parentPort, receiveMessageOnPort } = process.getBuiltinModule('node:worker_threads')
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite')
+  const { port, signals, refusableActions } = workerData
+
+  const connections = new Map()
+  let actions = []
+  let isUsersSql = false
+  let rowsLeft = []
+  let nextRow = 0
+
+  function receive() {
+    for (;;) {
+      const seen = Atomics.load(signals, ${counters.toThread})
+      const received = receiveMessageOnPort(port)
+      if (received !== undefined) return received.message
+      Atomics.wait(signals, ${counters.toThread}, seen)
+    }
+  }
+
+  function send(message) {
+    port.postMessage(message)
+    Atomics.add(signals, ${counters.toMember}, 1)
+    Atomics.notify(signals, ${counters.toMember})
+  }
+
+  // Requests to close may arrive while a statement waits for an answer.
+  const postponed = []
+  function authorize(...action) {
+    if (!isUsersSql) return 0
+    if (!refusableActions.includes(action[0])) {
+      actions.push(action)
+      return 0
+    }
+
+    send({ question: action })
+    for (;;) {
+      const message = receive()
+      if (typeof message === 'number') return message
+      postponed.push(message)
+    }
+  }
+
+  function prepare(connection, sql) {
+    if (connection.cachedLength > ${cachedLengthMax}) {
+      connection.statements.clear()
+      connection.cachedLength = 0
+    }
+
+    const statement = connection.db.prepare(sql)
+    statement.setReadBigInts(true)
+    statement.setReturnArrays(true)
+    statement.setAllowBareNamedParameters(false)
+
+    connection.statements.set(sql, statement)
+    connection.cachedLength += sql.length + 1000
+    return statement
+  }
+
+  function statementOf(connection, sql) {
+    return connection.statements.get(sql) ?? prepare(connection, sql)
+  }
+
+  function nextSlice() {
+    const start = nextRow
+    for (let bytes = 0; bytes < ${sliceBytes} && nextRow < rowsLeft.length; nextRow++)
+      for (const value of rowsLeft[nextRow]) bytes += 16 + (value?.length ?? 0)
+
+    const slice = { rows: rowsLeft.slice(start, nextRow), hasMore: nextRow < rowsLeft.length }
+    if (!slice.hasMore) rowsLeft = []
+    return slice
+  }
+
+  const handlers = {
+    open(_, { connection, path, options }) {
+      const db = new DatabaseSync(path, options)
+      db.setAuthorizer(authorize)
+      connections.set(connection, { db, statements: new Map(), cachedLength: 0 })
+    },
+    exec: ({ db }, { sql }) => db.exec(sql),
+    rows: (connection, { sql }) => statementOf(connection, sql).all(),
+    prepare(connection, { sql }) {
+      const statement = prepare(connection, sql)
+      return { length: statement.sourceSQL.length, columns: statement.columns() }
+    },
+    run: (connection, { sql, parameters }) => statementOf(connection, sql).run(...parameters),
+    all(connection, { sql, parameters }) {
+      rowsLeft = statementOf(connection, sql).all(...parameters)
+      nextRow = 0
+      return nextSlice()
+    },
+    more: nextSlice,
+    close({ db }, { connection }) {
+      connections.delete(connection)
+      db.close()
+    },
+  }
+
+  parentPort.postMessage('ready')
+  for (let request = receive(); request.type !== 'stop'; request = postponed.shift() ?? receive()) {
+    const connection = connections.get(request.connection)
+    const response = { actions: (actions = []) }
+    isUsersSql = ['prepare', 'all', 'run'].includes(request.type)
+
+    try {
+      response.value = handlers[request.type](connection, request)
+    } catch ({ message, code, errcode }) {
+      response.error = { message, code, errcode }
+    }
+
+    response.isTransaction = connection?.db.isOpen === true && connection.db.isTransaction
+    if (request.isSilent !== true) send(response)
+  }`

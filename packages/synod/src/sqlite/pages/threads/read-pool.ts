@@ -1,0 +1,147 @@
+import { Queue } from '../../../core/index.ts'
+import type { DatabaseFile } from '../file/database-file.ts'
+import type { IndexHeader } from '../file/wal-index.ts'
+import { newReader } from '../sql/readers.ts'
+import type { SqlConnection } from '../sql/sql-connection.ts'
+import type { SqlThread } from './sql-thread.ts'
+import type { Threads } from './threads.ts'
+
+/** This many threads start as soon as queries have to wait. More start only if all are busy with slow ones. */
+const usualThreads = 2
+/** A thread whose statement has passed the time limit does not count. */
+const threadsMax = 8
+/** A thread that is not needed for this many calls of `review`, about half a minute, ends unless it is the last. */
+const idleReviewsMax = 600
+
+/** A thread that runs queries. Its read transaction stays open, because the next query often wants the same commit. */
+export class ReadThread {
+  readonly thread: SqlThread
+  idleReviews = 0
+  /** When it was last lent to a query. */
+  lentAt = 0
+  private readonly file: DatabaseFile
+  private reader: SqlConnection | undefined
+  /** The commit that the open read transaction sees. */
+  private header: IndexHeader | undefined
+
+  constructor(thread: SqlThread, file: DatabaseFile) {
+    this.thread = thread
+    this.file = file
+  }
+
+  /** Returns a connection that sees this commit, or undefined if the file cannot show it at the moment. */
+  at(header: IndexHeader, isWriting: boolean): SqlConnection | undefined {
+    if (this.reader?.db.isOpen !== true) this.reader = newReader(this.file.connectOn(this.thread, { readOnly: true }))
+    const { reader } = this
+    if (this.header === header && reader.db.isTransaction) return reader
+
+    this.endRead()
+    this.header = header
+    return this.file.beginRead(reader.db, header, isWriting) ? reader : undefined
+  }
+
+  /** Whether a query is running here, on the member's current files. */
+  get isReading(): boolean {
+    return this.thread.statement !== undefined && this.reader?.db.isOpen === true
+  }
+
+  endRead(): void {
+    const db = this.reader?.db
+    if (db?.isOpen === true && db.isTransaction && !this.isReading) db.exec('COMMIT')
+  }
+
+  stop(): void {
+    if (this.reader?.db.isOpen === true) this.reader.db.close()
+    this.thread.stop()
+  }
+}
+
+/** Lends threads to queries, in the order of their requests. */
+export class ReadPool {
+  private readonly threads: Threads
+  private readonly file: DatabaseFile
+  /** The one that was used last is at the end. */
+  private idle: ReadThread[] = []
+  private readonly busy = new Set<ReadThread>()
+  private starting = 0
+  private readonly waiting = new Queue<(lent: ReadThread | undefined) => void>()
+  /** Whether queries have waited since the last `review`, and none of them has got a thread. */
+  private isStalled = false
+
+  constructor(threads: Threads, file: DatabaseFile) {
+    this.threads = threads
+    this.file = file
+  }
+
+  /** Resolves with undefined if there is no thread, and none can start. Otherwise `giveBack` must follow. */
+  take(): Promise<ReadThread | undefined> {
+    return new Promise((resolve) => {
+      this.waiting.push(resolve)
+      this.serve()
+
+      const isNeeded = this.waiting.length > this.starting
+      if (isNeeded && this.size < usualThreads) void this.grow()
+    })
+  }
+
+  giveBack(lent: ReadThread): void {
+    this.busy.delete(lent)
+    if (lent.thread.isAlive) this.idle.push(lent)
+    this.serve()
+  }
+
+  private get size(): number {
+    const inTime = [...this.busy].filter(({ thread }) => !this.threads.isOverdue(thread))
+    return this.idle.length + inTime.length + this.starting
+  }
+
+  private serve(): void {
+    while (this.waiting.length > 0) {
+      const lent = this.idle.pop()
+      if (lent?.thread.isAlive === false) continue
+
+      const isHopeless = !this.threads.canStart && this.size === 0
+      if (lent === undefined && !isHopeless) return
+
+      if (lent !== undefined) {
+        lent.idleReviews = 0
+        lent.lentAt = performance.now()
+        this.busy.add(lent)
+      }
+      this.isStalled = false
+      this.waiting.shift()?.(lent)
+    }
+  }
+
+  private async grow(): Promise<void> {
+    this.starting++
+    const thread = await this.threads.start()
+    this.starting--
+
+    if (thread !== undefined) this.idle.push(new ReadThread(thread, this.file))
+    this.serve()
+  }
+
+  /** Call it periodically. It starts and stops threads. */
+  review(): void {
+    if (this.isStalled && this.starting === 0 && this.size < threadsMax) void this.grow()
+    this.isStalled = this.waiting.length > 0
+
+    for (const unused of this.idle) unused.idleReviews++
+    const [oldest, ...others] = this.idle
+    if (oldest === undefined || others.length === 0 || oldest.idleReviews < idleReviewsMax) return
+
+    oldest.stop()
+    this.idle = others
+  }
+
+  /** When the oldest query began that is running on the member's current files. Undefined if there is none. */
+  get readingSince(): number | undefined {
+    return [...this.busy].find(({ isReading }) => isReading)?.lentAt
+  }
+
+  /** Ends the read transactions of the threads on which no query is running. */
+  endReads(): void {
+    for (const unused of [...this.idle, ...this.busy]) unused.endRead()
+  }
+}

@@ -1,0 +1,102 @@
+import type { StatementColumnMetadata, StatementResultingChanges } from 'node:sqlite'
+import type { SqlValue } from '../../database.ts'
+import { checkNothingFollows } from '../../interactive/one-statement.ts'
+import { sqliteConstants } from '../../node-sqlite.ts'
+import type { Authorizer, Database, NativeArguments, NativeStatement } from '../sql/database.ts'
+import type { Request, Response } from './program.ts'
+import type { WorkerThread } from './sql-thread.ts'
+
+interface Slice {
+  readonly rows: SqlValue[][]
+  readonly hasMore: boolean
+}
+
+/** A connection on another thread. */
+export class RemoteDatabase implements Database {
+  isTransaction = false
+  authorize: Authorizer = () => sqliteConstants().SQLITE_DENY
+  private readonly thread: WorkerThread
+  /** The connection's number on its thread. */
+  private readonly connection: number
+  private isClosed = false
+
+  constructor(thread: WorkerThread, connection: number) {
+    this.thread = thread
+    this.connection = connection
+  }
+
+  get isOpen(): boolean {
+    return !this.isClosed && this.thread.isAlive
+  }
+
+  setAuthorizer(authorize: Authorizer): void {
+    this.authorize = authorize
+  }
+
+  /** A call to the member for each row would be far too slow, so the thread uses SQLite's own functions. */
+  useInputs(): void {}
+
+  exec(sql: string): void {
+    this.call({ type: 'exec', connection: this.connection, sql })
+  }
+
+  rows(sql: string): SqlValue[][] {
+    return this.call({ type: 'rows', connection: this.connection, sql }) as SqlValue[][]
+  }
+
+  prepare(sql: string): NativeStatement {
+    const { connection } = this
+    const prepared = this.call({ type: 'prepare', connection, sql })
+    const { length, columns } = prepared as { length: number; columns: StatementColumnMetadata[] }
+    checkNothingFollows(sql, length)
+
+    return {
+      columns: columns.map(({ name }) => name),
+      columnTypes: columns.map(({ type }) => type ?? ''),
+      all: (parameters) => this.all(sql, parameters),
+      run: (parameters) => this.start<StatementResultingChanges>({ type: 'run', connection, sql, parameters }, sql),
+    }
+  }
+
+  private async all(sql: string, parameters: NativeArguments): Promise<SqlValue[][]> {
+    const { connection } = this
+    const first = await this.start<Slice>({ type: 'all', connection, sql, parameters }, sql)
+
+    for (let slice = first; slice.hasMore;) {
+      slice = await this.start<Slice>({ type: 'more', connection }, sql)
+      for (const row of slice.rows) first.rows.push(row)
+    }
+    return first.rows
+  }
+
+  commit(): Promise<unknown> {
+    const sql = 'COMMIT'
+    return this.start({ type: 'rows', connection: this.connection, sql }, sql)
+  }
+
+  /** If a statement is running on the thread, the connection stays open until that has ended. */
+  close(): void {
+    const { thread, connection } = this
+    this.isClosed = true
+
+    if (thread.statement === undefined) this.call({ type: 'close', connection, isSilent: false })
+    else thread.send({ type: 'close', connection, isSilent: true })
+  }
+
+  call(request: Request): unknown {
+    return this.valueOf(this.thread.call(this, request))
+  }
+
+  private async start<Value>(request: Request, sql: string): Promise<Value> {
+    if (!this.thread.isAlive) throw new Error("the statement's thread has ended")
+    return this.valueOf(await this.thread.start(this, request, sql)) as Value
+  }
+
+  private valueOf({ value, error, isTransaction, actions }: Response): unknown {
+    this.isTransaction = isTransaction
+    for (const action of actions) this.authorize(...action)
+
+    if (error !== undefined) throw Object.assign(new Error(error.message), error)
+    return value
+  }
+}

@@ -1,0 +1,155 @@
+import { MessageChannel, receiveMessageOnPort, Worker, type MessagePort } from 'node:worker_threads'
+import { assert, messageOf } from '../../../core/index.ts'
+import { StorageFailure } from '../../../machine/index.ts'
+import type { Database } from '../sql/database.ts'
+import { refusableActions } from '../sql/rules.ts'
+import { counters, program, type Question, type Request, type Response, type ThreadData } from './program.ts'
+import { RemoteDatabase } from './remote-database.ts'
+
+/** A thread with connections to SQLite. It runs one statement at a time. A simulation has its own kind. */
+export interface SqlThread {
+  /** False once it has ended, or was told to. */
+  readonly isAlive: boolean
+  /** The statement that is running, if any. */
+  readonly statement: { readonly sql: string; readonly since: number } | undefined
+  /** `options` are those of `DatabaseSync`. */
+  connect(path: string, options: object): Database
+  /** Makes the running statement fail at once, and returns true, if that is possible. */
+  interrupt(): boolean
+  /** Ends the thread once its statement has ended. Its connections must be closed. */
+  stop(): void
+}
+
+/** Rejects if the thread cannot start. */
+export type StartThread = () => Promise<SqlThread>
+
+/** The request to which the thread has yet to respond. */
+interface Exchange {
+  readonly database: RemoteDatabase
+  readonly resolve: (response: Response) => void
+}
+
+/** A request that is not a user's statement takes microseconds, unless the thread has died. */
+const responseWaitMs = 60_000
+/** SQLITE_NOMEM */
+const outOfMemoryCode = 7
+
+export async function startWorkerThread(): Promise<SqlThread> {
+  const { port1, port2 } = new MessageChannel()
+  const signals = new Int32Array(new SharedArrayBuffer(8))
+  const workerData: ThreadData = { port: port2, signals, refusableActions: refusableActions() }
+
+  const url = new URL(`data:text/javascript,${encodeURIComponent(program)}`)
+  const worker = new Worker(url, { workerData, transferList: [port2], execArgv: ['--no-warnings'], name: 'synod' })
+
+  await new Promise((resolve, reject) => {
+    worker.once('message', resolve)
+    worker.once('error', reject)
+    worker.once('exit', (code) => reject(new Error(`it has exited with the code ${code}`)))
+  })
+  return new WorkerThread(worker, port1, signals)
+}
+
+/** It keeps the process alive only while a statement runs. */
+export class WorkerThread implements SqlThread {
+  isAlive = true
+  statement: SqlThread['statement']
+  private readonly port: MessagePort
+  private readonly signals: Int32Array
+  private exchange: Exchange | undefined
+  private lastConnection = 0
+
+  constructor(worker: Worker, port: MessagePort, signals: Int32Array) {
+    this.port = port
+    this.signals = signals
+
+    port.on('message', (message: Question | Response) => this.received(message))
+    worker.on('error', (error) => this.ended(messageOf(error)))
+    worker.on('exit', () => this.ended('it has exited'))
+    port.unref()
+    worker.unref()
+  }
+
+  connect(path: string, options: object): Database {
+    const connection = ++this.lastConnection
+    const database = new RemoteDatabase(this, connection)
+
+    database.call({ type: 'open', connection, path, options })
+    return database
+  }
+
+  /** Blocks until the thread has responded. */
+  call(database: RemoteDatabase, request: Request): Response {
+    assert(this.isAlive && this.exchange === undefined, 'the thread is idle')
+    this.send(request)
+
+    for (;;) {
+      const message = this.receiveNow()
+      if (!('question' in message)) return message
+      this.send(database.authorize(...message.question))
+    }
+  }
+
+  private receiveNow(): Question | Response {
+    for (;;) {
+      const seen = Atomics.load(this.signals, counters.toMember)
+      const received = receiveMessageOnPort(this.port)
+      if (received !== undefined) return received.message as Question | Response
+
+      if (Atomics.wait(this.signals, counters.toMember, seen, responseWaitMs) === 'timed-out')
+        throw new StorageFailure('a thread that runs SQL does not respond: restart this member')
+    }
+  }
+
+  /** Sends a request that may take long, on behalf of the statement `sql`. */
+  start(database: RemoteDatabase, request: Request, sql: string): Promise<Response> {
+    assert(this.isAlive && this.exchange === undefined, 'the thread is idle')
+    this.statement = { sql, since: performance.now() }
+    this.port.ref()
+    this.send(request)
+
+    return new Promise((resolve) => {
+      this.exchange = { database, resolve }
+    })
+  }
+
+  send(message: Request | number): void {
+    this.port.postMessage(message, [])
+    Atomics.add(this.signals, counters.toThread, 1)
+    Atomics.notify(this.signals, counters.toThread)
+  }
+
+  private received(message: Question | Response): void {
+    const { exchange } = this
+    if (exchange === undefined) return
+
+    if ('question' in message) this.send(exchange.database.authorize(...message.question))
+    else this.respond(message)
+  }
+
+  private respond(response: Response): void {
+    const { exchange } = this
+    this.exchange = undefined
+    this.statement = undefined
+    this.port.unref()
+    exchange?.resolve(response)
+  }
+
+  /** Only a result that exceeds the thread's heap should make it end by itself. */
+  private ended(reason: string): void {
+    this.isAlive = false
+
+    const message = `the statement's thread has ended, because ${reason}: select fewer rows at a time`
+    this.respond({ error: { message, code: undefined, errcode: outOfMemoryCode }, isTransaction: false, actions: [] })
+  }
+
+  /** `node:sqlite` has no way to do that. */
+  interrupt(): boolean {
+    return false
+  }
+
+  stop(): void {
+    if (this.isAlive) this.send({ type: 'stop', connection: 0 })
+    this.isAlive = false
+  }
+}
