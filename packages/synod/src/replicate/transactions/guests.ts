@@ -17,6 +17,8 @@ interface GuestsParts<State, Change> {
   readonly writesOf: GuestWrites<State, Change> | undefined
   /** Whether the member takes further writes of others. */
   readonly isOpen: () => boolean
+  /** Called inside the member when a write of this other member was applied. */
+  readonly applied: (origin: NodeId) => void
 }
 
 /** What the jobs of one bundle share. */
@@ -28,6 +30,7 @@ interface Visit {
   readonly isWelcome: () => boolean
   readonly maker: NodeId
   readonly giveBack: (call: CallNumber) => void
+  readonly applied: () => void
 }
 
 /** On the leader: turns the bundles of other members into jobs. */
@@ -47,7 +50,8 @@ export function receiveBundle<State, Change>(parts: GuestsParts<State, Change>, 
   const writes = 'result' in opened ? (opened.result as readonly GuestWrite<State, Change>[] | undefined) : undefined
   if (writes === undefined || !isWelcome()) return giveBack(first.call)
 
-  const visit = { end: writes.length, returnedFrom: writes.length, isWelcome, maker: member.self, giveBack }
+  const applied = (): void => parts.applied(origin)
+  const visit = { end: writes.length, returnedFrom: writes.length, isWelcome, maker: member.self, giveBack, applied }
   for (const [position, write] of writes.entries()) {
     const { call } = present(bundle.writes[position], 'each write has a call')
     new GuestJob(jobParts, visit, position, write).arrive(call)
@@ -94,6 +98,7 @@ class GuestJob<State, Change> extends TransactionJob {
     if (this.phase !== 'inFlight') this.visit.end = Math.min(this.visit.end, this.position + 1)
     this.phase = 'ended'
     if (outcome === undefined) this.visit.end = 0
+    this.visit.applied()
   }
 
   override refusalAt(): Rejected | undefined {

@@ -25,6 +25,8 @@ export class OwnLock implements MachineContext {
   /** The terms of that ticket, once it has been asked for. */
   private terms: LockTerms | undefined
   private operationsInFlight = 0
+  /** Whether another member has held the lock since this one asked for its ticket. */
+  private hasWaited = false
 
   constructor(parts: OwnLockParts) {
     this.parts = parts
@@ -44,6 +46,11 @@ export class OwnLock implements MachineContext {
   /** Whether anyone waits behind the holder. */
   get isContended(): boolean {
     return this.parts.machine.writeLock.queue.length > 1
+  }
+
+  /** Like `isContended`, but also if the last holder is likely to ask again. Its request takes two round trips to show. */
+  get hasRivals(): boolean {
+    return this.isContended || this.hasWaited
   }
 
   /** Whether another member holds the lock for something that may take a while. */
@@ -73,6 +80,10 @@ export class OwnLock implements MachineContext {
       if (this.ticket?.id === this.id) this.terms = this.ticket
       else this.forgetTicket()
     }
+
+    const { machine, member } = this.parts
+    const { holder } = machine.writeLock
+    this.hasWaited ||= holder !== undefined && holder.member !== member.self
 
     const { terms } = this
     const limit = Math.max(wanted.limit, terms?.limit ?? 0)
@@ -111,6 +122,7 @@ export class OwnLock implements MachineContext {
   private forgetTicket(): void {
     this.id++
     this.terms = undefined
+    this.hasWaited = false
   }
 
   private send(operation: Operation): void {

@@ -456,7 +456,7 @@ export class Scheduler {
 
   /** While others wait, a member serves only the jobs that were waiting when it got the lock. */
   private get mustPassLockOn(): boolean {
-    if (this.quota === undefined || !this.lock.isContended) return false
+    if (this.quota === undefined || !this.lock.hasRivals) return false
     if (this.open !== undefined || this.chain.isBroken || this.exclusiveLimit !== undefined) return false
     if (this.chain.isSendingParts) return false
 

@@ -102,6 +102,12 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     signals.received.on(({ from, bytes }) => isForwardingMessage(bytes) && this.received(from, bytes))
   }
 
+  /** The leader may put off telling a follower of commits, but that of a forwarded write has a caller who waits. */
+  private readonly tellSoon = (origin: NodeId): void => {
+    const { local: member } = this.replica
+    queueMicrotask(() => member.enter(() => member.sendNewsNow(origin)))
+  }
+
   private received(from: NodeId, bytes: Uint8Array): void {
     const { scheduler, jobParts, options } = this
     const { local: member, parts } = this.replica
@@ -110,7 +116,12 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     try {
       const message = decodeForwardingMessage(bytes)
       if (message.type === 'returned') scheduler.forwarding.returned(message.call)
-      else receiveBundle({ member, jobParts, writesOf: options.guestWrites, isOpen }, from, message)
+      else
+        receiveBundle(
+          { member, jobParts, writesOf: options.guestWrites, isOpen, applied: this.tellSoon },
+          from,
+          message,
+        )
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
       parts.log.warn('dropped a message about writes that cannot be read', { from: nameIn(from), why: error.message })
