@@ -15,7 +15,12 @@ type Values = Omit<SessionState, 'settings'>
 /** Making this many changes takes about as long as the rest of a restore. */
 const eagerChangesMax = 1000n
 
+const writeRows = `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ?)
+  REPLACE INTO synod_counters.synod_rowids SELECT ? FROM numbers`
+
 export class Counters {
+  /** Whether the connection has the database in memory to which `restore` writes. Attaching that is slow. */
+  isAttached = false
   private readonly db: Database
   /** What the client's statements should see. */
   private wanted: Values = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n }
@@ -23,7 +28,8 @@ export class Counters {
   private actual: Values = this.wanted
   /** Whether a statement has set `changes()` since then. */
   private hasWritten = false
-  private isAttached = false
+  /** Whether the open transaction, or the last one, has written to the attached database. */
+  private isInUse = false
 
   constructor(db: Database) {
     this.db = db
@@ -32,6 +38,7 @@ export class Counters {
   /** Notes the values that the client expects. No transaction may be open. */
   expect(wanted: Values): void {
     this.wanted = wanted
+    this.isInUse = false
   }
 
   noteWrite(): void {
@@ -80,26 +87,30 @@ export class Counters {
     const { db } = this
     const { lastInsertRowid, changes, totalChanges } = this.wanted
     const earlierChanges = totalChanges - this.actual.totalChanges - changes
-    const write = (count: bigint): string => `
-      WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ${count})
-      REPLACE INTO synod_counters.synod_rowids SELECT ${lastInsertRowid} FROM numbers;`
 
     if (!this.isAttached)
       db.exec("ATTACH ':memory:' AS synod_counters; CREATE TABLE synod_counters.synod_rowids (id INTEGER PRIMARY KEY)")
     this.isAttached = true
+    this.isInUse ||= db.isTransaction
 
     // The rowid needs at least one row.
     const rowsForRowid = this.lacksRowid && (changes === 0n || !isComplete) ? 1n : 0n
     const firstRows = isComplete && earlierChanges > rowsForRowid ? earlierChanges : rowsForRowid
-    db.exec(write(firstRows) + (isComplete ? write(changes) : ''))
+    const lastRows = isComplete ? changes : 0n
+    if (firstRows > 0n) db.rows(writeRows, [firstRows, lastInsertRowid])
+    if (isComplete) db.rows(writeRows, [lastRows, lastInsertRowid])
 
-    this.actual = this.select()
-    this.detach()
+    this.actual = {
+      lastInsertRowid,
+      changes: isComplete ? lastRows : firstRows,
+      totalChanges: this.actual.totalChanges + firstRows + lastRows,
+    }
   }
 
-  /** Removes what `restore` has had to leave behind in a transaction. */
+  /** Removes the database to which `restore` writes, unless the open transaction has used it. */
   detach(): void {
-    if (!this.isAttached || this.db.isTransaction) return
+    this.isInUse &&= this.db.isTransaction
+    if (!this.isAttached || this.isInUse) return
 
     this.db.exec('DETACH synod_counters')
     this.isAttached = false

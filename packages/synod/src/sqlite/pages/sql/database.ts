@@ -30,7 +30,7 @@ export interface Database {
   /** Runs some of Synod's own statements. */
   exec(sql: string): void
   /** Runs one of Synod's own statements, and keeps it prepared. */
-  rows(sql: string): SqlValue[][]
+  rows(sql: string, values?: readonly bigint[]): SqlValue[][]
   /** Throws if another statement follows the first. */
   prepare(sql: string): NativeStatement
   commit(): Eventual<unknown>
@@ -68,13 +68,13 @@ export class LocalDatabase implements Database {
     this.db.exec(sql)
   }
 
-  rows(sql: string): SqlValue[][] {
+  rows(sql: string, values: readonly bigint[] = []): SqlValue[][] {
     let native = this.ownStatements.get(sql)
     if (native === undefined) {
       native = withPlainRows(this.db.prepare(sql))
       this.ownStatements.set(sql, native)
     }
-    return native.all() as unknown as SqlValue[][]
+    return native.all(...values) as unknown as SqlValue[][]
   }
 
   prepare(sql: string): NativeStatement {

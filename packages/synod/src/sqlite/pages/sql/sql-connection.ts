@@ -165,6 +165,7 @@ export class SqlConnection {
     const values = slotValuesOf(statement.slots, given)
 
     const runChecked = (): Eventual<SqlResult> => {
+      this.beforePreparing(statement)
       const prepared = this.prepare(statement)
       check(prepared)
       this.beforeRunning(statement, prepared)
@@ -175,6 +176,8 @@ export class SqlConnection {
     this.refusal = undefined
     return orElse(runChecked, this.failed)
   }
+
+  protected beforePreparing(_statement: Statement): void {}
 
   /** Called once the user's statement is prepared, and allowed. */
   protected beforeRunning(_statement: Statement, _effects: Effects): void {}

@@ -13,6 +13,8 @@ const settings = `PRAGMA writable_schema = ON; PRAGMA synchronous = OFF; PRAGMA 
 /** The user's settings could forbid the write that restores the counters, and an unreadable schema must not. */
 const settingsForCounters = new Map([['writable_schema', 'PRAGMA writable_schema = ON']])
 
+const listsOfDatabases = ['pragma_database_list', 'pragma_table_list']
+
 /** A client's own connection, on which its transactions run. */
 export class Writer extends SqlConnection {
   readonly session: SqlSession
@@ -37,13 +39,24 @@ export class Writer extends SqlConnection {
 
     counters.expect(state)
     if (purpose === 'transaction' && (counters.isNear ? counters.lacksAny : counters.lacksRowid)) {
-      this.useSettings(settingsForCounters)
+      if (!counters.isAttached || state.settings.size > 0) this.useSettings(settingsForCounters)
       counters.restore(counters.isNear)
     }
     this.useSettings(state.settings)
 
     if (hasForeignKeys !== this.hasForeignKeys) this.db.exec(`PRAGMA foreign_keys = ${hasForeignKeys ? 'ON' : 'OFF'}`)
     this.hasForeignKeys = hasForeignKeys
+  }
+
+  override reloadSchema(): void {
+    this.aside(() => this.counters.detach())
+    super.reloadSchema()
+  }
+
+  /** Only these statements could notice another database. */
+  protected override beforePreparing({ kind, names }: Statement): void {
+    const isPlain = (kind === 'query' || kind === 'write') && !listsOfDatabases.some((name) => names.has(name))
+    if (!isPlain) this.aside(() => this.counters.detach())
   }
 
   protected override beforeRunning({ kind }: Statement, { readsConnection }: Effects): void {
@@ -72,7 +85,6 @@ export class Writer extends SqlConnection {
     const { lastInsertRowid, changes, totalChanges } = counters.read()
 
     session.state = { settings: this.remainingSettings(), lastInsertRowid, changes, totalChanges }
-    counters.detach()
   }
 
   private remainingSettings(): SessionState['settings'] {

@@ -21,7 +21,8 @@ export interface ThreadData {
 
 export type Request = { readonly connection: number } & (
   | { readonly type: 'open'; readonly path: string; readonly options: object }
-  | { readonly type: 'exec' | 'rows' | 'prepare'; readonly sql: string }
+  | { readonly type: 'exec' | 'prepare'; readonly sql: string }
+  | { readonly type: 'rows'; readonly sql: string; readonly values: readonly bigint[] }
   | { readonly type: 'all' | 'run'; readonly sql: string; readonly parameters: NativeArguments }
   /** Fetches the next rows of the last `all`. */
   | { readonly type: 'more' }
@@ -127,7 +128,7 @@ export const program: string = `
       connections.set(connection, { db, statements: new Map(), cachedLength: 0 })
     },
     exec: ({ db }, { sql }) => db.exec(sql),
-    rows: (connection, { sql }) => statementOf(connection, sql).all(),
+    rows: (connection, { sql, values }) => statementOf(connection, sql).all(...values),
     prepare(connection, { sql }) {
       const statement = prepare(connection, sql)
       return { length: statement.sourceSQL.length, columns: statement.columns() }

@@ -40,8 +40,8 @@ export class RemoteDatabase implements Database {
     this.call({ type: 'exec', connection: this.connection, sql })
   }
 
-  rows(sql: string): SqlValue[][] {
-    return this.call({ type: 'rows', connection: this.connection, sql }) as SqlValue[][]
+  rows(sql: string, values: readonly bigint[] = []): SqlValue[][] {
+    return this.call({ type: 'rows', connection: this.connection, sql, values }) as SqlValue[][]
   }
 
   prepare(sql: string): NativeStatement {
@@ -71,7 +71,7 @@ export class RemoteDatabase implements Database {
 
   commit(): Promise<unknown> {
     const sql = 'COMMIT'
-    return this.start({ type: 'rows', connection: this.connection, sql }, sql)
+    return this.start({ type: 'rows', connection: this.connection, sql, values: [] }, sql)
   }
 
   /** If a statement is running on the thread, the connection stays open until that has ended. */
