@@ -17,7 +17,7 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
   platform: [],
   runtime: ['core', 'chain', 'protocols', 'journal', 'member', 'participant', 'assembly', 'platform'],
   replicate: ['core', 'protocols', 'member', 'assembly', 'runtime', 'machine', 'platform'],
-  sqlite: ['core', 'machine', 'runtime', 'replicate'],
+  sqlite: ['core', 'machine', 'platform', 'runtime', 'replicate'],
   libsql: ['core', 'machine', 'platform', 'runtime', 'replicate', 'sqlite'],
   simulator: ['core', 'history', 'journal', 'member', 'participant'],
   explorer: ['core'],

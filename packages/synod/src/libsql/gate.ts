@@ -1,4 +1,4 @@
-import type { Eventual } from '../core/eventual.ts'
+import type { Eventual } from '../platform/eventual.ts'
 import type { OpenTransaction, WriteOptions } from '../replicate/transactions/transaction-source.ts'
 import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
 import type { SqlSource } from './source.ts'

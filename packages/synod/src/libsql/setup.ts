@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { andThen, type Eventual } from '../core/eventual.ts'
+import { andThen, type Eventual } from '../platform/eventual.ts'
 import { messageOf, Unknown, type Logger } from '../core/index.ts'
 import type { OpenTransaction } from '../replicate/transactions/transaction-source.ts'
 import type { Transactions } from '../replicate/transactions/transactions.ts'

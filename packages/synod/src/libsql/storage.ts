@@ -7,7 +7,7 @@
 import { existsSync, mkdtempSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import type { Eventual } from '../core/eventual.ts'
+import type { Eventual } from '../platform/eventual.ts'
 import { Malformed, present, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { libsqlVersions, StorageFailure } from '../machine/index.ts'
 import type { DatabaseStorage, DigestSource, ExtraSums, ExtraSumsKeeper, RecordingStorage } from '../machine/index.ts'

@@ -1,4 +1,4 @@
-import { immediately } from '../core/eventual.ts'
+import { immediately } from '../platform/eventual.ts'
 import { messageOf, Rejected, Unknown, type Logger } from '../core/index.ts'
 import type { Replica } from '../replicate/replica.ts'
 import { SqlError, type SqlChange } from '../sqlite/interactive/contract.ts'

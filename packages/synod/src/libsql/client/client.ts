@@ -70,7 +70,7 @@ export class LibsqlClient implements Client {
   async transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
     this.#checkOpen()
     checkMode(mode)
-    return await withClientErrors(this.#connection.begin(new Error(originMessage), mode === 'read'))
+    return await withClientErrors(this.#connection.begin(new Error(originMessage), mode))
   }
 
   async executeMultiple(sql: string): Promise<void> {

@@ -1,5 +1,5 @@
 import { present } from '../../core/assert.ts'
-import { andThen, immediately, inSequence, type Eventual } from '../../core/eventual.ts'
+import { andThen, immediately, inSequence, type Eventual } from '../../platform/eventual.ts'
 import type { OpenTransaction, WritePlan } from '../../replicate/transactions/transaction-source.ts'
 import {
   NeedsTransaction,
@@ -16,7 +16,7 @@ import { SqlSession } from '../../sqlite/interactive/session.ts'
 import { isReadOnly, mayCreateTemporaryObject } from '../../sqlite/interactive/statement-kind.ts'
 import type { SqlSource } from '../source.ts'
 import { CallOrder } from './call-order.ts'
-import type { IntMode, ResultSet } from './client-interface.ts'
+import type { IntMode, ResultSet, TransactionMode } from './client-interface.ts'
 import { beginsTransaction, type Control, TransactionExtent } from './control.ts'
 import { clientClosedError, interruptedScriptError, isRejection, statementErrorOf } from './errors.ts'
 import {
@@ -119,12 +119,12 @@ export class Connection {
   }
 
   /** If the transaction reaches its time limit, the log shows the stack of `origin`. */
-  begin(origin: Error, isRead: boolean): Promise<LibsqlTransaction> {
+  begin(origin: Error, mode: TransactionMode): Promise<LibsqlTransaction> {
     return this.#enter(async () => {
       this.#refuseNesting()
 
       const context = this.#context()
-      const reading = isRead ? await this.#beginRead(origin, context) : undefined
+      const reading = mode === 'read' ? await this.#beginRead(origin, context) : undefined
       if (reading !== undefined) return reading
 
       this.#latestTransaction = new LibsqlTransaction(await this.#waitForLock(origin), this.#intMode, context)
@@ -159,7 +159,7 @@ export class Connection {
       this.#latestTransaction = transaction
       return open
     }
-    const transaction = new LibsqlTransaction(new ReadTransaction(view, beginOrdinary), this.#intMode, context)
+    const transaction = new LibsqlTransaction(new ReadTransaction(view, context, beginOrdinary), this.#intMode, context)
     this.#readTransactions = [...this.#readTransactions.filter(({ closed }) => !closed), transaction]
     return transaction
   }

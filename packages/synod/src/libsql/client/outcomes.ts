@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { andThen, inSequence, type Eventual } from '../../core/eventual.ts'
+import { andThen, inSequence, type Eventual } from '../../platform/eventual.ts'
 import { present } from '../../core/assert.ts'
 import {
   type SqlChange,

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { immediately } from '../../core/eventual.ts'
+import { immediately } from '../../platform/eventual.ts'
 import type { NodeId } from '../../core/index.ts'
 import type { GuestWrites, Portable } from '../../replicate/transactions/transaction-source.ts'
 import type { SqlValue } from '../../sqlite/database.ts'

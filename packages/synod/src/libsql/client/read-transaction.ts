@@ -1,12 +1,15 @@
 import { isDeepStrictEqual } from 'node:util'
 import { Rejected } from '../../core/errors.ts'
-import type { Eventual } from '../../core/eventual.ts'
+import type { Eventual } from '../../platform/eventual.ts'
 import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
-import { NeedsTransaction, ViewEnded, type SqlChange, type SqlView } from '../../sqlite/interactive/contract.ts'
+import { NeedsTransaction, ViewEnded, type SqlChange, type SqlContext } from '../../sqlite/interactive/contract.ts'
+import type { SqlStatement, SqlView } from '../../sqlite/interactive/contract.ts'
 import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import { CallOrder } from './call-order.ts'
+import { controlOf } from './control.ts'
+import { emptyResult } from './outcomes.ts'
 
-type Step<Result = unknown> = (change: SqlChange) => Eventual<Result>
+type Step<Result> = (change: SqlChange) => Eventual<Result>
 
 /**
  * A transaction of the mode `read`. It runs on a view, and takes no lock. A local file lets such a transaction write all
@@ -14,17 +17,19 @@ type Step<Result = unknown> = (change: SqlChange) => Eventual<Result>
  */
 export class ReadTransaction implements OpenTransaction<SqlChange> {
   readonly #view: SqlView
+  readonly #context: SqlContext
   readonly #begin: () => Promise<OpenTransaction<SqlChange>>
   readonly #order = new CallOrder()
-  /** The steps that have run on the view. Their results may be large, so they are not kept. */
-  #steps: Step[] = []
+  /** The statements that have run on the view. Their results may be large, so they are not kept. */
+  #statements: SqlStatement[] = []
   #ordinary: OpenTransaction<SqlChange> | undefined
   #aborted: { readonly reason: unknown } | undefined
   #isEnded = false
 
   /** `begin` begins the ordinary transaction. */
-  constructor(view: SqlView, begin: () => Promise<OpenTransaction<SqlChange>>) {
+  constructor(view: SqlView, context: SqlContext, begin: () => Promise<OpenTransaction<SqlChange>>) {
     this.#view = view
+    this.#context = context
     this.#begin = begin
   }
 
@@ -50,17 +55,19 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
 
   readonly #change: SqlChange = {
     execute: (sql, values) => {
-      if (!isReadOnly(sql)) throw new NeedsTransaction('the statement writes')
-      return this.#view.query(sql, values)
+      const hasNoEffect = isAboutSavepoint(sql)
+      if (!hasNoEffect && !isReadOnly(sql)) throw new NeedsTransaction('the statement writes')
+
+      this.#statements.push({ sql, values })
+      return hasNoEffect ? emptyResult : this.#view.query(sql, values)
     },
     finish: () => undefined,
   }
 
   async #performOnView<Result>(step: Step<Result>): Promise<Result> {
+    const earlierCount = this.#statements.length
     try {
-      const result = await step(this.#change)
-      this.#steps.push(step)
-      return result
+      return await step(this.#change)
     } catch (error) {
       if (!(error instanceof NeedsTransaction)) throw error
     }
@@ -69,18 +76,21 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
     this.#ordinary = ordinary
     if (this.#aborted !== undefined) throw this.#aborted.reason
 
-    await this.#checkReadsIn(ordinary)
+    await this.#catchUp(ordinary, this.#statements.slice(0, earlierCount))
     this.#closeView()
     return ordinary.perform(step)
   }
 
-  /** These checks are steps, so they are made again if the ordinary transaction has to be repeated. */
-  async #checkReadsIn(ordinary: OpenTransaction<SqlChange>): Promise<void> {
-    if (this.#steps.length === 0 || (await ordinary.perform(() => this.#view.isCurrent()))) return
+  /** Sets the savepoints, and checks the reads. These are steps, so they are taken again if the transaction is repeated. */
+  async #catchUp(ordinary: OpenTransaction<SqlChange>, statements: readonly SqlStatement[]): Promise<void> {
+    const isSameState = statements.length === 0 || (await ordinary.perform(() => this.#view.isCurrent()))
 
-    for (const step of this.#steps) {
-      const seen = await step(this.#change)
-      if (!isDeepStrictEqual(await ordinary.perform(step), seen)) throw staleReads()
+    for (const { sql, values } of statements) {
+      const isQuery = !isAboutSavepoint(sql)
+      if (isQuery && isSameState) continue
+
+      const outcome = await ordinary.perform((change) => change.execute(sql, values, this.#context))
+      if (isQuery && !isDeepStrictEqual(outcome, await this.#view.query(sql, values))) throw staleReads()
     }
   }
 
@@ -96,7 +106,7 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
 
   #closeView(): void {
     this.#view.close()
-    this.#steps = []
+    this.#statements = []
   }
 
   /** Every result has come from a committed state, so there is nothing to confirm unless the transaction has written. */
@@ -123,6 +133,12 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
   abandon(): void {
     if (!this.#isEnded) this.#abort(new Rejected('the transaction was rolled back', { code: 'aborted' }))
   }
+}
+
+/** Such a statement has nothing to do until the transaction writes. */
+function isAboutSavepoint(sql: string): boolean {
+  const type = controlOf(sql)?.type
+  return type === 'savepoint' || type === 'release' || type === 'rollback-to'
 }
 
 function viewEnded({ message }: ViewEnded): Rejected {

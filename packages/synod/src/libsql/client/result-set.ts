@@ -1,5 +1,5 @@
 import { setImmediate as nextTick } from 'node:timers/promises'
-import type { Eventual } from '../../core/eventual.ts'
+import type { Eventual } from '../../platform/eventual.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
 import type { SqlResult } from '../../sqlite/interactive/contract.ts'
 import type { IntMode, ResultSet, Row, Value } from './client-interface.ts'

@@ -1,4 +1,4 @@
-import { andThen, inSequence, type Eventual } from '../../core/eventual.ts'
+import { andThen, inSequence, type Eventual } from '../../platform/eventual.ts'
 import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
 import { type SqlChange, type SqlContext, SqlError, type SqlOutcome } from '../../sqlite/interactive/contract.ts'
 import { CallOrder } from './call-order.ts'

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Eventual } from '../../core/eventual.ts'
+import type { Eventual } from '../../platform/eventual.ts'
 
 /** A value in a query's result. A number is a safe integer. The tagged forms keep all other values exact. */
 export type SqlCell =

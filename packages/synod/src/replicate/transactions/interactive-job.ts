@@ -1,4 +1,4 @@
-import { andThen, type Eventual } from '../../core/eventual.ts'
+import { andThen, type Eventual } from '../../platform/eventual.ts'
 import { present, Queue, Rejected } from '../../core/index.ts'
 import type { OpenChange, RunOperation, Speculation } from '../../machine/index.ts'
 import { withResolvers, type Resolvers } from '../../platform/with-resolvers.ts'

@@ -1,4 +1,4 @@
-import { andThen, orElse, type Eventual } from '../../core/eventual.ts'
+import { andThen, orElse, type Eventual } from '../../platform/eventual.ts'
 import { present, Rejected, Unknown, type Failure } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import type { CallIdentity, ChangeInputs, OpenChange, Outcome, RunOperation, Speculation } from '../../machine/index.ts'

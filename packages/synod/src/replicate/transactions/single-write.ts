@@ -1,4 +1,4 @@
-import { andThen, type Eventual } from '../../core/eventual.ts'
+import { andThen, type Eventual } from '../../platform/eventual.ts'
 import { present } from '../../core/index.ts'
 import type { OpenChange, RunOperation, Speculation } from '../../machine/index.ts'
 import { settleEventually, TransactionJob, type JobParts, type Settlement } from './job.ts'

@@ -1,4 +1,4 @@
-import type { Eventual } from '../../core/eventual.ts'
+import type { Eventual } from '../../platform/eventual.ts'
 import type { NodeId } from '../../core/index.ts'
 
 /**

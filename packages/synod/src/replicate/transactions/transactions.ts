@@ -1,4 +1,4 @@
-import type { Eventual } from '../../core/eventual.ts'
+import type { Eventual } from '../../platform/eventual.ts'
 import { Malformed, type NodeId } from '../../core/index.ts'
 import { withResolvers } from '../../platform/with-resolvers.ts'
 import { nameIn } from '../base/names.ts'
@@ -258,7 +258,10 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
    * this member has missed a later write, none of the work's own is applied.
    */
   private get consistency(): TransactionsOptions['reads'] {
-    return this.exclusive === undefined ? this.options.reads : 'local'
+    if (this.exclusive !== undefined) return 'local'
+
+    // A new member has no state until a quorum has chosen the machine's version.
+    return this.replica.machine.state.version === 0 ? 'linearizable' : this.options.reads
   }
 
   private review(): void {

@@ -1,5 +1,5 @@
 import { createHash, type Hash } from 'node:crypto'
-import { andThen, inSequence, type Eventual } from '../../core/eventual.ts'
+import { andThen, inSequence, type Eventual } from '../../platform/eventual.ts'
 import { isInstance } from '../../core/index.ts'
 import type { OpenChange } from '../../machine/index.ts'
 import { settleEventually } from './job.ts'

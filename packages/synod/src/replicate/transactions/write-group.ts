@@ -1,4 +1,4 @@
-import type { Eventual } from '../../core/eventual.ts'
+import type { Eventual } from '../../platform/eventual.ts'
 import type { Settlement, TransactionJob } from './job.ts'
 import type { Groupable, WritePlan } from './transaction-source.ts'
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Eventual } from '../../core/eventual.ts'
+import type { Eventual } from '../../platform/eventual.ts'
 import type { WriteKind } from '../../replicate/transactions/transaction-source.ts'
 import type { SqlValue } from '../database.ts'
 import type { SessionState, SqlSession } from './session.ts'

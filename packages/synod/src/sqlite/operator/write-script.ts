@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { andThen, inSequence, orElse, type Eventual } from '../../core/eventual.ts'
+import { andThen, inSequence, orElse, type Eventual } from '../../platform/eventual.ts'
 import { isError, messageOf } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import { dryRunCode, type WriteRequest, type WriteResult } from '../../replicate/admin/sql-access.ts'

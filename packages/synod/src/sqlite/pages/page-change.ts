@@ -1,5 +1,5 @@
 import { statfsSync } from 'node:fs'
-import { andThen, immediately, inSequence, orElse, type Eventual } from '../../core/eventual.ts'
+import { andThen, immediately, inSequence, orElse, type Eventual } from '../../platform/eventual.ts'
 import { messageOf } from '../../core/index.ts'
 import type { ChangeInputs, InteractiveChange, PageWrites } from '../../machine/index.ts'
 import { SqlError, type SqlArguments, type SqlChange, type SqlContext } from '../interactive/contract.ts'

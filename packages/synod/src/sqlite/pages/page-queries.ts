@@ -1,4 +1,4 @@
-import { immediately, orElse, type Eventual } from '../../core/eventual.ts'
+import { immediately, orElse, type Eventual } from '../../platform/eventual.ts'
 import { NeedsTransaction, ViewEnded, type SqlArguments, type SqlContext } from '../interactive/contract.ts'
 import type { SqlOutcome, SqlResult, SqlStatement, SqlView } from '../interactive/contract.ts'
 import type { SqlSession } from '../interactive/session.ts'

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { Eventual } from '../../core/eventual.ts'
+import type { Eventual } from '../../platform/eventual.ts'
 import { assert } from '../../core/index.ts'
 import type { ChangeInputs, DatabaseStorage, RecordingStorage, Storage } from '../../machine/index.ts'
 import type { StorageOptions, WriteRecorder, Writes } from '../../machine/index.ts'

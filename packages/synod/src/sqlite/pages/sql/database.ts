@@ -1,5 +1,5 @@
 import type { DatabaseSync, StatementResultingChanges, StatementSync } from 'node:sqlite'
-import type { Eventual } from '../../../core/eventual.ts'
+import type { Eventual } from '../../../platform/eventual.ts'
 import type { ChangeInputs } from '../../../machine/index.ts'
 import type { SqlValue } from '../../database.ts'
 import { prepareOne } from '../../interactive/one-statement.ts'

@@ -1,4 +1,4 @@
-import { andThen, orElse, type Eventual } from '../../../core/eventual.ts'
+import { andThen, orElse, type Eventual } from '../../../platform/eventual.ts'
 import type { SqlValue } from '../../database.ts'
 import { NeedsTransaction, type SqlArguments, type SqlResult } from '../../interactive/contract.ts'
 import { nativeArgumentsOf, slotValuesOf } from '../../interactive/parameters.ts'

@@ -1,4 +1,4 @@
-import type { Eventual } from '../../../core/eventual.ts'
+import type { Eventual } from '../../../platform/eventual.ts'
 import type { SqlSession } from '../../interactive/session.ts'
 import { orFail } from '../../node-sqlite.ts'
 import type { DatabaseFile } from '../file/database-file.ts'

@@ -34,13 +34,24 @@ const responseWaitMs = 60_000
 /** SQLITE_NOMEM */
 const outOfMemoryCode = 7
 
+/** A thread runs the modules that `NODE_OPTIONS` preloads. One may fail the second time, as if it opens a port. */
 export async function startWorkerThread(): Promise<SqlThread> {
+  try {
+    return await startWith(process.env)
+  } catch (error) {
+    const { NODE_OPTIONS: options, ...otherVariables } = process.env
+    if (options === undefined) throw error
+    return startWith(otherVariables)
+  }
+}
+
+async function startWith(env: NodeJS.ProcessEnv): Promise<SqlThread> {
   const { port1, port2 } = new MessageChannel()
   const signals = new Int32Array(new SharedArrayBuffer(8))
   const workerData: ThreadData = { port: port2, signals, refusableActions: refusableActions() }
 
   const url = new URL(`data:text/javascript,${encodeURIComponent(program)}`)
-  const worker = new Worker(url, { workerData, transferList: [port2], execArgv: ['--no-warnings'], name: 'synod' })
+  const worker = new Worker(url, { workerData, transferList: [port2], env, execArgv: ['--no-warnings'], name: 'synod' })
 
   await new Promise((resolve, reject) => {
     worker.once('message', resolve)
@@ -54,12 +65,14 @@ export async function startWorkerThread(): Promise<SqlThread> {
 export class WorkerThread implements SqlThread {
   isAlive = true
   statement: SqlThread['statement']
+  private readonly worker: Worker
   private readonly port: MessagePort
   private readonly signals: Int32Array
   private exchange: Exchange | undefined
   private lastConnection = 0
 
   constructor(worker: Worker, port: MessagePort, signals: Int32Array) {
+    this.worker = worker
     this.port = port
     this.signals = signals
 
@@ -105,7 +118,7 @@ export class WorkerThread implements SqlThread {
   start(database: RemoteDatabase, request: Request, sql: string): Promise<Response> {
     assert(this.isAlive && this.exchange === undefined, 'the thread is idle')
     this.statement = { sql, since: performance.now() }
-    this.port.ref()
+    this.worker.ref()
     this.send(request)
 
     return new Promise((resolve) => {
@@ -131,7 +144,7 @@ export class WorkerThread implements SqlThread {
     const { exchange } = this
     this.exchange = undefined
     this.statement = undefined
-    this.port.unref()
+    this.worker.unref()
     exchange?.resolve(response)
   }
 

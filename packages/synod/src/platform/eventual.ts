@@ -4,14 +4,16 @@
  *
  * @module
  */
-import { assert } from './assert.ts'
 
 /** A value, or a promise of it. */
 export type Eventual<Value> = Value | Promise<Value>
 
-/** Calls `next` with the value as soon as that exists. */
-export function andThen<Value, Next>(value: Eventual<Value>, next: (value: Value) => Eventual<Next>): Eventual<Next> {
-  return value instanceof Promise ? value.then(next) : next(value)
+/** Calls `proceed` with the value as soon as that exists. */
+export function andThen<Value, Next>(
+  value: Eventual<Value>,
+  proceed: (value: Value) => Eventual<Next>,
+): Eventual<Next> {
+  return value instanceof Promise ? value.then(proceed) : proceed(value)
 }
 
 /** Returns the result of `work`, or what `recover` makes of its error. */
@@ -57,6 +59,6 @@ export function inSequence<Item, Result>(
 
 /** Returns the value of work that had no reason to wait. */
 export function immediately<Value>(value: Eventual<Value>): Value {
-  assert(!(value instanceof Promise), 'the work has completed at once')
+  if (value instanceof Promise) throw new Error('the work should have completed at once')
   return value
 }
