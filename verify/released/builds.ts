@@ -83,7 +83,8 @@ export async function releasedBuild({ commit }: Release): Promise<Build> {
 function unpack(commit: string, root: string): void {
   rmSync(root, { recursive: true, force: true })
   mkdirSync(root, { recursive: true })
-  const paths = ['package.json', 'packages', 'examples', ':!*.test.ts', ':!*/testdata/*', ':!packages/web']
+  const tests = [':!*.test.ts', ':!*/testdata/*', ':!examples/run-example.ts']
+  const paths = ['package.json', 'packages', 'examples', ':!packages/web', ...tests]
   const input = execFileSync('git', ['archive', commit, '--', ...paths], { cwd: repository, maxBuffer: Infinity })
   execFileSync('tar', ['-xf', '-'], { cwd: root, input })
 

@@ -12,6 +12,17 @@ interface Excuse {
 
 const excuses: readonly Excuse[] = [
   {
+    until: '727a1be0',
+    places: [
+      'BuildArchiver(parts).host.runtime',
+      'BuildArchiver(parts).libraryWatch',
+      'Speculation.commitChange(answer)',
+    ],
+    reason:
+      "Only the simulator's internal option `archive` leads to these. A program cannot build its value, because no " +
+      'entry point exports the archiver.',
+  },
+  {
     until: 'd088bcb2',
     places: ['StartMemberOptions.open(enter)', 'ProtocolDescription.make(signer)'],
     reason:
