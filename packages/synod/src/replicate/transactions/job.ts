@@ -167,12 +167,13 @@ export abstract class TransactionJob {
 
   submit(): void {
     this.parts.proposer.propose(null, { via: this, timeout: this.exclusive?.timeLimit }).then(
-      (answer) => {
-        const attempt = typeof answer === 'number' ? answer : leadersAttempt
-        this.end(attempt, this.settlements[attempt] ?? { result: undefined })
-      },
+      (answer) => this.endWithAttempt(typeof answer === 'number' ? answer : leadersAttempt),
       (failure: Failure) => this.end(undefined, { error: this.forCaller(failure) }),
     )
+  }
+
+  private endWithAttempt(attempt: number): void {
+    this.end(attempt, this.settlements[attempt] ?? { result: undefined })
   }
 
   /** Called by the proposer, and again if the session has expired. Returns a size, for the proposer's limits. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { immediately } from '../../platform/eventual.ts'
 import { runScript } from './write-script.ts'
 
 /** Runs the script on a target on which each statement changes one row, and returns the statements that it got. */
@@ -9,7 +10,7 @@ function executed(sql: string): string[] {
     return 1
   }
 
-  runScript({ sql, isDryRun: false }, { execute, finish() {} })
+  immediately(runScript({ sql, isDryRun: false }, { execute, finish() {} }))
   return statements
 }
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { immediately } from '../../platform/eventual.ts'
 import { Subprocess } from '../../../../../scripts/subprocess.ts'
 import { insertPages, PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
 
@@ -144,8 +145,8 @@ test("a large commit that the undo log lacks is undone after a crash and another
 
   member.enter(() => {
     const change = member.begin()
-    change.execute('DELETE FROM t WHERE rowid = 1', [])
-    change.execute('UPDATE t SET v = zeroblob(length(v))', [])
+    immediately(change.execute('DELETE FROM t WHERE rowid = 1', []))
+    immediately(change.execute('UPDATE t SET v = zeroblob(length(v))', []))
     member.finish(change)
   })
   member.crash()

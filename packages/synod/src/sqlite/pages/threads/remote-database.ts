@@ -84,6 +84,7 @@ export class RemoteDatabase implements Database {
   }
 
   call(request: Request): unknown {
+    // oxlint-disable-next-line no-useless-call -- This is the thread's own method.
     return this.valueOf(this.thread.call(this, request))
   }
 
