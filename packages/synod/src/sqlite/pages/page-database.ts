@@ -12,6 +12,7 @@ import { isSchemaError, schemaAdvice } from './sql/failures.ts'
 import { Plans } from './sql/plans.ts'
 import { Readers } from './sql/readers.ts'
 import type { SqlConnection } from './sql/sql-connection.ts'
+import type { Statement } from './sql/statement.ts'
 import type { Writer } from './sql/writer.ts'
 import { Writers } from './sql/writers.ts'
 import type { AppliedPages } from './state/applied-pages.ts'
@@ -108,6 +109,11 @@ export class PageDatabase implements ChangeHost {
     return this.newestPlans
   }
 
+  /** Whether a query is sure to be short on this schema. Only the newest schema has plans. */
+  isShortOn(schemaId: number, statement: Statement, hasForeignKeys: boolean): boolean {
+    return schemaId === this.newestSchemaId && this.plans.of(statement, hasForeignKeys).isShort
+  }
+
   // Connections for queries
 
   /** Inside the draft, a query sees the pending commits. Otherwise it sees the applied state, which must be published. */
@@ -128,7 +134,9 @@ export class PageDatabase implements ChangeHost {
     const reader = this.tryReader()
     if (reader === undefined) throw new NeedsTransaction('the query must wait for a statement on a thread')
 
-    reader.useSettings((session?.state ?? initialSessionState).settings)
+    const state = session?.state ?? initialSessionState
+    this.readers.counters = state
+    reader.useSettings(state.settings)
     return reader
   }
 
@@ -141,10 +149,14 @@ export class PageDatabase implements ChangeHost {
     return reader
   }
 
+  /** Whether a client's connection and its counters may show a transaction that a query must not see. */
+  get areSessionsAhead(): boolean {
+    return !this.isInDraft && (this.draft?.isEmpty === false || this.abandoned !== undefined)
+  }
+
   /** The session's own connection shows what is not replicated yet, so it serves only if there is nothing of that kind. */
   writerForQuery({ session, hasForeignKeys }: SqlContext): Writer {
-    const isInUse = !this.isInDraft && (this.draft?.isEmpty === false || this.abandoned !== undefined)
-    if (isInUse || this.writers.isTiedToThread(session))
+    if (this.areSessionsAhead || this.writers.isTiedToThread(session))
       throw new NeedsTransaction("the query needs its client's connection, which is in use")
 
     const writer = this.writers.connectionOf(session)

@@ -5,6 +5,7 @@ import type { SqlSession } from '../interactive/session.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { IndexHeader } from './file/wal-index.ts'
 import type { PageDatabase } from './page-database.ts'
+import type { CounterValues } from './sql/counters.ts'
 import { statementFailureOf } from './sql/failures.ts'
 import type { Effects, SqlConnection } from './sql/sql-connection.ts'
 import { statementOf, tryStatementOf, type Statement } from './sql/statement.ts'
@@ -19,6 +20,13 @@ interface PageQueriesParts {
   readonly applied: AppliedPages
   readonly views: Views
   readonly threads: Threads
+}
+
+/** What the queries of a view know about their client's connection. */
+interface ClientState {
+  readonly hasForeignKeys: boolean
+  /** Undefined if they may come from a transaction that is not replicated. */
+  readonly counters: CounterValues | undefined
 }
 
 const wrongConnection = new NeedsTransaction("the query needs its client's connection")
@@ -68,7 +76,12 @@ export class PageQueries {
       return database.writerForQuery(context).query(statement, values)
 
     try {
-      return database.readerFor(session).query(statement, values, refuseReadOfConnection)
+      const reader = database.readerFor(session)
+      return reader.query(
+        statement,
+        values,
+        database.areSessionsAhead ? refuseReadOfConnection : refuseReadOfForeignKeys,
+      )
     } catch (error) {
       if (error === wrongConnection) return database.writerForQuery(context).query(statement, values)
       throw error
@@ -100,6 +113,7 @@ export class PageQueries {
     if (!this.parts.threads.canStart && database.file.writingThread === undefined) return undefined
     this.publish()
 
+    const { schemaId } = database.visibleState
     let isShort = true
     for (const { sql } of statements) {
       const statement = tryStatementOf(sql)
@@ -107,7 +121,7 @@ export class PageQueries {
 
       const plan = database.plans.of(statement, context.hasForeignKeys)
       if (plan.readsConnection || mayUseTemporaryObjects(context.session, statement)) return undefined
-      isShort &&= plan.isShort
+      isShort &&= database.isShortOn(schemaId, statement, context.hasForeignKeys)
     }
     return isShort && database.canReadNow() ? undefined : this.newView(context, false)
   }
@@ -135,8 +149,12 @@ export class PageQueries {
     }
     views.add(view)
 
+    const counters = this.database.areSessionsAhead ? undefined : session.state
+    const query = (sql: string, values: SqlArguments): Eventual<SqlResult> =>
+      this.queryIn(view, statementOf(sql), values, { hasForeignKeys: context.hasForeignKeys, counters })
+
     return {
-      query: (sql, values) => orElse(() => this.queryIn(view, statementOf(sql), values, context), this.recover),
+      query: (sql, values) => orElse(() => query(sql, values), this.recover),
       isOpen: () => view.endReason === undefined,
       isCurrent: () => this.database.file.isOpen && this.database.visibleState.changes === changes,
       close: () => views.end(view, 'it was closed'),
@@ -145,17 +163,23 @@ export class PageQueries {
 
   private readonly recover = (error: unknown): SqlOutcome => this.failureOf(error)
 
-  private queryIn(view: View, statement: Statement, values: SqlArguments, context: SqlContext): Eventual<SqlResult> {
+  private queryIn(view: View, statement: Statement, values: SqlArguments, client: ClientState): Eventual<SqlResult> {
+    const { database } = this
+    const { counters, hasForeignKeys } = client
     checkOpen(view)
     if (this.usesTemporaryObjects(view.session, statement)) throw wrongConnection
 
     const run = (reader: SqlConnection): Eventual<SqlResult> => {
       reader.useSchema(view.schemaId)
       reader.useSettings(view.settings)
-      return reader.query(statement, values, refuseReadOfConnection)
+      if (counters === undefined || !database.readers.has(reader))
+        return reader.query(statement, values, refuseReadOfConnection)
+
+      database.readers.counters = counters
+      return reader.query(statement, values, refuseReadOfForeignKeys)
     }
 
-    const { isShort } = this.database.plans.of(statement, context.hasForeignKeys)
+    const isShort = database.isShortOn(view.schemaId, statement, hasForeignKeys)
     const reader = isShort ? this.readerAt(view.header) : undefined
     return reader === undefined ? this.unlessClosed(this.runWhenPossible(view, isShort, run)) : run(reader)
   }
@@ -210,7 +234,12 @@ function checkOpen({ endReason }: View): void {
   if (endReason !== undefined) throw new ViewEnded(endReason)
 }
 
-/** A query may ask about its connection through a view. */
-function refuseReadOfConnection({ readsConnection }: Effects): void {
-  if (readsConnection) throw wrongConnection
+/** SQLite's authorizer also notices what a query asks about its connection through an SQL view. */
+function refuseReadOfConnection(effects: Effects): void {
+  if (effects.readCounters.size > 0) throw wrongConnection
+  refuseReadOfForeignKeys(effects)
+}
+
+function refuseReadOfForeignKeys({ readsForeignKeys }: Effects): void {
+  if (readsForeignKeys) throw wrongConnection
 }

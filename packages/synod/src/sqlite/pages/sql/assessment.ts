@@ -23,10 +23,15 @@ export function assessWrite(
   if (given.some(({ sql }) => mayCreateTemporaryObject(sql))) return 'short'
   if (given.length > shortStatementsMax) return 'slow'
 
-  const isPortable = (statement: Statement): boolean =>
-    (statement.kind === 'write' || statement.kind === 'query') &&
-    plans.of(statement, hasForeignKeys).functions !== undefined &&
-    !plans.usesTimeZone(statement, hasForeignKeys)
+  const isPortable = (statement: Statement): boolean => {
+    if (statement.kind !== 'write' && statement.kind !== 'query') return false
+
+    const { functions } = plans.of(statement, hasForeignKeys)
+    if (functions === undefined || plans.usesTimeZone(statement, hasForeignKeys)) return false
+
+    // Giving these counters to another member's connection may take as long as the changes that they count.
+    return !functions.has('changes') && !functions.has('total_changes')
+  }
 
   let bytes = 0
   let kind: WriteKind = isSessionPortable(session) ? 'portable' : 'short'

@@ -3,14 +3,31 @@
  * the same `last_insert_rowid()`, `changes()` and `total_changes()` as a single connection would.
  *
  * Only a write can set those, and its time grows with the number of changes. So large numbers are only noted, until a
- * statement asks for them.
+ * write asks for them. A query on a reading connection gets them from functions that replace SQLite's.
  *
  * @module
  */
+import type { DatabaseSync } from 'node:sqlite'
 import type { SessionState } from '../../interactive/session.ts'
 import type { Database } from './database.ts'
 
-type Values = Omit<SessionState, 'settings'>
+export type CounterValues = Omit<SessionState, 'settings'>
+export type Counter = keyof CounterValues
+
+/** The counter that each of SQLite's functions returns. */
+export const counterFunctions: ReadonlyMap<string, Counter> = new Map([
+  ['last_insert_rowid', 'lastInsertRowid'],
+  ['changes', 'changes'],
+  ['total_changes', 'totalChanges'],
+])
+
+export const allCounters: ReadonlySet<Counter> = new Set(counterFunctions.values())
+export const onlyRowid: ReadonlySet<Counter> = new Set(['lastInsertRowid'])
+
+/** Replaces SQLite's functions on a connection that cannot write, where no statement changes a counter. */
+export function answerCounters(db: DatabaseSync, values: () => CounterValues): void {
+  for (const [name, counter] of counterFunctions) db.function(name, () => values()[counter])
+}
 
 /** Making this many changes takes about as long as the rest of a restore. */
 const eagerChangesMax = 1000n
@@ -23,9 +40,9 @@ export class Counters {
   isAttached = false
   private readonly db: Database
   /** What the client's statements should see. */
-  private wanted: Values = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n }
+  private wanted: CounterValues = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n }
   /** What SQLite's connection had at the same moment. */
-  private actual: Values = this.wanted
+  private actual: CounterValues = this.wanted
   /** Whether a statement has set `changes()` since then. */
   private hasWritten = false
   /** Whether the open transaction, or the last one, has written to the attached database. */
@@ -36,7 +53,7 @@ export class Counters {
   }
 
   /** Notes the values that the client expects. No transaction may be open. */
-  expect(wanted: Values): void {
+  expect(wanted: CounterValues): void {
     this.wanted = wanted
     this.isInUse = false
   }
@@ -46,7 +63,7 @@ export class Counters {
   }
 
   /** Returns the values after the statements that have run since `expect`. */
-  read(): Values {
+  read(): CounterValues {
     const { wanted, actual: before } = this
     const now = this.select()
 
@@ -60,51 +77,49 @@ export class Counters {
     return this.wanted
   }
 
-  private select(): Values {
+  private select(): CounterValues {
     const [row] = this.db.rows('SELECT last_insert_rowid(), changes(), total_changes()')
     const [lastInsertRowid, changes, totalChanges] = row as [bigint, bigint, bigint]
     return { lastInsertRowid, changes, totalChanges }
   }
 
-  /** Every write reports the last rowid, so this must be false before one runs. */
-  get lacksRowid(): boolean {
-    return this.wanted.lastInsertRowid !== this.actual.lastInsertRowid
-  }
-
-  get lacksAny(): boolean {
+  /** Whether SQLite's connection would return a wrong value for one of these. */
+  lacks(counters: ReadonlySet<Counter>): boolean {
     const { wanted, actual } = this
-    return this.lacksRowid || wanted.changes !== actual.changes || wanted.totalChanges > actual.totalChanges
+
+    // A total cannot be lowered.
+    if (counters.has('totalChanges') && wanted.totalChanges > actual.totalChanges) return true
+    if (counters.has('changes') && wanted.changes !== actual.changes) return true
+    return counters.has('lastInsertRowid') && wanted.lastInsertRowid !== actual.lastInsertRowid
   }
 
-  /** Whether `restore` is quick even with `isComplete`. */
+  /** Whether all counters can be restored quickly. */
   get isNear(): boolean {
     const { wanted, actual } = this
     return wanted.changes <= eagerChangesMax && wanted.totalChanges - actual.totalChanges <= eagerChangesMax
   }
 
-  /** Gives SQLite's connection the last rowid, and with `isComplete` the other values too. */
-  restore(isComplete: boolean): void {
+  /** Gives SQLite's connection at least these counters. Only the last rowid can be set without the others. */
+  restore(counters: ReadonlySet<Counter>): void {
     const { db } = this
     const { lastInsertRowid, changes, totalChanges } = this.wanted
-    const earlierChanges = totalChanges - this.actual.totalChanges - changes
 
     if (!this.isAttached)
       db.exec("ATTACH ':memory:' AS synod_counters; CREATE TABLE synod_counters.synod_rowids (id INTEGER PRIMARY KEY)")
     this.isAttached = true
     this.isInUse ||= db.isTransaction
 
-    // The rowid needs at least one row.
-    const rowsForRowid = this.lacksRowid && (changes === 0n || !isComplete) ? 1n : 0n
-    const firstRows = isComplete && earlierChanges > rowsForRowid ? earlierChanges : rowsForRowid
+    // The last write sets `changes()`, and an earlier one makes up the total. The rowid needs at least one row.
+    const isComplete = counters.has('changes') || counters.has('totalChanges')
     const lastRows = isComplete ? changes : 0n
-    if (firstRows > 0n) db.rows(writeRows, [firstRows, lastInsertRowid])
-    if (isComplete) db.rows(writeRows, [lastRows, lastInsertRowid])
+    const rowsForTotal = isComplete ? totalChanges - this.actual.totalChanges - lastRows : 0n
+    const rowsForRowid = this.lacks(onlyRowid) && lastRows === 0n ? 1n : 0n
+    const firstRows = rowsForTotal > rowsForRowid ? rowsForTotal : rowsForRowid
 
-    this.actual = {
-      lastInsertRowid,
-      changes: isComplete ? lastRows : firstRows,
-      totalChanges: this.actual.totalChanges + firstRows + lastRows,
-    }
+    if (firstRows > 0n) db.rows(writeRows, [firstRows, lastInsertRowid])
+    db.rows(writeRows, [lastRows, lastInsertRowid])
+
+    this.actual = { lastInsertRowid, changes: lastRows, totalChanges: this.actual.totalChanges + firstRows + lastRows }
   }
 
   /** Removes the database to which `restore` writes, unless the open transaction has used it. */

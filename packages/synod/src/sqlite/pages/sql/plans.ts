@@ -2,7 +2,8 @@
  * Finds out from SQLite's bytecode what can be promised about a statement before it runs. The bytecode includes views,
  * triggers, defaults and the actions of foreign keys. See https://sqlite.org/opcode.html.
  *
- * Statements that differ only in their literals share a plan. That is rarely wrong, and then costs only time.
+ * Statements that differ only in their literals share a plan, unless a literal could decide whether an index is used.
+ * That is rarely wrong, and then costs only time.
  *
  * @module
  */
@@ -10,7 +11,8 @@ import type { DatabaseSync } from 'node:sqlite'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import { scanTokens } from '../../statements/sql-tokens.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
-import { addToCache, cachedLengthMax, type Statement } from './statement.ts'
+import { counterFunctions } from './counters.ts'
+import { addToCache, cachedLengthMax, isLiteral, type Statement } from './statement.ts'
 import { dateFunctions, mayUseTimeZone } from './time-zone.ts'
 
 export interface Plan {
@@ -35,6 +37,8 @@ interface SchemaFacts {
   /** The root pages of SQLite's own tables, which are small. Each INSERT with AUTOINCREMENT scans one. */
   readonly smallTables: ReadonlySet<number>
   readonly usesTimeZone: boolean
+  /** Whether a partial index, or one on an expression, has a literal that a statement must repeat to use it. */
+  readonly hasIndexWithLiteral: boolean
 }
 
 /** Each of these may visit every row of a table. */
@@ -44,7 +48,6 @@ const slowPragmas = new Set(['foreign_key_check', 'incremental_vacuum', 'integri
 const fullTextCommands = ['delete-all', 'integrity-check', 'merge', 'optimize', 'rebuild']
 /** OPFLAG_P2ISREG, which is set for a table that the statement itself creates. */
 const rootIsInRegister = 0x10
-const connectionFunctions = ['changes', 'last_insert_rowid', 'total_changes']
 
 const short: Plan = { isShort: true, readsConnection: false, functions: undefined }
 const slow: Plan = { ...short, isShort: false }
@@ -84,7 +87,8 @@ export class Plans {
     if (kind !== 'query' && kind !== 'write' && kind !== 'schema') return verb === 'VACUUM' ? slow : short
     if (shape.length > cachedLengthMax) return slow
 
-    const plan = this.cached(shape, statement, hasForeignKeys)
+    const key = this.facts?.hasIndexWithLiteral === true ? statement.sql : shape
+    const plan = this.cached(key, statement, hasForeignKeys)
     const isCommand = plan.functions?.has(virtualUpdate) === true && fullTextCommands.some((name) => names.has(name))
     return isCommand ? slow : plan
   }
@@ -92,7 +96,7 @@ export class Plans {
   /** Whether the result of a statement that SQLite accepts may depend on the time zone of the member that runs it. */
   usesTimeZone(statement: Statement, hasForeignKeys: boolean): boolean {
     if (statement.usesTimeZone) return true
-    if (this.schema?.usesTimeZone === false) return false
+    if (this.facts?.usesTimeZone === false) return false
 
     // Any date function may be the one from that definition. A plan of another text is not good enough here.
     const { functions } = this.cached(statement.sql, statement, hasForeignKeys)
@@ -102,6 +106,19 @@ export class Plans {
   private cached(key: string, statement: Statement, hasForeignKeys: boolean): Plan {
     const cache = hasForeignKeys ? this.withForeignKeys : this.withoutForeignKeys
     return cache.get(key) ?? addToCache(cache, key, this.explain(statement, hasForeignKeys))
+  }
+
+  /** Undefined if SQLite cannot read the schema. */
+  private get facts(): SchemaFacts | undefined {
+    if (this.schema !== undefined) return this.schema
+
+    const db = this.connection
+    try {
+      this.schema = factsOf(db)
+    } catch {
+      // Each statement will report that when it runs.
+    }
+    return this.schema
   }
 
   private get connection(): DatabaseSync {
@@ -118,10 +135,11 @@ export class Plans {
   }
 
   private explain({ sql, names }: Statement, hasForeignKeys: boolean): Plan {
-    const db = this.connection
+    const { facts, connection: db } = this
+    if (facts === undefined) return short
+
     let program: Instruction[]
     try {
-      this.schema ??= factsOf(db)
       db.exec(`PRAGMA foreign_keys = ${hasForeignKeys ? 'ON' : 'OFF'}`)
 
       this.isRecursive = false
@@ -133,8 +151,8 @@ export class Plans {
 
     const functions = functionsIn(program)
     return {
-      isShort: !this.isRecursive && !visitsManyRows(program, this.schema),
-      readsConnection: names.has('pragma_foreign_keys') || connectionFunctions.some((name) => functions.has(name)),
+      isShort: !this.isRecursive && !visitsManyRows(program, facts),
+      readsConnection: names.has('pragma_foreign_keys') || [...functions].some((name) => counterFunctions.has(name)),
       functions,
     }
   }
@@ -142,11 +160,13 @@ export class Plans {
 
 function factsOf(db: DatabaseSync): SchemaFacts {
   const sequence = db.prepare("SELECT rootpage FROM sqlite_master WHERE name = 'sqlite_sequence'").get()
-  const definitions = db.prepare('SELECT sql FROM sqlite_master WHERE sql IS NOT NULL').all()
+  const rows = db.prepare('SELECT type, sql FROM sqlite_master WHERE sql IS NOT NULL').all()
+  const definitions = rows.map(({ type, sql }) => ({ type, tokens: [...scanTokens(String(sql))] }))
 
   return {
     smallTables: new Set([1, Number(sequence?.['rootpage'])]),
-    usesTimeZone: definitions.some(({ sql }) => mayUseTimeZone([...scanTokens(String(sql))])),
+    usesTimeZone: definitions.some(({ tokens }) => mayUseTimeZone(tokens)),
+    hasIndexWithLiteral: definitions.some(({ type, tokens }) => type === 'index' && tokens.some(isLiteral)),
   }
 }
 

@@ -1,6 +1,8 @@
+import { initialSessionState } from '../../interactive/session.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import type { IndexHeader } from '../file/wal-index.ts'
 import type { PendingCommits } from '../state/pending-commits.ts'
+import { answerCounters, type CounterValues } from './counters.ts'
 import { LocalDatabase, type Database } from './database.ts'
 import { SqlConnection } from './sql-connection.ts'
 
@@ -23,6 +25,8 @@ export function newReader(db: Database): SqlConnection {
  * connection is enough, because it can begin at any commit. Otherwise one has to begin before each commit.
  */
 export class Readers {
+  /** What `changes()` and the similar functions return in the next query. */
+  counters: CounterValues = initialSessionState
   private readonly file: DatabaseFile
   private readonly pending: PendingCommits
   private readonly reading = new Map<IndexHeader, SqlConnection>()
@@ -57,6 +61,11 @@ export class Readers {
     return file.beginRead(reader.db, header, isWriting) ? reader : undefined
   }
 
+  /** Whether this connection is one that `at` has returned. */
+  has(reader: SqlConnection): boolean {
+    return [...this.reading.values()].includes(reader)
+  }
+
   /** Called before each of the member's transactions. */
   keepCurrentCommit(): void {
     if (!this.file.writesIndex) this.at(this.file.header, false)
@@ -64,7 +73,13 @@ export class Readers {
 
   private takeIdle(): SqlConnection {
     this.idle = this.idle.filter(({ db }) => db.isOpen)
-    return this.idle.pop() ?? newReader(new LocalDatabase(this.file.connect({ readOnly: true })))
+    return this.idle.pop() ?? this.connect()
+  }
+
+  private connect(): SqlConnection {
+    const db = this.file.connect({ readOnly: true })
+    answerCounters(db, () => this.counters)
+    return newReader(new LocalDatabase(db))
   }
 
   private endRead(header: IndexHeader): void {

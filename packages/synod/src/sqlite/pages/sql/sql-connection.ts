@@ -7,6 +7,7 @@ import { initialSessionState, type SessionState } from '../../interactive/sessio
 import { connectionSettings, hasEffect } from '../../interactive/statement-kind.ts'
 import { failureOf, isCorruption, sqliteConstants } from '../../node-sqlite.ts'
 import { foldCase } from '../../statements/sql-tokens.ts'
+import { counterFunctions, type Counter } from './counters.ts'
 import type { Database, NativeStatement } from './database.ts'
 import { allowsGrouping } from './grouping.ts'
 import { reachesSqlite, refusalOf } from './rules.ts'
@@ -20,8 +21,9 @@ export interface Effects {
   writesCatalog: boolean
   /** Whether it uses FTS4's function `optimize` or the table `pragma_optimize`, with which even a query writes. */
   optimizes: boolean
-  /** Whether it calls `changes()`, `total_changes()` or `last_insert_rowid()`, or asks whether foreign keys are on. */
-  readsConnection: boolean
+  /** Whether it asks whether foreign keys are on. */
+  readsForeignKeys: boolean
+  readonly readCounters: Set<Counter>
   /** The tables that it may write to, in lower case. */
   readonly writtenTables: Set<string>
 }
@@ -32,7 +34,8 @@ const noEffects = (): Effects => ({
   writesTemporary: false,
   writesCatalog: false,
   optimizes: false,
-  readsConnection: false,
+  readsForeignKeys: false,
+  readCounters: new Set(),
   writtenTables: new Set(),
 })
 
@@ -86,12 +89,14 @@ export class SqlConnection {
 
   private noteRead(table: string): void {
     this.effects.optimizes ||= table === 'pragma_optimize'
-    this.effects.readsConnection ||= table === 'pragma_foreign_keys'
+    this.effects.readsForeignKeys ||= table === 'pragma_foreign_keys'
   }
 
   private noteCall(name: string): void {
     this.effects.optimizes ||= name === 'optimize'
-    this.effects.readsConnection ||= name === 'changes' || name === 'total_changes' || name === 'last_insert_rowid'
+
+    const counter = counterFunctions.get(name)
+    if (counter !== undefined) this.effects.readCounters.add(counter)
   }
 
   /**

@@ -82,9 +82,12 @@ function parse(sql: string): Statement {
   }
 }
 
+export function isLiteral({ word }: Token): boolean {
+  return /^['\d]/.test(word)
+}
+
 function shapeOf(tokens: readonly Token[]): string {
-  const isOperand = ({ word }: Token, at: number): boolean =>
-    /^['\d]/.test(word) && /^[(,=]/.test(tokens[at - 1]?.word ?? '')
+  const isOperand = (token: Token, at: number): boolean => isLiteral(token) && /^[(,=]/.test(tokens[at - 1]?.word ?? '')
   return tokens.map((token, at) => (isOperand(token, at) ? '?' : token.word)).join(' ')
 }
 

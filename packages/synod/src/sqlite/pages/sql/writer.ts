@@ -1,6 +1,6 @@
 import type { SessionState, SqlSession, TemporaryObject } from '../../interactive/session.ts'
 import { foldCase } from '../../statements/sql-tokens.ts'
-import { Counters } from './counters.ts'
+import { allCounters, Counters, onlyRowid, type Counter } from './counters.ts'
 import type { Database } from './database.ts'
 import { SqlConnection, type Effects } from './sql-connection.ts'
 import type { Statement } from './statement.ts'
@@ -37,10 +37,12 @@ export class Writer extends SqlConnection {
     const { state } = this.session
     this.useSchema(schemaId)
 
+    // Every write reports the last rowid.
     counters.expect(state)
-    if (purpose === 'transaction' && (counters.isNear ? counters.lacksAny : counters.lacksRowid)) {
+    const needed = counters.isNear ? allCounters : onlyRowid
+    if (purpose === 'transaction' && counters.lacks(needed)) {
       if (!counters.isAttached || state.settings.size > 0) this.useSettings(settingsForCounters)
-      counters.restore(counters.isNear)
+      counters.restore(needed)
     }
     this.useSettings(state.settings)
 
@@ -59,22 +61,22 @@ export class Writer extends SqlConnection {
     if (!isPlain) this.aside(() => this.counters.detach())
   }
 
-  protected override beforeRunning({ kind }: Statement, { readsConnection }: Effects): void {
-    if (readsConnection && this.counters.lacksAny) this.restoreCounters()
+  protected override beforeRunning({ kind }: Statement, { readCounters }: Effects): void {
+    if (readCounters.size > 0 && this.counters.lacks(readCounters)) this.restoreCounters(readCounters)
     if (kind === 'write') this.counters.noteWrite()
   }
 
   /** A transaction may be open, so no setting that belongs to it may change. */
-  private restoreCounters(): void {
+  private restoreCounters(needed: ReadonlySet<Counter>): void {
     const { counters, session } = this
     const queryOnly = session.state.settings.get('query_only')
 
     this.aside(() => {
       counters.read()
-      if (!counters.lacksAny) return
+      if (!counters.lacks(needed)) return
 
       this.db.exec('PRAGMA query_only = OFF')
-      counters.restore(true)
+      counters.restore(needed)
       if (queryOnly !== undefined) this.db.exec(queryOnly)
     })
   }

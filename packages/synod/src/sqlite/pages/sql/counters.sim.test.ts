@@ -1,0 +1,65 @@
+import { expect, test } from 'vitest'
+import { rowsOf } from '../../../../test/fixtures/sqlite/interactive.ts'
+import { contextOf, PagePair } from '../../../../test/fixtures/sqlite/page-members.ts'
+import { present } from '../../../core/index.ts'
+import { NeedsTransaction } from '../../interactive/contract.ts'
+import { SqlSession } from '../../interactive/session.ts'
+
+// Goal: a client's counters follow it from one connection to the next, without repeating the work that they count.
+// Method: the session has counters that no connection has, and that are far too large to restore by writing rows.
+
+const trillion = 10n ** 12n
+const selectCounters = 'SELECT last_insert_rowid(), changes(), total_changes()'
+
+function sessionWith(changes: bigint, totalChanges: bigint): SqlSession {
+  const session = new SqlSession()
+  session.state = { ...session.state, lastInsertRowid: 77n, changes, totalChanges }
+  return session
+}
+
+test('a query gets large counters at once', () => {
+  const { maker } = new PagePair()
+  const context = contextOf(sessionWith(trillion, 2n * trillion))
+
+  const rows = maker.select(selectCounters, context)
+
+  expect(rows).toEqual([[77n, trillion, 2n * trillion]])
+})
+
+test('a read transaction gets the counters that the client had at its start', () => {
+  const { maker, write } = new PagePair()
+  const session = sessionWith(trillion, 2n * trillion)
+  const view = present(maker.storage.state.beginRead?.(contextOf(session)), 'the storage has views')
+
+  write('INSERT INTO t VALUES (1)', contextOf(session))
+
+  expect(rowsOf(view.query(selectCounters, []))).toEqual([[77n, trillion, 2n * trillion]])
+  expect(maker.select(selectCounters, contextOf(session))).toEqual([[1n, 1n, 2n * trillion + 1n]])
+})
+
+test('a write gets the last rowid at once, although the other counters are large', () => {
+  const { maker, write } = new PagePair()
+
+  write('INSERT INTO t VALUES (last_insert_rowid())', contextOf(sessionWith(trillion, trillion)))
+
+  expect(maker.value('SELECT v FROM t')).toBe(77n)
+})
+
+test('a write gets counters that are restored only when it asks for them', () => {
+  const { maker, write } = new PagePair()
+
+  write("INSERT INTO t VALUES (changes() || ' ' || total_changes())", contextOf(sessionWith(1500n, 4000n)))
+
+  expect(maker.value('SELECT v FROM t')).toBe('1500 4000')
+})
+
+test('the counters of a pending commit reach neither a query nor a read transaction', () => {
+  const { maker } = new PagePair()
+  const session = new SqlSession()
+  maker.propose('INSERT INTO t VALUES (1)', contextOf(session))
+
+  const view = present(maker.storage.state.beginRead?.(contextOf(session)), 'the storage has views')
+
+  expect(() => maker.select(selectCounters, contextOf(session))).toThrow(NeedsTransaction)
+  expect(() => view.query(selectCounters, [])).toThrow(NeedsTransaction)
+})

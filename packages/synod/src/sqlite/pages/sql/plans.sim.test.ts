@@ -1,0 +1,65 @@
+import { describe, expect, test } from 'vitest'
+import { rowsOf } from '../../../../test/fixtures/sqlite/interactive.ts'
+import { contextOf, PageMember, PagePair } from '../../../../test/fixtures/sqlite/page-members.ts'
+import { present } from '../../../core/index.ts'
+
+const schema = [
+  'CREATE TABLE users (id INTEGER PRIMARY KEY AUTOINCREMENT, email TEXT UNIQUE, city TEXT, score INTEGER)',
+  'CREATE INDEX by_city ON users (city)',
+  'CREATE TABLE notes (id INTEGER PRIMARY KEY, user INTEGER REFERENCES users ON DELETE CASCADE)',
+  "CREATE TABLE stamps (id INTEGER PRIMARY KEY, at TEXT DEFAULT (datetime('now', 'localtime')))",
+  'CREATE TABLE resets (id INTEGER PRIMARY KEY)',
+  'CREATE TRIGGER reset AFTER INSERT ON resets BEGIN UPDATE users SET score = 0; END',
+]
+
+/** Returns a function that says where a write runs in a database with these definitions. */
+function assessorOf(definitions: readonly string[]): (sql: string) => string | undefined {
+  const member = new PageMember()
+  member.apply(member.propose(definitions))
+  return (sql) => member.storage.state.assess?.([{ sql, values: [] }], contextOf())
+}
+
+describe('the place where a write runs', () => {
+  test('follows from its bytecode, with its triggers, defaults and foreign keys', () => {
+    const assess = assessorOf(schema)
+    const expected = {
+      "INSERT INTO users (email) VALUES ('a')": 'portable',
+      "UPDATE users SET score = 1 WHERE email = 'a'": 'portable',
+      'INSERT INTO notes (user) VALUES (last_insert_rowid())': 'portable',
+      'INSERT INTO notes (user) VALUES (changes())': 'short',
+      'INSERT INTO stamps DEFAULT VALUES': 'short',
+      "UPDATE users SET score = 1 WHERE city = 'Oslo'": 'slow',
+      'DELETE FROM users WHERE id = 1': 'slow',
+      'INSERT INTO resets DEFAULT VALUES': 'slow',
+      'WITH RECURSIVE r (n) AS (SELECT 1 UNION SELECT n + 1 FROM r) INSERT INTO notes (id) SELECT n FROM r': 'slow',
+      VACUUM: 'slow',
+    }
+
+    const kinds = Object.fromEntries(Object.keys(expected).map((sql) => [sql, assess(sql)]))
+
+    expect(kinds).toEqual(expected)
+  })
+
+  test('depends on a literal that decides whether a partial index is used', () => {
+    const assess = assessorOf([
+      'CREATE TABLE jobs (name TEXT, state TEXT, tries INTEGER)',
+      "CREATE UNIQUE INDEX open_jobs ON jobs (name) WHERE state = 'open'",
+    ])
+
+    const withIndex = assess("UPDATE jobs SET tries = 1 WHERE name = 'a' AND state = 'open'")
+    const withoutIndex = assess("UPDATE jobs SET tries = 1 WHERE name = 'a' AND state = 'done'")
+
+    expect([withIndex, withoutIndex]).toEqual(['portable', 'slow'])
+  })
+})
+
+test('a query waits for a thread if its view has an older schema, whose indexes may be missing', async () => {
+  const { maker, write } = new PagePair()
+  const view = present(maker.storage.state.beginRead?.(contextOf()), 'the storage has views')
+  write('CREATE UNIQUE INDEX by_value ON t (v)')
+
+  const outcome = view.query('SELECT v FROM t WHERE v = 1', [])
+
+  expect(outcome).toBeInstanceOf(Promise)
+  expect(rowsOf(await outcome)).toEqual([])
+})
