@@ -232,6 +232,9 @@ export class PageChange implements SqlChange, InteractiveChange {
   /** Commits in SQLite, which may take a while. `finish` reports a failure. */
   flush(): Eventual<unknown> {
     const { writer } = this
+
+    // The change is about to be undone. Or it has been, and the connection's transaction is another change's.
+    if (this.isStopped) return undefined
     if (writer?.db.isTransaction !== true || this.fatal !== undefined) return undefined
 
     const commit = (): Eventual<unknown> => {
@@ -244,6 +247,7 @@ export class PageChange implements SqlChange, InteractiveChange {
 
   /** Commits. Throws a `SqlError` if SQLite or Synod refuses that, and `rollBack` must then follow. */
   finish(): void {
+    this.checkNotStopped()
     immediately(this.flush())
     if (this.fatal !== undefined) throw new SqlError(this.fatal)
 

@@ -8,7 +8,7 @@
  *
  * @module
  */
-import { closeSync, fstatSync, openSync, renameSync, rmSync, statSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, renameSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { open as openHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
@@ -233,7 +233,7 @@ export class DatabaseFile {
       return true
     }
 
-    const hasLocked = isWriting ? this.tryLock() : this.lock()
+    const hasLocked = this.lockUnlessOurs(isWriting)
     try {
       index.writeHeader(header)
       db.exec(beginReadSql)
@@ -242,6 +242,14 @@ export class DatabaseFile {
       if (hasLocked) this.unlock()
     }
     return true
+  }
+
+  /** Takes the write lock, unless one of the member's own connections has it. Returns whether `unlock` must follow. */
+  private lockUnlessOurs(isWriting: boolean): boolean {
+    // The keeper has it for as long as another member's large transaction is being written.
+    if (this.opened.keeper.isTransaction) return false
+
+    return isWriting ? this.tryLock() : this.lock()
   }
 
   /** A writer that saw an earlier header in the index would overwrite committed frames, so only the newest can be read. */
@@ -321,12 +329,12 @@ export class DatabaseFile {
 
   /** Continues with another database file, and an empty WAL. Statements that still run are left with the old files. */
   replaceWith(path: string): void {
-    this.closeOpened()
-    this.writingThread = undefined
-
+    // This must precede the closing of any connection. See `leaveWriteBehind`.
     removeWal(this.path)
     renameSync(path, this.path)
     syncDirectory(dirname(this.path))
+
+    this.writingThread = undefined
     this.reopen()
   }
 
@@ -413,10 +421,19 @@ export class DatabaseFile {
     if (openFiles.size === 0) process.off('exit', closeAllFiles)
 
     this.beforeClose()
+    if (this.writingThread?.statement !== undefined) this.leaveWriteBehind()
     this.closeOpened()
+  }
 
-    // That thread's connection will be the last one, and SQLite would let it run a checkpoint.
-    if (this.writingThread?.statement !== undefined) this.moveToCopies()
+  /**
+   * The thread's connection closes when its statement ends, which may be at any moment. If it is then the last one,
+   * SQLite runs a checkpoint, and deletes whichever WAL is at the path. It does neither once the database has moved.
+   */
+  private leaveWriteBehind(): void {
+    this.moveToCopies()
+
+    // The undo log lacks the pages of what the thread has committed, so no other program may find that.
+    truncateSync(`${this.path}-wal`, pageOffsetInWal(this.frames) + pageBytes)
   }
 
   private closeOpened(): void {

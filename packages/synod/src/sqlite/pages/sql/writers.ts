@@ -39,8 +39,11 @@ export class Writers {
   /** Returns the thread on which the session's next transaction runs, or undefined for the member's own. */
   threadFor(session: SqlSession, mayBeSlow: boolean): Eventual<SqlThread | undefined> {
     const usesThread = session.temporaryObjects.length > 0 ? this.onThread.has(session) : mayBeSlow
-    if (!usesThread || !this.threads.canStart) return undefined
+    if (!usesThread) return undefined
+
+    // The thread may have temporary objects, so it stays in use even if no further one can start.
     if (this.thread?.isAlive === true) return this.thread
+    if (!this.threads.canStart) return undefined
 
     this.starting ??= this.startThread()
     return this.starting
