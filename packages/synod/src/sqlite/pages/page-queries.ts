@@ -146,6 +146,7 @@ export class PageQueries {
       settings: session.state.settings,
       isTransaction,
       openedAt: performance.now(),
+      isRunning: false,
     }
     views.add(view)
 
@@ -207,8 +208,10 @@ export class PageQueries {
           lent === undefined ? this.readerAt(view.header) : lent.at(view.header, this.database.isWriting)
 
         const reader = isHeld ? undefined : orFail(begin)
+        view.isRunning = reader !== undefined
         if (reader !== undefined) return await run(reader)
       } finally {
+        view.isRunning = false
         if (lent !== undefined) this.pool.giveBack(lent)
       }
       await changed

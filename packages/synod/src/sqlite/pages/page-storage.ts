@@ -145,7 +145,7 @@ export class PageStorage {
   }
 
   private createCheckpoints({ isDurable, readWalLimit = 2 ** 30, log }: PageStorageOptions): Checkpoints {
-    const { file, applied, database, views } = this
+    const { file, applied, database, views, threads } = this
     const { pool } = this.queries
 
     const checkpoints = new Checkpoints({
@@ -161,6 +161,7 @@ export class PageStorage {
         database.readers.endAll()
         pool.endReads()
       },
+      cannotStartThread: (error) => threads.noteFailedStart(error),
       replaced: () => database.filesReplaced(),
       syncUndoLogs: isDurable ? async () => this.durable?.syncUndoLogs() : undefined,
       completed: () => this.durable?.checkpointed(),
@@ -426,9 +427,13 @@ export class PageStorage {
     this.isClosed = true
 
     this.queries.close()
-    this.file.close()
-    this.threads.close()
-    this.durable?.close()
-    this.staged.close()
+    try {
+      // Beside a running write, this copies the files, for which the disk may lack space.
+      this.file.close()
+    } finally {
+      this.threads.close()
+      this.durable?.close()
+      this.staged.close()
+    }
   }
 }

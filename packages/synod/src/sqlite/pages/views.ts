@@ -12,6 +12,8 @@ export interface View {
   /** Whether it belongs to a read transaction, whose program may keep it open. */
   readonly isTransaction: boolean
   readonly openedAt: number
+  /** Whether one of its queries is running on a thread. */
+  isRunning: boolean
   /** Why it serves no further query. */
   endReason?: string
 }

@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { messageOf, type Logger } from '../../../core/index.ts'
@@ -25,6 +26,7 @@ interface CheckpointsParts {
   readonly endReads: () => void
   /** Makes it safe to overwrite the database file. Undefined if that need not survive a crash. */
   readonly syncUndoLogs: (() => Promise<void>) | undefined
+  readonly cannotStartThread: (error: unknown) => void
   readonly completed: () => void
   /** Called when the files were replaced with a copy, before `completed`. */
   readonly replaced: () => void
@@ -194,13 +196,16 @@ export class Checkpoints {
     log?.warn('copying the database, to leave a statement that cannot be interrupted behind with the old file')
 
     const path = await writeAppliedCopy(file, applied).catch((error: unknown) => this.copyFailed(error))
-    if (path === undefined || !file.isOpen) return
+    if (path === undefined) return
+    if (!file.isOpen) return rm(path, { force: true })
 
     const header = appliedHeader()
     file.replaceWith(path)
     applied.frames.clear()
     this.framesLeft = 0
 
+    // The view of a query that never ends would be in the way of every later checkpoint.
+    views.endWhere(({ isTransaction, isRunning }) => isRunning && !isTransaction, 'its query has the old files')
     views.carryOver(header, file.header)
     replaced()
     completed()
@@ -257,19 +262,28 @@ export class Checkpoints {
 
   /** If the thread fails, `runNow` does its work, and reports the error if it gets that too. */
   private async copyOnThread(): Promise<void> {
-    const { file, log } = this.parts
-    const state = this.threadState
-    Atomics.store(state, 0, requested)
+    const { log } = this.parts
+    Atomics.store(this.threadState, 0, requested)
 
-    await new Promise((resolve) => {
-      const worker = new Worker(program, {
-        eval: true,
-        workerData: { path: file.path, state },
-        execArgv: ['--no-warnings'],
-      })
-      worker.on('error', (error) => log?.warn('a checkpoint has failed on its thread, and is repeated', { error }))
-      worker.on('exit', resolve)
-    })
+    const worker = this.startThread()
+    if (worker === undefined) return
+
+    worker.on('error', (error) => log?.warn('a checkpoint has failed on its thread, and is repeated', { error }))
+    await new Promise((resolve) => worker.on('exit', resolve))
+  }
+
+  /** Returns undefined if that is not possible, as with `--permission`. */
+  private startThread(): Worker | undefined {
+    const { file, cannotStartThread } = this.parts
+    const workerData = { path: file.path, state: this.threadState }
+
+    try {
+      // Without an environment, the thread does not run the modules that `NODE_OPTIONS` preloads.
+      return new Worker(program, { eval: true, workerData, env: {}, execArgv: ['--no-warnings'] })
+    } catch (error) {
+      cannotStartThread(error)
+      return undefined
+    }
   }
 
   /** Cancels a checkpoint that the thread has not begun, and blocks until one that it has begun is complete. */

@@ -27,7 +27,7 @@ export class Threads {
 
   /** Returns undefined if that is not possible. */
   async start(): Promise<SqlThread | undefined> {
-    const { startThread, log } = this.parts
+    const { startThread } = this.parts
     if (startThread === undefined || !this.canStart) return undefined
 
     try {
@@ -36,12 +36,17 @@ export class Threads {
       if (this.isClosed) thread.stop()
       return thread.isAlive ? thread : undefined
     } catch (error) {
-      const problem = `slow statements will block this member, because it cannot start a thread: ${messageOf(error)}`
-      if (this.canStart) log?.warn(problem, { error })
-
-      this.canStart = false
+      this.noteFailedStart(error)
       return undefined
     }
+  }
+
+  /** Warns the first time, and starts no further thread. */
+  noteFailedStart(error: unknown): void {
+    const problem = `slow statements will block this member, because it cannot start a thread: ${messageOf(error)}`
+    if (this.canStart) this.parts.log?.warn(problem, { error })
+
+    this.canStart = false
   }
 
   /** Whether the thread's statement has passed the time limit, as of the last `review`. */
