@@ -1,0 +1,121 @@
+/**
+ * Threads for SQL in simulated time. A statement really runs on the simulator's own thread, at the beginning or at the
+ * end of the time that it is said to take, so a seed repeats its run.
+ *
+ * @module
+ */
+import type { DatabaseSync } from 'node:sqlite'
+import { assert } from '../../core/index.ts'
+import type { SqlValue } from '../../sqlite/database.ts'
+import { nodeSqlite } from '../../sqlite/node-sqlite.ts'
+import { LocalDatabase, type Database, type NativeStatement } from '../../sqlite/pages/sql/database.ts'
+import type { SqlThread, StartThread } from '../../sqlite/pages/threads/sql-thread.ts'
+
+/** How long one statement takes. */
+export interface StatementTiming {
+  readonly milliseconds: number
+  /** Whether SQLite has done its work, which may include a commit, long before the member learns of that. */
+  readonly runsFirst: boolean
+}
+
+export interface ThreadsWorld {
+  sleep(milliseconds: number): Promise<void>
+  /** Called once whenever a statement or a commit begins on a thread. */
+  timingOf(sql: string): StatementTiming
+}
+
+const startMs = 5
+
+export function simulatedThreads(world: ThreadsWorld): StartThread {
+  return async () => {
+    await world.sleep(startMs)
+    return new SimulatedThread(world)
+  }
+}
+
+class SimulatedThread implements SqlThread {
+  isAlive = true
+  statement: SqlThread['statement']
+  private readonly world: ThreadsWorld
+
+  constructor(world: ThreadsWorld) {
+    this.world = world
+  }
+
+  connect(path: string, options: object): Database {
+    this.checkIdle()
+    return new ThreadDatabase(new (nodeSqlite().DatabaseSync)(path, options), this)
+  }
+
+  /** A real thread can take no request while a statement runs. */
+  checkIdle(): void {
+    assert(this.isAlive && this.statement === undefined, 'the thread is idle')
+  }
+
+  /** Calls `work` as the statement `sql`, and settles like it once the statement's time has passed. */
+  async run<Result>(sql: string, work: () => Result): Promise<Awaited<Result>> {
+    this.checkIdle()
+    const { milliseconds, runsFirst } = this.world.timingOf(sql)
+
+    // Only the warning about a statement's real time reads `since`, and a simulated storage gives none.
+    this.statement = { sql, since: 0 }
+    if (!runsFirst) await this.world.sleep(milliseconds)
+
+    try {
+      return await work()
+    } finally {
+      if (runsFirst) await this.world.sleep(milliseconds)
+      this.statement = undefined
+    }
+  }
+
+  /** A real thread cannot do that either. */
+  interrupt(): boolean {
+    return false
+  }
+
+  stop(): void {
+    this.isAlive = false
+  }
+}
+
+/** Unlike a connection on a real thread, it takes its time and random numbers from the transaction's inputs. */
+class ThreadDatabase extends LocalDatabase {
+  private readonly thread: SimulatedThread
+
+  constructor(db: DatabaseSync, thread: SimulatedThread) {
+    super(db)
+    this.thread = thread
+  }
+
+  override get isTransaction(): boolean {
+    return this.isOpen && super.isTransaction
+  }
+
+  override exec(sql: string): void {
+    this.thread.checkIdle()
+    super.exec(sql)
+  }
+
+  override rows(sql: string, values?: readonly bigint[]): SqlValue[][] {
+    this.thread.checkIdle()
+    return super.rows(sql, values)
+  }
+
+  override prepare(sql: string): NativeStatement {
+    const { thread } = this
+    thread.checkIdle()
+
+    const native = super.prepare(sql)
+    return {
+      ...native,
+      all: async (parameters) => thread.run(sql, () => native.all(parameters)),
+      run: async (parameters) => thread.run(sql, () => native.run(parameters)),
+    }
+  }
+
+  override async commit(): Promise<unknown> {
+    const sql = 'COMMIT'
+    return this.thread.run(sql, () => super.rows(sql))
+  }
+}
