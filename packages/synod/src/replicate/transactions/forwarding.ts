@@ -1,8 +1,8 @@
-import type { NodeId } from '../../core/index.ts'
+import { Queue, type NodeId } from '../../core/index.ts'
 import type { CallIdentity, MachineState, Outcome } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { encodeForwardingMessage, type Bundle, type CallNumber } from './forwarding-messages.ts'
-import type { TransactionJob } from './job.ts'
+import { isLeadersOutcome, type TransactionJob } from './job.ts'
 
 interface ForwardingParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'now' | 'electionTimeout' | 'sendToPeer'>
@@ -25,6 +25,8 @@ export class Forwarding {
   private readonly parts: ForwardingParts
   /** The jobs of the bundle that have no outcome yet, in their order. */
   private jobs: TransactionJob[] = []
+  /** The jobs that a leader has ever got, in their order. It may run them even after they were taken back. */
+  private readonly undecided = new Queue<TransactionJob>()
   private leader: NodeId | undefined
   private term = 0
   /** When the leader was last seen to work on the bundle. */
@@ -87,6 +89,7 @@ export class Forwarding {
 
       take()
       this.jobs.push(job)
+      if (job.forwardings === 0) this.undecided.push(job)
       job.forwarded()
     }
 
@@ -102,15 +105,24 @@ export class Forwarding {
   /** Called directly after any member's run was applied, before the next operation. */
   concluded(call: CallIdentity, outcome: Outcome | undefined): void {
     const { member, machine } = this.parts
-    const [first] = this.jobs
+    const job = this.oldestUndecided()
 
-    if (first !== undefined && isSameCall(first.call, call)) {
+    if (job === undefined || !isSameCall(job.call, call)) {
+      const isOwnCall = machine.sessions.owners.get(call.session)?.member === member.self
+      if (!isOwnCall) this.othersWroteAt = member.now()
+    } else if (job === this.jobs[0]) {
       this.jobs.shift()
       this.progressAt = member.now()
-      first.reportAtOnce(outcome)
-    } else if (machine.sessions.owners.get(call.session)?.member !== member.self) {
-      this.othersWroteAt = member.now()
+      job.reportAtOnce(outcome)
+    } else if (isLeadersOutcome(outcome)) {
+      // The job was taken back, but the reads behind it must run now, because the next run may be a later write's.
+      job.reportAtOnce(outcome)
     }
+  }
+
+  private oldestUndecided(): TransactionJob | undefined {
+    while (this.undecided.first?.phase === 'ended') this.undecided.shift()
+    return this.undecided.first
   }
 
   returned(call: CallNumber): void {

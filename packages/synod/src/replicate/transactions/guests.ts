@@ -8,7 +8,7 @@ import {
 } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { encodeForwardingMessage, type Bundle, type CallNumber } from './forwarding-messages.ts'
-import { settle, TransactionJob, type JobParts } from './job.ts'
+import { guestOrder, settle, TransactionJob, type JobParts } from './job.ts'
 import type { GuestWrite, GuestWrites } from './transaction-source.ts'
 
 interface GuestsParts<State, Change> {
@@ -70,9 +70,7 @@ class GuestJob<State, Change> extends TransactionJob {
   private readonly write: GuestWrite<State, Change>
 
   constructor(parts: JobParts, visit: Visit, position: number, write: GuestWrite<State, Change>) {
-    // None of this member's reads holds the job back.
-    const order = 0
-    super(parts, order)
+    super(parts, guestOrder)
     this.visit = visit
     this.position = position
     this.write = write

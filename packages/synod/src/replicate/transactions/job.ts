@@ -39,6 +39,9 @@ interface Awaited {
 /** The number of the attempts that the leader makes. The member's own are numbered from 1. */
 const leadersAttempt = 0
 
+/** The `order` of another member's write. This member's own jobs are numbered from 1, so no read holds it back. */
+export const guestOrder = 0
+
 /** Gets a job's outcome. */
 type Recipient = Pick<SentCommand, 'applied' | 'failed'>
 
@@ -48,6 +51,8 @@ export interface JobListener {
   ran(attempt: number): void
   /** Called when the job has gone to the leader. `ran` follows before any later job's run is applied. */
   forwarded(): void
+  /** Called as soon as the member knows that this attempt is applied. By the time of `ended`, later jobs may be too. */
+  applied(attempt: number): void
   /** `attempt` is the one that was applied, or undefined if the job has failed. */
   ended(attempt: number | undefined): void
 }
@@ -167,7 +172,7 @@ export abstract class TransactionJob {
 
   submit(): void {
     this.parts.proposer.propose(null, { via: this, timeout: this.exclusive?.timeLimit }).then(
-      (answer) => this.endWithAttempt(typeof answer === 'number' ? answer : leadersAttempt),
+      (answer) => this.endWithAttempt(attemptOf(answer)),
       (failure: Failure) => this.end(undefined, { error: this.forCaller(failure) }),
     )
   }
@@ -193,6 +198,18 @@ export abstract class TransactionJob {
 
   /** Ends the job with the outcome that the session has for it, or has it numbered again if the session has expired. */
   report(outcome: Outcome | undefined): void {
+    this.takeOutcome(outcome)
+    this.announceApplied(outcome)
+  }
+
+  /** Like `report`, directly after the leader's run was applied. */
+  reportAtOnce(outcome: Outcome | undefined): void {
+    this.takeOutcome(outcome)
+    for (const listener of this.listeners?.slice(0, this.earlyListeners) ?? []) listener.ran(leadersAttempt)
+    this.announceApplied(outcome)
+  }
+
+  private takeOutcome(outcome: Outcome | undefined): void {
     const isLost = outcome === undefined && this.isInDoubt
     if (isLost) return this.fail(sessionExpired())
 
@@ -204,10 +221,9 @@ export abstract class TransactionJob {
     this.numbered?.sent.applied(outcome, this.call.session)
   }
 
-  /** Like `report`, directly after the leader's run was applied. */
-  reportAtOnce(outcome: Outcome | undefined): void {
-    this.report(outcome)
-    for (const listener of this.listeners?.slice(0, this.earlyListeners) ?? []) listener.ran(leadersAttempt)
+  private announceApplied(outcome: Outcome | undefined): void {
+    if (outcome?.type !== 'answer') return
+    for (const listener of this.listeners ?? []) listener.applied(attemptOf(outcome.answer))
   }
 
   protected resultOfAnswer(_answer: unknown): unknown {
@@ -364,6 +380,16 @@ export abstract class TransactionJob {
     for (const listener of this.listeners ?? []) listener.ran(this.attempts)
     return run
   }
+}
+
+/** The answer of a member's own run is the number of its attempt. */
+function attemptOf(answer: unknown): number {
+  return typeof answer === 'number' ? answer : leadersAttempt
+}
+
+/** Whether this is the outcome of a run that the leader has made of a forwarded write. */
+export function isLeadersOutcome(outcome: Outcome | undefined): boolean {
+  return outcome?.type === 'answer' && attemptOf(outcome.answer) === leadersAttempt
 }
 
 function inDoubt({ message, detail }: Rejected): Unknown {

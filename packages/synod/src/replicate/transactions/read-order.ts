@@ -1,11 +1,16 @@
 import { Queue } from '../../core/index.ts'
+import type { AttemptChain } from './attempt-chain.ts'
 import { settle, type Settlement, type TransactionJob } from './job.ts'
 
-/** Keeps the writes that were called after a read from running before it. */
+/** A read's place among this member's writes. Until it is released, it keeps the later ones from running. */
 export interface Hold {
   /** The `order` of the last job before the read. */
   readonly after: number
   isReleased: boolean
+  /** Whether the read's caller has its outcome. */
+  isFinished: boolean
+  /** What the read has given directly behind a write that is applied. Any newer state may have the later writes. */
+  settlement: Settlement | undefined
 }
 
 interface WaitingRead {
@@ -44,7 +49,7 @@ export class ReadOrder {
   hold(after: number): Hold {
     this.dropReleased()
 
-    const hold = { after, isReleased: false }
+    const hold = { after, isReleased: false, isFinished: false, settlement: undefined }
     this.holds.push(hold)
     return hold
   }
@@ -64,26 +69,32 @@ export class ReadOrder {
     return new Promise((resolve) => {
       const read = { job, select, hold, resolve }
       this.waiting.add(read)
-      this.attach(read, job)
+      this.attach(read, job, () => (hold.isReleased = true))
     })
   }
 
-  private attach(read: WaitingRead, job: TransactionJob): void {
+  /** Calls `release` once the later writes can no longer get ahead of the read. */
+  private attach(read: WaitingRead, job: TransactionJob, release?: () => void): void {
+    const { hold } = read
+    const hasMissedAttempt = job.mayBeDecided
     read.job = job
-    const isAttached = (): boolean => read.job === job && this.waiting.has(read)
 
-    // What the read has given behind each attempt. It counts only if that attempt is the one that is applied.
+    // What the read has given behind each attempt. It counts only if that attempt is the one that is applied. A read
+    // that has overtaken the job needs these too, because the job may be applied before the read hears from a quorum.
     const settlements: Settlement[] = []
     job.listen({
       ran: (attempt) => {
-        if (isAttached()) settlements[attempt] = settle(read.select)
-        read.hold.isReleased = true
+        if (!hold.isFinished) settlements[attempt] = settle(read.select)
+
+        const mayRunByItself = hasMissedAttempt && job.isInDoubt
+        if (!mayRunByItself) release?.()
       },
-      forwarded: () => {
-        read.hold.isReleased = true
+      forwarded: () => release?.(),
+      applied: (attempt) => {
+        hold.settlement ??= settlements[attempt]
       },
       ended: (attempt) => {
-        if (isAttached()) this.finish(read, attempt === undefined ? undefined : settlements[attempt])
+        if (read.job === job) this.finish(read, attempt === undefined ? undefined : settlements[attempt])
       },
     })
   }
@@ -99,16 +110,16 @@ export class ReadOrder {
 
   /**
    * Called while an open transaction keeps the waiting writes from running. A reader never waits for one, so the reads
-   * overtake those writes. They still follow the writes in flight, of which `newestInFlight` is the last.
+   * overtake those writes. Each still follows the writes in flight that were called before it.
    */
-  overtakeWaiting(newestInFlight: TransactionJob | undefined): void {
+  overtakeWaiting(inFlight: Pick<AttemptChain, 'newestOwnThrough'>): void {
     for (const read of this.waiting) {
       const { phase } = read.job
       if (phase === 'inFlight' || phase === 'ended') continue
 
-      read.hold.isReleased = true
-      if (newestInFlight === undefined) this.finish(read, undefined)
-      else this.attach(read, newestInFlight)
+      const earlierJob = inFlight.newestOwnThrough(read.hold.after)
+      if (earlierJob === undefined) this.finish(read, undefined)
+      else this.attach(read, earlierJob)
     }
   }
 

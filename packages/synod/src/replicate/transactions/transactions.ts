@@ -228,6 +228,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       return settlement.result as Result
     } finally {
       hold.isReleased = true
+      hold.isFinished = true
       if (this.lastOrder > hold.after) this.scheduler.wake()
       this.callEnded()
     }
@@ -250,7 +251,10 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
 
     const failure = await barrier
     if (failure !== undefined) throw failure
-    return { result: await this.handle.read(select, { consistency: needsBarrier ? 'local' : this.consistency }) }
+
+    // If the read has overtaken the write, that may be applied meanwhile, and the later writes with it.
+    const selectInOrder = (state: State): Settlement => hold.settlement ?? { result: select(state) }
+    return this.handle.read(selectInOrder, { consistency: needsBarrier ? 'local' : this.consistency })
   }
 
   /**
@@ -272,7 +276,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       const isCutOff = !replica.events.isReady || replica.local.status.leader === undefined
       const mayOvertake = this.options.reads === 'local' && this.exclusive === undefined
       if (isCutOff && mayOvertake) readOrder.overtakeAll()
-      else if (scheduler.isObstructed) readOrder.overtakeWaiting(scheduler.chain.newest)
+      else if (scheduler.isObstructed) readOrder.overtakeWaiting(scheduler.chain)
     }
 
     this.stallWatch.review()
