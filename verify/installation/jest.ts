@@ -1,6 +1,7 @@
 import { freePorts } from '../../packages/server/test/fixtures/ports.ts'
 import type { Project } from './project.ts'
 import { withServer } from './runtimes.ts'
+import { threadsWork, tryThreads } from './threads.ts'
 
 // Goal: what docs/build/testing.md says about Jest is true. Method: run one test file of each module format, with the
 // configuration from that page.
@@ -76,6 +77,12 @@ test('synod/libsql runs a transaction, and reports a violated constraint', async
 
   await expect(client.execute("INSERT INTO names VALUES ('x')")).rejects.toMatchObject({ code: 'SQLITE_CONSTRAINT' })
   await client.close()
+})
+
+${tryThreads}
+
+test('synod/libsql runs slow statements on threads', async () => {
+  expect(await tryThreads(createClient, 'jest-' + format + '-threads')).toBe('${threadsWork}')
 })
 
 test('the client writes, reads and locks', async () => {

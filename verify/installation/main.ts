@@ -12,6 +12,7 @@ import { assertOnlyNode20Api } from './node-api.ts'
 import { assertTypesResolve } from './package-types.ts'
 import { Project } from './project.ts'
 import { tryCrashes, tryLocks } from './runtimes.ts'
+import { tryEsbuild, tryNext } from './threads.ts'
 
 // Goal: each documented installation works on each supported runtime, and leaves the user's Node.js alone. Method:
 // install the release artifacts into an empty project, follow the README, and import what the manual imports. The
@@ -183,6 +184,18 @@ await check('the tarballs under Jest', async () => {
   const project = installedWithNpm()
   project.path = [nodeOf('26')]
   await tryJest(project, tool('jest@30'))
+})
+
+await check('threads under esbuild, and in a single executable', () => {
+  const project = installedWithNpm()
+  project.path = [nodeOf('26')]
+  tryEsbuild(project, tool('esbuild@0'))
+})
+
+await check('threads under Next.js', async (project) => {
+  project.path = [nodeOf('26')]
+  npmInstall(project, 'next@16', 'react@19', 'react-dom@19', ...tarballs())
+  await tryNext(project)
 })
 
 process.exitCode = list.finish()
