@@ -3,13 +3,15 @@ import { Rejected } from '../../core/errors.ts'
 import type { Eventual } from '../../platform/eventual.ts'
 import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
 import { NeedsTransaction, ViewEnded, type SqlChange, type SqlContext } from '../../sqlite/interactive/contract.ts'
-import type { SqlStatement, SqlView } from '../../sqlite/interactive/contract.ts'
+import type { SqlOutcome, SqlStatement, SqlView } from '../../sqlite/interactive/contract.ts'
 import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
+import { scanTokens } from '../../sqlite/statements/sql-tokens.ts'
 import { CallOrder } from './call-order.ts'
-import { controlOf } from './control.ts'
-import { emptyResult } from './outcomes.ts'
+import { controlOf, type Control } from './control.ts'
+import { emptyResult, failureOf } from './outcomes.ts'
 
 type Step<Result> = (change: SqlChange) => Eventual<Result>
+type SavepointControl = Extract<Control, { readonly name: string }>
 
 /**
  * A transaction of the mode `read`. It runs on a view, and takes no lock. A local file lets such a transaction write all
@@ -22,6 +24,8 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
   readonly #order = new CallOrder()
   /** The statements that have run on the view. Their results may be large, so they are not kept. */
   #statements: SqlStatement[] = []
+  /** The savepoints that are open on the view, from the outermost. */
+  readonly #savepoints: string[] = []
   #ordinary: OpenTransaction<SqlChange> | undefined
   #aborted: { readonly reason: unknown } | undefined
   #isEnded = false
@@ -55,13 +59,25 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
 
   readonly #change: SqlChange = {
     execute: (sql, values) => {
-      const hasNoEffect = isAboutSavepoint(sql)
-      if (!hasNoEffect && !isReadOnly(sql)) throw new NeedsTransaction('the statement writes')
+      const control = savepointControlOf(sql)
+      if (control === undefined && !isReadOnly(sql)) throw new NeedsTransaction('the statement writes')
 
       this.#statements.push({ sql, values })
-      return hasNoEffect ? emptyResult : this.#view.query(sql, values)
+      return control === undefined ? this.#view.query(sql, values) : this.#followSavepoint(control, sql)
     },
     finish: () => undefined,
+  }
+
+  /** Until the transaction writes, a savepoint is only a name. */
+  #followSavepoint({ type, name }: SavepointControl, sql: string): SqlOutcome {
+    const savepoints = this.#savepoints
+    if (type === 'savepoint') savepoints.push(name)
+
+    const index = savepoints.lastIndexOf(name)
+    if (index === -1) return noSuchSavepoint(sql)
+
+    savepoints.length = type === 'release' ? index : index + 1
+    return emptyResult
   }
 
   async #performOnView<Result>(step: Step<Result>): Promise<Result> {
@@ -86,7 +102,7 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
     const isSameState = statements.length === 0 || (await ordinary.perform(() => this.#view.isCurrent()))
 
     for (const { sql, values } of statements) {
-      const isQuery = !isAboutSavepoint(sql)
+      const isQuery = savepointControlOf(sql) === undefined
       if (isQuery && isSameState) continue
 
       const outcome = await ordinary.perform((change) => change.execute(sql, values, this.#context))
@@ -135,10 +151,15 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
   }
 }
 
-/** Such a statement has nothing to do until the transaction writes. */
-function isAboutSavepoint(sql: string): boolean {
-  const type = controlOf(sql)?.type
-  return type === 'savepoint' || type === 'release' || type === 'rollback-to'
+function savepointControlOf(sql: string): SavepointControl | undefined {
+  const control = controlOf(sql)
+  return control !== undefined && 'name' in control ? control : undefined
+}
+
+/** SQLite reports the name as the statement spells it. */
+function noSuchSavepoint(sql: string): SqlOutcome {
+  const lastToken = [...scanTokens(sql)].findLast(({ word }) => word !== ';')
+  return failureOf(`no such savepoint: ${lastToken?.name}`)
 }
 
 function viewEnded({ message }: ViewEnded): Rejected {
