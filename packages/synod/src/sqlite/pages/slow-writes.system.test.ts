@@ -178,6 +178,23 @@ test('a member copies its database to get rid of a discarded write that does not
   await threads.exited()
 })
 
+test('a copy ends the views of earlier commits, and lets the reads go on that have waited', async () => {
+  const gate = new GatedThreads().newGate()
+  const { maker, write } = pairWithRow()
+  const view = maker.beginRead()
+  write("UPDATE t SET v = 'second'")
+  maker.propose("UPDATE t SET v = 'lost'")
+  maker.beginSlow(updateAt(gate))
+  await gate.reached()
+  maker.discard()
+  const waiting = maker.read('SELECT v FROM t WHERE rowid = 1')
+
+  await leaveStatementBehind(maker)
+
+  expect(await waiting).toEqual([['second']])
+  await expect(rowsIn(view, 'SELECT v FROM t')).rejects.toThrow('has had to empty its WAL')
+})
+
 test('a write that ends just as the member moves to a copy runs no checkpoint', async () => {
   const threads = new GatedThreads()
   const gate = threads.newGate()

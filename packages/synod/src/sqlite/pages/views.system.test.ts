@@ -118,6 +118,8 @@ test('a view of the newest commit outlasts a checkpoint', async () => {
   expect(await tryCheckpoint(maker)).toBe(true)
   write(["UPDATE t SET v = 'second'", insertPages(10)])
 
+  // The first read replaces the view's pages in the connections' caches.
+  expect(await valuesIn(maker.beginRead())).toEqual(['second', 'second'])
   expect(await valuesIn(view)).toEqual(['first', 'first'])
 })
 

@@ -272,7 +272,7 @@ export class Checkpoints {
     await new Promise((resolve) => worker.on('exit', resolve))
   }
 
-  /** Returns undefined if that is not possible, as with `--permission`. */
+  /** Returns undefined if that is not possible. */
   private startThread(): Worker | undefined {
     const { file, cannotStartThread } = this.parts
     const workerData = { path: file.path, state: this.threadState }
