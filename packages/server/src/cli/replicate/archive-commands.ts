@@ -14,11 +14,14 @@ import { lineageJson, lineageText, pointJson, type LineageReport } from './archi
 import { requireSqlite } from './data-calls.ts'
 import { runLongOperation, type LongOperation } from './long-operation.ts'
 import { loadMachine } from './machine-file.ts'
+import { loadArchiveOptions } from './options-file.ts'
 import { printResult } from './replicate-commands.ts'
 
 export interface ArchiveOptions {
   readonly lineage?: string
   readonly machine?: string
+  /** The file of `--options`. */
+  readonly options?: string
   readonly json?: boolean
 }
 
@@ -32,7 +35,7 @@ export interface DeleteOptions extends ArchiveOptions {
 }
 
 export async function list(url: string, options: ArchiveOptions): Promise<number> {
-  const reports = await withStore(url, 'nothing was listed', async (store, operation) => {
+  const reports = await withStore(url, options, 'nothing was listed', async (store, operation) => {
     const surveys = await surveyAll(store, options.lineage, operation)
     return surveys.map((survey) => ({ survey, problems: survey.damage }))
   })
@@ -47,7 +50,7 @@ export async function list(url: string, options: ArchiveOptions): Promise<number
 export async function verify(url: string, options: ArchiveOptions): Promise<number> {
   const machineFor = await machineChooser(options)
 
-  const reports = await withStore(url, 'the archive was not verified', async (store, operation) => {
+  const reports = await withStore(url, options, 'the archive was not verified', async (store, operation) => {
     const surveys = await surveyAll(store, options.lineage, operation)
     if (surveys.every(({ ranges, damage }) => ranges.length === 0 && damage.length === 0))
       throw new CommandError(`the archive ${url} has nothing that can be restored: check its URL`)
@@ -91,30 +94,35 @@ export async function restore(url: string, file: string, options: RestoreOptions
   requireSqlite('archive restore')
   const machineFor = onlyDatabases(await machineChooser(options))
 
-  const { lineage, point, warnings } = await withStore(url, 'nothing was restored', async (store, operation) => {
-    const { signal, step } = operation
-    step(`listing ${store.url}`)
-    const lineages = await archive.lineagesWithData(store, { signal })
-    const chosen = archive.chooseLineage(store, lineages, options.lineage, '--lineage')
-    const survey = await archive.surveyLineage(store, chosen, { signal })
-    const passedOver = until === undefined ? await archive.passedOverLineages(store, chosen, { signal }) : []
+  const { lineage, point, warnings } = await withStore(
+    url,
+    options,
+    'nothing was restored',
+    async (store, operation) => {
+      const { signal, step } = operation
+      step(`listing ${store.url}`)
+      const lineages = await archive.lineagesWithData(store, { signal })
+      const chosen = archive.chooseLineage(store, lineages, options.lineage, '--lineage')
+      const survey = await archive.surveyLineage(store, chosen, { signal })
+      const passedOver = until === undefined ? await archive.passedOverLineages(store, chosen, { signal }) : []
 
-    let restored: archive.Point | undefined
-    const writeCopy = async (scratch: string): Promise<string> => {
-      const replayOptions = replayOptionsFor(store, machineFor, scratch, operation)
-      const replayed = await archive.replayArchive(survey, until, replayOptions)
-      replayed.machine.close()
-      restored = replayed.point
+      let restored: archive.Point | undefined
+      const writeCopy = async (scratch: string): Promise<string> => {
+        const replayOptions = replayOptionsFor(store, machineFor, scratch, operation)
+        const replayed = await archive.replayArchive(survey, until, replayOptions)
+        replayed.machine.close()
+        restored = replayed.point
 
-      step(`writing ${file}`)
-      return join(replayOptions.directory, databaseName)
-    }
+        step(`writing ${file}`)
+        return join(replayOptions.directory, databaseName)
+      }
 
-    await createPlainFile(file, 'nothing was restored', writeCopy, signal)
-    const reached = present(restored, 'the archive was replayed')
-    const lineageWarnings = archive.restoreWarnings(survey, until, reached)
-    return { lineage: chosen, point: reached, warnings: [...lineageWarnings, ...passedOver] }
-  })
+      await createPlainFile(file, 'nothing was restored', writeCopy, signal)
+      const reached = present(restored, 'the archive was replayed')
+      const lineageWarnings = archive.restoreWarnings(survey, until, reached)
+      return { lineage: chosen, point: reached, warnings: [...lineageWarnings, ...passedOver] }
+    },
+  )
 
   for (const warning of warnings) printWarning(warning)
 
@@ -130,7 +138,7 @@ export async function restore(url: string, file: string, options: RestoreOptions
 export async function remove(url: string, lineage: string, options: DeleteOptions): Promise<number> {
   const consequence = 'the lineage may be partly deleted. Run the command again'
 
-  const objects = await withStore(url, consequence, async (store, { signal, step }) => {
+  const objects = await withStore(url, options, consequence, async (store, { signal, step }) => {
     step(`listing ${store.url}`)
     const sign = await archive.signOfUse(store, lineage, Date.now(), { signal })
     if (sign !== undefined && options.force !== true)
@@ -149,10 +157,12 @@ export async function remove(url: string, lineage: string, options: DeleteOption
 /** Runs `work` as a long operation on the store. The library's errors say what has failed, and need no stack trace. */
 async function withStore<Result>(
   url: string,
+  { options: optionsFile }: ArchiveOptions,
   consequence: string,
   work: (store: archive.ArchiveStore, operation: LongOperation) => Promise<Result>,
 ): Promise<Result> {
-  const store = await archive.openStore(url).catch(throwAsUsageError)
+  const s3Options = optionsFile === undefined ? {} : await loadArchiveOptions(optionsFile)
+  const store = await archive.openStore(url, s3Options).catch(throwAsUsageError)
 
   return runLongOperation(consequence, async (operation) =>
     work(store, operation).catch((cause: unknown) => {

@@ -13,6 +13,12 @@ const machine: Setting = {
   description: 'Module that exports the machine. A SQLite database needs none',
   environment: false,
 }
+const optionsFile: Setting = {
+  flag: '--options',
+  argument: 'file',
+  description: "Module that exports the members' options, whose `archive` says how to reach S3",
+  environment: false,
+}
 const json: Setting = { flag: '--json', description: 'Print JSON' }
 
 const restoreSettings: readonly Setting[] = [
@@ -31,6 +37,7 @@ const restoreSettings: readonly Setting[] = [
   },
   { ...lineage, description: 'The lineage to restore. Required if there are several' },
   machine,
+  optionsFile,
   json,
 ]
 
@@ -78,7 +85,7 @@ export function addArchiveCommands(parent: Command, done: Done): void {
     .description('List, restore, verify or delete what a cluster has archived.')
     .exitOverride()
 
-  addCommand(group, 'list', 'List the lineages, and the times that can be restored.', [lineage, json])
+  addCommand(group, 'list', 'List the lineages, and the times that can be restored.', [lineage, optionsFile, json])
     .argument('<url>', urlHelp)
     .addHelpText('after', listHelp)
     .action(async (url: string, options: Commands.ArchiveOptions) =>
@@ -93,14 +100,14 @@ export function addArchiveCommands(parent: Command, done: Done): void {
       done(await (await loadCommands()).restore(url, file, options)),
     )
 
-  addCommand(group, 'verify', 'Check the archive by restoring it.', [lineage, machine, json])
+  addCommand(group, 'verify', 'Check the archive by restoring it.', [lineage, machine, optionsFile, json])
     .argument('<url>', urlHelp)
     .addHelpText('after', verifyHelp)
     .action(async (url: string, options: Commands.ArchiveOptions) =>
       done(await (await loadCommands()).verify(url, options)),
     )
 
-  addCommand(group, 'delete', 'Delete an old lineage.', [force, json])
+  addCommand(group, 'delete', 'Delete an old lineage.', [force, optionsFile, json])
     .argument('<url>', urlHelp)
     .argument('<lineage>')
     .addHelpText('after', deleteHelp)

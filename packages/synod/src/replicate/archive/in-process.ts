@@ -4,20 +4,31 @@
  * @module
  */
 import { statfsSync } from 'node:fs'
+import type { Logger } from '../../core/index.ts'
 import type { Replica } from '../replica.ts'
 import { archiverWith, type BuildArchiver } from './archiver.ts'
 import { keepMsOf, type ArchiveOptions } from './options.ts'
 import { openStore } from './stores/open-store.ts'
 
+/** One hour. A shorter `keep` is probably in the wrong unit. */
+const usualKeepMsMin = 3_600_000
+
 /** Opens the store without contacting it. Throws if it needs a package or a variable that is missing. */
-export async function openArchive({ url, keep }: ArchiveOptions, dataDirectory: string): Promise<BuildArchiver> {
+export async function openArchive(archive: ArchiveOptions, dataDirectory: string, log: Logger): Promise<BuildArchiver> {
+  const keepMs = keepMsOf(archive.keep)
+  if (keepMs < usualKeepMsMin)
+    log.warn(
+      `archive.keep is only ${keepMs / 1000} seconds, and older history is deleted for good: a number means ` +
+        "milliseconds, and 'm' means minutes. For months, write days, as in '180d'",
+    )
+
   const freeBytes = (): number => {
     const { bavail: freeBlocks, bsize: blockBytes } = statfsSync(dataDirectory)
     return freeBlocks * blockBytes
   }
 
-  const store = await openStore(url, { isBackground: true })
-  return archiverWith({ store, keepMs: keepMsOf(keep), freeBytes, holdProcess })
+  const store = await openStore(archive.url, { ...archive, isBackground: true })
+  return archiverWith({ store, keepMs, freeBytes, holdProcess })
 }
 
 function holdProcess(): () => void {

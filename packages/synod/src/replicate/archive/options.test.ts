@@ -30,7 +30,8 @@ test.each([
   [{}, 'needs `url`'],
   [{ url: './archive' }, 's3://BUCKET/PREFIX'],
   [{ url, retention: '7d' }, 'use `keep`'],
-  [{ url, endpoint: 'localhost' }, 'AWS_ENDPOINT_URL'],
+  [{ url, accessKeyId: 'id' }, 'AWS_ACCESS_KEY_ID'],
+  [{ url, credentials: { secretAccessKey: 'secret' } }, /must be a function, such as [^']*$/],
 ])('archive: %j is refused', (archive, advice) => {
   expect(() => checkArchive(archive as ArchiveOptions, machine, false)).toThrow(advice)
 })

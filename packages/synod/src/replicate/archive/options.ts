@@ -15,10 +15,11 @@ import {
 } from '../../core/index.ts'
 import { handlersOf } from '../../machine/index.ts'
 import { readRestoreOption, type ArchiveRestore } from './restore/option.ts'
+import { s3Rules, type S3Options } from './stores/s3/settings.ts'
 import { parseStoreUrl } from './stores/store-url.ts'
 
 /** Where the cluster's history is archived, and for how long. Give all members the same. */
-export interface ArchiveOptions {
+export interface ArchiveOptions extends S3Options {
   /** `s3://BUCKET/PREFIX`, or `file:///DIRECTORY` for a directory that all members share. */
   readonly url: string
   /**
@@ -50,26 +51,31 @@ const aDuration: Rule = {
   accepts: (value) => (typeof value === 'string' || typeof value === 'number') && keepMsOf(value) >= keepMsMin,
 }
 
-const rules: Rules<ArchiveOptions> = { url: aString, keep: aDuration, restore: anyValue }
+const rules: Rules<ArchiveOptions> = { url: aString, keep: aDuration, restore: anyValue, ...s3Rules }
 
-const fromEnvironment = 'set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL instead'
-const advice = {
-  retention: 'use `keep`',
-  credentials: fromEnvironment,
-  accessKeyId: fromEnvironment,
-  secretAccessKey: fromEnvironment,
-  endpoint: fromEnvironment,
-  region: fromEnvironment,
-}
+const keysAdvice = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or return the keys from the function `credentials`'
+const advice = { retention: 'use `keep`', accessKeyId: keysAdvice, secretAccessKey: keysAdvice }
 
 /** Throws a `TypeError` that says what to change. */
-export function checkArchive(archive: ArchiveOptions, machine: object, isByzantine: boolean): void {
+export function checkArchiveOptions(archive: ArchiveOptions): void {
   // The usual message would quote the text, which may contain a password.
   if (typeof archive === 'string') throw new TypeError("archive must be an object, such as { url: 's3://bucket/shop' }")
   checkValue('archive', archive, anObject)
+
+  // The usual message would quote the keys.
+  if (archive.credentials !== undefined && typeof archive.credentials !== 'function')
+    throw new TypeError(
+      'archive.credentials must be a function, such as async () => ({ accessKeyId, secretAccessKey })',
+    )
+
   checkOptions('archive', archive, rules, advice)
   checkUrl(archive.url)
   readRestoreOption(archive.restore)
+}
+
+/** Also throws if this kind of cluster cannot have an archive. */
+export function checkArchive(archive: ArchiveOptions, machine: object, isByzantine: boolean): void {
+  checkArchiveOptions(archive)
 
   if (isByzantine)
     throw new TypeError(

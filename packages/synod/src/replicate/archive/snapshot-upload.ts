@@ -138,6 +138,6 @@ async function putSpool(
     yield checksum
   }
 
-  await store.put(key, body(), { signal })
+  await store.put(key, body(), { signal, expectedBytes: spool.length })
   return size
 }

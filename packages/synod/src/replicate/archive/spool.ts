@@ -16,9 +16,10 @@ const spareBytes = 128 * 2 ** 20
  * command, so it must not wait for the store. The copy costs the size of the state, however slow the store is.
  */
 export class Spool {
+  /** In bytes. */
+  length = 0
   private readonly parts: Pick<ArchiveParts, 'member' | 'disk' | 'checksum' | 'host' | 'freeBytes'>
   private readonly advanced: () => void
-  private length = 0
   private crc = 0
 
   /** `advanced` is called for each chunk that is written or read. */

@@ -63,7 +63,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
   const { node, data, engine = defaultEngine } = options
   const { electionTimeout = 1000, timeout = defaultTimeout(options.commandTimeLimit) } = options
   const machineCode = new MachineCode(options.machine)
-  const archive = options.archive && (await openArchive(options.archive, data))
+  const archive = options.archive && (await openArchive(options.archive, data, log))
   // The callback `assemble` below creates the replica. `onHalt` and `release` may be called before it exists.
   let replica: Replica | undefined
   let launched: LaunchedMember<Replica> | undefined

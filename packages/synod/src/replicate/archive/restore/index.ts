@@ -3,6 +3,7 @@
  *
  * @module
  */
+export { checkArchiveOptions, type ArchiveOptions } from '../options.ts'
 export { listLineages } from '../reading.ts'
 export { openStore } from '../stores/open-store.ts'
 export type { ArchiveStore } from '../stores/store.ts'

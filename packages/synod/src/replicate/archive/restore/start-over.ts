@@ -30,7 +30,7 @@ const progressPeriodMs = 10_000
 export async function startOverArchive(options: Options, archive: ArchiveOptions, waits: StartWaits): Promise<boolean> {
   const { log, signal } = waits
   const request = readRestoreOption(archive.restore)
-  const store = await openStore(archive.url)
+  const store = await openStore(archive.url, archive)
   const pauses = new Pauses(waits)
 
   try {

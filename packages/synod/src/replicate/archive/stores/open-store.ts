@@ -1,5 +1,6 @@
 import { FileStore } from './file-store.ts'
 import { openS3Store } from './s3/s3-store.ts'
+import type { S3Options } from './s3/settings.ts'
 import { parseStoreUrl } from './store-url.ts'
 import type { ArchiveStore } from './store.ts'
 
@@ -10,9 +11,9 @@ import type { ArchiveStore } from './store.ts'
  */
 export async function openStore(
   url: string,
-  { isBackground = false }: { readonly isBackground?: boolean } = {},
+  options: S3Options & { readonly isBackground?: boolean } = {},
 ): Promise<ArchiveStore> {
   const location = parseStoreUrl(url)
   if (location.kind === 'file') return new FileStore(location.directory)
-  return openS3Store(location, process.env, /* timing */ undefined, isBackground)
+  return openS3Store(location, process.env, options)
 }

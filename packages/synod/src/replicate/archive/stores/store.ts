@@ -21,6 +21,11 @@ export interface StoreCallOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+export interface PutOptions extends StoreCallOptions {
+  /** Roughly the size of a large body. */
+  readonly expectedBytes?: number | undefined
+}
+
 export interface ListOptions extends StoreCallOptions {
   /** Lists only the keys that sort after this text. It need not be a key. */
   readonly after?: string | undefined
@@ -39,7 +44,7 @@ export interface ArchiveStore {
    * Creates or replaces an object, and resolves once it is durable. Readers see all of it or nothing. If `body` throws,
    * nothing is stored, and its error is passed on. After a `StoreError`, the object may or may not have been stored.
    */
-  put(key: string, body: ObjectBody, options?: StoreCallOptions): Promise<void>
+  put(key: string, body: ObjectBody, options?: PutOptions): Promise<void>
   /** Reads an object in chunks. If there is none, the iteration throws a `StoreError` with the code `missing`. */
   get(key: string, options?: StoreCallOptions): AsyncIterable<Uint8Array>
   /**

@@ -3,13 +3,15 @@
  *
  * @module
  */
-import { subtle } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { createHash, getFips, subtle } from 'node:crypto'
+import { setImmediate as yieldToEvents, setTimeout as sleep } from 'node:timers/promises'
+import { messageOf } from '../../../../core/index.ts'
 import { systemFailure } from '../../../../runtime/index.ts'
 import { StoreError } from '../store.ts'
+import { environmentSource, ProviderSource, type CredentialSource } from './credentials.ts'
 import { type HttpResponse, sendHttp } from './http.ts'
 import { incompleteResponse, type Refusal, refusalOf } from './refusals.ts'
-import { bucketUrlFrom, type Credentials, credentialsFrom, type Environment, regionFrom } from './settings.ts'
+import { bucketUrlFrom, type Credentials, type Environment, regionFrom, type S3Options } from './settings.ts'
 import type { Sign } from './signer.ts'
 import { elementsOf } from './xml.ts'
 
@@ -53,6 +55,7 @@ export interface S3ClientOptions {
   readonly url: string
   readonly bucket: string
   readonly environment: Environment
+  readonly s3Options: S3Options
   readonly sign: Sign
   readonly timing: S3Timing
   /** Whether the process may exit during a request. */
@@ -60,6 +63,9 @@ export interface S3ClientOptions {
 }
 
 const defaultAttempts = 4
+
+/** Hashing this many bytes takes about two milliseconds. */
+const hashStepBytes = 2 ** 20
 
 /** A refused request is signed again if the server's clock differs by more milliseconds than this. */
 const toleratedSkew = 60_000
@@ -69,29 +75,36 @@ export class S3Client {
   private readonly options: S3ClientOptions
   private readonly bucketUrl: string
   private readonly region: string
+  private readonly credentials: CredentialSource
   /** The milliseconds to add to this machine's clock, to get the server's. */
   private clockOffset = 0
 
   /** Throws a `StoreError` if the environment lacks a setting. */
   constructor(options: S3ClientOptions) {
-    this.timing = options.timing
+    const { environment, s3Options, timing, isBackground } = options
+    this.timing = timing
     this.options = options
-    this.bucketUrl = bucketUrlFrom(options.environment, options.bucket)
-    this.region = regionFrom(options.environment)
-    credentialsFrom(options.environment)
+    this.bucketUrl = bucketUrlFrom(environment, options.bucket, s3Options)
+    this.region = regionFrom(environment, s3Options)
+
+    const { credentials: provider } = s3Options
+    this.credentials =
+      provider === undefined
+        ? environmentSource(environment)
+        : new ProviderSource(provider, timing.stallTimeout, isBackground)
   }
 
   /** Returns the response, or throws a `StoreError`, or the reason of the request's signal. */
   async send(request: S3Request): Promise<S3Response> {
-    // Reading them for each request lets an application renew temporary credentials in `process.env`.
-    const credentials = credentialsFrom(this.options.environment)
-
     try {
       for (let attempt = 1; ; attempt++) {
+        const credentials = await this.credentialsFor(request)
         const outcome = await this.attempt(request, credentials)
         if (!('reason' in outcome)) return outcome
 
-        if (!outcome.isTransient || attempt === (request.attempts ?? defaultAttempts)) {
+        const mayGetOtherKeys = outcome.isAboutKeys === true && this.credentials.forget(credentials)
+        const isWorthRetrying = outcome.isTransient || (mayGetOtherKeys && attempt === 1)
+        if (!isWorthRetrying || attempt === (request.attempts ?? defaultAttempts)) {
           throw this.failure(request.action, printable(outcome.reason, credentials))
         }
 
@@ -101,6 +114,14 @@ export class S3Client {
     } catch (error) {
       request.signal?.throwIfAborted()
       throw error
+    }
+  }
+
+  private async credentialsFor({ action, signal }: S3Request): Promise<Credentials> {
+    try {
+      return await this.credentials.get(signal)
+    } catch (error) {
+      throw error instanceof StoreError ? error : this.failure(action, messageOf(error))
     }
   }
 
@@ -114,10 +135,14 @@ export class S3Client {
 
     // The server checks the body against this hash. It is computed on another thread, so that commands do not wait.
     const hash = Buffer.from(await subtle.digest('SHA-256', body as Uint8Array<ArrayBuffer>)).toString('hex')
+
+    // A bucket with Object Lock requires MD5 as well. Node.js lacks that in FIPS mode.
+    const md5Header = method === 'PUT' && getFips() === 0 ? { 'content-md5': await md5Of(body) } : {}
+
     const headers = await this.options.sign({
       method,
       url,
-      headers: { ...request.headers, 'x-amz-content-sha256': hash },
+      headers: { ...request.headers, ...md5Header, 'x-amz-content-sha256': hash },
       credentials,
       region: this.region,
       time: new Date(Date.now() + this.clockOffset),
@@ -146,16 +171,17 @@ export class S3Client {
 
     // S3 sends the status 200 before it has completed a multipart upload, so an error may follow in the body.
     if (!isSuccess || elementsOf(xml, 'Error').length > 0) {
-      const refusal = refusalOf(response, xml)
+      const refusal = refusalOf(response, xml, this.options.s3Options)
       if (refusal.code !== undefined && tolerates.includes(refusal.code)) {
         return { ...response, xml, errorCode: refusal.code }
       }
       return this.correctClock(response) ? { ...refusal, isTransient: true } : refusal
     }
 
-    if (expects === 'ETag' && response.headers.etag === undefined) return incompleteResponse('an ETag')
+    if (expects === 'ETag' && response.headers.etag === undefined)
+      return incompleteResponse('an ETag', this.options.s3Options)
     if (typeof expects === 'object' && elementsOf(xml, expects.element).length === 0) {
-      return incompleteResponse(`the element ${expects.element}`)
+      return incompleteResponse(`the element ${expects.element}`, this.options.s3Options)
     }
     return { ...response, xml }
   }
@@ -179,6 +205,16 @@ export class S3Client {
     const search = parameters.length === 0 ? '' : `?${parameters.join('&')}`
     return `${this.bucketUrl}/${encodedPath}${search}`
   }
+}
+
+/** Node.js cannot compute this hash on another thread, so it lets commands run in between. */
+async function md5Of(body: Uint8Array): Promise<string> {
+  const hash = createHash('md5')
+  for (let start = 0; start < body.length; start += hashStepBytes) {
+    if (start > 0) await yieldToEvents()
+    hash.update(body.subarray(start, start + hashStepBytes))
+  }
+  return hash.digest('base64')
 }
 
 /** Percent-encodes the same characters as the signature does, since some servers verify it against the raw path. */

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import {
   page,
@@ -8,6 +9,7 @@ import {
   type Step,
 } from '../../../../../test/fixtures/replicate/scripted-s3.ts'
 import { listKeys, readObject } from '../../../../../test/fixtures/replicate/store-contract.ts'
+import { partSizeFor } from './upload.ts'
 
 // Goal: the store survives, or reports, the faults that a healthy server cannot be made to show.
 // Method: a local server sends scripted responses.
@@ -77,6 +79,20 @@ describe('a request', () => {
     expect(String(await readObject(store, 'a'))).toBe('renewed')
   })
 
+  test('carries the MD5 hash of its body, which a bucket with Object Lock requires', async () => {
+    const large = Buffer.alloc(3 * 2 ** 20 + 1, 'abc')
+    const hashes: unknown[] = []
+    const noteHash: Step = (response, request) => {
+      hashes.push(request.headers['content-md5'])
+      stored(response, request)
+    }
+    const { store } = await scriptedS3([noteHash])
+
+    await store.put('a', large)
+
+    expect(hashes).toEqual([hash('md5', large, 'base64')])
+  })
+
   test('fails without quoting credentials or control characters', async () => {
     const { store } = await scriptedS3([refuse(403, 'Denied', 'the-key-id\u001Bthe-secret&#10;the-token')])
 
@@ -96,6 +112,31 @@ describe('a multipart upload', () => {
     await store.put('a', twoParts)
 
     expect(requests.slice(3)).toEqual(Array(3).fill('POST /bucket/shop/a?uploadId=u%2B1'))
+  })
+
+  test('succeeds if only the response to its completion was lost', async () => {
+    const { store, requests } = await scriptedS3([begun, stored, stored, hangUp, refuse(404, 'NoSuchUpload'), stored])
+
+    await store.put('a', twoParts)
+
+    expect(requests.at(-1)).toBe('GET /bucket/shop/a')
+  })
+
+  test('fails if the server has discarded it', async () => {
+    const discarded = refuse(404, 'NoSuchUpload')
+    const { store } = await scriptedS3([begun, stored, stored, discarded, refuse(404, 'NoSuchKey'), discarded])
+
+    await expect(store.put('a', twoParts)).rejects.toThrow('has discarded the upload')
+  })
+
+  test('of a terabyte has parts of one size, which is large enough for the limit of 10,000', async () => {
+    const terabyte = 10 ** 12
+    const { store, requests } = await scriptedS3([stored])
+
+    await store.put('a', twoParts, { expectedBytes: terabyte })
+
+    expect(requests).toEqual(['PUT /bucket/shop/a'])
+    expect(terabyte / partSizeFor(terabyte)).toBeLessThan(10_000)
   })
 
   test('fails and is discarded after a permanent error inside a 200 response', async () => {

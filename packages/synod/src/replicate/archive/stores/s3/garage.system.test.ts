@@ -24,11 +24,26 @@ describe.runIf(hasGarage)('an archive on Garage', () => {
     return openS3Store(
       { bucket, prefix: `${randomUUID()}${prefix}/` },
       { ...garage.environment, ...variables },
-      patient,
+      { timing: patient },
     )
   }
 
   testStoreContract(openEmpty)
+
+  test('is reached with options alone, and with new keys once the server refuses the old ones', async () => {
+    const { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_ENDPOINT_URL_S3, AWS_REGION } = garage.environment
+    const credentials = vi
+      .fn()
+      .mockResolvedValueOnce({ accessKeyId: 'GK-revoked', secretAccessKey: 'revoked' })
+      .mockResolvedValue({ accessKeyId: AWS_ACCESS_KEY_ID, secretAccessKey: AWS_SECRET_ACCESS_KEY })
+    const options = { credentials, endpoint: AWS_ENDPOINT_URL_S3, region: AWS_REGION, timing: patient }
+    const store = await openS3Store({ bucket: garage.bucket, prefix: `${randomUUID()}/` }, {}, options)
+
+    await store.put('a', Buffer.from('1'))
+
+    expect(String(await readObject(store, 'a'))).toBe('1')
+    expect(credentials).toHaveBeenCalledTimes(2)
+  })
 
   test.each([8 * mebibyte, 8 * mebibyte + 1, 17 * mebibyte])('returns an object of %i bytes', async (size) => {
     const store = await openEmpty()

@@ -5,11 +5,12 @@ import {
   type ListOptions,
   missingObject,
   type ObjectBody,
+  type PutOptions,
   type StoreCallOptions,
   type StoredObject,
 } from '../store.ts'
 import { S3Client, type S3Timing } from './client.ts'
-import type { Environment } from './settings.ts'
+import type { Environment, S3Options } from './settings.ts'
 import { loadSigner } from './signer.ts'
 import { upload } from './upload.ts'
 import { elementsOf, textOf } from './xml.ts'
@@ -22,15 +23,20 @@ const readAttempts = 9
 
 const defaultTiming: S3Timing = { stallTimeout: 20_000, firstBackoff: 200, discardTimeout: 3000 }
 
+interface OpenOptions extends S3Options {
+  readonly timing?: S3Timing
+  /** Whether the process may exit during a request. */
+  readonly isBackground?: boolean
+}
+
 /** Opens a store without contacting it. `prefix` is empty, or ends with a slash. */
 export async function openS3Store(
   { bucket, prefix }: { readonly bucket: string; readonly prefix: string },
   environment: Environment,
-  timing: S3Timing = defaultTiming,
-  isBackground = false,
+  { timing = defaultTiming, isBackground = false, ...s3Options }: OpenOptions,
 ): Promise<ArchiveStore> {
   const url = `s3://${bucket}/${prefix}`.slice(0, -1)
-  const client = new S3Client({ url, bucket, environment, timing, isBackground, sign: await loadSigner() })
+  const client = new S3Client({ url, bucket, environment, s3Options, timing, isBackground, sign: await loadSigner() })
   return new S3Store(url, prefix, client)
 }
 
@@ -47,9 +53,9 @@ class S3Store implements ArchiveStore {
     this.client = client
   }
 
-  async put(key: string, body: ObjectBody, { signal }: StoreCallOptions = {}): Promise<void> {
+  async put(key: string, body: ObjectBody, { signal, expectedBytes = 0 }: PutOptions = {}): Promise<void> {
     checkKey(key)
-    await upload(this.client, { action: `write ${key}`, path: this.root + key, signal }, body)
+    await upload(this.client, { action: `write ${key}`, path: this.root + key, signal }, body, expectedBytes)
   }
 
   async *get(key: string, { signal }: StoreCallOptions = {}): AsyncIterable<Uint8Array> {

@@ -20,7 +20,7 @@ test.each([
     url: 'https://own/storage/shop',
   },
 ])('finds the bucket at $url', ({ bucket, environment, url }) => {
-  expect(bucketUrlFrom(environment, bucket)).toBe(url)
+  expect(bucketUrlFrom(environment, bucket, {})).toBe(url)
 })
 
 test.each([
@@ -28,7 +28,23 @@ test.each([
   { name: 'AWS_ENDPOINT_URL_S3', value: 'https://id:secret@host' },
   { name: 'AWS_REGION', value: 'example.com/' },
 ])('rejects $name=$value', ({ name, value }) => {
-  expect(() => bucketUrlFrom({ [name]: value }, 'shop')).toThrow(`${name} must`)
+  expect(() => bucketUrlFrom({ [name]: value }, 'shop', {})).toThrow(`${name} must`)
+})
+
+test.each([
+  { options: { endpoint: 'https://own' }, url: 'https://own/shop' },
+  { options: { endpoint: 'https://own:444/', forcePathStyle: false }, url: 'https://shop.own:444' },
+  { options: { forcePathStyle: false }, url: 'http://shop.all' },
+])('prefers the options to the environment, and finds the bucket at $url', ({ options, url }) => {
+  expect(bucketUrlFrom({ AWS_ENDPOINT_URL: 'http://all' }, 'shop', options)).toBe(url)
+})
+
+test.each([
+  { options: { endpoint: 'localhost:9000' }, message: 'archive.endpoint must' },
+  { options: { region: 'eu west' }, message: 'archive.region must' },
+  { options: { endpoint: 'http://127.0.0.1:9000', forcePathStyle: false }, message: 'must be a host name' },
+])('rejects the options $options', ({ options, message }) => {
+  expect(() => bucketUrlFrom({}, 'shop', options)).toThrow(message)
 })
 
 test('trims credentials, and takes an empty token for none', () => {

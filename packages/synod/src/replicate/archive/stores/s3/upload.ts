@@ -1,5 +1,5 @@
 /**
- * Uploads an object of unknown size in bounded memory: a small one with one request, and a large one in parts.
+ * Uploads an object in bounded memory: a small one with one request, and a large one in parts.
  *
  * @module
  */
@@ -17,12 +17,12 @@ interface Part {
 
 const mebibyte = 1024 * 1024
 
-export async function upload(client: S3Client, target: Target, body: ObjectBody): Promise<void> {
+export async function upload(client: S3Client, target: Target, body: ObjectBody, expectedBytes: number): Promise<void> {
   let uploadId: string | undefined
   const etags: string[] = []
 
   try {
-    for await (const { bytes, isLast } of partsOf(body)) {
+    for await (const { bytes, isLast } of partsOf(body, partSizeFor(expectedBytes))) {
       if (isLast && uploadId === undefined) {
         await client.send({ ...target, method: 'PUT', body: bytes, expects: 'ETag' })
         return
@@ -57,7 +57,22 @@ async function complete(client: S3Client, target: Target, uploadId: string, etag
 
   const headers = { 'content-type': 'application/xml' }
   const expects = { element: 'CompleteMultipartUploadResult' }
-  await client.send({ ...target, method: 'POST', query: { uploadId }, headers, body, expects })
+  const request = { ...target, method: 'POST', query: { uploadId }, headers, body, expects } as const
+  const { errorCode } = await client.send({ ...request, tolerates: ['NoSuchUpload'] })
+  if (errorCode === undefined) return
+
+  // An earlier attempt may have completed the upload, and lost its response. An older object with this key is as good,
+  // because a snapshot's or a segment's key says what it holds.
+  const firstByte = { range: 'bytes=0-0' }
+  const found = await client.send({
+    ...target,
+    method: 'GET',
+    headers: firstByte,
+    expects: 'ETag',
+    tolerates: ['NoSuchKey'],
+  })
+  if (found.errorCode !== undefined)
+    throw client.failure(target.action, 'the server has discarded the upload (NoSuchUpload)')
 }
 
 /** It has a signal of its own, because that of the upload may be the reason for discarding it. */
@@ -67,10 +82,9 @@ async function discard(client: S3Client, target: Target, uploadId: string): Prom
 }
 
 /** Cuts a body into parts. There is always a last part, and it is empty only if the body is. */
-async function* partsOf(body: ObjectBody): AsyncIterable<Part> {
+async function* partsOf(body: ObjectBody, partSize: number): AsyncIterable<Part> {
   let pieces: Uint8Array[] = []
-  let partCount = 0
-  let free = partSize(partCount)
+  let free = partSize
 
   for await (const chunk of chunksOf(body)) {
     let rest = chunk
@@ -78,7 +92,7 @@ async function* partsOf(body: ObjectBody): AsyncIterable<Part> {
       const bytes = Buffer.concat([...pieces, rest.subarray(0, free)])
       rest = rest.subarray(free)
       pieces = []
-      free = partSize(++partCount)
+      free = partSize
       yield { bytes, isLast: false }
     }
 
@@ -89,10 +103,8 @@ async function* partsOf(body: ObjectBody): AsyncIterable<Part> {
   yield { bytes: Buffer.concat(pieces), isLast: true }
 }
 
-/**
- * S3 allows 10,000 parts of at least 5 MiB. Some servers require equal sizes, so parts grow only beyond 39 GiB, which
- * raises the limit for an object to 351 GiB.
- */
-function partSize(partsBefore: number): number {
-  return partsBefore < 5000 ? 8 * mebibyte : 64 * mebibyte
+/** S3 allows 10,000 parts of at least 5 MiB, and some servers require equal sizes. A tenth of the parts are spare. */
+export function partSizeFor(expectedBytes: number): number {
+  const neededMebibytes = Math.ceil(expectedBytes / 9000 / mebibyte)
+  return Math.max(8, neededMebibytes) * mebibyte
 }
