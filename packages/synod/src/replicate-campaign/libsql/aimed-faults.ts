@@ -15,8 +15,8 @@ const faultMsMax = 1000
  * later transactions have seen them.
  */
 export class AimedFaults {
+  isEnabled = false
   private readonly trial: Target
-  private isEnabled = false
   private active: Promise<void> | undefined
 
   constructor(trial: Target) {
@@ -33,10 +33,13 @@ export class AimedFaults {
     await this.active
   }
 
-  /** Call this when a transaction sleeps on this member. */
-  mayStrike(holder: string): void {
+  /** Call this when a transaction sleeps on this member. One call in `callsPerFault` starts a fault, and returns true. */
+  mayStrike(holder: string, callsPerFault: number = sleepsPerFault): boolean {
     const isPossible = this.isEnabled && this.active === undefined
-    if (isPossible && this.trial.replicas.choose(sleepsPerFault) === 0) this.active = this.strike(holder)
+    if (!isPossible || this.trial.replicas.choose(callsPerFault) !== 0) return false
+
+    this.active = this.strike(holder)
+    return true
   }
 
   private async strike(holder: string): Promise<void> {

@@ -222,7 +222,7 @@ const sameState = 'a restore has the state that the cluster had then'
 
 async function restoreDatabase(store: MemoryStore, target: Target | undefined): Promise<FinalState> {
   const survey = await surveyLineage(store, present(lineagesIn(store)[0], 'the archive has a lineage'), {})
-  const replayed = await replayArchive(survey, target, { store, machineFor: fullMachine })
+  const replayed = await replayArchive(survey, target, { store, machineFor: () => fullMachine() })
 
   try {
     // A restore works around a bad object if it can, but there must be none.

@@ -42,7 +42,7 @@ const outcomeOfCode: Readonly<Record<string, Outcome>> = {
 /** Runs a program, and records its call. */
 export async function recordCall(
   caller: Caller,
-  label: Pick<Call, 'id' | 'kind' | 'isLocal' | 'follows'>,
+  label: Pick<Call, 'id' | 'kind' | 'isLocal' | 'follows' | 'precedes'>,
   program: Program,
 ): Promise<Call> {
   const seen = { before: [], after: [] }

@@ -48,6 +48,7 @@ function verdictOn(fields: Partial<Call>, states = [correctState]): string | und
 test.each<[string, Partial<Call>]>([
   ['a read of the latest state', { before: [{ ...second, counter: 2 }] }],
   ['an older read that overlaps with the write', { began: 35, before: [first] }],
+  ['a read that was called before a write, and misses it', { began: 29, precedes: 'second', before: [first] }],
   ["a local read that misses another client's write", { isLocal: true, before: [first] }],
   ['a rejected transaction that saw a lost state', { outcome: 'rejected', before: [{ place: 3, mark: 'lost' }] }],
   ['an unknown outcome that was not applied', { outcome: 'unknown' }],
@@ -67,6 +68,8 @@ test.each<[LibsqlGuarantee, Partial<Call>]>([
   ['reads, rollbacks and errors come from a committed state', { before: [{ place: 3, mark: 'open' }] }],
   ['reads, rollbacks and errors come from a committed state', { before: [{ ...second, addedColumns: 1 }] }],
   ['reads, rollbacks and errors come from a committed state', { began: 35, before: [first, second] }],
+  ['a read transaction sees one state', { kind: 'read-only', outcome: 'rejected', before: [first, second] }],
+  ['a read sees no later write of its client', { began: 29, precedes: 'second', before: [second] }],
   ['calls see everything that was seen before', { before: [first] }],
   ['calls see everything that was seen before', { ...firstCall, began: 50, ended: 60 }],
   ['calls see everything that was seen before', { began: 21, ended: 22, before: [second] }],

@@ -38,7 +38,9 @@ export interface Call {
   /** Whether it is a local read, which may miss the writes of other clients. */
   readonly isLocal?: boolean
   /** The ID of a write that it must see or follow, although that write was not awaited. */
-  readonly follows?: string
+  readonly follows?: string | undefined
+  /** The ID of a write that a read must not see, because its client has called that afterward. */
+  readonly precedes?: string | undefined
 }
 
 /** A call with its position in the serial order. */
@@ -66,6 +68,8 @@ export function checkHistory(checks: LibsqlChecks, calls: readonly Call[], membe
     checks.demand('all members keep running, with the same state', isSame, details)
   }
 
+  for (const call of calls) if (call.kind === 'read-only') checkOneState(checks, call)
+
   const places = new Map(ledger.map(({ id, place }) => [id, place]))
   const placed = calls.flatMap((call) => placeCall(checks, call, places.get(call.id), states) ?? [])
   checkRealTime(checks, placed)
@@ -83,9 +87,15 @@ function checkLedger(checks: LibsqlChecks, ledger: readonly Entry[]): void {
     checks.demand('a transaction is applied at most once', !ids.has(entry.id), details)
     ids.add(entry.id)
 
-    const isLinked = entry.place === index && entry.after === (previous?.mark ?? '')
+    const isLinked = entry.place === index && (entry.after === null || entry.after === (previous?.mark ?? ''))
     checks.demand('a transaction is applied to the state that it saw', isLinked, details)
   }
+}
+
+/** This holds whatever the outcome, so it also covers the results of a transaction that has failed. */
+function checkOneState(checks: LibsqlChecks, call: Call): void {
+  const combined = Object.assign({}, ...call.before) as State
+  checks.demand('a read transaction sees one state', agree(call.before, combined), () => JSON.stringify(call))
 }
 
 /** Checks a call's results. `place` is that of its entry, if any. Returns undefined if the call has had no effect. */
@@ -160,6 +170,11 @@ function checkClientOrder(checks: LibsqlChecks, placed: readonly PlacedCall[]): 
         ? 'a read sees the earlier writes of its client'
         : 'the writes of a client are applied in the order of their calls'
     demandOrder(checks, guarantee, write, later)
+  }
+
+  for (const read of placed) {
+    const write = writes.get(read.call.precedes ?? '')
+    if (write !== undefined) demandOrder(checks, 'a read sees no later write of its client', read, write)
   }
 }
 

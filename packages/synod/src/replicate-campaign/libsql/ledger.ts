@@ -22,8 +22,8 @@ export interface Entry {
   /** The ID of the call that has appended it. */
   readonly id: string
   readonly action: Action
-  /** The mark of the last entry that the call has seen. */
-  readonly after: string
+  /** The mark of the last entry that the call has seen. It is null if the call has not looked, as in `appendAtOnce`. */
+  readonly after: string | null
   /** A random number and the time, both from SQLite. */
   readonly mark: string
 }
@@ -107,6 +107,21 @@ export const append: string = `${appendToLast} RETURNING ${entryColumns}`
 
 /** Like `append`, but its result is the same on every state, so a conflict does not abort its transaction. */
 export const appendBlindly: string = `${appendToLast} RETURNING mark`
+
+/** Takes the ID and the action. A search for the last entry counts as slow, so only this write can be forwarded. */
+export const appendAtOnce: string = `INSERT INTO ledger (id, action, mark) VALUES (?, ?, ${newMark})
+  RETURNING ${entryColumns}`
+
+/** A short query for the entry that `appendAtOnce` has just made. */
+export const selectOwnEntry: string = `SELECT ${entryColumns}, (SELECT value FROM counter WHERE id = 1) AS counter
+  FROM ledger WHERE place = last_insert_rowid()`
+
+/** Like `failWithState`, for the state before that entry. */
+export const failAfterOwnEntry = `SELECT json_extract('{}', 'state ' || place || ' ' || mark)
+  FROM ledger WHERE place = last_insert_rowid() - 1`
+
+/** A short query, which needs no thread. */
+export const selectCounter = 'SELECT value AS counter FROM counter WHERE id = 1'
 
 /** A write that fails. SQLite's message quotes the invalid JSON path, which holds the last entry's place and mark. */
 export const failWithState: string = `INSERT INTO ledger (id, action)

@@ -7,12 +7,13 @@ import { present } from '../../core/index.ts'
 import { expectError, recordCall, type Attempt, type Caller, type Program } from './caller.ts'
 import type { Call, Outcome } from './history.ts'
 import { append, failWithState, observationInMessage, observationsOf, rebuild, selectState } from './ledger.ts'
+import { appendAtOnce, failAfterOwnEntry, selectOwnEntry } from './ledger.ts'
 import { fillBulk, selectEntries, type BulkChange, type Entry, type FinalState } from './ledger.ts'
 
-const incrementCounter = 'UPDATE counter SET value = value + 1'
+const incrementCounter = 'UPDATE counter SET value = value + 1 WHERE id = 1'
 
 /** A read has its own entrance, because its record says which writes it must see. */
-export async function recordRead(caller: Caller, label: Pick<Call, 'id' | 'follows'>): Promise<Call> {
+export async function recordRead(caller: Caller, label: Pick<Call, 'id' | 'follows' | 'precedes'>): Promise<Call> {
   return recordCall(caller, { ...label, kind: 'read', isLocal: caller.readsLocally }, async ({ before }) => {
     before.push(...observationsOf(await caller.client.execute(selectState)))
     return 'confirmed'
@@ -39,6 +40,21 @@ export async function batch({ caller, id, before, after }: Attempt): Promise<Out
 
   before.push(...observationsOf(present(first, 'each statement has a result')))
   after.push(...later.flatMap((result) => observationsOf(result)))
+  return 'committed'
+}
+
+/** Like `write`, but the leader may run it for another member. */
+export async function shortWrite({ caller, id, after }: Attempt): Promise<Outcome> {
+  const result = await caller.client.execute(appendAtOnce, [id, 'append'])
+  after.push(...observationsOf(result))
+  return 'committed'
+}
+
+export async function shortBatch({ caller, id, after }: Attempt): Promise<Outcome> {
+  const statements = [incrementCounter, { sql: appendAtOnce, args: [id, 'increment'] }, selectOwnEntry]
+  const results = await caller.client.batch(statements, 'write')
+
+  after.push(...results.flatMap((result) => observationsOf(result)))
   return 'committed'
 }
 
@@ -69,6 +85,12 @@ export async function failingWrite({ caller, before }: Attempt): Promise<Outcome
 /** The error must undo the write that precedes it. */
 export async function failingBatch({ caller, before }: Attempt): Promise<Outcome> {
   return confirmError(caller.client.batch([incrementCounter, failWithState], 'write'), before)
+}
+
+/** If it is forwarded, the leader must undo it, and return it to its member. */
+export async function failingShortBatch({ caller, id, before }: Attempt): Promise<Outcome> {
+  const statements = [{ sql: appendAtOnce, args: [id, 'discard'] }, failAfterOwnEntry]
+  return confirmError(caller.client.batch(statements, 'write'), before)
 }
 
 async function confirmError(call: Promise<unknown>, before: Attempt['before']): Promise<Outcome> {

@@ -19,6 +19,8 @@ import { mixes } from './workload.ts'
 const createJournal = 'CREATE TABLE IF NOT EXISTS journal (migration, run, seen_length, actual_length)'
 const addToJournal = 'INSERT INTO journal SELECT ?, ?, ?, count(*) FROM ledger'
 
+const multiplyPrice = 'UPDATE prices SET cents = cents * 10'
+
 const migrationsPerDeployment = 2
 /** Each migration has two steps. Only an incident at the very first can come before any commit, so that is likelier. */
 const incidentSteps = [0, 0, 0, 1, 2, 3]
@@ -42,7 +44,7 @@ export async function playMigrations(trial: LibsqlTrial): Promise<void> {
   const setups = new Setups(trial)
   await createTables(trial)
 
-  await setups.deploy([chooseFrom(replicas, replicas.members)], slowStatement)
+  await deploySlowMigration(trial, setups)
   const [first, ...later] = setups.runs
   const hasFinished = first?.ending === 'completed' && later.length === 0
   checks.demand('a slow migration on a healthy member finishes', hasFinished, () => JSON.stringify(setups.runs))
@@ -55,6 +57,18 @@ export async function playMigrations(trial: LibsqlTrial): Promise<void> {
 
   await replicas.heal()
   await checkJournal(trial, setups)
+}
+
+/** With threads, a slow statement blocks no member. */
+async function deploySlowMigration(trial: LibsqlTrial, setups: Setups): Promise<void> {
+  const { replicas, slowStatements, noteFault } = trial
+  const member = chooseFrom(replicas, replicas.members)
+  if (slowStatements === undefined) return setups.deploy([member], slowStatement)
+
+  const milliseconds = slowStatementMs(trial)
+  noteFault(member, `runs a migration on a thread for ${milliseconds} ms`)
+  slowStatements.plan(multiplyPrice, milliseconds)
+  return setups.deploy([member], undefined)
 }
 
 async function createTables(trial: LibsqlTrial): Promise<void> {
@@ -82,7 +96,7 @@ class Setups {
   }
 
   /** Restarts these members together, and again until the setup of each has completed. */
-  async deploy(members: readonly string[], incident: Incident): Promise<void> {
+  async deploy(members: readonly string[], incident: Incident | undefined): Promise<void> {
     this.migrationCount += migrationsPerDeployment
     this.incident = incident
     this.stepsUntilIncident = chooseFrom(this.trial.replicas, incidentSteps)
@@ -119,10 +133,7 @@ class Setups {
     const { 0: newestApplied, 1: ledgerLength } = present(rows[0], 'a count has a row')
 
     for (let migration = Number(newestApplied) + 1; migration <= this.migrationCount; migration++) {
-      const statements = [
-        'UPDATE prices SET cents = cents * 10',
-        { sql: addToJournal, args: [migration, run, Number(ledgerLength)] },
-      ]
+      const statements = [multiplyPrice, { sql: addToJournal, args: [migration, run, Number(ledgerLength)] }]
 
       // The incident strikes before the migration, or while it is on its way.
       const isStruck = this.step(member)
@@ -181,10 +192,14 @@ function anyLength({ replicas }: LibsqlTrial, millisecondsMax: number): number {
   return 1 + replicas.choose(Math.ceil(millisecondsMax / divisor))
 }
 
+function slowStatementMs(trial: LibsqlTrial): number {
+  return trial.replicas.choose(2) === 0 ? slowStatementMsMax : anyLength(trial, slowStatementMsMax)
+}
+
 /** Blocks the member, and then the others, as their replay does. */
 async function slowStatement(trial: LibsqlTrial, member: string): Promise<void> {
   const { replicas, noteFault } = trial
-  const milliseconds = replicas.choose(2) === 0 ? slowStatementMsMax : anyLength(trial, slowStatementMsMax)
+  const milliseconds = slowStatementMs(trial)
 
   noteFault(member, `runs a migration for ${milliseconds} ms`)
   replicas.pause(member, milliseconds)

@@ -21,7 +21,7 @@ export async function switchToPages(trial: LibsqlTrial, healed: AbortSignal): Pr
   for (const member of replicas.members) {
     await pause(trial, 1500)
     noteFault(member, 'restarts with the code for pages')
-    replicas.deploy(member, fullMachine())
+    replicas.deploy(member, fullMachine(trial.slowStatements?.startThread))
   }
 
   await requestUntilSwitched(trial, healed)

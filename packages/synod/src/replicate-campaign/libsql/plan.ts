@@ -29,6 +29,10 @@ export interface LibsqlPlan {
   readonly storage: 'pages' | 'replay' | 'switch'
   /** Whether some transactions change so many pages that they are staged in parts. */
   readonly hasLargeTransactions: boolean
+  /** Whether statements that may be slow run on threads, where some of them take long. */
+  readonly hasThreads: boolean
+  /** Whether most writes during the faults are short enough to be forwarded to the leader. */
+  readonly prefersShortWrites: boolean
 }
 
 export interface ArchivePlan {
@@ -86,12 +90,18 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
 function drawStorage(
   stream: RandomState,
   faults: LibsqlPlan['faults'],
-): Pick<LibsqlPlan, 'storage' | 'hasLargeTransactions'> {
-  if (chance(stream, 0.15)) return { storage: 'replay', hasLargeTransactions: false }
+): Pick<LibsqlPlan, 'storage' | 'hasLargeTransactions' | 'hasThreads' | 'prefersShortWrites'> {
+  if (chance(stream, 0.15))
+    return { storage: 'replay', hasLargeTransactions: false, hasThreads: false, prefersShortWrites: false }
 
   // A switch restarts members, and a plan with failovers has no phase in which calls may fail.
   const switches = faults !== 'failovers' && chance(stream, 0.3)
-  return { storage: switches ? 'switch' : 'pages', hasLargeTransactions: chance(stream, 0.25) }
+  return {
+    storage: switches ? 'switch' : 'pages',
+    hasLargeTransactions: chance(stream, 0.25),
+    hasThreads: chance(stream, 0.75),
+    prefersShortWrites: faults !== 'failovers' && chance(stream, 0.4),
+  }
 }
 
 function drawArchivePlan(stream: RandomState): ArchivePlan {
@@ -109,6 +119,8 @@ export function libsqlPlanText(plan: LibsqlPlan): string {
   if (plan.archive !== undefined) parts.push(archiveText(plan.archive))
   if (plan.hasMigrations) parts.push('migrations')
   if (plan.hasLargeTransactions) parts.push('large transactions')
+  if (plan.hasThreads) parts.push('threads')
+  if (plan.prefersShortWrites) parts.push('short writes')
   return parts.join('; ')
 }
 

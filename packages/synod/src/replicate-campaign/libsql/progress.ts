@@ -10,20 +10,24 @@ import type { Call } from './history.ts'
 import { fillAndClear } from './large-transactions.ts'
 import { recordRead, write } from './lone-calls.ts'
 import { ampleTimeLimit } from './plan.ts'
-import { commit, inTransaction, readAndWrite } from './transactions.ts'
+import { commit, inTransaction, readAndWrite, recordReadTransaction } from './transactions.ts'
 import type { LibsqlTrial } from './trial.ts'
-import { mixes, overdueKinds } from './workload.ts'
+import { mixes, riskyKinds, type Mix } from './workload.ts'
 
 /** Long enough for an election, and for the leader to take the lock from a member that is gone. */
 const outageMs = 2 * ampleTimeLimit
 const manyFailovers = 8
+const mixesBesideCrashes: readonly Mix[] = [mixes.all, mixes['hot row'], mixes.short, mixes.short]
 
 export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<void>): Promise<void> {
   const { plan, replicas } = trial
   const guarantee = 'without faults, no call fails'
 
   // A short time limit aborts transactions, but lone calls do not depend on it.
-  demandSuccess(trial, guarantee, await trial.underLoad(mixes.lone, async () => replicas.sleep(500)))
+  for (const mix of [mixes.lone, mixes['short and lone']])
+    demandSuccess(trial, guarantee, await trial.underLoad(mix, async () => replicas.sleep(400)))
+
+  await writeBesideReadTransaction(trial)
   if (plan.timeLimit < ampleTimeLimit) return
 
   demandSuccess(trial, guarantee, await trial.underLoad(mixes.all, async () => replicas.sleep(1500)))
@@ -45,8 +49,11 @@ export async function checkLargeTransactions(trial: LibsqlTrial): Promise<void> 
 }
 
 function demandSuccess({ checks }: LibsqlTrial, guarantee: LibsqlGuarantee, calls: readonly Call[]): void {
-  const hasFailed = ({ kind, outcome }: Call): boolean =>
-    outcome === 'unknown' || (outcome === 'rejected' && !overdueKinds.includes(kind))
+  // A snapshot replaces the state that a read transaction sees, and simulated members need little lag to get one.
+  const mayBeRejected = ({ kind, error = '' }: Call): boolean =>
+    riskyKinds.includes(kind) || (kind === 'read-only' && error.includes('received a snapshot'))
+  const hasFailed = (call: Call): boolean =>
+    call.outcome === 'unknown' || (call.outcome === 'rejected' && !mayBeRejected(call))
 
   const failed = calls.find(hasFailed)
   checks.demand(guarantee, failed === undefined, () => JSON.stringify(failed))
@@ -77,6 +84,22 @@ async function readBesideTransaction(trial: LibsqlTrial, backUp: () => Promise<v
   demandSuccess(trial, 'no reader waits for an open transaction', trial.calls.slice(callsBefore))
 }
 
+/** A read transaction awaits a write on every member. If it had the write lock, it would reach its time limit. */
+async function writeBesideReadTransaction(trial: LibsqlTrial): Promise<void> {
+  const { members } = trial.replicas
+  const reader = chooseFrom(trial.replicas, members)
+  if (!trial.hasPages(reader)) return
+
+  const callsBefore = trial.calls.length
+  const writeOn = async (member: string): Promise<Call> =>
+    recordCall(trial.callerOf(member), { id: trial.newId(member), kind: 'write' }, write)
+  await recordReadTransaction(trial.callerOf(reader), trial.newId(reader), async () =>
+    Promise.all(members.map(writeOn)),
+  )
+
+  demandSuccess(trial, 'no writer waits for a read transaction', trial.calls.slice(callsBefore))
+}
+
 /** The member that has crashed, and the name of its client at that time. */
 interface Victim {
   readonly member: string
@@ -87,7 +110,7 @@ async function surviveCrash(trial: LibsqlTrial, crashOne: () => Promise<Victim>)
   const { replicas } = trial
   let lostClient: string | undefined
 
-  const calls = await trial.underLoad(chooseFrom(replicas, [mixes.all, mixes['hot row']]), async () => {
+  const calls = await trial.underLoad(chooseFrom(replicas, mixesBesideCrashes), async () => {
     await pause(trial, 500)
     const { member, client } = await crashOne()
     lostClient = client

@@ -10,6 +10,7 @@ import type { LibsqlChecks } from './history.ts'
 import { fullMachine, replayMachine } from './machines.ts'
 import type { LibsqlPlan } from './plan.ts'
 import { playLibsqlScenario } from './scenario.ts'
+import { SlowStatements } from './slow-statements.ts'
 import { LibsqlTrial, type LibsqlReplicas } from './trial.ts'
 
 /** In the simulator's usual chunks, a snapshot of some megabytes would take minutes. */
@@ -24,10 +25,11 @@ export async function runLibsqlPlan(
   const backups = new Backups()
   const timeline = new Timeline(() => replicas.now, beat)
   const archive = plan.archive && new ArchiveTrial(plan.archive, plan.seed, () => trial)
+  const slowStatements = plan.hasThreads ? new SlowStatements(() => trial) : undefined
 
   const replicas: LibsqlReplicas = new SimulatedReplicas(
     {
-      machine: plan.storage === 'pages' ? fullMachine() : replayMachine(),
+      machine: plan.storage === 'pages' ? fullMachine(slowStatements?.startThread) : replayMachine(),
       engine: plan.engine,
       members: memberNames.slice(0, plan.members),
       disturbances: plan.faults === 'random' || plan.faults === 'lone',
@@ -39,7 +41,8 @@ export async function runLibsqlPlan(
     },
     plan.seed,
   )
-  const trial: LibsqlTrial = new LibsqlTrial({ plan, replicas, backups, checks, noteFault: timeline.noteFault })
+  const { noteFault } = timeline
+  const trial: LibsqlTrial = new LibsqlTrial({ plan, replicas, backups, checks, slowStatements, noteFault })
 
   const run = await playToEnd(replicas, timeline, async () => {
     void archive?.disturb()

@@ -8,9 +8,10 @@ import { createSchema, hasBulkRows, readDatabase, type FinalState } from './ledg
 import { fullMachine } from './machines.ts'
 import { playMigrations } from './migrations.ts'
 import { switchToPages } from './page-switch.ts'
+import type { LibsqlPlan } from './plan.ts'
 import { checkLargeTransactions, checkProgress } from './progress.ts'
 import type { LibsqlTrial } from './trial.ts'
-import { mixes } from './workload.ts'
+import { mixes, type Mix } from './workload.ts'
 
 const leaderChanges = 4
 
@@ -51,7 +52,7 @@ async function createTables(trial: LibsqlTrial): Promise<void> {
 async function loadWithFaults(trial: LibsqlTrial): Promise<void> {
   const { plan, replicas, checks, calls } = trial
 
-  await trial.underLoad(plan.faults === 'lone' ? mixes.lone : mixes.all, async () => {
+  await trial.underLoad(mixDuringFaults(plan), async () => {
     const healing = new AbortController()
     const faults = playFaults(trial).then(() => healing.abort())
     await Promise.all([faults, plan.storage === 'switch' && switchToPages(trial, healing.signal)])
@@ -62,6 +63,11 @@ async function loadWithFaults(trial: LibsqlTrial): Promise<void> {
 
   // A wrong result is a better clue than the failed calls that it may cause later.
   checkHistory(checks, calls, await finalStates(trial))
+}
+
+function mixDuringFaults({ faults, prefersShortWrites }: LibsqlPlan): Mix {
+  if (faults === 'lone') return prefersShortWrites ? mixes['short and lone'] : mixes.lone
+  return prefersShortWrites ? mixes.short : mixes.all
 }
 
 async function playFaults(trial: LibsqlTrial): Promise<void> {

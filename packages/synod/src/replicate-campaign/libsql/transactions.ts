@@ -4,10 +4,10 @@
  * @module
  */
 import { present } from '../../core/index.ts'
-import { chooseFrom, expectError, type Attempt, type Caller, type Program } from './caller.ts'
-import type { Outcome } from './history.ts'
+import { chooseFrom, expectError, recordCall, type Attempt, type Caller, type Program } from './caller.ts'
+import type { Call, Outcome } from './history.ts'
 import { appendAfter, appendBlindly, observationsOf, schemaChanges, selectMatches, selectState } from './ledger.ts'
-import { statementsOf, type Action, type Observation } from './ledger.ts'
+import { selectCounter, statementsOf, type Action, type Observation } from './ledger.ts'
 import { recordRead } from './lone-calls.ts'
 
 type Transaction = Awaited<ReturnType<Caller['client']['transaction']>>
@@ -81,13 +81,26 @@ export async function changeSchema(transaction: Transaction, attempt: Attempt): 
   return commit(transaction, attempt)
 }
 
-export async function onlyRead(transaction: Transaction, { caller, before }: Attempt): Promise<Outcome> {
-  await readState(transaction, before)
-  await pause(caller)
-  await readState(transaction, before)
+/** Runs a transaction of the mode `read`, which reads the state before and after `meanwhile`. */
+export async function recordReadTransaction(
+  caller: Caller,
+  id: string,
+  meanwhile: () => Promise<unknown>,
+): Promise<Call> {
+  const readTwice: Body = async (transaction, { before }) => {
+    await readState(transaction, before)
+    await meanwhile()
 
-  await transaction.commit()
-  return 'confirmed'
+    // A short query and one that may be slow run on different connections.
+    before.push(...observationsOf(await transaction.execute(selectCounter)))
+    await readState(transaction, before)
+
+    await transaction.commit()
+    return 'confirmed'
+  }
+
+  const label = { id, kind: 'read-only', isLocal: caller.readsLocally }
+  return recordCall(caller, label, inTransaction(readTwice, 'read'))
 }
 
 export async function rollBack(transaction: Transaction, attempt: Attempt): Promise<Outcome> {

@@ -1,12 +1,12 @@
-import { overlay, Rejected } from '../../core/index.ts'
+import { Rejected } from '../../core/index.ts'
 import { LibsqlClient } from '../../libsql/client/client.ts'
 import { guestWrites } from '../../libsql/client/portable-writes.ts'
 import { Gate } from '../../libsql/gate.ts'
 import { runSetup } from '../../libsql/setup.ts'
 import type { SqlSource } from '../../libsql/source.ts'
 import { libsqlVersions } from '../../machine/index.ts'
+import type { Replica } from '../../replicate/replica.ts'
 import { replicaOf } from '../../replicate/replicated.ts'
-import type { Groupable } from '../../replicate/transactions/transaction-source.ts'
 import { Transactions } from '../../replicate/transactions/transactions.ts'
 import type { SqlChange, SqlState } from '../../sqlite/interactive/contract.ts'
 import type { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
@@ -16,8 +16,11 @@ import { AimedFaults } from './aimed-faults.ts'
 import type { Caller } from './caller.ts'
 import type { LibsqlCoverageGoal } from './guarantees.ts'
 import type { Call, LibsqlChecks } from './history.ts'
+import { OrderExceptions } from './order-exceptions.ts'
 import type { LibsqlPlan } from './plan.ts'
+import { statementTimeLimit, type SlowStatements } from './slow-statements.ts'
 import { callOnce, type Mix } from './workload.ts'
+import { countingWrites } from './write-coverage.ts'
 
 export type LibsqlReplicas = SimulatedReplicas<SqlState, unknown, unknown>
 
@@ -26,6 +29,8 @@ interface TrialParts {
   readonly replicas: LibsqlReplicas
   readonly backups: Backups
   readonly checks: LibsqlChecks
+  /** Undefined if the members have no threads. */
+  readonly slowStatements: SlowStatements | undefined
   /** Adds a line to the timeline, and counts it as a fault. */
   readonly noteFault: (member: string, what: string) => void
 }
@@ -49,6 +54,7 @@ export class LibsqlTrial {
   readonly replicas: LibsqlReplicas
   readonly backups: Backups
   readonly checks: LibsqlChecks
+  readonly slowStatements: SlowStatements | undefined
   readonly noteFault: TrialParts['noteFault']
   readonly aimedFaults: AimedFaults = new AimedFaults(this)
   /** In the order in which they have ended. */
@@ -59,12 +65,15 @@ export class LibsqlTrial {
   private readonly callers = new Map<object, SimulatedCaller>()
   /** Counts the IDs and the readings of the clock. Simulated time cannot order what happens within one event. */
   private ticks = 0
+  /** When the latest call began that is known to have committed. */
+  private lastWriteBegan = 0
 
-  constructor({ plan, replicas, backups, checks, noteFault }: TrialParts) {
+  constructor({ plan, replicas, backups, checks, slowStatements, noteFault }: TrialParts) {
     this.plan = plan
     this.replicas = replicas
     this.backups = backups
     this.checks = checks
+    this.slowStatements = slowStatements
     this.noteFault = noteFault
   }
 
@@ -113,12 +122,12 @@ export class LibsqlTrial {
 
   /** With a `gate`, the caller's calls wait for that. */
   private newCaller(member: string, gate?: Gate): SimulatedCaller {
-    const { replicas } = this
+    const { replicas, checks } = this
     const { timeLimit } = this.plan
     const handle = replicas.replica(member)
     const readsLocally = replicas.choose(4) === 0
 
-    const timeLimits = { contended: timeLimit, uncontended: timeLimit }
+    const timeLimits = { contended: timeLimit, uncontended: timeLimit, statement: statementTimeLimit }
     const reads = readsLocally ? 'local' : 'linearizable'
     const transactions = new Transactions<SqlState, SqlChange>(handle, {
       timeLimits,
@@ -130,8 +139,14 @@ export class LibsqlTrial {
       await handle.close()
     }
 
+    const replica = replicaOf(handle)
+    const exceptions = new OrderExceptions(replica, () => this.ticks)
+
+    const replicaNamed = (other: string): Replica => replicaOf(replicas.replica(other))
+    const source = countingWrites(gate ?? transactions, { checks, replica, replicaNamed })
+
     return {
-      client: new LibsqlClient(this.countingGroups(gate ?? transactions), { intMode: 'number', close }),
+      client: new LibsqlClient(source, { intMode: 'number', close }),
       transactions,
       name: `${member}${this.callers.size}`,
       readsLocally,
@@ -143,29 +158,25 @@ export class LibsqlTrial {
         await replicas.sleep(milliseconds)
       },
       now: () => ++this.ticks,
-      record: (call) => this.record(call),
+      record: (call) => this.record(exceptions.applyTo(call)),
     }
   }
 
-  /** A caller cannot tell whether its writes were grouped, so this observes the call that runs a group. */
-  private countingGroups(source: SqlSource): SqlSource {
-    const counted = (groupable: Groupable<SqlState, SqlChange>): Groupable<SqlState, SqlChange> => ({
-      ...groupable,
-      runAll: (change, items) => {
-        if (items.length > 1) this.checks.count('groups of writes that shared a run')
-        return groupable.runAll(change, items)
-      },
-    })
-
-    const write: SqlSource['write'] = (work, options) =>
-      source.write(work, options?.groupable ? { ...options, groupable: counted(options.groupable) } : options)
-    return overlay(source, { write })
-  }
-
   private record(call: Call): void {
+    const { outcome, began } = call
     this.calls.push(call)
-    if (call.outcome === 'committed') this.acknowledgedAt.set(call.id, this.replicas.timeOfDay)
+
+    if (outcome === 'committed') {
+      this.acknowledgedAt.set(call.id, this.replicas.timeOfDay)
+      this.lastWriteBegan = Math.max(this.lastWriteBegan, began)
+    }
+
     for (const goal of goalsOf(call)) this.checks.count(goal)
+    if (outcome !== 'confirmed') return
+
+    if (call.precedes !== undefined) this.checks.count('reads before a write of their client')
+    if (call.kind === 'read-only' && this.lastWriteBegan > began)
+      this.checks.count('read transactions that outlasted a write')
   }
 
   /** Makes calls on all members for as long as `work` runs. Returns them once all have ended. */

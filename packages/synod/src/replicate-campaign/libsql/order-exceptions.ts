@@ -1,0 +1,42 @@
+import type { Replica } from '../../replicate/replica.ts'
+import type { Call } from './history.ts'
+
+/**
+ * A read keeps its place among the writes that its client has not awaited, with three exceptions. This follows one
+ * incarnation of a member, and removes the demands that do not apply from its reads.
+ *
+ * - It overtakes the earlier writes while those wait for a transaction or a slow write.
+ * - It may see the later ones if a snapshot skips the state in between.
+ * - It may see them too if the write that it follows fails.
+ */
+export class OrderExceptions {
+  /** Until when the lock's holder last had a time limit. It is infinite while that lasts. */
+  private obstructedUntil = 0
+  /** When the member last received a snapshot, or one of its calls failed. */
+  private disruptedAt = 0
+
+  /** `now` reads the clock of the calls. */
+  constructor({ signals, machine }: Replica, now: () => number) {
+    const reviewLock = (): void => {
+      const isObstructed = (machine.state.writeLock.holder?.limit ?? 0) > 0
+      this.obstructedUntil = isObstructed ? Infinity : Math.min(this.obstructedUntil, now())
+    }
+    reviewLock()
+    signals.applied.on(reviewLock)
+
+    signals.replaced.on(() => {
+      this.disruptedAt = now()
+      reviewLock()
+    })
+  }
+
+  /** Must be called for each of the incarnation's calls, as soon as it has ended. */
+  applyTo(call: Call): Call {
+    if (call.outcome === 'rejected' || call.outcome === 'unknown') this.disruptedAt = call.ended
+    if (call.kind !== 'read') return call
+
+    const follows = this.obstructedUntil < call.began ? call.follows : undefined
+    const precedes = this.disruptedAt < call.began ? call.precedes : undefined
+    return { ...call, follows, precedes }
+  }
+}

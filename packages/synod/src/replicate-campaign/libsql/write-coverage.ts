@@ -1,0 +1,99 @@
+/**
+ * Counts what becomes of single writes. A caller cannot tell whether its write was grouped or forwarded, so this observes
+ * the calls that the scheduler makes for those purposes.
+ *
+ * @module
+ */
+import { overlay } from '../../core/index.ts'
+import type { SqlSource } from '../../libsql/source.ts'
+import type { Replica } from '../../replicate/replica.ts'
+import type { Groupable, WriteOptions, WritePlan } from '../../replicate/transactions/transaction-source.ts'
+import type { SqlChange, SqlState } from '../../sqlite/interactive/contract.ts'
+import type { LibsqlChecks } from './history.ts'
+
+interface CoverageParts {
+  readonly checks: LibsqlChecks
+  /** The incarnation whose writes are observed. */
+  readonly replica: Replica
+  /** Returns a member's latest incarnation. */
+  readonly replicaNamed: (member: string) => Replica
+}
+
+export function countingWrites(source: SqlSource, parts: CoverageParts): SqlSource {
+  const write: SqlSource['write'] = async (work, options = {}) => {
+    const observer = new WriteObserver(parts)
+    const result = await source.write(work, observer.observe(options))
+
+    observer.succeeded()
+    return result
+  }
+  return overlay(source, { write })
+}
+
+/** Follows one write, or the group that it begins. */
+class WriteObserver {
+  private readonly parts: CoverageParts
+  /** The incarnations that led and that held the lock when the write was first forwarded. */
+  private forwarding: { readonly leader: Replica | undefined; readonly holder: Replica | undefined } | undefined
+  private hasRunOnLeader = false
+
+  constructor(parts: CoverageParts) {
+    this.parts = parts
+  }
+
+  observe(options: WriteOptions<SqlState, SqlChange>): WriteOptions<SqlState, SqlChange> {
+    const { plan, groupable } = options
+    return {
+      ...options,
+      ...(plan && { plan: this.observePlan(plan) }),
+      ...(groupable && { groupable: this.observeGroup(groupable) }),
+    }
+  }
+
+  private observeGroup(groupable: Groupable<SqlState, SqlChange>): Groupable<SqlState, SqlChange> {
+    return {
+      ...groupable,
+      planAll: (items) => this.observePlan(groupable.planAll(items)),
+      runAll: (change, items) => {
+        if (items.length > 1) this.parts.checks.count('groups of writes that shared a run')
+        return groupable.runAll(change, items)
+      },
+    }
+  }
+
+  private observePlan(plan: WritePlan<SqlState>): WritePlan<SqlState> {
+    const { portable } = plan
+    if (portable === undefined) return plan
+
+    const describeWrite = (): unknown => {
+      this.noteForwarding()
+      return portable.describeWrite()
+    }
+    const conclude = (answer: unknown): unknown => {
+      this.hasRunOnLeader = true
+      return portable.conclude(answer)
+    }
+    return { ...plan, portable: { ...portable, describeWrite, conclude } }
+  }
+
+  private noteForwarding(): void {
+    const { replica, replicaNamed } = this.parts
+    const incarnationOf = (member: string | undefined): Replica | undefined =>
+      member === undefined ? undefined : replicaNamed(member)
+
+    this.forwarding ??= {
+      leader: incarnationOf(replica.local.status.leader),
+      holder: incarnationOf(replica.machine.state.writeLock.holder?.member),
+    }
+  }
+
+  succeeded(): void {
+    const { checks } = this.parts
+    if (this.forwarding === undefined) return
+
+    const { leader, holder } = this.forwarding
+    checks.count(this.hasRunOnLeader ? 'forwarded writes that the leader ran' : 'forwarded writes that were taken back')
+    if (leader?.state.name === 'stopped') checks.count('forwarded writes that survived the leader')
+    if (holder?.state.name === 'stopped') checks.count('forwarded writes that survived the lock holder')
+  }
+}
