@@ -29,9 +29,9 @@ describe('results', () => {
   const values = [2n ** 60n, -0, 1.5, 'é', null, Uint8Array.of(0, 255)]
   const statements: InStatement[] = [
     insert('first'),
-    "INSERT INTO items (name) VALUES (last_insert_rowid() || ' ' || changes()), ('third')",
+    "INSERT INTO items (name) VALUES (last_insert_rowid()), ('third')",
     "INSERT INTO items VALUES (1, 'duplicate')",
-    'UPDATE items SET name = total_changes() WHERE id = 3 RETURNING id, name',
+    'UPDATE items SET name = upper(name) WHERE id = 3 RETURNING id, name',
     ...values.map((value) => ({ sql: 'INSERT INTO items (name) VALUES (?) RETURNING quote(name)', args: [value] })),
     { sql: 'INSERT INTO items (name) VALUES (:blob) RETURNING name, 9e999', args: { blob: Uint8Array.of(7) } },
   ]
@@ -182,7 +182,20 @@ describe('the order of reads', () => {
 })
 
 describe.each(['raft', 'multi-paxos'] as const)('crashes on %s', (engine) => {
-  test('a write that is lost with the leader is applied once', async () => {
+  test('a write that is sent to a dead leader is applied once', async () => {
+    await withClients({ engine }, async (cluster) => {
+      const { replicas, on } = cluster
+      await rivalWrites(cluster)
+
+      replicas.crash('a')
+      const result = await Promise.race([on('b').execute(insert('once')), replicas.sleep(2000)])
+
+      expect(result).toMatchObject({ lastInsertRowid: 1n })
+      expect(await namesOn(on('c'))).toEqual(['once'])
+    })
+  })
+
+  test('a write whose run is in flight when the leader dies is applied once', async () => {
     await withClients({ engine }, async (cluster) => {
       const { replicas, on, until, guests } = cluster
       await rivalWrites(cluster)
@@ -247,6 +260,7 @@ describe('writes that stay on their member', () => {
       [`CREATE TRIGGER t AFTER INSERT ON items BEGIN UPDATE items SET name = ${localTime} WHERE id = new.id; END`],
       insert('stamped'),
     ],
+    ['that uses the number of changes', [], 'INSERT INTO items (name) VALUES (changes())'],
     ['that may be slow', [], "UPDATE items SET name = 'all'"],
     ['that changes the schema', [], 'CREATE TABLE t (v)'],
   ])('a write %s', async (_, preparation, sql) => {
