@@ -13,6 +13,7 @@ import { runUntilCtrlC, withMembers, type AdminOptions } from './admin-session.t
 import { callMember, readFromCluster, requireFile, requireSqlite } from './data-calls.ts'
 import { cellJson, cellText, countOf, insertStatements, whyCut, type InsertOptions } from './data-text.ts'
 import { printResult } from './replicate-commands.ts'
+import { checkRowIdentity, factsOf } from './row-identity.ts'
 
 export interface SqlOptions extends Omit<AdminOptions, 'endpoints'> {
   readonly endpoints?: string
@@ -120,12 +121,15 @@ async function printInserts(text: string, tableName: string, options: SqlOptions
   if (cut !== undefined) throw new CommandError(`nothing was printed, because ${cut}`)
   if (result.rows.length === 0) return printWarning('the query has no rows')
 
-  // SQLite marks generated columns with 2 or 3.
-  const generatedQuery = `SELECT name FROM pragma_table_xinfo('${tableName.replaceAll("'", "''")}') WHERE hidden > 1`
-  const { rows: generatedRows } = await query(generatedQuery, Number.MAX_SAFE_INTEGER, options)
-  const generated = new Set(generatedRows.flat().map(cellText))
+  const { onConflict } = options
+  const facts = await factsOf(
+    tableName,
+    async (factQuery) => (await query(factQuery, Number.MAX_SAFE_INTEGER, options)).rows,
+  )
+  if (facts.exists) checkRowIdentity(tableName, facts, result, onConflict !== undefined)
+  else printWarning(`the queried database has no table ${tableName}: check that the query selects that table's key`)
 
-  printLine(insertStatements(result, { table: tableName, generated, onConflict: options.onConflict }).join('\n'))
+  printLine(insertStatements(result, { table: tableName, generated: facts.generated, onConflict }).join('\n'))
 }
 
 // Writes
