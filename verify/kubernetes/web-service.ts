@@ -78,7 +78,7 @@ test('one pod grows to three and to five, and shrinks again', async () => {
   await expectNoFailure(site, 3, async () => site.apply({ replicas: 3 }))
   await expectNoFailure(site, 5, async () => site.apply({ replicas: 5 }))
 
-  // The steps in the manual. Only these need a membership command.
+  // Only shrinking needs a membership command. The other voters have a quorum, so the pod may stop first.
   await expectNoFailure(site, 3, async () => {
     for (const ordinal of [4, 3]) {
       await site.run(`kubectl scale statefulset/notes --replicas=${ordinal}`)
