@@ -10,6 +10,7 @@ import { nativeChecksum, nativeDigest, ReadOnlyDisk } from 'synod/internal/runti
 import { Budget, ReplicatedStore } from 'synod/internal/store'
 import { CommandError } from '../base/exit.ts'
 import { admitsRaise } from '../base/level-support.ts'
+import { refuseLibraryData } from './library-directory.ts'
 
 // Reads a stopped member's data directory without starting the member, for `--force-new-cluster` and
 // `snapshot save --data-dir`. The directory has a snapshot of the store, and a journal with the log entries after it.
@@ -36,6 +37,7 @@ export type MemberOnDisk = Identity & { readonly protocol: EngineName }
 /** Reads which member a data directory belongs to. Throws a `CommandError` if it has no member's data. */
 export async function memberOnDisk(directory: string): Promise<MemberOnDisk> {
   if (!existsSync(directory)) throw new CommandError(`--data-dir ${directory} does not exist`)
+  await refuseLibraryData(directory)
 
   const files = new Directory(new ReadOnlyDisk(directory), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))

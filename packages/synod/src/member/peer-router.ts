@@ -4,6 +4,7 @@ import type { Watermarks } from './disk/watermarks.ts'
 import type { Health } from './health/health.ts'
 import type { Leadership } from './leadership/leadership.ts'
 import type { LearnerCheck } from './repair/learner-check.ts'
+import { manualPagesOf } from './base/manual-pages.ts'
 import type { MemberCore } from './base/member-core.ts'
 import type { MembershipManager } from './membership/membership-manager.ts'
 import type { PeerMessage } from './base/peer-messages.ts'
@@ -12,7 +13,10 @@ import type { Reads } from './requests/reads.ts'
 import type { Recovery } from './repair/recovery.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
 
-type Core<Message> = Pick<MemberCore<unknown, Message>, 'engine' | 'status' | 'syncTimes' | 'hooks' | 'halt'>
+type Core<Message> = Pick<
+  MemberCore<unknown, Message>,
+  'options' | 'engine' | 'status' | 'syncTimes' | 'hooks' | 'halt'
+>
 
 /** The parts of the member that handle messages from peers. */
 interface Parts<Message> {
@@ -150,11 +154,12 @@ export class PeerRouter<Message> {
   }
 
   private haltAsForked(peer: NodeId, cause: Forked): void {
+    const { disasterRecovery } = manualPagesOf(this.core.options)
     const message =
       `this member has committed other entries than member ${peer}, as happens if the others were restored from ` +
       'older copies and went on without it. Keep its directory, which may have writes that they lack. To keep their ' +
       'history, remove this member and add it again with an empty directory. To keep its own, stop all members and ' +
-      'recover from this one (docs/operate/disaster-recovery.md). If no volume was restored, report this as a bug'
+      `recover from this one (${disasterRecovery}). If no volume was restored, report this as a bug`
     this.core.halt({ code: 'forked', message, cause })
   }
 }

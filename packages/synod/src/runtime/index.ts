@@ -1,6 +1,7 @@
 /** Runs a member on Node.js, with a real clock, files and sockets. */
 export { dataDirectories, type DataDirectory } from './disk/data-directory.ts'
 export { type DirectoryLock, lockDirectory, lockOwner } from './disk/directory-lock.ts'
+export { kindMarkerPrefix, ownerOfDirectory } from './disk/directory-owner.ts'
 export { hasExclusiveFlock } from './disk/file-locks.ts'
 export { findForeignData, type ForeignData, hasMember } from './disk/foreign-data.ts'
 export { GuardedHost } from './guarded-host.ts'

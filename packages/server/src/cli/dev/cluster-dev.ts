@@ -7,6 +7,7 @@ import { UsageError } from '../../base/exit.ts'
 import { isYes } from '../../config/options.ts'
 import { DevCluster } from './dev-cluster.ts'
 import { adversariesIn, rejectPerMemberVariables, type DevOptions, type Environment } from './dev-options.ts'
+import { refuseLibraryData } from '../../snapshots/library-directory.ts'
 
 /**
  * `synod cluster dev`: runs several members on this machine, each in its own process. This process only starts them,
@@ -34,6 +35,7 @@ export async function clusterDev(options: DevOptions, environment: Environment):
 
   // The directory records these options, so that a later run can check that it describes the same cluster.
   const shape = { nodes, basePort, tls, engine }
+  await refuseLibraryData(dataDir)
   claimDirectory(dataDir, shape)
 
   // The same directory of certificates has the keys for TLS, and the keys with which PBFT members sign messages.

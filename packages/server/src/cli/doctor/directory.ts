@@ -13,6 +13,7 @@ import { ok, problem, unknown, warning } from './finding.ts'
 import type { Finding } from './finding.ts'
 import { pathExists, type DataDirectory } from './inspect-directory.ts'
 import { checkStoredData } from './stored-data.ts'
+import { findLibraryData } from '../../snapshots/library-directory.ts'
 
 /** Reports which user owns the directory, and whether others have access. */
 export function checkPermissions({ path, exists }: DataDirectory): Finding {
@@ -44,6 +45,8 @@ export async function checkContents(directory: DataDirectory, engine: string): P
   if (!directory.exists) return []
   const unfinished = findUnfinishedRestore(directory.path)
   if (unfinished !== undefined) return [problem('identity', unfinished.found, unfinished.advice)]
+  const ofLibrary = await findLibraryData(directory.path)
+  if (ofLibrary !== undefined) return [problem('identity', ofLibrary.found, ofLibrary.advice)]
 
   const files = new Directory(new ReadOnlyDisk(directory.path), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))

@@ -11,6 +11,7 @@ import type { EtcdData } from '../../snapshots/etcd-directory.ts'
 import { restoreDirectory } from '../../snapshots/restore-directory.ts'
 import { printLine, printWarning } from '../../terminal/output.ts'
 import { refuseForeignData } from '../../snapshots/foreign-directory.ts'
+import { refuseLibraryData } from '../../snapshots/library-directory.ts'
 import { Interruption } from '../../terminal/interruption.ts'
 import { describeWal, readSource } from './source.ts'
 
@@ -41,6 +42,7 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
   const initial = resolveInitialMember(options)
   const directory = options.dataDir ?? `synod-data/${name}`
   refuseForeignData(directory, options)
+  await refuseLibraryData(directory)
 
   const source = await readSource(file, { skipHashCheck, bumpRevision, markCompacted }, options.etcdWalDir)
 

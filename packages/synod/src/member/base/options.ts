@@ -1,4 +1,5 @@
 import type { Membership, Milliseconds, NodeId } from '../../core/index.ts'
+import type { ManualPages } from './manual-pages.ts'
 
 /**
  * Limits and timeouts for what a member proposes. An operation is one client's request. The member groups operations
@@ -128,6 +129,12 @@ export interface MemberOptions {
    * @internal
    */
   readonly lostDiskAdvice?: string
+  /**
+   * Default: those of the server.
+   *
+   * @internal
+   */
+  readonly manualPages?: ManualPages
   /**
    * If true, an election does not wait for the election timeout. It starts as soon as the leader's connections close,
    * or as soon as the members of a starting cluster have connected. True in `defaultMemberOptions`.

@@ -22,13 +22,12 @@ import { isFullFile } from '../snapshots/snapshot-files.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
 import { runOpening, writeIdentityFiles } from './directory.ts'
 import type { Directory, Identity, Openings, Peers, Removed } from './directory.ts'
+import { manualPagesOf } from '../base/manual-pages.ts'
 import { removeIfPresent, waitFor, waitOrThrow, type Task } from '../base/task.ts'
 import { checkJournalOwner, expectedPosition, historyBefore, lastEpoch } from './watermark-file.ts'
 import type { StoredWatermarks } from './watermark-file.ts'
 
 const firstSegment = 'journal-0000000001'
-const rescueAdvice =
-  'restore a backup, or save the data that is left (docs/operate/troubleshooting.md#a-member-has-halted)'
 const replaceAdvice = 'remove the member and add it again with an empty directory'
 
 /** The parts of a member that startup needs. */
@@ -302,7 +301,7 @@ function* readJournal(
   if (found instanceof UnknownFormat) return { code: 'incompatible', message: found.message, cause: found }
   if (isError(found)) {
     // An unreadable journal is as bad as a wiped disk: the member may have voted, and does not know for whom.
-    const message = `${found.message}: the member has lost its record of votes. If the other members have a quorum, remove it and add it again with an empty directory. Otherwise ${rescueAdvice}`
+    const message = `${found.message}: the member has lost its record of votes. If the other members have a quorum, remove it and add it again with an empty directory. Otherwise ${rescueAdvice(parts.core)}`
     return { code: 'corrupt', message, cause: found }
   }
 
@@ -416,7 +415,7 @@ function whyUnrepairable(
 ): string | undefined {
   if (core.engine.status.repairing && isAlone(core, peers)) {
     const damage = snapshotDamage ?? lostRecords(scan)
-    return `${damage}, and this is the only member, so no peer can repair it: ${rescueAdvice}. To discard all data and create a new cluster instead, move the directory away and start with an empty one`
+    return `${damage}, and this is the only member, so no peer can repair it: ${rescueAdvice(core)}. To discard all data and create a new cluster instead, move the directory away and start with an empty one`
   }
 
   if (core.engine.status.unrepairable)
@@ -453,4 +452,8 @@ function* countStartup({ directory, journal }: StartupParts, usedEpoch: number):
   const epoch = Math.max(journal.epoch, (openings?.epoch ?? 0) + 1, usedEpoch + 1)
   yield* waitOrThrow((done) => directory.writeOpenings({ epoch }, done))
   return epoch
+}
+
+function rescueAdvice({ options }: StartupParts['core']): string {
+  return `restore a backup, or save the data that is left (${manualPagesOf(options).haltedMember})`
 }

@@ -1,5 +1,6 @@
 import { generationOf, membersOf, voteResult } from '../../core/index.ts'
 import type { Electorate, Index, Milliseconds, NodeId, RecoveryStage, Term } from '../../core/index.ts'
+import { manualPagesOf } from '../base/manual-pages.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import type { SelfDescription } from '../membership/self-description.ts'
 import { NamedRestore } from './named-restore.ts'
@@ -30,11 +31,6 @@ const reportLifetimeChecks = 4
 const checksToConfirm = reportLifetimeChecks + 1
 /** For this many election timeouts after a start or a sign of lost records, elections wait for missing reports. */
 const reportWaitTimeouts = 10
-
-/** The advice of a member that waits without limit. */
-const ifVoterIsGone =
-  'If one of them is gone for good, recover from the member with the newest copy instead, without this setting ' +
-  '(docs/operate/disaster-recovery.md, or docs/replicate/troubleshooting.md for replicate())'
 
 /**
  * Decides when a cluster should recover from a _reverted majority_: most voters have lost records, for example because
@@ -403,6 +399,8 @@ export class Recovery {
   }
 
   private describe(finding: Finding): string | undefined {
+    const { disasterRecovery } = manualPagesOf(this.core.options)
+
     switch (finding.type) {
       case 'incomplete':
         return this.describeWait(finding.missing)
@@ -419,12 +417,12 @@ export class Recovery {
         return (
           `this member is damaged rather than reverted: its log had reached index ${finding.through}, and no voter ` +
           'has that many entries. It refuses a recovery, which would discard them: save the newest intact data, or ' +
-          'restore a backup (docs/operate/disaster-recovery.md)'
+          `restore a backup (${disasterRecovery})`
         )
       case 'forked':
         return (
           `member ${finding.peer} has committed other entries than this member, so the cluster cannot continue ` +
-          'from both: recover from one of them (docs/operate/disaster-recovery.md)'
+          `from both: recover from one of them (${disasterRecovery})`
         )
     }
   }
@@ -437,6 +435,9 @@ export class Recovery {
       return otherName === undefined ? id : `${id} (which has the name "${otherName}")`
     })
     const list = voters.join(', ')
+    const ifVoterIsGone =
+      'If one of them is gone for good, recover from the member with the newest copy instead, without this setting ' +
+      `(${manualPagesOf(this.core.options).disasterRecovery})`
 
     if (restore !== undefined && this.mustAbstain()) {
       return (

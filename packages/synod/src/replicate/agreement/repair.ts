@@ -38,7 +38,7 @@ export async function repair<State, Command, Result, Piece, Effect>(
   const { urls } = checkOptions(options)
   const { data, node } = options
   const code = new MachineCode(options.machine)
-  const member = await memberIn(data)
+  const member = await memberIn(data, node)
   // The ID of a member that began without `members` does not show its name.
   if (member.self !== loneId && nameIn(member.self) !== node)
     throw new TypeError(`data: ${data} belongs to member ${nameIn(member.self)}, not to ${node}`)

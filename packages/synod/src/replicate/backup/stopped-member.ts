@@ -4,6 +4,7 @@ import { isEngineName, type EngineName } from '../../assembly/names/index.ts'
 import { isError } from '../../core/index.ts'
 import { Directory, type Identity } from '../../member/index.ts'
 import { nativeChecksum, ReadOnlyDisk } from '../../runtime/index.ts'
+import { refuseServerDirectory } from '../startup/kind-marker.ts'
 
 // Reads the data directory of a member that is not running, for a recovery or a repair.
 
@@ -21,7 +22,9 @@ export type StoppedMember = Identity & { readonly protocol: EngineName }
 const notStorageFile = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair|before-pages)/
 
 /** Reads the identity of the member that owns a data directory. Throws if there is none. */
-export async function memberIn(data: string): Promise<StoppedMember> {
+export async function memberIn(data: string, node?: string): Promise<StoppedMember> {
+  await refuseServerDirectory(data, node)
+
   const directory = new Directory(new ReadOnlyDisk(data), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => directory.readIdentity(done))
   if (isError(identity)) throw identity

@@ -7,15 +7,24 @@
  */
 import type { Ports } from '../../core/index.ts'
 import { libsqlVersions, wrongKindMessage, type MachineCode } from '../../machine/index.ts'
-import { HaltedAtStart } from '../../runtime/index.ts'
-
-const prefix = 'kind-'
+import { HaltedAtStart, kindMarkerPrefix as prefix, ownerOfDirectory } from '../../runtime/index.ts'
 
 /**
  * Replaces the marker `libsql` once the cluster replicates pages, so that release 0.3.0 stops here. It would otherwise
  * checkpoint the database, and then advise importing it, because the file has none of Synod's tables.
  */
 const pagesMarker = 'libsql-pages'
+
+/** Throws if the directory belongs to Synod's server. `node` is the caller's name, which might look like a server's ID. */
+export async function refuseServerDirectory(directory: string, node: string | undefined): Promise<void> {
+  const owner = await ownerOfDirectory(directory)
+  if (owner?.program !== 'server' || owner.member === node) return
+
+  throw new TypeError(
+    `data: ${directory} belongs to Synod's key-value server, and was not changed: choose another directory. To use ` +
+      'this one, run `synod start --data-dir`, or save its keys with `synod snapshot save FILE --data-dir`',
+  )
+}
 
 /**
  * Throws if the directory belongs to another kind of machine than `code`. A directory without a marker is accepted.

@@ -133,6 +133,12 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
   return launched
 }
 
+const manualPages = {
+  disasterRecovery: 'docs/replicate/troubleshooting.md#disaster-recovery-from-one-directory',
+  restoredVolumes: 'docs/replicate/troubleshooting.md#restore-all-volumes',
+  haltedMember: 'docs/replicate/troubleshooting.md#when-a-member-stops',
+}
+
 /** The member's settings that follow from the options. */
 function memberSettings(
   options: Pick<
@@ -148,6 +154,7 @@ function memberSettings(
   return {
     ...(couldJoinAutomatically && { lostDiskAdvice: "start all members with `join: 'auto'`" }),
     ...(clusterMismatchAdvice !== undefined && { clusterMismatchAdvice }),
+    manualPages,
     leaderPriority: options.leaderPriority ?? 0,
     acceptRevertedMajority: options.acceptRevertedMajority ?? false,
     // For changes of the membership: `patience` is how long one may take, and `learners` is the maximum number of
