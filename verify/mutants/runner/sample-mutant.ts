@@ -6,6 +6,9 @@ import type { Mutant } from './mutant.ts'
 export function fileFor(module: string): string {
   // The storage that replicates pages has a safety argument of its own.
   if (module.startsWith('packages/synod/src/sqlite/pages/')) return 'verify/mutants/pages.txt'
+  // The forwarding of writes spans two folders.
+  if (/\/(?:transactions\/(?:forwarding|guests)|client\/portable-writes)\.ts$/.test(module))
+    return 'verify/mutants/forwarding.txt'
 
   const [, owner] = /^packages\/(?:synod\/src\/(?:protocols\/)?)?([^/]+)\//.exec(module) ?? []
   return `verify/mutants/${owner}.txt`
