@@ -159,7 +159,8 @@ export class Checkpointer {
 
   private startWorker(): Worker {
     const workerData = { path: this.files.path, state: this.state }
-    const worker = new Worker(program, { eval: true, workerData, execArgv: ['--no-warnings'] })
+    // Without `env`, the thread would run the modules that NODE_OPTIONS preloads.
+    const worker = new Worker(program, { eval: true, workerData, env: {}, execArgv: ['--no-warnings'] })
     worker.on('message', () => this.wakeAll())
     worker.on('error', (error: Error) => {
       this.failure = error

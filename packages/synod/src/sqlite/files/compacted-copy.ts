@@ -169,7 +169,13 @@ function* compact(from: string, format: SnapshotFormat): Generator<Uint8Array, u
 
 /** Runs `program` on a worker thread, and yields empty chunks until that has exited. */
 function* vacuum(from: string, to: string, cleanUpSql: string): Generator<Uint8Array> {
-  const worker = new Worker(program, { eval: true, workerData: { from, to, cleanUpSql }, execArgv: ['--no-warnings'] })
+  // Without `env`, the thread would run the modules that NODE_OPTIONS preloads.
+  const worker = new Worker(program, {
+    eval: true,
+    workerData: { from, to, cleanUpSql },
+    env: {},
+    execArgv: ['--no-warnings'],
+  })
   // The listeners fill this in while the generator is suspended.
   const exit: { code?: number; error?: Error } = {}
   worker.on('error', (error: Error) => {
