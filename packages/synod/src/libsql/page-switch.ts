@@ -4,11 +4,12 @@
  *
  * @module
  */
-import { statfsSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { messageOf, type Logger } from '../core/index.ts'
 import { libsqlVersions } from '../machine/index.ts'
 import { replicaOf, type Replicated } from '../replicate/replicated.ts'
+import { volumeOf } from '../runtime/index.ts'
 import { databaseName } from '../sqlite/database-name.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 
@@ -60,8 +61,7 @@ function checkFreeSpace(data: string): void {
   const databaseBytes = statSync(path).size + (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0)
   const neededBytes = copiesOnDisk * databaseBytes + Math.min(databaseBytes, journalBytesMax)
 
-  const { bavail: freeBlocks, bsize: blockBytes } = statfsSync(data)
-  const freeBytes = freeBlocks * blockBytes
+  const { freeBytes } = volumeOf(data)
   if (freeBytes >= neededBytes) return
 
   const inMib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`

@@ -1,7 +1,6 @@
-import fs, { readFileSync, statSync } from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
+import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { databaseName } from '../sqlite/database-name.ts'
@@ -27,25 +26,6 @@ test('a transaction beyond the size of a log entry reaches every member, and its
   await clients[1]?.execute('DELETE FROM t')
 
   await expect.poll(() => Math.max(...sizes()), untilTrue).toBeLessThan(largeBytes / 4)
-})
-
-test('a large transaction fails with SQLITE_FULL before it is proposed if the disk lacks space for it', async () => {
-  const client = open({ data: folder() })
-  await client.execute('CREATE TABLE t (v)')
-  const usage = fs.statfsSync('.')
-  usage.bavail = largeBytes / usage.bsize
-  const statfs = vi.spyOn(fs, 'statfsSync').mockReturnValue(usage)
-  syncBuiltinESMExports()
-  onTestFinished(() => {
-    statfs.mockRestore()
-    syncBuiltinESMExports()
-  })
-
-  const insert = client.execute(`INSERT INTO t VALUES (zeroblob(${largeBytes}))`)
-
-  await expect(insert).rejects.toMatchObject({ code: 'SQLITE_FULL', message: expect.stringContaining('disk space') })
-  await client.execute('INSERT INTO t VALUES (1)')
-  expect(await column(client, 'SELECT v FROM t')).toEqual([1])
 })
 
 test("a member whose file another program has changed gets its peers' database", async () => {

@@ -1,7 +1,8 @@
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { messageOf, type Halt } from '../core/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
+import { volumeOf, type Volume } from '../runtime/index.ts'
 import { HaltedAtStart, StartFailed } from '../runtime/index.ts'
 import type { LaunchedMember, SigningKeys } from '../runtime/index.ts'
 import type { Addresses } from '../runtime/member-addresses.ts'
@@ -79,6 +80,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     figures: {
       certificateExpiry: () => credentials && expiryOf(credentials),
       counters: running.disk,
+      volume: () => measuredVolume(options.data),
       sizeOf: (file) => statSync(joinPath(options.data, file), { throwIfNoEntry: false })?.size,
     },
     stop: async (graceMs) => {
@@ -158,4 +160,10 @@ function countersOf({ assembled, disk }: LaunchedMember<Replica>): HostCounters 
     journalSyncs: disk.journalSync.counts.reduce((sum, count) => sum + count, 0),
     journalSyncSeconds: disk.journalSync.sum,
   }
+}
+
+/** The metrics of a member that has stopped can still be read, and its directory may be gone. */
+function measuredVolume(data: string): Volume | undefined {
+  const volume = existsSync(data) ? volumeOf(data) : undefined
+  return volume?.totalBytes === Infinity ? undefined : volume
 }

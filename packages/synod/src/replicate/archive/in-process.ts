@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { statfsSync } from 'node:fs'
 import type { Logger } from '../../core/index.ts'
+import { volumeOf } from '../../runtime/index.ts'
 import type { Replica } from '../replica.ts'
 import { archiverWith, type BuildArchiver } from './archiver.ts'
 import { keepMsOf, type ArchiveOptions } from './options.ts'
@@ -22,11 +22,7 @@ export async function openArchive(archive: ArchiveOptions, dataDirectory: string
         "milliseconds, and 'm' means minutes. For months, write days, as in '180d'",
     )
 
-  const freeBytes = (): number => {
-    const { bavail: freeBlocks, bsize: blockBytes } = statfsSync(dataDirectory)
-    return freeBlocks * blockBytes
-  }
-
+  const freeBytes = (): number => volumeOf(dataDirectory).freeBytes
   const store = await openStore(archive.url, { ...archive, isBackground: true })
   return archiverWith({ store, keepMs, freeBytes, holdProcess })
 }

@@ -9,6 +9,7 @@ import { systemLimits } from '../../machine/system/limits.ts'
 import { isHealthy, type ClusterHealth } from '../../member/index.ts'
 import { nameOf } from '../base/names.ts'
 import type { Replica } from '../replica.ts'
+import type { Volume } from '../../runtime/index.ts'
 import { exposition, type Metric } from './prometheus.ts'
 
 /** The figures that come from files and certificates. A simulated member has none. */
@@ -18,6 +19,8 @@ export interface ProcessFigures {
   readonly certificateExpiry: () => number | undefined
   /** Returns the size of a file in the data directory, or undefined if it does not exist. */
   sizeOf(file: string): number | undefined
+  /** Returns undefined if the data directory's volume reports no size. */
+  readonly volume?: () => Volume | undefined
 }
 
 /** What a metric can read its value from. */
@@ -212,6 +215,12 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
   gauge('wal_size_bytes', "Size of the database's WAL file. Only with `sqlite()`.", ({ figures }) =>
     figures?.sizeOf('state.sqlite-wal'),
   ),
+  gauge(
+    'disk_free_bytes',
+    "Free space on the data directory's volume.",
+    ({ figures }) => figures?.volume?.()?.freeBytes,
+  ),
+  gauge('disk_size_bytes', "Size of the data directory's volume.", ({ figures }) => figures?.volume?.()?.totalBytes),
   gauge(
     'certificate_expiry_timestamp_seconds',
     "When this member's own certificate expires, in Unix time. Only with `tls`.",

@@ -8,6 +8,7 @@ import type { DiskError, Halt, Logger } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
 import { defaultMemberOptions, type MemberOptions } from '../../member/index.ts'
 import { standardErrorLogger, dataDirectories, guardedLogger, launchMember } from '../../runtime/index.ts'
+import { limitOn, volumeOf, type Volume } from '../../runtime/index.ts'
 import type { LaunchedMember } from '../../runtime/index.ts'
 import type { StartWaits } from '../../runtime/start-waits.ts'
 import { wrapPlatform } from '../ambient/platform-wrappers.ts'
@@ -101,6 +102,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
 
       // While a command runs, the clock and the random functions must return the same values on every member.
       wrapPlatform({ crypto, syncBuiltinESMExports })
+      const ownSettings = memberSettings(options, settings, timeout, join)
       replica = new Replica({
         ...parts,
         engine,
@@ -117,7 +119,10 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         log,
         timeout,
         joinsAutomatically: join === 'auto',
-        settings: { ...parts.settings, ...memberSettings(options, settings, timeout, join) },
+        settings: {
+          ...parts.settings,
+          ...(machineCode.isLibsql ? fittedTo(volumeOf(data), ownSettings) : ownSettings),
+        },
         description: {
           name: node,
           clientUrls: clients === undefined ? [] : [clients.url],
@@ -161,6 +166,21 @@ function memberSettings(
     // non-voting members.
     changes: { patience: timeout, learners: 16 },
     snapshots: snapshotLimits(options.snapshotEntries ?? defaultMemberOptions.snapshots.entries),
+  }
+}
+
+/** Keeps the journal small on a small volume. A snapshot of `synod/libsql` copies no data, so more of them cost little. */
+function fittedTo(
+  volume: Volume,
+  settings: ReturnType<typeof memberSettings>,
+): ReturnType<typeof memberSettings> & Pick<MemberOptions, 'segmentBytes'> {
+  const { segmentBytes, snapshots } = defaultMemberOptions
+  const logLimits = { bytes: limitOn(volume, snapshots.bytes), keepBytes: limitOn(volume, snapshots.keepBytes) }
+
+  return {
+    ...settings,
+    segmentBytes: limitOn(volume, segmentBytes),
+    snapshots: { ...settings.snapshots, ...logLimits },
   }
 }
 

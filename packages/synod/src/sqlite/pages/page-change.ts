@@ -1,4 +1,3 @@
-import { statfsSync } from 'node:fs'
 import { andThen, immediately, inSequence, orElse, type Eventual } from '../../platform/eventual.ts'
 import { messageOf } from '../../core/index.ts'
 import type { ChangeInputs, InteractiveChange, PageWrites } from '../../machine/index.ts'
@@ -9,7 +8,6 @@ import { SqlSession, type TemporaryObject } from '../interactive/session.ts'
 import { connectionSettings, type Pragma } from '../interactive/statement-kind.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
-import { pageBytes } from './file/page.ts'
 import { statementFailureOf } from './sql/failures.ts'
 import { statementOf, type Statement } from './sql/statement.ts'
 import { checkFiresNoLostTrigger, checkNamesNoLostObject, forgetLostTarget } from './sql/temporary-objects.ts'
@@ -29,16 +27,11 @@ export interface ChangeHost {
   statementEnded(): void
   /** Throws a `StorageFailure` if a statement's error is due to a damaged file. */
   checkDamage(error: unknown): void
+  /** Throws a `SqlError` if the disk lacks room for the newest commit. */
+  checkDiskSpace(commit: PendingCommit, onlyDeletes: boolean): void
   /** Called when the newest commit was taken back. */
   undone(): void
 }
-
-/** A large transaction is also stored as staged parts, in the undo log, and at last in the database file. */
-const copiesOnDisk = 3
-/** Room for the journal's share of the transaction, which is compacted while the parts arrive. */
-const journalBytesMax = 256 * 2 ** 20
-/** SQLITE_FULL */
-const fullCode = 13
 
 /**
  * One transaction of this member. It runs on its client's connection, and `finish` really commits it to the WAL. Its
@@ -64,6 +57,12 @@ export class PageChange implements SqlChange, InteractiveChange {
   private stage: 'new' | 'open' | 'committed' | 'rolledBack' = 'new'
   /** Whether a statement has changed the schema with `writable_schema`, which switches SQLite's checks off. */
   private hasEditedSchema = false
+  /** Whether all its writes are DELETE or DROP. Those may need new pages too, as in a full-text index. */
+  private onlyDeletes = true
+  /** Whether a statement has failed. On a full disk, it may have left frames that have taken all space. */
+  private hasFailed = false
+  /** Whether its commit is large, and was refused for lack of space. */
+  private mayLackRoom = false
   /** The failure after which the transaction can only be rolled back. */
   private fatal: SqlFailure | undefined
 
@@ -103,6 +102,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     if (!this.isStopped) this.host.checkDamage(error)
 
     const failure = statementFailureOf(error, endsTransaction)
+    this.hasFailed = true
     if (endsTransaction) this.fatal = failure
     return failure
   }
@@ -216,6 +216,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     const { writesCatalog, writesTemporary, optimizes } = writer.effects
     const { session } = writer
 
+    this.onlyDeletes &&= verb === 'DELETE' || verb === 'DROP' || kind === 'query' || kind === 'savepoint'
     this.changesSchema ||= kind === 'schema' || verb === 'VACUUM' || writesCatalog || optimizes
     this.hasEditedSchema ||= writesCatalog && session.state.settings.has('writable_schema')
 
@@ -254,6 +255,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     orFail(() => {
       this.writer?.saveState()
       this.commit = this.host.pending.capture(this.changesSchema, true)
+      if (this.hasFailed) this.host.file.trimWal()
     })
     this.host.file.writingThread = undefined
     this.stage = 'committed'
@@ -263,10 +265,12 @@ export class PageChange implements SqlChange, InteractiveChange {
     if (commit === undefined) return
 
     if (this.hasEditedSchema) this.checkSchemaLoads()
-    if (commit.parts === 1) return
+    if (commit.parts > 1 && this.inputs.mustBeSmall === true) throw new Error('the transaction needs several parts')
 
-    if (this.inputs.mustBeSmall === true) throw new Error('the transaction needs several parts')
-    this.checkDiskSpace(commit)
+    // Undoing a large commit in the usual way needs as much space again.
+    this.mayLackRoom = commit.parts > 1
+    this.host.checkDiskSpace(commit, this.onlyDeletes)
+    this.mayLackRoom = false
   }
 
   /** The pages of a change that is finished. A large one has them encoded later, one part at a time. */
@@ -291,21 +295,6 @@ export class PageChange implements SqlChange, InteractiveChange {
     }
   }
 
-  private checkDiskSpace({ pages }: PendingCommit): void {
-    const { path } = this.host.file
-    const { bavail: freeBlocks, bsize: blockBytes } = orFail(() => statfsSync(path))
-
-    const changedBytes = pages.length * pageBytes
-    const neededBytes = copiesOnDisk * changedBytes + Math.min(changedBytes, journalBytesMax)
-    if (freeBlocks * blockBytes >= neededBytes) return
-
-    const inMib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`
-    const message =
-      `the transaction was rolled back, because it changes ${inMib(changedBytes)}, and so needs ${inMib(neededBytes)} ` +
-      `of disk space, but ${inMib(freeBlocks * blockBytes)} are free beside ${path}: split it, or free some space`
-    throw new SqlError({ type: 'failure', message, code: fullCode, endsTransaction: true })
-  }
-
   /** Lets no further statement begin. If one is running that cannot be interrupted, `rollBack` must wait for the result. */
   stop(): Promise<unknown> | undefined {
     this.isStopped = true
@@ -321,12 +310,20 @@ export class PageChange implements SqlChange, InteractiveChange {
     host.file.writingThread = undefined
 
     const wasInTransaction = writer?.db.isOpen === true && (writer.db.isTransaction || this.fatal !== undefined)
-    if (wasInTransaction) return this.rollBackInSqlite(writer)
+    if (wasInTransaction) this.rollBackInSqlite(writer)
+    else this.undoCommit()
+
+    if (host.file.isOpen) host.file.trimWal()
+  }
+
+  private undoCommit(): void {
+    const { host } = this
 
     // A single statement is committed as soon as it has run.
     this.commit ??= host.pending.capture(this.changesSchema, false)
     if (this.commit !== undefined) {
-      host.pending.undoNewest()
+      if (this.mayLackRoom && host.file.writesIndex) host.pending.eraseNewest()
+      else host.pending.undoNewest()
       host.undone()
     }
     this.commit = undefined

@@ -16,8 +16,9 @@ import type { Statement } from './sql/statement.ts'
 import type { Writer } from './sql/writer.ts'
 import { Writers } from './sql/writers.ts'
 import type { AppliedPages } from './state/applied-pages.ts'
+import type { DiskReserve } from './state/disk-reserve.ts'
 import { LargeTransaction } from './state/large-transaction.ts'
-import { PendingCommits } from './state/pending-commits.ts'
+import { PendingCommits, type PendingCommit } from './state/pending-commits.ts'
 import type { StagedParts } from './state/staged-parts.ts'
 import type { SqlThread } from './threads/sql-thread.ts'
 import type { Threads } from './threads/threads.ts'
@@ -27,6 +28,8 @@ interface PageDatabaseParts {
   readonly applied: AppliedPages
   readonly staged: StagedParts
   readonly threads: Threads
+  /** Undefined in a simulation, which must not depend on the real disk. */
+  readonly reserve: DiskReserve | undefined
   /** Called when a pending commit was kept or undone, or a transaction has ended without one. */
   readonly settled: () => void
   readonly statementEnded: () => void
@@ -219,6 +222,13 @@ export class PageDatabase implements ChangeHost {
     const writer = this.writers.forTransaction(context.session, thread)
     writer.prepareFor(this.newestSchemaId, context.hasForeignKeys, 'transaction')
     return writer
+  }
+
+  checkDiskSpace({ pages, pageCount, pageCountBefore }: PendingCommit, onlyDeletes: boolean): void {
+    const { applied, reserve } = this.parts
+    const grows = pageCount > pageCountBefore && !onlyDeletes
+
+    reserve?.check({ changedPages: pages.length, pagesInWal: applied.frames.size, grows })
   }
 
   /** Called when the current change is finished, and becomes a run. */

@@ -4,6 +4,7 @@ import { messageOf, type Logger, type SnapshotSource } from '../../core/index.ts
 import { StorageFailure } from '../../machine/index.ts'
 import type { DigestSource, PageWrites, StorageFiles, WriteRecorder } from '../../machine/index.ts'
 import type { QueryRequest, QueryResult } from '../../replicate/admin/sql-access.ts'
+import { volumeOf } from '../../runtime/index.ts'
 import { BackgroundScan } from '../checksums/background-scan.ts'
 import type { SqlState } from '../interactive/contract.ts'
 import { damaged, failureOf, orFail } from '../node-sqlite.ts'
@@ -17,6 +18,7 @@ import { assessWrite } from './sql/assessment.ts'
 import { pendingMaxWithoutIndex } from './sql/readers.ts'
 import { AppliedPages } from './state/applied-pages.ts'
 import { Checkpoints } from './state/checkpoints.ts'
+import { DiskReserve } from './state/disk-reserve.ts'
 import { DurableState } from './state/durable-state.ts'
 import { backupSnapshot, exactSnapshot } from './state/outgoing-snapshot.ts'
 import { ChangedOutside, recover } from './state/recovery.ts'
@@ -70,6 +72,7 @@ export class PageStorage {
   private readonly queries: PageQueries
   private readonly views = new Views()
   private readonly threads: Threads
+  private readonly reserve: DiskReserve | undefined
   private readonly readTimeLimit: number
   private readonly checkpoints: Checkpoints
   private readonly durable: DurableState | undefined
@@ -104,6 +107,7 @@ export class PageStorage {
     })
     this.threads = threads
     this.readTimeLimit = readTimeLimit
+    this.reserve = isDurable ? new DiskReserve(path) : undefined
 
     const file = new DatabaseFile(path, obstacle === undefined)
     this.file = file
@@ -116,6 +120,7 @@ export class PageStorage {
         applied,
         staged,
         threads,
+        reserve: this.reserve,
         log,
         settled: () => this.checkpoints.review(),
         statementEnded: () => this.views.notify(),
@@ -156,6 +161,7 @@ export class PageStorage {
       appliedHeader: () => database.pending.appliedHeader,
       views,
       readWalLimit,
+      volume: isDurable ? volumeOf(file.path) : undefined,
       readingSince: () => pool.readingSince,
       endReads: () => {
         database.readers.endAll()
@@ -298,6 +304,7 @@ export class PageStorage {
     const { file, database, checkpoints } = this
     if (this.failure !== undefined) throw this.failure
 
+    this.reserve?.expire()
     this.reviewThreads()
     if (checkpoints.stage === 'running' || database.isPreparing) return
 

@@ -8,14 +8,14 @@
  *
  * @module
  */
-import { closeSync, fstatSync, openSync, renameSync, rmSync, statSync, truncateSync } from 'node:fs'
+import { closeSync, fstatSync, ftruncateSync, openSync, renameSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { open as openHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { StorageFailure } from '../../../machine/index.ts'
 import { syncDirectory } from '../../../runtime/index.ts'
 import { codeOf, nodeSqlite } from '../../node-sqlite.ts'
-import { FrameWriter, invertSalt, pageOffsetInWal } from './frame-writer.ts'
+import { frameHeaderBytes, FrameWriter, invertSalt, pageOffsetInWal } from './frame-writer.ts'
 import { readAt } from './io.ts'
 import { LastCommit } from './last-commit.ts'
 import { busyCode, replaceWithCopy } from './other-connections.ts'
@@ -273,6 +273,34 @@ export class DatabaseFile {
   showToRecovery(): void {
     if (this.firstHiddenFrame !== undefined) invertSalt(this.opened.walFile, this.firstHiddenFrame)
     this.firstHiddenFrame = undefined
+  }
+
+  /** Makes an earlier commit the newest again, as SQLite's rollback does for uncommitted frames. It needs `writesIndex`. */
+  rewindTo(header: IndexHeader): void {
+    const { index, anchor } = this.opened
+    if (anchor.isTransaction) anchor.exec('COMMIT')
+
+    this.lock()
+    try {
+      index.writeHeader(header)
+    } finally {
+      this.unlock()
+    }
+
+    // The later frames stay hidden from recovery.
+    this.firstHiddenFrame = undefined
+    this.lastCommit.forget()
+    this.header = header
+    this.placeAnchor()
+  }
+
+  /** Frees the space of the frames that follow the newest commit. None of the member's connections may be writing. */
+  trimWal(): void {
+    const { walFile, index, keeper } = this.opened
+    if (keeper.isTransaction) return
+
+    const committedBytes = pageOffsetInWal(framesIn(index.readHeader(this.header)) + 1) - frameHeaderBytes
+    if (fstatSync(walFile).size > committedBytes) ftruncateSync(walFile, committedBytes)
   }
 
   // Commits that Synod makes

@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { messageOf, type Logger } from '../../../core/index.ts'
+import { limitOn, type Volume } from '../../../runtime/index.ts'
 import { StorageFailure } from '../../../machine/index.ts'
 import { keeperSettings, type DatabaseFile } from '../file/database-file.ts'
 import { pageBytes } from '../file/page.ts'
@@ -27,6 +28,8 @@ interface CheckpointsParts {
   /** Makes it safe to overwrite the database file. Undefined if that need not survive a crash. */
   readonly syncUndoLogs: (() => Promise<void>) | undefined
   readonly cannotStartThread: (error: unknown) => void
+  /** Undefined in a simulation. */
+  readonly volume: Volume | undefined
   readonly completed: () => void
   /** Called when the files were replaced with a copy, before `completed`. */
   readonly replaced: () => void
@@ -79,6 +82,7 @@ const program = `
 export class Checkpoints {
   stage: 'idle' | 'draining' | 'running' = 'idle'
   private readonly parts: CheckpointsParts
+  private readonly frameLimit: number
   /** The number of frames with which the last checkpoint has left the WAL. It is 0 unless a reader was in the way. */
   private framesLeft = 0
   private copyRetryAt = 0
@@ -87,15 +91,17 @@ export class Checkpoints {
   private readonly waiting: (() => void)[] = []
 
   constructor(parts: CheckpointsParts) {
+    const { file, volume } = parts
+    const usualFrames = file.writesIndex ? framesMax.usual : framesMax.withoutIndex
+
     this.parts = parts
+    this.frameLimit = volume === undefined ? usualFrames : limitOn(volume, usualFrames * pageBytes) / pageBytes
   }
 
   /** Begins a checkpoint if one is due, or continues to one that is waiting. */
   review(): void {
     const { file } = this.parts
-    const limit = file.writesIndex ? framesMax.usual : framesMax.withoutIndex
-
-    if (this.stage === 'draining' || file.frames - this.framesLeft >= limit) this.request()
+    if (this.stage === 'draining' || file.frames - this.framesLeft >= this.frameLimit) this.request()
   }
 
   request(): void {

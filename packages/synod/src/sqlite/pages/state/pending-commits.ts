@@ -204,7 +204,19 @@ export class PendingCommits {
     }
     applied.flushPreservers()
     file.commitFrames(undone.pageCountBefore)
+    this.keepOnly(commits)
+  }
 
+  /** Like `undoNewest`, but writes nothing. Another program that is reading the commit may get an error or wrong data. */
+  eraseNewest(): void {
+    const commits = [...this.commits]
+    const erased = present(commits.pop(), 'a commit is pending')
+
+    this.file.rewindTo(erased.headerBefore)
+    this.keepOnly(commits)
+  }
+
+  private keepOnly(commits: readonly PendingCommit[]): void {
     this.commits = new Queue()
     for (const commit of commits) this.commits.push(commit)
     this.newest = commits.at(-1)

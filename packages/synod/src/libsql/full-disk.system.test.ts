@@ -1,0 +1,101 @@
+import fs, { readdirSync, statSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
+import { folder } from '../../test/fixtures/sqlite-store.ts'
+import { databaseName } from '../sqlite/database-name.ts'
+
+// Goal: a member refuses writes while its disk still has room for reads, deletions and a restart.
+// Method: real members, for which the file system reports a small volume. Mounting one would need root.
+
+const mebibyte = 2 ** 20
+const full = { code: 'SQLITE_FULL', message: expect.stringContaining('disk space') }
+
+/** Reports a volume of 100 MiB, with a quarter of that as the reserve. The test sets its free space. */
+function smallVolume(): { freeMebibytes: number } {
+  const volume = { freeMebibytes: 60 }
+  const usage = (): object => ({ bsize: mebibyte, blocks: 100, bavail: volume.freeMebibytes })
+
+  const statfs = vi.spyOn(fs, 'statfsSync').mockImplementation(usage as never)
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    statfs.mockRestore()
+    syncBuiltinESMExports()
+  })
+  return volume
+}
+
+/** It changes enough pages for the member to measure the volume again. */
+const insertMebibyte = `INSERT INTO t VALUES (randomblob(${mebibyte}))`
+
+test('at the reserve, the database stops growing, but reads, deletions and a restart work', async () => {
+  const volume = smallVolume()
+  const data = folder()
+  const before = open({ data })
+  await before.batch(['CREATE TABLE t (v)', 'INSERT INTO t VALUES (1), (2), (3)'])
+
+  volume.freeMebibytes = 20
+  await expect(before.execute(insertMebibyte)).rejects.toMatchObject(full)
+  await before.execute('DELETE FROM t WHERE v = 1')
+  await before.close()
+  const after = open({ data })
+  await after.execute('UPDATE t SET v = 4 WHERE v = 3')
+
+  expect(await column(after, 'SELECT v FROM t')).toEqual([2, 4])
+  expect((await after.member).prometheusMetrics()).toMatch(/^synod_replicate_disk_free_bytes\S* 20971520$/m)
+})
+
+test('a deletion may use the reserve for new pages, but not all of it', async () => {
+  const volume = smallVolume()
+  const client = open({ data: folder() })
+  await client.executeMultiple(`
+    CREATE TABLE t (v);
+    CREATE TABLE deleted (v);
+    CREATE TRIGGER audit AFTER DELETE ON t BEGIN INSERT INTO deleted VALUES (randomblob(${mebibyte})); END;
+    INSERT INTO t VALUES (1), (2)`)
+
+  volume.freeMebibytes = 20
+  await client.execute('DELETE FROM t WHERE v = 1')
+  volume.freeMebibytes = 5
+
+  await expect(client.execute('DELETE FROM t WHERE v = 2')).rejects.toMatchObject(full)
+  expect(await column(client, 'SELECT v FROM t')).toEqual([2])
+})
+
+test('a large transaction that is refused leaves nothing in the WAL, and all members go on', async () => {
+  const volume = smallVolume()
+  const { a, b } = await clusterOf('a', 'b')
+  const [maker, follower] = [open(a), open(b)]
+  await maker.execute('CREATE TABLE t (v)')
+
+  // This keeps a checkpoint from emptying the WAL.
+  const reading = await maker.transaction('read')
+  await maker.execute('INSERT INTO t VALUES (1)')
+
+  volume.freeMebibytes = 30
+  await expect(maker.execute(`INSERT INTO t VALUES (randomblob(${10 * mebibyte}))`)).rejects.toMatchObject(full)
+  const walBytes = statSync(join(a.data, `${databaseName}-wal`)).size
+  await follower.execute('INSERT INTO t VALUES (2)')
+  await maker.execute('INSERT INTO t VALUES (3)')
+
+  expect(walBytes).toBeLessThan(mebibyte)
+  expect((await reading.execute('SELECT v FROM t')).rows).toEqual([])
+  for (const client of [maker, follower]) {
+    expect(await column(client, 'SELECT v FROM t')).toEqual([1, 2, 3])
+    expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
+  }
+})
+
+test('the journal and the WAL stay within the reserve of a small volume', async () => {
+  smallVolume()
+  const data = folder()
+  const client = open({ data })
+  await client.batch(['CREATE TABLE t (v)', insertMebibyte])
+
+  for (let update = 0; update < 40; update++) await client.execute('UPDATE t SET v = randomblob(length(v))')
+
+  const sizeOf = (name: string): number => statSync(join(data, name), { throwIfNoEntry: false })?.size ?? 0
+  const usedBytes = readdirSync(data).reduce((sum, name) => sum + sizeOf(name), 0)
+  expect(usedBytes).toBeLessThan(25 * mebibyte)
+})
