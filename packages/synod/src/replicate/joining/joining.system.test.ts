@@ -160,7 +160,7 @@ test('a list of one that restores the same backup twice gets two cluster IDs', a
   const directories = [folder(), folder()]
   for (const data of directories) await restoreFromBackup({ ...options, data }, backup)
 
-  const restored = await Promise.all(directories.map(memberIn))
+  const restored = await Promise.all(directories.map(async (directory) => memberIn(directory)))
   expect(new Set(restored.map(({ cluster }) => cluster)).size).toBe(2)
 })
 
