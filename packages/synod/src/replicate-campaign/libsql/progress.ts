@@ -17,7 +17,7 @@ import { mixes, riskyKinds, type Mix } from './workload.ts'
 /** Long enough for an election, and for the leader to take the lock from a member that is gone. */
 const outageMs = 2 * ampleTimeLimit
 const manyFailovers = 8
-const mixesBesideCrashes: readonly Mix[] = [mixes.all, mixes['hot row'], mixes.short, mixes.short]
+const mixesBesideCrashes: readonly Mix[] = [mixes.all, mixes['hot row'], mixes['hot row'], mixes.short]
 
 export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<void>): Promise<void> {
   const { plan, replicas } = trial
