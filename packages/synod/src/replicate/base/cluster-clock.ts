@@ -124,6 +124,10 @@ export class ClusterClock {
   private async beginCheck(ownOffset: Offset): Promise<void> {
     const check = new ClockCheck(this.parts, ownOffset)
     this.check = check
+
+    // `read` may have been called inside one of the member's events, where no other can begin.
+    await Promise.resolve()
+
     // A note without a time asks the voters for theirs.
     await this.parts.member.submit({ type: 'clock', id: check.id, time: undefined })
 

@@ -170,3 +170,21 @@ describe('reads', () => {
     })
   })
 })
+
+test('a write that has waited for the lock checks the time again if the clock has jumped', async () => {
+  await withClients({}, async (cluster) => {
+    const { replicas, on } = cluster
+    await on('c').execute(insert('first'))
+    const slow = on('a').execute(slowWrite)
+    await untilRunning(cluster)
+    const waiting = on('c').transaction()
+    await replicas.sleep(electionTimeout)
+
+    replicas.skewClock('c', 5000)
+    const transaction = await waiting
+    await transaction.execute(insert('waiting'))
+    await Promise.all([slow, transaction.commit()])
+
+    expect(await namesOn(on('b'))).toEqual(['first', 'slow after 1', 'waiting'])
+  })
+})

@@ -1,6 +1,7 @@
 import type { MemberIdentity } from '../../assembly/index.ts'
 import { defaultEngine, faultModels } from '../../assembly/names/index.ts'
 import {
+  assert,
   choose,
   membersOf,
   present,
@@ -271,11 +272,24 @@ export class SimulatedReplicas<
     const { life } = world.node(self)
     const isAlive = (): boolean => world.node(self).lives(life)
     const seeds = world.draws.for(`seeds of ${self}`)
+
+    let isEntered = false
+    const runEntered = (call: () => void): void => {
+      isEntered = true
+      try {
+        call()
+      } finally {
+        isEntered = false
+      }
+    }
+
     return {
       runtime: 'the simulator',
       // `world.act` runs the call as an event of the member's computer.
       enter: (call) => {
-        if (isAlive()) world.act(self, call)
+        // The world would queue a nested call, but a real member halts.
+        assert(!isEntered, 'calls into a member are never nested')
+        if (isAlive()) world.act(self, () => runEntered(call))
       },
       // The replica lives on the scenario's time: its computer's clock, plus the idle time that has been skipped.
       now: () => ports.clock.now() + clock.skipped,
