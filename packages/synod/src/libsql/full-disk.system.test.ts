@@ -1,6 +1,7 @@
 import fs, { readdirSync, statSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
@@ -98,4 +99,23 @@ test('the journal and the WAL stay within the reserve of a small volume', async 
   const sizeOf = (name: string): number => statSync(join(data, name), { throwIfNoEntry: false })?.size ?? 0
   const usedBytes = readdirSync(data).reduce((sum, name) => sum + sizeOf(name), 0)
   expect(usedBytes).toBeLessThan(25 * mebibyte)
+})
+
+test('the undo log stays short while the file shrinks, although the log has only small entries', async () => {
+  smallVolume().freeMebibytes = 99
+  const data = folder()
+  const client = open({ data })
+  await client.execute('CREATE TABLE t (v)')
+  for (let row = 0; row < 40; row++) await client.execute(`INSERT INTO t VALUES (zeroblob(${mebibyte}))`)
+  await client.close()
+  const sizeOf = (suffix: string): number => statSync(join(data, databaseName + suffix)).size
+
+  await open({ data }).execute('DROP TABLE t')
+  let largestUndoBytes = 0
+  while (sizeOf('') > 10 * mebibyte) {
+    largestUndoBytes = Math.max(largestUndoBytes, sizeOf('-undo'))
+    await sleep(5)
+  }
+
+  expect(largestUndoBytes).toBeLessThan(25 * mebibyte)
 })

@@ -223,7 +223,7 @@ async function closeMember({ replicated, transactions }: Running): Promise<void>
 
 function setupError(cause: unknown): Error {
   const isTooSlow = cause instanceof Rejected && cause.detail.code === 'too-slow'
-  const advice = isTooSlow ? '. Raise `setupTimeLimit`, unless it waits for a call that was made outside `setup`' : ''
+  const advice = isTooSlow ? '. Raise `setupTimeLimit`, unless `setup` waits for a call that was made outside it' : ''
 
   const error = new Error(`setup failed: ${messageOf(cause)}${advice}`, { cause })
   return Object.assign(error, { code: 'SYNOD_SETUP_FAILED' })

@@ -4,7 +4,7 @@ import { messageOf, type Logger, type SnapshotSource } from '../../core/index.ts
 import { StorageFailure } from '../../machine/index.ts'
 import type { DigestSource, PageWrites, StorageFiles, WriteRecorder } from '../../machine/index.ts'
 import type { QueryRequest, QueryResult } from '../../replicate/admin/sql-access.ts'
-import { volumeOf } from '../../runtime/index.ts'
+import { limitOn, volumeOf } from '../../runtime/index.ts'
 import { BackgroundScan } from '../checksums/background-scan.ts'
 import type { SqlState } from '../interactive/contract.ts'
 import { damaged, failureOf, orFail } from '../node-sqlite.ts'
@@ -56,6 +56,8 @@ const spare = { pages: 1024, share: 0.25 }
 /** Where the number of free pages is in the first page. */
 const freePagesOffset = 36
 const pollMs = 5
+/** A small entry can change or remove many pages, so the log's own limits do not keep the undo log short. */
+const undoBytesMax = 128 * 2 ** 20
 /** How long a write that is no longer wanted may still run, before the member copies the database to get rid of it. */
 const abandonedMsMax = 2000
 
@@ -276,6 +278,8 @@ export class PageStorage {
   // Files
 
   private filesOf(durable: DurableState): StorageFiles {
+    const undoLimit = limitOn(volumeOf(this.file.path), undoBytesMax)
+
     return {
       saved: () => durable.bookmark,
       save: (index, changes) =>
@@ -283,6 +287,7 @@ export class PageStorage {
           this.applied.publish()
           this.checkpoints.review()
           durable.save(index, changes)
+          if (durable.hasOutgrown(undoLimit)) this.syncInBackground(durable)
         }),
       isBusy: () => this.isBusy,
       whenReady: (wake) => {
@@ -366,7 +371,11 @@ export class PageStorage {
     if (ticks % idleTicks !== idleTicks - 1) return
 
     if (this.file.frames > 0) this.checkpoints.request()
-    if (durable.lacksPages) durable.sync((error) => error && this.fail(error))
+    if (durable.lacksPages) this.syncInBackground(durable)
+  }
+
+  private syncInBackground(durable: DurableState): void {
+    durable.sync((error) => error && this.fail(error))
   }
 
   /** The query runs in another process, which also sees the pending commits. So it counts only if those are applied. */

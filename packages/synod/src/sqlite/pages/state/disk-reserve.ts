@@ -29,8 +29,8 @@ const journalBytesMax = 256 * mebibyte
  * room. It also covers the differences between members whose volumes are equal.
  */
 const reserve = { bytesMax: 512 * mebibyte, shareOfVolume: 1 / 4 }
-/** Other writes may use the reserve, except for this share, which a checkpoint and a restart need. */
-const lastShare = 1 / 8
+/** Other writes may use the reserve, except for this share. A restart needs it, and so do members whose logs are longer. */
+const lastShare = 1 / 3
 /** Between two measurements, small transactions may change pages of this share of the spare room. */
 const unmeasuredShare = 1 / 64
 
@@ -72,16 +72,16 @@ export class DiskReserve {
     const keptBytes = grows ? reserveBytes : reserveBytes * lastShare
     if (volume.freeBytes >= workingBytes + keptBytes) return
 
+    const isLarge = changedBytes > reserveBytes / 16
+    const advice = isLarge ? 'Split it' : grows ? 'Delete rows' : 'Try again once other writes have ended'
     const message =
-      `database or disk is full: the transaction was rolled back, because it needs ${inMib(workingBytes)} of disk ` +
-      `space and a reserve of ${inMib(keptBytes)}, but ${inMib(volume.freeBytes)} are free beside ${this.path}. ` +
-      (changedBytes > reserveBytes * lastShare
-        ? 'Split it, or enlarge the volume'
-        : 'Delete rows, or enlarge the volume')
+      `database or disk is full: the transaction was rolled back, because it needs ${inMib(workingBytes + keptBytes)} ` +
+      `of free disk space, including a reserve, but ${inMib(volume.freeBytes)} are free beside ${this.path}. ` +
+      `${advice}, or enlarge the volume`
     throw new SqlError({ type: 'failure', message, code: fullCode, endsTransaction: true })
   }
 }
 
 function inMib(bytes: number): string {
-  return `${Math.ceil(bytes / mebibyte)} MiB`
+  return `${(bytes / mebibyte).toFixed(1)} MiB`
 }

@@ -45,6 +45,8 @@ export class DurableState {
   /** Counts the complete checkpoints. */
   private checkpoints = 0
   private isSyncing = false
+  /** A new undo log begins with the pages that are in the WAL. */
+  private lengthAfterSync = 0
   /** The callbacks that wait for a sync to begin. */
   private waiting: ((error: Error | undefined) => void)[] = []
 
@@ -70,6 +72,11 @@ export class DurableState {
   /** Whether a restart would have to apply pages again. */
   get lacksPages(): boolean {
     return this.durable.changes !== this.saved.changes && !this.isSyncing
+  }
+
+  /** Whether the undo log has grown by more than this since it replaced the previous one. A sync would shorten it. */
+  hasOutgrown(limitBytes: number): boolean {
+    return !this.isSyncing && this.log.length - this.lengthAfterSync > limitBytes
   }
 
   /** The applied pages must be published. */
@@ -154,6 +161,7 @@ export class DurableState {
     applied.preservers.delete(previous)
     this.log = log
     this.nextLog = undefined
+    this.lengthAfterSync = log.length
 
     renameOver(`${path}-aside`, path, previous.descriptor)
     this.renaming = syncDirectoryAsync(dirname(path))
