@@ -10,6 +10,7 @@ import {
   encodeSnapshotHeader,
   type SnapshotHeader,
 } from '../../../packages/synod/src/replicate/archive/objects.ts'
+import { parentKeyOf, parseParentKey } from '../../../packages/synod/src/replicate/archive/parents.ts'
 import type { Format, Sample } from '../format.ts'
 
 const lineage = '20270101T120000Z-0123456789ab'
@@ -79,6 +80,14 @@ const objects: Sample[] = [
   { name: 'gap', value: names.gap, encode: () => encodeGap(keyOf(lineage, names.gap)) },
 ]
 
+const parentRecord = { lineage, parent: '20261231T120000Z-ba9876543210', index: 7 }
+const parentKey: Sample = {
+  name: 'key of a parent',
+  value: parentRecord,
+  encode: () => Buffer.from(parentKeyOf(parentRecord)),
+  decode: (bytes) => parseParentKey(Buffer.from(bytes).toString()),
+}
+
 export const formats: readonly Format[] = [
-  { name: 'archive', version: archiveVersion, isExtensible: true, samples: [...keys, ...objects] },
+  { name: 'archive', version: archiveVersion, isExtensible: true, samples: [...keys, ...objects, parentKey] },
 ]

@@ -31,6 +31,7 @@ export type { MachineContext } from './machine-context.ts'
 export type { AdmittedEntry, EntryFilter } from './replicated-machine.ts'
 export { deferringErrors } from './values/deferring-errors.ts'
 export { MachineSink, MachineSnapshot } from './snapshots/snapshot.ts'
+export { backupIndexOf } from './snapshots/backup-lineage.ts'
 export { snapshotCheck } from './snapshots/snapshot-check.ts'
 export type { Guard, Place } from './contract/guard.ts'
 export type { EndedEntry, MachineObserver } from './contract/observer.ts'
@@ -47,7 +48,7 @@ export { storedOutcomes } from './values/stored-outcomes.ts'
 
 // The operations in the log, and their encoding
 export type { Head } from './log/head.ts'
-export { notesIn, writeOperation } from './log/codec.ts'
+export { notesIn, readEntry, writeOperation } from './log/codec.ts'
 export { nextLevel, reservedKinds, reservedVersion } from './log/earlier-encoding.ts'
 export {
   newestLevel,

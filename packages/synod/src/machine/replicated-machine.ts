@@ -49,6 +49,7 @@ import type { RunMaker, Speculation } from './runs/speculation.ts'
 import { isRecordingStorage } from './runs/write-recorder.ts'
 import { SavedState } from './snapshots/saved-state.ts'
 import { deferringErrors } from './values/deferring-errors.ts'
+import { lineageInBackup } from './snapshots/backup-lineage.ts'
 import { MachineSink, MachineSnapshot } from './snapshots/snapshot.ts'
 import type { Entry, EntryOrigin, StateParts } from './apply/state-parts.ts'
 import { StorageFailure, type StorageFiles, type StorageProgress } from './contract/storage.ts'
@@ -117,6 +118,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private readonly backups = new OpenBackups()
   private stage: Stage = { type: 'idle' }
   private appliedIndex: Index = 0
+  /** Like `appliedIndex`, but an installed snapshot sets it too. */
+  private stateIndex: Index = 0
   /** The highest index passed to `requestSnapshot`, or 0. */
   private snapshotRequest: Index = 0
 
@@ -320,6 +323,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     if (isUnfinished || this.hasHalted) return true
 
     this.appliedIndex = index
+    this.stateIndex = index
     if (hasMigrated) this.requestSnapshot(index)
     if (hasMigrated && this.awaitsSaveAfterMigration) this.saveNow()
     this.digests.applied(index)
@@ -420,6 +424,9 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
    * data.
    */
   backup(scratch?: string): SnapshotSource {
+    // After a restart, the files may be ahead of the entries that this process has applied.
+    const index = Math.max(this.stateIndex, this.stored?.index ?? 0)
+
     const overrides = {
       sessions: [],
       // Drop the old members' reports, and restart the schedule at the next command.
@@ -431,7 +438,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       onLeaderAfter: undefined,
       lockQueue: undefined,
       // Its history begins a new lineage, even if it gets the ID of a cluster that was restored before.
-      archiveLineage: undefined,
+      archiveLineage: lineageInBackup(this.state.archiveLineage, index),
     }
     return this.backups.add(this.openSnapshot(overrides, scratch))
   }
@@ -512,6 +519,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
         const hasReplacedFiles = storageSink !== undefined && this.stored !== undefined
         if (hasReplacedFiles) this.saved.track({ index, records: headRecords })
         this.state.replace(head, system)
+        this.stateIndex = index
 
         this.digests.cancel()
         guard?.snapshotAt(head.commands)

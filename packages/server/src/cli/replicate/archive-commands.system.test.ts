@@ -68,7 +68,7 @@ test('a DELETE is undone while the cluster runs, and damage is reported', async 
   expect(await archive('restore', url, file)).toMatchObject(failure(1, 'exists'))
   expect(await archive('restore', url, other, '--time', time.slice(0, -1))).toMatchObject(failure(2, 'no time zone'))
   expect(await archive('restore', url, other, '--time', '2000-01-01T00:00Z')).toMatchObject(failure(1, 'first point'))
-  expect(await archive('delete', url, lineage)).toMatchObject(failure(1, 'it is the newest lineage'))
+  expect(await archive('delete', url, lineage)).toMatchObject(failure(1, 'no other lineage has all its writes'))
 
   // By these times, the store had the DELETE long before the members say that it ran.
   await client.close()

@@ -36,32 +36,34 @@ export interface DeleteOptions extends ArchiveOptions {
 
 export async function list(url: string, options: ArchiveOptions): Promise<number> {
   const reports = await withStore(url, options, 'nothing was listed', async (store, operation) => {
-    const surveys = await surveyAll(store, options.lineage, operation)
-    return surveys.map((survey) => ({ survey, problems: survey.damage }))
+    return surveyAll(store, options.lineage, operation)
   })
 
-  return printReports(
-    options,
-    reports,
-    reports.length === 0 ? `The archive ${url} is empty. If it should have data, check its URL` : undefined,
-  )
+  return printReports(options, reports, listSummary(url, reports))
+}
+
+function listSummary(url: string, reports: readonly LineageReport[]): string | undefined {
+  if (reports.length === 0) return `The archive ${url} is empty. If it should have data, check its URL`
+
+  const alive = archive.aliveIn(reports.map(({ lineage }) => lineage))
+  return alive.length > 1 ? `${alive.length} lineages are alive, so a restore must name one` : undefined
 }
 
 export async function verify(url: string, options: ArchiveOptions): Promise<number> {
   const machineFor = await machineChooser(options)
 
   const reports = await withStore(url, options, 'the archive was not verified', async (store, operation) => {
-    const surveys = await surveyAll(store, options.lineage, operation)
-    if (surveys.every(({ ranges, damage }) => ranges.length === 0 && damage.length === 0))
+    const listed = await surveyAll(store, options.lineage, operation)
+    if (listed.every(({ survey, problems }) => survey.ranges.length === 0 && problems.length === 0))
       throw new CommandError(`the archive ${url} has nothing that can be restored: check its URL`)
 
     const scratch = await mkdtemp(join(tmpdir(), 'synod-verify-'))
     try {
       const verified: LineageReport[] = []
-      for (const survey of surveys) {
+      for (const { lineage, survey } of listed) {
         const replayOptions = replayOptionsFor(store, machineFor, scratch, operation)
         const verification = await archive.verifyLineage(survey, replayOptions)
-        verified.push({ survey, ...verification })
+        verified.push({ lineage, survey, ...verification })
       }
       return verified
     } finally {
@@ -83,9 +85,14 @@ function verificationSummary(reports: readonly LineageReport[]): string {
     : 'Verified: the objects are intact, but some earlier times need another version of Node.js'
 }
 
-/** Only the newest lineage counts. An older one never gets another snapshot, and would fail every verification. */
 function isNewestStateNotReplayed(reports: readonly LineageReport[]): boolean {
-  return reports.at(-1)?.isEndNotReplayed === true
+  return lastWritten(reports)?.isEndNotReplayed === true
+}
+
+/** Only this lineage must be up to date. An abandoned one never gets another snapshot, and would fail every time. */
+function lastWritten(reports: readonly LineageReport[]): LineageReport | undefined {
+  const endTimeOf = ({ survey }: LineageReport): number => survey.end?.time ?? 0
+  return reports.toSorted((a, b) => endTimeOf(a) - endTimeOf(b)).at(-1)
 }
 
 export async function restore(url: string, file: string, options: RestoreOptions): Promise<number> {
@@ -101,10 +108,10 @@ export async function restore(url: string, file: string, options: RestoreOptions
     async (store, operation) => {
       const { signal, step } = operation
       step(`listing ${store.url}`)
-      const lineages = await archive.lineagesWithData(store, { signal })
-      const chosen = archive.chooseLineage(store, lineages, options.lineage, '--lineage')
-      const survey = await archive.surveyLineage(store, chosen, { signal })
-      const passedOver = until === undefined ? await archive.passedOverLineages(store, chosen, { signal }) : []
+      const family = await archive.readFamily(store, { signal })
+      const chosen = archive.chooseLineage(store, family, options.lineage, '--lineage')
+      const survey = await archive.surveyLineage(store, chosen.name, { signal })
+      const passedOver = until === undefined ? archive.passedOverLineages(family, chosen) : []
 
       let restored: archive.Point | undefined
       const writeCopy = async (scratch: string): Promise<string> => {
@@ -120,7 +127,7 @@ export async function restore(url: string, file: string, options: RestoreOptions
       await createPlainFile(file, 'nothing was restored', writeCopy, signal)
       const reached = present(restored, 'the archive was replayed')
       const lineageWarnings = archive.restoreWarnings(survey, until, reached)
-      return { lineage: chosen, point: reached, warnings: [...lineageWarnings, ...passedOver] }
+      return { lineage: chosen.name, point: reached, warnings: [...lineageWarnings, ...passedOver] }
     },
   )
 
@@ -179,14 +186,17 @@ async function surveyAll(
   store: archive.ArchiveStore,
   named: string | undefined,
   { signal, step }: LongOperation,
-): Promise<archive.Survey[]> {
+): Promise<LineageReport[]> {
   step(`listing ${store.url}`)
-  const all = await archive.listLineages(store, { signal })
-  const lineages = named === undefined ? all : [archive.chooseLineage(store, all, named, '--lineage')]
+  const family = await archive.readFamily(store, { signal })
+  const lineages = named === undefined ? family : [archive.namedLineage(store, family, named, '--lineage')]
 
-  const surveys: archive.Survey[] = []
-  for (const lineage of lineages) surveys.push(await archive.surveyLineage(store, lineage, { signal }))
-  return surveys
+  const reports: LineageReport[] = []
+  for (const lineage of lineages) {
+    const survey = await archive.surveyLineage(store, lineage.name, { signal })
+    reports.push({ lineage, survey, problems: survey.damage })
+  }
+  return reports
 }
 
 function printReports(options: ArchiveOptions, reports: readonly LineageReport[], summary: string | undefined): number {

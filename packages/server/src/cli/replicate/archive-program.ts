@@ -35,7 +35,7 @@ const restoreSettings: readonly Setting[] = [
     description: 'Restore the state after this log index instead',
     environment: false,
   },
-  { ...lineage, description: 'The lineage to restore. Required if there are several' },
+  { ...lineage, description: 'The lineage to restore. Required if several are alive' },
   machine,
   optionsFile,
   json,
@@ -72,8 +72,8 @@ Example:
   synod replicate archive verify s3://bucket/shop`
 
 const deleteHelp = `
-Without --force, it refuses the newest lineage, and any that has grown in the
-last 10 minutes. This cannot be undone.
+Without --force, it deletes only a lineage that another one has superseded, and
+that has not grown in the last 10 minutes. This cannot be undone.
 
 Example:
   synod replicate archive delete s3://bucket/shop 20270102T053600Z-3f9a0c1b22de`

@@ -1,11 +1,13 @@
 // Describes the lineages of an archive, for `synod replicate archive list` and `verify`.
 
-import { timeText, type Point, type Survey, type Verification } from 'synod/internal/replicate/archive/restore'
+import { conditionText, timeText } from 'synod/internal/replicate/archive/restore'
+import type { Lineage, Point, Survey, Verification } from 'synod/internal/replicate/archive/restore'
 import { size } from '../../base/size.ts'
 import { table } from '../../terminal/output.ts'
 
 /** Only `verify` replays the log, so the report of `list` has nothing but `problems`. */
 export interface LineageReport extends Partial<Verification> {
+  readonly lineage: Lineage
   readonly survey: Survey
   readonly problems: readonly string[]
 }
@@ -15,10 +17,13 @@ export function pointJson(point: Point | undefined): { time: string; index: numb
   return point === undefined ? null : { time: timeText(point.time), index: point.index }
 }
 
-export function lineageJson({ survey, problems, notReplayed }: LineageReport): object {
+export function lineageJson({ lineage, survey, problems, notReplayed }: LineageReport): object {
   return {
     name: survey.lineage,
     bytes: survey.bytes,
+    parent: lineage.parting === undefined ? null : { name: lineage.parting.parent, index: lineage.parting.index },
+    supersededBy: lineage.supersededBy ?? null,
+    lastWritten: pointJson(lineage.end),
     ranges: survey.ranges.map(({ from, to }) => ({ from: pointJson(from), to: pointJson(to) })),
     gaps: survey.gaps.map(({ after, before, damage }) => ({
       after: pointJson(after),
@@ -30,7 +35,7 @@ export function lineageJson({ survey, problems, notReplayed }: LineageReport): o
   }
 }
 
-export function lineageText({ survey, problems, notReplayed = [] }: LineageReport): string {
+export function lineageText({ lineage, survey, problems, notReplayed = [] }: LineageReport): string {
   const rows: string[][] = []
   for (const [at, { from, to }] of survey.ranges.entries()) {
     const previous = survey.ranges[at - 1]
@@ -38,7 +43,9 @@ export function lineageText({ survey, problems, notReplayed = [] }: LineageRepor
     rows.push(['  restorable', timeText(from.time), 'to', timeText(to.time), `(indexes ${from.index} to ${to.index})`])
   }
 
-  const lines = [`Lineage ${survey.lineage} (${size(survey.bytes)})`]
+  const { parting } = lineage
+  const lines = [`Lineage ${survey.lineage} (${size(survey.bytes)}), ${conditionText(lineage)}`]
+  if (parting !== undefined) lines.push(`  continues ${parting.parent} from its index ${parting.index}`)
   lines.push(rows.length === 0 ? '  nothing can be restored' : table(rows))
   if (problems.length === 0 && survey.unreachableEnd !== undefined) lines.push(`  note: ${survey.unreachableEnd}`)
   for (const reason of notReplayed) lines.push(`  not replayed: ${reason}`)

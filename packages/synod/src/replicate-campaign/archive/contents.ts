@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { latestKeyOf, parseKey, type Listed, type ObjectName } from '../../replicate/archive/layout.ts'
+import { isLineageName, latestKeyOf, parseKey, type Listed, type ObjectName } from '../../replicate/archive/layout.ts'
 import { decodeLatest } from '../../replicate/archive/objects.ts'
 import { Survey } from '../../replicate/archive/restore/survey.ts'
 import type { MemoryStore } from '../../replicate/archive/stores/memory-store.ts'
@@ -11,7 +11,7 @@ import type { MemoryStore } from '../../replicate/archive/stores/memory-store.ts
 /** The names of the lineages, oldest first. */
 export function lineagesIn({ objects }: MemoryStore): string[] {
   const folders = [...objects.keys()].map((key) => key.slice(0, key.indexOf('/')))
-  return [...new Set(folders)].toSorted()
+  return [...new Set(folders)].filter(isLineageName).toSorted()
 }
 
 /** Returns what a restore would find in the lineage, which is by default the newest one. */

@@ -7,6 +7,7 @@ import {
 } from '../../../test/fixtures/replicate/archived-cluster.ts'
 import { metricOf, surveyOf } from '../../replicate-campaign/archive/contents.ts'
 import type { WriteBackup } from '../backup/live-backup.ts'
+import { readFamily } from './restore/family.ts'
 
 // Goal: the leader keeps the archive restorable through failovers and failures of the store, and never delays a command.
 // Method: a simulated cluster archives to a simulated store, from which the real restore then reads.
@@ -306,9 +307,13 @@ test.each([
   expect(copy.warnings).toContainEqual(expect.stringContaining('its data directories are copies'))
   expect(surveyOf(contents, original.lineages[0]).listing).toEqual(original.survey.listing)
   expect(await restoredNotes(contents)).toEqual(numbered(copyNotes))
+  expect(await readFamily(contents, {})).toMatchObject([
+    { supersededBy: undefined },
+    { parting: { parent: original.lineages[0] } },
+  ])
 })
 
-test('a backup lacks the lineage, so that each restore of it begins a new one', async () => {
+test('a backup names its place in the lineage, but no cluster that could continue it', async () => {
   let backup = ''
   const writeBackup: WriteBackup = async (_file, open) => {
     const source = await open('')
@@ -323,5 +328,7 @@ test('a backup lacks the lineage, so that each restore of it begins a new one', 
   })
 
   expect(backup).toContain('in the backup')
-  expect(backup).not.toContain(cluster.lineages[0])
+  const [, name, index] = /"archiveLineage":\{"name":"([^"]+)","origin":"backup at (\d+)"/.exec(backup) ?? []
+  expect(name).toBe(cluster.lineages[0])
+  expect(Number(index)).toBeGreaterThanOrEqual(cluster.survey.listing.snapshots[0]?.index ?? Infinity)
 })

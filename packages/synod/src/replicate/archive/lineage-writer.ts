@@ -24,7 +24,7 @@ export interface Survey {
 }
 
 /** Lists the snapshots, and only the log since the newest one. */
-export async function survey(store: ArchiveStore, lineage: string, signal: AbortSignal): Promise<Survey> {
+export async function survey(store: ArchiveStore, lineage: string, signal: AbortSignal | undefined): Promise<Survey> {
   let newestSnapshot: Listed<SnapshotName> | undefined
   for await (const snapshot of listObjects(store, lineage, 'snapshot', { signal })) newestSnapshot = snapshot
 

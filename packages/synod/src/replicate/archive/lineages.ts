@@ -1,12 +1,13 @@
 /**
- * Chooses the lineage that a leader writes to. README.md says when a new one begins.
+ * Chooses the lineage that a leader writes to. lineages.md says when a new one begins.
  *
  * @module
  */
-import { generationOf, isError } from '../../core/index.ts'
-import type { Operation } from '../../machine/index.ts'
+import { generationOf, isError, type Index } from '../../core/index.ts'
+import { backupIndexOf, type Operation } from '../../machine/index.ts'
 import { newLineageName, type Position } from './layout.ts'
-import { LineageWriter, survey } from './lineage-writer.ts'
+import { LineageWriter, survey, type Survey } from './lineage-writer.ts'
+import { putParent, type Parting } from './parents.ts'
 import type { ArchiveParts } from './parts.ts'
 import type { RecentEntries } from './recent-entries.ts'
 import { recordedLibraries } from './snapshot-libraries.ts'
@@ -31,7 +32,7 @@ export async function openLineage(
   for (;;) {
     const lineage = currentLineage(parts)
     if (lineage === undefined) {
-      await beginLineage(parts, parts.machine.state.archiveLineage?.name, signal)
+      await beginLineage(parts, await partingFromEnded(parts, entries, signal), signal)
       continue
     }
 
@@ -46,13 +47,35 @@ export async function openLineage(
         'and leaves the old one as it is',
       { lineage },
     )
-    await beginLineage(parts, lineage, signal)
+    await beginLineage(parts, { parent: lineage, index: lastSharedIndex(entries, found) }, signal)
   }
 }
 
-async function beginLineage(parts: ArchiveParts, replaces: string | undefined, signal: AbortSignal): Promise<void> {
+/** Returns where the cluster has left the lineage that a restore or a recovery has ended, if it had one. */
+async function partingFromEnded(
+  { machine, store }: ArchiveParts,
+  entries: RecentEntries,
+  signal: AbortSignal,
+): Promise<Parting | undefined> {
+  const ended = machine.state.archiveLineage
+  if (ended === undefined) return undefined
+
+  const index = backupIndexOf(ended) ?? lastSharedIndex(entries, await survey(store, ended.name, signal))
+  return { parent: ended.name, index }
+}
+
+/** Returns the index of the last object that is known to hold this member's history, or 0. */
+function lastSharedIndex(entries: RecentEntries, { newestSnapshot, segments }: Survey): Index {
+  const positions = newestSnapshot === undefined ? segments : [newestSnapshot, ...segments]
+  return positions.findLast(({ index, link }) => entries.linkAt(index) === link)?.index ?? 0
+}
+
+async function beginLineage(parts: ArchiveParts, parting: Parting | undefined, signal: AbortSignal): Promise<void> {
   const name = newLineageName(await checkedTime(parts, signal), parts.host.seed())
-  await submit(parts, { type: 'beginLineage', lineage: { name, origin: originOf(parts) }, replaces })
+
+  // The record comes first, because the state forgets the parent once it has the new name.
+  if (parting !== undefined) await putParent(parts.store, { lineage: name, ...parting }, { signal })
+  await submit(parts, { type: 'beginLineage', lineage: { name, origin: originOf(parts) }, replaces: parting?.parent })
 
   // Another leader's name may have come first.
   if (currentLineage(parts) === name)

@@ -29,7 +29,8 @@ export interface ArchiveOptions extends S3Options {
   readonly keep?: string | number | undefined
   /**
    * Lets a new cluster, whose members all have empty directories, start from the archive. Without it, they refuse to
-   * start if the archive has data. It has no effect on a cluster that exists, so it may stay set.
+   * start if the archive has data. It has no effect on a cluster that exists, so it may stay set. `true` starts an
+   * empty cluster if the archive is empty, as with a mistyped `url`. An object with a `lineage` fails instead.
    */
   readonly restore?: boolean | ArchiveRestore | undefined
 }

@@ -17,6 +17,15 @@ const changeTypes = new Set<Operation['type']>(['run', 'part', 'upgrade', 'perfo
 /** An estimate of the memory that an entry needs besides its bytes. */
 const overheadBytes = 300
 
+function needsUserCode(operations: readonly Operation[]): boolean {
+  return operations.some(({ type }) => type === 'upgrade' || type === 'setExecution')
+}
+
+/** Whether an entry with these operations is more than the members' bookkeeping. */
+export function hasChange(operations: readonly Operation[]): boolean {
+  return needsUserCode(operations) || operations.some(({ type }) => changeTypes.has(type))
+}
+
 function sizeOf({ bytes }: RecentEntry): number {
   return bytes.length + overheadBytes
 }
@@ -55,8 +64,8 @@ export class RecentEntries {
     // Only a member that has checked its clock proposes a run or a migration.
     const [inputs] = operations
     const hasTime = inputs?.type === 'inputs' && operations.some(({ type }) => type === 'run' || type === 'upgrade')
-    const needsCode = operations.some(({ type }) => type === 'upgrade' || type === 'setExecution')
-    const isChange = needsCode || operations.some(({ type }) => changeTypes.has(type))
+    const needsCode = needsUserCode(operations)
+    const isChange = hasChange(operations)
 
     // The bytes may be a view of a much larger buffer, so they are copied.
     const time = hasTime ? inputs.time : 0

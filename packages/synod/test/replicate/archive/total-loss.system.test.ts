@@ -3,7 +3,8 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Subprocess } from '../../../../../scripts/subprocess.ts'
 import { hasGarage, startGarage } from '../../../../../verify/garage.ts'
 import type { Config } from '../../../src/api/libsql.ts'
-import { lineagesWithData, surveyLineage } from '../../../src/replicate/archive/restore/survey.ts'
+import { listLineages } from '../../../src/replicate/archive/reading.ts'
+import { surveyLineage } from '../../../src/replicate/archive/restore/survey.ts'
 import { openStore } from '../../../src/replicate/archive/stores/open-store.ts'
 import { clusterOf, open, runScript } from '../../fixtures/libsql/members.ts'
 
@@ -37,7 +38,7 @@ function acknowledgedBy(writer: Subprocess): number {
 /** Returns the latest time to which the archive can be restored, or 0. */
 async function restorableUntil(url: string): Promise<number> {
   const store = await openStore(url)
-  const [lineage] = await lineagesWithData(store, {})
+  const [lineage] = await listLineages(store)
   if (lineage === undefined) return 0
 
   const { ranges } = await surveyLineage(store, lineage, {})

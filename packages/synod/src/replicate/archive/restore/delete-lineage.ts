@@ -1,10 +1,10 @@
 import { folderOf, latestKeyOf } from '../layout.ts'
-import { collect, listLineages } from '../reading.ts'
+import { collect } from '../reading.ts'
 import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
+import { conditionText, namedLineage, readFamily } from './family.ts'
 import { timeText } from './points.ts'
-import { chooseLineage, lineagesWithData, surveyLineage } from './survey.ts'
 
-/** A lineage that has grown within this time may belong to a running cluster, even if it is not the newest. */
+/** A lineage that has grown within this time may belong to a running cluster, even if it is superseded. */
 const recentMinutes = 10
 const concurrentDeletes = 16
 
@@ -19,17 +19,15 @@ export async function signOfUse(
   now: number,
   options: StoreCallOptions,
 ): Promise<string | undefined> {
-  chooseLineage(store, await listLineages(store, options), lineage, 'the lineage')
+  const found = namedLineage(store, await readFamily(store, options), lineage, 'the lineage')
+  if (found.supersededBy === undefined) return `no other lineage has all its writes (${conditionText(found)})`
 
-  const newest = (await lineagesWithData(store, options)).at(-1)
-  if (newest === undefined || lineage >= newest) return 'it is the newest lineage'
-
-  const { end } = await surveyLineage(store, lineage, options)
+  const { end } = found
   const isRecent = end !== undefined && now - end.time < recentMinutes * 60_000
   return isRecent ? `it was written at ${timeText(end.time)}, less than ${recentMinutes} minutes ago` : undefined
 }
 
-/** Deletes all objects of a lineage, and returns their number. */
+/** Deletes all objects in a lineage's folder, and returns their number. */
 export async function deleteLineage(store: ArchiveStore, lineage: string, options: DeleteOptions): Promise<number> {
   const { signal, onProgress } = options
   const keys = (await collect(store.list(`${lineage}/`, { signal }))).map(({ key }) => key)

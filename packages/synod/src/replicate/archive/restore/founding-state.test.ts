@@ -2,15 +2,17 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { listAt, listMachine, startTime, WrittenLineage } from '../../../../test/fixtures/replicate/written-lineage.ts'
 import { MemoryStore } from '../stores/memory-store.ts'
+import { readFamily, withData } from './family.ts'
 import { lineageToRestore, restoreTogether } from './founding-state.ts'
 import { readRestoreOption } from './option.ts'
-import { lineagesWithData, surveyLineage } from './survey.ts'
+import { surveyLineage } from './survey.ts'
 
 // Goal: the members of a new cluster start from one state of the archive, and never from an outdated one.
 // Method: the members a and b share a store in memory. The entry at index N has the time 00:00:N.
 
 async function choice(store: MemoryStore, option: unknown): Promise<string | undefined> {
-  return lineageToRestore(store, await lineagesWithData(store, {}), readRestoreOption(option), {})
+  const chosen = await lineageToRestore(store, await readFamily(store, {}), readRestoreOption(option), {})
+  return chosen?.name
 }
 
 /** Returns the member's state. With `crashes`, it throws instead of waiting for the other member. */
@@ -23,7 +25,7 @@ async function restore(
   const founder = {
     self,
     members: ['a', 'b'],
-    lineages: await lineagesWithData(store, {}),
+    lineages: withData(await readFamily(store, {})).map((lineage) => lineage.name),
     now: () => startTime,
     waitFor,
   }
@@ -49,17 +51,42 @@ test('an empty archive lets a cluster begin, unless the option expects data', as
   await expect(choice(store, { time: new Date() })).rejects.toThrow('is empty')
 })
 
-test('an archive with data needs the option, which must name one of several lineages', async () => {
+test('an archive with data needs the option, and both it and the advice follow the only living lineage', async () => {
   const first = lineageUpTo6()
   const { store } = first
 
-  await expect(choice(store, undefined)).rejects.toThrow('add `restore: true`')
+  await expect(choice(store, undefined)).rejects.toThrow(`restore: { lineage: '${first.name}' }`)
   expect(await choice(store, true)).toBe(first.name)
 
   const second = lineageUpTo6(store, 1)
+  second.continues(first, 6)
   await expect(choice(store, false)).rejects.toThrow(`restore: { lineage: '${second.name}' }`)
-  await expect(choice(store, true)).rejects.toThrow(`${first.name}, ${second.name} (the newest)`)
+  expect(await choice(store, true)).toBe(second.name)
   expect(await choice(store, { lineage: first.name })).toBe(first.name)
+})
+
+test('of several living lineages, none is restored or advised', async () => {
+  const first = lineageUpTo6()
+  const second = lineageUpTo6(first.store, 1)
+  const choices = [first, second].map(({ name }) => `${name} (last written at 2027-01-02T00:00:06.000Z)`).join(', ')
+
+  await expect(choice(first.store, true)).rejects.toThrow(choices)
+  await expect(choice(first.store, undefined)).rejects.toThrow(`${choices}. To restore one`)
+})
+
+test('a lineage that has gone on after a rehearsal is restored to its new end', async () => {
+  const production = lineageUpTo6()
+  const option = { lineage: production.name }
+  await Promise.all([restore(production, 'a', { option }), restore(production, 'b', { option })])
+  lineageUpTo6(production.store, 1).continues(production, 6)
+
+  production.segment(6, 9)
+  production.writeAt(10)
+  production.segment(9, 10)
+
+  expect(await choice(production.store, option)).toBe(production.name)
+  const states = await Promise.all([restore(production, 'a', { option }), restore(production, 'b', { option })])
+  expect(states).toEqual([listAt(9), listAt(9)])
 })
 
 test('an option that has stayed in the configuration does not undo the writes since its restore', async () => {
@@ -71,8 +98,23 @@ test('an option that has stayed in the configuration does not undo the writes si
   expect(await choice(first.store, option)).toBe(first.name)
 
   const second = lineageUpTo6(first.store, 1)
+  second.continues(first, 6)
   await expect(choice(first.store, option)).rejects.toThrow(`restore: { lineage: '${second.name}' }`)
   expect(await choice(first.store, { ...option, time: '2027-01-02T00:00:04Z' })).toBe(first.name)
+})
+
+test('a late upload does not make a forgotten option current again', async () => {
+  const first = lineageUpTo6()
+  const option = { lineage: first.name }
+  await Promise.all([restore(first, 'a', { option }), restore(first, 'b', { option })])
+  const second = lineageUpTo6(first.store, 1)
+  second.continues(first, 6)
+
+  first.writeAt(7)
+  first.segment(6, 7)
+  second.segment(6, 20)
+
+  await expect(choice(first.store, option)).rejects.toThrow('is out of date')
 })
 
 test('an upload between the listings of two members is restored by both', async () => {

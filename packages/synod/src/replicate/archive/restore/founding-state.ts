@@ -6,43 +6,51 @@
  */
 import type { Index } from '../../../core/index.ts'
 import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
+import { chooseLineage, lastWrittenAt, restoreAdvice, withData, type Lineage } from './family.ts'
 import type { RestoreRequest } from './option.ts'
 import type { Point } from './points.ts'
-import { currentOf, Proposals, successorOf } from './proposals.ts'
+import { currentOf, hasBegunAfter, Proposals } from './proposals.ts'
 import { replayArchive, type Replayed, type ReplayOptions } from './replay.ts'
-import { chooseLineage, surveyLineage, type Survey } from './survey.ts'
+import { surveyLineage, type Survey } from './survey.ts'
 
 /** Returns the lineage to restore, or undefined if the cluster starts without one. Throws if it must not start. */
 export async function lineageToRestore(
   store: ArchiveStore,
-  lineages: readonly string[],
+  family: readonly Lineage[],
   request: RestoreRequest | undefined,
   options: StoreCallOptions,
-): Promise<string | undefined> {
+): Promise<Lineage | undefined> {
   // `restore: true` may be set from a service's first day. A lineage or a time says that data is expected.
   const expectsData = request?.lineage !== undefined || request?.time !== undefined
-  if (lineages.length === 0 && !expectsData) return undefined
-  if (request === undefined) throw notRequested(store, lineages)
+  if (withData(family).length === 0 && !expectsData) return undefined
+  if (request === undefined) throw notRequested(store, family)
 
-  const lineage = chooseLineage(store, lineages, request.lineage, '`archive.restore.lineage`')
+  const chosen = chooseLineage(store, family, request.lineage, '`archive.restore.lineage`')
 
   // The option may have stayed in the configuration since an earlier loss. Repeating that restore would drop everything
   // that was written after it.
-  const successor = successorOf(await new Proposals(store, lineage, request, options).read(), lineages)
-  if (successor === undefined) return lineage
+  const proposals = await new Proposals(store, chosen.name, request, options).read()
+  const successors = withData(family).filter(({ name }) => proposals.some((made) => hasBegunAfter(name, made)))
+  const successor = successors.findLast((other) => !hasOutlived(chosen, other, request))
+  if (successor === undefined) return chosen
+
   throw new Error(
-    `\`archive.restore\` is out of date: lineage ${lineage} was restored with it before, and the newer lineage ` +
-      `${successor} has continued from there. To get the newest data, set \`restore: { lineage: '${successor}' }\`. ` +
-      'To go back on purpose, give another `time`, or delete the newer lineages',
+    `\`archive.restore\` is out of date: lineage ${chosen.name} was restored with it before, and lineage ` +
+      `${successor.name} has been written since. ${restoreAdvice(family)}. To restore ${chosen.name} again on ` +
+      'purpose, also give a `time` that no earlier restore has used',
   )
 }
 
-function notRequested({ url }: ArchiveStore, lineages: readonly string[]): Error {
-  const option = lineages.length === 1 ? 'restore: true' : `restore: { lineage: '${lineages.at(-1)}' }`
+/** Whether the request is for writes that are newer than all of the successor's, as after a rehearsal. */
+function hasOutlived(chosen: Lineage, successor: Lineage, { time }: RestoreRequest): boolean {
+  return time === undefined && chosen.supersededBy === undefined && lastWrittenAt(chosen) > lastWrittenAt(successor)
+}
+
+function notRequested({ url }: ArchiveStore, family: readonly Lineage[]): Error {
   return new Error(
     `this member would begin a new cluster, but the archive ${url} has the data of an earlier one. If the members ` +
-      `still have their directories, check \`data\` and the volumes. To restore the newest data, add \`${option}\` to ` +
-      '`archive` on all members. To start without it, choose another `archive.url`',
+      `still have their directories, check \`data\` and the volumes. ${restoreAdvice(family)}. To start without that ` +
+      'data, choose another `archive.url`',
   )
 }
 
@@ -103,7 +111,7 @@ async function agreeOnIndex(
   const endTime = end?.time ?? 0
 
   for (;;) {
-    const current = currentOf(await proposals.read(), members, endTime)
+    const current = currentOf(await proposals.read(), { members, lineages }, endTime)
     const absent = members.filter((name) => !current.some(({ member }) => member === name))
     if (absent.length === 0) return Math.max(...current.map(({ index }) => index))
 

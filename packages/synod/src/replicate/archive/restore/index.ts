@@ -4,12 +4,12 @@
  * @module
  */
 export { checkArchiveOptions, type ArchiveOptions } from '../options.ts'
-export { listLineages } from '../reading.ts'
 export { openStore } from '../stores/open-store.ts'
 export type { ArchiveStore } from '../stores/store.ts'
 export { deleteLineage, signOfUse } from './delete-lineage.ts'
+export { aliveIn, chooseLineage, conditionText, namedLineage, readFamily, type Lineage } from './family.ts'
 export { parseZonedTime, pointText, timeText, type Point, type Target } from './points.ts'
 export { progressText, replayArchive, type Progress, type ReplayMachine, type ReplayOptions } from './replay.ts'
-export { chooseLineage, lineagesWithData, surveyLineage, type Survey } from './survey.ts'
+export { surveyLineage, type Survey } from './survey.ts'
 export { verifyLineage, type Verification } from './verify.ts'
 export { passedOverLineages, restoreWarnings } from './warnings.ts'

@@ -4,7 +4,7 @@ import { parseZonedTime } from './points.ts'
 
 /** Says what a new cluster restores from its archive. */
 export interface ArchiveRestore {
-  /** A name from `synod replicate archive list`. It is required if the archive has several lineages. */
+  /** A name from `synod replicate archive list`. It is required if several lineages are alive. */
   readonly lineage?: string | undefined
   /** Restores the state at this time. A text needs a zone, as in `2027-01-02T13:05:00Z`. Default: the newest state. */
   readonly time?: string | Date | undefined

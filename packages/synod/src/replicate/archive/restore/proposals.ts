@@ -68,14 +68,19 @@ export class Proposals {
 }
 
 /**
- * Leaves out the proposals of an abandoned attempt, after which the old cluster has gone on writing until `endTime`.
- * They would restore an outdated state.
+ * Leaves out the proposals that would restore an outdated state: those of an abandoned attempt, after which the old
+ * cluster has gone on writing until `endTime`, and those of a completed restore.
  */
-export function currentOf(proposals: readonly Proposal[], members: readonly string[], endTime: number): Proposal[] {
-  return proposals.filter(({ member, time }) => members.includes(member) && endTime <= time + clockMarginMs)
+export function currentOf(
+  proposals: readonly Proposal[],
+  { members, lineages }: { readonly members: readonly string[]; readonly lineages: readonly string[] },
+  endTime: number,
+): Proposal[] {
+  const recent = proposals.filter(({ member, time }) => members.includes(member) && endTime <= time + clockMarginMs)
+  return recent.filter((proposal) => !lineages.some((lineage) => hasBegunAfter(lineage, proposal)))
 }
 
-/** Returns a lineage that has begun after one of the proposals. The restore was then completed, and has served. */
-export function successorOf(proposals: readonly Proposal[], lineages: readonly string[]): string | undefined {
-  return lineages.findLast((lineage) => proposals.some((proposal) => !proposal.lineages.includes(lineage)))
+/** If a lineage has begun after a proposal, that restore was completed, and has served. */
+export function hasBegunAfter(lineage: string, proposal: Proposal): boolean {
+  return !proposal.lineages.includes(lineage)
 }

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { listAt, listMachine, startTime, WrittenLineage } from '../../../../test/fixtures/replicate/written-lineage.ts'
 import { versioned } from '../../../machine/plain/versioned.ts'
-import { deleteLineage, signOfUse } from './delete-lineage.ts'
 import { parseZonedTime, type Target } from './points.ts'
 import { replayArchive } from './replay.ts'
 import { surveyLineage } from './survey.ts'
@@ -166,22 +165,6 @@ test('a replay stops at an entry that throws', async () => {
   const replay = replayArchive(await surveyLineage(store, name, {}), undefined, { store, machineFor: () => throwing })
 
   await expect(replay).rejects.toThrow(/no such function.*\(index 21\)$/)
-})
-
-test('only a lineage that is neither the newest nor recent counts as unused, and a deletion spares the others', async () => {
-  const old = twoRanges().lineage
-  const { store } = old
-  const newer = new WrittenLineage(store, 1)
-  const newerKey = newer.snapshot(2)
-  const nextDay = startTime + 86_400_000
-
-  expect(await signOfUse(store, newer.name, nextDay, {})).toBe('it is the newest lineage')
-  expect(await signOfUse(store, old.name, startTime + 60_000, {})).toContain('less than 10 minutes ago')
-  expect(await signOfUse(store, old.name, nextDay, {})).toBeUndefined()
-  await expect(signOfUse(store, '2027', nextDay, {})).rejects.toThrow('has no lineage "2027"')
-
-  expect(await deleteLineage(store, old.name, {})).toBe(9)
-  expect([...store.objects.keys()]).toEqual([newerKey])
 })
 
 test.each([

@@ -41,16 +41,15 @@ test('a lone member refuses to start over its archive, restores it on request, a
 
   const first = await writeAndClose(onNewDisk({ restore: true }), url, 'INSERT INTO t VALUES (2)')
 
-  await expect(onNewDisk({}).member).rejects.toThrow('add `restore: true`')
+  await expect(onNewDisk({}).member).rejects.toThrow(`restore: { lineage: '${first}' }`)
 
   const restored = onNewDisk({ restore: { lineage: first } })
   expect(await column(restored, 'SELECT v FROM t')).toEqual([1, 2])
   const second = await writeAndClose(restored, url, 'INSERT INTO t VALUES (3)')
   expect(second).not.toBe(first)
 
-  await expect(onNewDisk({ restore: true }).member).rejects.toThrow('has several lineages')
   await expect(onNewDisk({ restore: { lineage: first } }).member).rejects.toThrow('is out of date')
-  expect(await column(onNewDisk({ restore: { lineage: second } }), 'SELECT v FROM t')).toEqual([1, 2, 3])
+  expect(await column(onNewDisk({ restore: true }), 'SELECT v FROM t')).toEqual([1, 2, 3])
 })
 
 test('an empty member waits while the archive cannot be listed, and one with data does not', async () => {

@@ -14,11 +14,12 @@ import type { ReplicateOptions } from '../../options.ts'
 import type { ArchiveOptions } from '../options.ts'
 import { openStore } from '../stores/open-store.ts'
 import { StoreError, type ArchiveStore } from '../stores/store.ts'
+import { aliveIn, choicesText, readFamily, withData } from './family.ts'
 import { lineageToRestore, restoreTogether, type Founder } from './founding-state.ts'
 import { readRestoreOption, type RestoreRequest } from './option.ts'
 import { pointText } from './points.ts'
 import { progressText, type Progress, type ReplayMachine } from './replay.ts'
-import { lineagesWithData, surveyLineage } from './survey.ts'
+import { surveyLineage } from './survey.ts'
 import { passedOverLineages, restoreWarnings } from './warnings.ts'
 
 type Options = Omit<ReplicateOptions<unknown, never, unknown, unknown, unknown>, 'perform'>
@@ -34,22 +35,22 @@ export async function startOverArchive(options: Options, archive: ArchiveOptions
   const pauses = new Pauses(waits)
 
   try {
-    const lineages = await pauses.untilAvailable(async () => lineagesWithData(store, { signal }))
-    const lineage = await pauses.untilAvailable(async () => lineageToRestore(store, lineages, request, { signal }))
+    const family = await pauses.untilAvailable(async () => readFamily(store, { signal }))
+    const chosen = await pauses.untilAvailable(async () => lineageToRestore(store, family, request, { signal }))
+    for (const warning of passedOverLineages(family, chosen)) log.warn(warning)
 
-    const passedOver = await pauses.untilAvailable(async () => passedOverLineages(store, lineage, { signal }))
-    for (const warning of passedOver) log.warn(warning)
-
-    if (lineage === undefined || request === undefined) {
+    if (chosen === undefined || request === undefined) {
       // A mistyped prefix looks like an empty archive, and the default logger shows only warnings.
       if (request !== undefined) log.warn(nothingRestoredText(store))
       log.info('beginning a new cluster, because the archive is empty', { archive: store.url })
       return false
     }
 
-    const newest = lineages.at(-1)
-    if (lineage !== newest) log.warn(`restoring lineage ${lineage}, although lineage ${newest} is newer`)
+    const lineage = chosen.name
+    const others = aliveIn(family).filter((other) => other !== chosen)
+    if (others.length > 0) log.warn(`restoring lineage ${lineage}, without the writes of ${choicesText(others)}`)
 
+    const lineages = withData(family).map(({ name }) => name)
     const restoration = { options, store, lineage, lineages, request, waits, pauses }
     await pauses.untilAvailable(async () => fillDirectory(restoration))
     return true

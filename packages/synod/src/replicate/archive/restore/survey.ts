@@ -5,9 +5,9 @@
  */
 import type { Index } from '../../../core/index.ts'
 import { DamagedObject } from '../envelope.ts'
-import { folderOf, latestKeyOf, type Position } from '../layout.ts'
+import type { Position } from '../layout.ts'
 import { firstMissingIndex, rangesOf, type Listing, type Range } from '../ranges.ts'
-import { listLineage, listLineages, readLatest } from '../reading.ts'
+import { listLineage, readLatest } from '../reading.ts'
 import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
 import { pointText, type Point } from './points.ts'
 
@@ -135,42 +135,17 @@ export class Survey {
 
 export async function surveyLineage(store: ArchiveStore, lineage: string, options: StoreCallOptions): Promise<Survey> {
   // In this order, an upload in between cannot look like a missing object.
-  const latest = await readLatest(store, lineage, options).catch((error: unknown) => {
-    if (error instanceof DamagedObject) return error
-    throw error
-  })
+  const latest = await readLatestOrDamage(store, lineage, options)
   return new Survey(lineage, await listLineage(store, lineage, options), latest)
 }
 
-/** Returns the lineages that hold a state or have held one, oldest first. One that awaits its first snapshot does not. */
-export async function lineagesWithData(store: ArchiveStore, options: StoreCallOptions): Promise<string[]> {
-  const lineages: string[] = []
-  for (const lineage of await listLineages(store, options))
-    if (await hasData(store, lineage, options)) lineages.push(lineage)
-  return lineages
-}
-
-export async function hasData(store: ArchiveStore, lineage: string, options: StoreCallOptions): Promise<boolean> {
-  const prefixes = [folderOf(lineage, 'snapshot'), latestKeyOf(lineage)]
-  for (const prefix of prefixes) for await (const _ of store.list(prefix, options)) return true
-  return false
-}
-
-/**
- * Returns the lineage that the user has named, or the only one. Otherwise throws, because a guess could restore an
- * abandoned history. `optionName` is the option or the flag that names a lineage.
- */
-export function chooseLineage(
-  { url }: ArchiveStore,
-  lineages: readonly string[],
-  named: string | undefined,
-  optionName: string,
-): string {
-  const newest = lineages.at(-1)
-  if (newest === undefined) throw new Error(`the archive ${url} is empty: check its URL`)
-  if (named === undefined ? lineages.length === 1 : lineages.includes(named)) return named ?? newest
-
-  const problem = named === undefined ? 'has several lineages' : `has no lineage ${JSON.stringify(named)}`
-  const choices = [...lineages.slice(0, -1), `${newest} (the newest)`].join(', ')
-  throw new Error(`the archive ${url} ${problem}. Set ${optionName} to one of these: ${choices}`)
+export async function readLatestOrDamage(
+  store: ArchiveStore,
+  lineage: string,
+  options: StoreCallOptions,
+): Promise<Position | DamagedObject | undefined> {
+  return readLatest(store, lineage, options).catch((error: unknown) => {
+    if (error instanceof DamagedObject) return error
+    throw error
+  })
 }

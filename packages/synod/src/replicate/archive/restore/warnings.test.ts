@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { startTime, WrittenLineage } from '../../../../test/fixtures/replicate/written-lineage.ts'
 import { listLineage } from '../reading.ts'
 import { Survey, surveyLineage } from './survey.ts'
+import { readFamily } from './family.ts'
 import { passedOverLineages, restoreWarnings } from './warnings.ts'
 
 // Goal: a restore that may hold less than the user expects says so, and no other does.
@@ -51,15 +52,17 @@ test('a restore of the newest state warns only about a log that lacks its snapsh
   expect(restoreWarnings(incomplete, undefined, pointAt(6))).toEqual([expect.stringContaining('(index 12)')])
 })
 
-test('a newer lineage that has only a log is named', async () => {
-  const older = new WrittenLineage()
-  const { store } = older
+test('a lineage that has only a log is named if it was written after the restored one', async () => {
+  const writtenLater = new WrittenLineage()
+  const { store } = writtenLater
   const restored = new WrittenLineage(store, 1)
-  const newer = new WrittenLineage(store, 2)
-  older.segment(2, 4)
-  restored.snapshot(2)
-  newer.segment(2, 6)
+  const writtenEarlier = new WrittenLineage(store, 2)
+  writtenLater.segment(2, 6)
+  restored.snapshot(5)
+  writtenEarlier.segment(2, 4)
 
-  expect(await passedOverLineages(store, restored.name, {})).toEqual([expect.stringContaining(newer.name)])
-  expect(await passedOverLineages(store, undefined, {})).toHaveLength(2)
+  const family = await readFamily(store, {})
+
+  expect(passedOverLineages(family, family[1])).toEqual([expect.stringContaining(writtenLater.name)])
+  expect(passedOverLineages(family, undefined)).toHaveLength(2)
 })

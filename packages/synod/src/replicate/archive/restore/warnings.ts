@@ -3,10 +3,9 @@
  *
  * @module
  */
-import { listLineages } from '../reading.ts'
-import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
+import { lastWrittenAt, type Lineage } from './family.ts'
 import { pointText, timeText, type Point, type Target } from './points.ts'
-import { hasData, surveyLineage, type Survey } from './survey.ts'
+import type { Survey } from './survey.ts'
 
 /** The clocks of the store and of the members may differ by this much without a warning. */
 const clockMarginMs = 60_000
@@ -39,23 +38,14 @@ function clockDoubt({ listing }: Survey, until: Target, point: Point): string | 
 }
 
 /**
- * Describes the lineages after `restored` that have a log, but never got their first snapshot. Nothing can be restored
+ * Describes the lineages that were written after `restored`, but never got their first snapshot. Nothing can be restored
  * from them, so they are passed over. If `restored` is undefined, all lineages count.
  */
-export async function passedOverLineages(
-  store: ArchiveStore,
-  restored: string | undefined,
-  options: StoreCallOptions,
-): Promise<string[]> {
-  const warnings: string[] = []
+export function passedOverLineages(family: readonly Lineage[], restored: Lineage | undefined): string[] {
+  const since = restored === undefined ? 0 : lastWrittenAt(restored)
 
-  for (const lineage of await listLineages(store, options)) {
-    const isNewer = restored === undefined || lineage > restored
-    if (!isNewer || (await hasData(store, lineage, options))) continue
-
-    const { end } = await surveyLineage(store, lineage, options)
-    if (end !== undefined)
-      warnings.push(`lineage ${lineage} reaches ${pointText(end)}, but it has no snapshot, so its writes are left out`)
-  }
-  return warnings
+  return family.flatMap(({ name, hasData, end }) => {
+    if (hasData || end === undefined || end.time < since) return []
+    return `lineage ${name} reaches ${pointText(end)}, but it has no snapshot, so its writes are left out`
+  })
 }
