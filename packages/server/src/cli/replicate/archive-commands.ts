@@ -236,7 +236,7 @@ function onlyDatabases(machineFor: MachineChooser): MachineChooser {
     if (header.kind === 'sqlite' || header.kind === 'libsql') return machineFor(header)
     throw new CommandError(
       `the archive holds a ${header.kind} machine, which has no SQLite file. To read its data, start a member with ` +
-        'an empty directory and `archive.restore`, on a copy of the archive',
+        'an empty directory, another `archive.url`, and this URL in `archive.restore.from`',
     )
   }
 }

@@ -15,17 +15,25 @@ async function choice(store: MemoryStore, option: unknown): Promise<string | und
   return chosen?.name
 }
 
+interface Attempt {
+  readonly option?: unknown
+  readonly crashes?: boolean
+  /** The new cluster's archive, if it restores another one. */
+  readonly own?: MemoryStore
+}
+
 /** Returns the member's state. With `crashes`, it throws instead of waiting for the other member. */
 async function restore(
   { store, name }: WrittenLineage,
   self: string,
-  { option = true, crashes = false }: { readonly option?: unknown; readonly crashes?: boolean } = {},
+  { option = true, crashes = false, own = store }: Attempt = {},
 ): Promise<unknown> {
   const waitFor = async (): Promise<void> => (crashes ? Promise.reject(new Error('crashed')) : nextTick())
   const founder = {
     self,
     members: ['a', 'b'],
-    lineages: withData(await readFamily(store, {})).map((lineage) => lineage.name),
+    store: own,
+    lineages: withData(await readFamily(own, {})).map((lineage) => lineage.name),
     now: () => startTime,
     waitFor,
   }
@@ -147,7 +155,20 @@ test('an abandoned restore does not count once the old cluster has gone on', asy
   expect(await Promise.all([restore(lineage, 'a'), restore(lineage, 'b')])).toEqual([listAt(70), listAt(70)])
 })
 
+test('members agree on a state of another archive, although its cluster writes on for minutes', async () => {
+  const production = lineageUpTo6()
+  const attempt = { option: { from: 'file:///production' }, own: new MemoryStore(), crashes: true }
+  await expect(restore(production, 'a', attempt)).rejects.toThrow('crashed')
+
+  production.segment(6, 200)
+
+  expect(await restore(production, 'b', attempt)).toEqual(listAt(200))
+  expect(await restore(production, 'a', attempt)).toEqual(listAt(200))
+  expect(await readFamily(attempt.own, {})).toEqual([])
+})
+
 test.each([
+  [{ from: '/mnt/archive' }, 'archive.restore.from: '],
   ['yes', 'must be true, false, or an object'],
   [new Date(), 'must be true, false, or an object'],
   [{ until: '2027-01-02T00:00:04Z' }, 'until'],

@@ -54,11 +54,24 @@ function notRequested({ url }: ArchiveStore, family: readonly Lineage[]): Error 
   )
 }
 
+/** Throws unless `store`, which has the lineages of `family`, may receive the restore of another archive. */
+export function checkUnused({ url }: ArchiveStore, family: readonly Lineage[]): void {
+  if (withData(family).length === 0) return
+
+  // The option may have stayed in the configuration of a cluster that has since become important.
+  throw new Error(
+    `\`archive.restore.from\` would begin a new cluster, but its own archive ${url} has the data of an earlier one. ` +
+      `${restoreAdvice(family)}, without \`from\`. To make a new copy, choose another \`archive.url\`, or delete its lineages`,
+  )
+}
+
 export interface Founder {
   readonly self: string
   /** The names of all initial members. */
   readonly members: readonly string[]
-  /** The archive's lineages when this member chose one. */
+  /** The new cluster's own archive, which holds the proposals. */
+  readonly store: ArchiveStore
+  /** The lineages that had begun there when this member chose one. */
   readonly lineages: readonly string[]
   readonly now: () => number
   /** Pauses while these members have not proposed an index. */
@@ -104,11 +117,13 @@ async function agreeOnIndex(
   { lineage, end }: Survey,
   request: RestoreRequest,
   ownIndex: Index,
-  { self, members, lineages, now, waitFor }: Founder,
-  { store, signal }: ReplayOptions,
+  { self, members, store, lineages, now, waitFor }: Founder,
+  { signal }: ReplayOptions,
 ): Promise<Index> {
   const proposals = new Proposals(store, lineage, request, { signal })
-  const endTime = end?.time ?? 0
+
+  // The cluster of another archive usually goes on writing, which must not void the members' proposals.
+  const endTime = request.from === undefined ? (end?.time ?? 0) : 0
 
   for (;;) {
     const current = currentOf(await proposals.read(), { members, lineages }, endTime)

@@ -36,10 +36,14 @@ export class Proposals {
   private readonly folder: string
   private readonly options: StoreCallOptions
 
+  /** `store` is the new cluster's own archive, also if the lineage is in another one. */
   constructor(store: ArchiveStore, lineage: string, request: RestoreRequest, options: StoreCallOptions) {
     const named = request.lineage === undefined ? 'only' : 'named'
+    // A folder with the name of another archive's lineage would look like a lineage of this one.
+    const restores = request.from === undefined ? `${lineage}/restores` : `restores/${lineage}`
+
     this.store = store
-    this.folder = `${lineage}/restores/${named}-${request.time ?? 'end'}/`
+    this.folder = `${restores}/${named}-${request.time ?? 'end'}/`
     this.options = options
   }
 

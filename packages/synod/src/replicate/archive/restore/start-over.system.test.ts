@@ -1,7 +1,7 @@
-import { mkdirSync, renameSync } from 'node:fs'
+import { mkdirSync, readdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { archivedThrough } from '../../../../test/fixtures/replicate/archived.ts'
 import { WrittenLineage } from '../../../../test/fixtures/replicate/written-lineage.ts'
@@ -13,6 +13,7 @@ import { readConfig } from '../../../libsql/config.ts'
 import { libsqlMachine } from '../../../libsql/machine.ts'
 import { silent } from '../../options.ts'
 import { openStore } from '../stores/open-store.ts'
+import { deleteLineage } from './delete-lineage.ts'
 import { startOverArchive } from './start-over.ts'
 
 // Goal: after all disks are lost, a service comes back from its archive, and never starts empty by accident.
@@ -50,6 +51,28 @@ test('a lone member refuses to start over its archive, restores it on request, a
 
   await expect(onNewDisk({ restore: { lineage: first } }).member).rejects.toThrow('is out of date')
   expect(await column(onNewDisk({ restore: true }), 'SELECT v FROM t')).toEqual([1, 2, 3])
+})
+
+test('a copy only reads its source, never hides its own archive, and can be made again', async () => {
+  const [from, url] = [newArchive(), newArchive()]
+  const production = { data: folder(), archive: { url: from } }
+  const newCopy = (): Client => open({ data: folder(), archive: { url, restore: { from } } })
+  const sourceFiles = (): unknown => readdirSync(fileURLToPath(from), { recursive: true })
+
+  await expect(newCopy().member).rejects.toThrow(`the archive ${from} is empty`)
+  await writeAndClose(open(production), from, 'CREATE TABLE t (v)', 'INSERT INTO t VALUES (1)')
+  const filesBefore = sourceFiles()
+
+  const copy = newCopy()
+  expect(await column(copy, 'SELECT v FROM t')).toEqual([1])
+  const lineageOfCopy = await writeAndClose(copy, url, 'DELETE FROM t')
+  expect(sourceFiles()).toEqual(filesBefore)
+
+  await expect(newCopy().member).rejects.toThrow('its own archive')
+
+  await writeAndClose(open(production), from, 'INSERT INTO t VALUES (2)')
+  await deleteLineage(await openStore(url), lineageOfCopy, {})
+  expect(await column(newCopy(), 'SELECT v FROM t')).toEqual([1, 2])
 })
 
 test('an empty member waits while the archive cannot be listed, and one with data does not', async () => {

@@ -12,10 +12,11 @@ import { importOnce } from '../../backup/import-once.ts'
 import { dataFilesIn } from '../../backup/restore.ts'
 import type { ReplicateOptions } from '../../options.ts'
 import type { ArchiveOptions } from '../options.ts'
+import { listParents } from '../parents.ts'
 import { openStore } from '../stores/open-store.ts'
-import { StoreError, type ArchiveStore } from '../stores/store.ts'
-import { aliveIn, choicesText, readFamily, withData } from './family.ts'
-import { lineageToRestore, restoreTogether, type Founder } from './founding-state.ts'
+import { StoreError, type ArchiveStore, type StoreCallOptions } from '../stores/store.ts'
+import { aliveIn, choicesText, chooseLineage, readFamily, withData, type Lineage } from './family.ts'
+import { checkUnused, lineageToRestore, restoreTogether, type Founder } from './founding-state.ts'
 import { readRestoreOption, type RestoreRequest } from './option.ts'
 import { pointText } from './points.ts'
 import { progressText, type Progress, type ReplayMachine } from './replay.ts'
@@ -32,11 +33,14 @@ export async function startOverArchive(options: Options, archive: ArchiveOptions
   const { log, signal } = waits
   const request = readRestoreOption(archive.restore)
   const store = await openStore(archive.url, archive)
+  const source = request?.from === undefined ? store : await openStore(request.from, archive)
   const pauses = new Pauses(waits)
 
   try {
-    const family = await pauses.untilAvailable(async () => readFamily(store, { signal }))
-    const chosen = await pauses.untilAvailable(async () => lineageToRestore(store, family, request, { signal }))
+    const choose = source === store ? chooseOwnLineage : chooseOtherLineage
+    const { family, chosen, lineages } = await pauses.untilAvailable(async () =>
+      choose({ store, source, request, signal }),
+    )
     for (const warning of passedOverLineages(family, chosen)) log.warn(warning)
 
     if (chosen === undefined || request === undefined) {
@@ -50,13 +54,43 @@ export async function startOverArchive(options: Options, archive: ArchiveOptions
     const others = aliveIn(family).filter((other) => other !== chosen)
     if (others.length > 0) log.warn(`restoring lineage ${lineage}, without the writes of ${choicesText(others)}`)
 
-    const lineages = withData(family).map(({ name }) => name)
-    const restoration = { options, store, lineage, lineages, request, waits, pauses }
+    const restoration = { options, store, source, lineage, lineages, request, waits, pauses }
     await pauses.untilAvailable(async () => fillDirectory(restoration))
     return true
   } finally {
     pauses.end()
   }
+}
+
+interface Archives extends StoreCallOptions {
+  /** The archive to which the new cluster will write. */
+  readonly store: ArchiveStore
+  /** The archive that is restored. It is the same, unless the request has `from`. */
+  readonly source: ArchiveStore
+  readonly request: RestoreRequest | undefined
+}
+
+interface Choice extends Pick<Founder, 'lineages'> {
+  /** The lineages of the source. */
+  readonly family: readonly Lineage[]
+  readonly chosen: Lineage | undefined
+}
+
+async function chooseOwnLineage({ store, request, signal }: Archives): Promise<Choice> {
+  const family = await readFamily(store, { signal })
+  const chosen = await lineageToRestore(store, family, request, { signal })
+  return { family, chosen, lineages: withData(family).map(({ name }) => name) }
+}
+
+async function chooseOtherLineage({ store, source, request, signal }: Archives): Promise<Choice> {
+  checkUnused(store, await readFamily(store, { signal }))
+
+  const family = await readFamily(source, { signal })
+  const chosen = chooseLineage(source, family, request?.lineage, '`archive.restore.lineage`')
+
+  // The lineages of earlier copies were deleted, but the records of their parents show that those restores are over.
+  const earlierCopies = await listParents(store, { signal })
+  return { family, chosen, lineages: [...earlierCopies.keys()] }
 }
 
 function nothingRestoredText({ url }: ArchiveStore): string {
@@ -66,9 +100,8 @@ function nothingRestoredText({ url }: ArchiveStore): string {
   )
 }
 
-interface Restoration {
+interface Restoration extends Pick<Archives, 'store' | 'source'> {
   readonly options: Options
-  readonly store: ArchiveStore
   readonly lineage: string
   readonly lineages: readonly string[]
   readonly request: RestoreRequest
@@ -87,28 +120,29 @@ async function fillDirectory(restoration: Restoration): Promise<void> {
 
 /** Writes a backup, and returns a text that is equal on the members that have restored the same state. */
 async function writeAgreedState(restoration: Restoration, file: string): Promise<string> {
-  const { options, store, lineage, lineages, request, waits, pauses } = restoration
+  const { options, store, source, lineage, lineages, request, waits, pauses } = restoration
   const { log, signal } = waits
 
   const founder: Founder = {
     self: options.node,
     members: Object.keys(options.members),
+    store,
     lineages,
     now: Date.now,
     waitFor: async (absent) => pauses.pause(peersObstacle(absent)),
     onAgreed: () => pauses.end(),
   }
   const replayOptions = {
-    store,
+    store: source,
     machineFor: (): ReplayMachine => options.machine,
     directory: join(dirname(file), 'state'),
     signal,
     onProgress: progressLogger(waits),
   }
 
-  const survey = await surveyLineage(store, lineage, { signal })
+  const survey = await surveyLineage(source, lineage, { signal })
   pauses.end()
-  log.info('restoring the archive', { archive: store.url, lineage })
+  log.info('restoring the archive', { archive: source.url, lineage })
 
   const replayed = await restoreTogether(survey, request, founder, replayOptions)
   try {
