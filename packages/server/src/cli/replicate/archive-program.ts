@@ -50,7 +50,8 @@ const force: Setting = {
 const urlHelp = 'The option `archive.url`, such as s3://bucket/shop or file:///mnt/archive'
 
 const listHelp = `
-It reads only the listing. The exit code is 1 if that shows a missing object.
+It reads little more than the listing. The exit code is 1 if that shows a
+missing object, or that two clusters have written to one lineage.
 
 Example:
   synod replicate archive list s3://bucket/shop`

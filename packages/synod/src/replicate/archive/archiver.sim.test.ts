@@ -7,6 +7,8 @@ import {
 } from '../../../test/fixtures/replicate/archived-cluster.ts'
 import { metricOf, surveyOf } from '../../replicate-campaign/archive/contents.ts'
 import type { WriteBackup } from '../backup/live-backup.ts'
+import { keyOf } from './layout.ts'
+import { encodeSegment } from './objects.ts'
 import { readFamily } from './restore/family.ts'
 
 // Goal: the leader keeps the archive restorable through failovers and failures of the store, and never delays a command.
@@ -311,6 +313,42 @@ test.each([
     { supersededBy: undefined },
     { parting: { parent: original.lineages[0] } },
   ])
+})
+
+/** Uploads a segment of another history, as a copy of the cluster would. */
+function uploadAsCopy({ store, survey }: ArchivedCluster, after: number, index: number): void {
+  const link = '0'.repeat(16)
+  const key = keyOf(survey.lineage, {
+    type: 'segment',
+    after,
+    index,
+    time: survey.end?.time ?? 0,
+    link,
+    needsCode: false,
+  })
+  store.contents.objects.set(key, encodeSegment(key, { after: { index: after, link }, entries: [] }))
+}
+
+test.each([
+  ['beyond the head', (head: number) => [head, head + 1000] as const],
+  ['just after the head', (head: number) => [head, head + 1] as const],
+  ['behind the head', (head: number) => [head - 2, head - 1] as const],
+])('a cluster continues in a new lineage if a copy uploads a segment %s', async (_, spanFor) => {
+  const cluster = new ArchivedCluster()
+
+  await cluster.play(async () => {
+    await beginWithLargeSnapshot(cluster)
+    for (const note of numbered(4)) await cluster.add(note)
+    await cluster.caughtUp()
+
+    uploadAsCopy(cluster, ...spanFor(cluster.survey.end?.index ?? 0))
+    await cluster.add('last')
+    await cluster.caughtUp()
+  })
+
+  expect(cluster.lineages).toHaveLength(2)
+  expect(cluster.warnings).toContainEqual(expect.stringContaining('another cluster writes'))
+  expect(await restoredNotes(cluster.store.contents)).toEqual([large, ...numbered(4), 'last'])
 })
 
 test('a backup names its place in the lineage, but no cluster that could continue it', async () => {

@@ -3,7 +3,7 @@ import { handlersOf, type EndedEntry } from '../../machine/index.ts'
 import { withResolvers } from '../../platform/with-resolvers.ts'
 import type { Alarm } from '../base/alarm.ts'
 import { survey, type Cut, type LineageWriter } from './lineage-writer.ts'
-import { currentLineage, openLineage, submit } from './lineages.ts'
+import { currentLineage, leaveIfShared, openLineage, submit } from './lineages.ts'
 import { defaultLimits, type ArchiveParts, type ArchiveSettings } from './parts.ts'
 import { RecentEntries } from './recent-entries.ts'
 import { deleteExpired } from './retention.ts'
@@ -259,7 +259,16 @@ export class Archiver {
     } else if (lineage === undefined) {
       return undefined
     }
-    if (this.writer !== undefined && this.writer.lineage === lineage) return this.writer
+
+    const current = this.writer
+    if (current !== undefined && current.lineage === lineage) {
+      // Only a leader can begin a lineage. If a last round forks this one, a restore notices that.
+      const hasLeft = this.isLeading && (await leaveIfShared(parts, entries, current, signal))
+      if (!hasLeft) return current
+
+      this.snapshots.abort()
+      this.retention.abort()
+    }
 
     const writer = await openLineage(parts, entries, signal)
     signal.throwIfAborted()

@@ -11,6 +11,8 @@ import type { ArchiveStore } from './stores/store.ts'
 
 /** A restore makes a request for each segment, so this many call for a snapshot, however small they are. */
 const segmentsMax = 20_000
+/** Another cluster's upload may land behind the head, so a round looks for one among this many of the last segments. */
+const watchedSegments = 5
 
 /** The end of a lineage, as a listing shows it. */
 export interface Survey {
@@ -44,7 +46,7 @@ export interface Cut {
   readonly now: number
 }
 
-/** Appends to one lineage, during one term of one leader. It remembers what the lineage has, and so never lists it. */
+/** Appends to one lineage, during one term of one leader. It remembers what the lineage has, and lists only its end. */
 export class LineageWriter {
   readonly lineage: string
   /** Where the log in the store ends. Undefined while the lineage is empty. */
@@ -62,6 +64,10 @@ export class LineageWriter {
   private unbrokenFrom: Index
   /** The index that this writer has last put into the object `latest`. */
   private announced: Index
+  /** The indexes after which the last few segments begin, oldest first. */
+  private recentStarts: Index[]
+  /** The keys of the recent segments that are known to hold this cluster's history. */
+  private ownKeys = new Set<string>()
 
   constructor(
     parts: ArchiveParts,
@@ -80,6 +86,7 @@ export class LineageWriter {
     this.segments = [...found.segments]
     this.unbrokenFrom = found.head?.index ?? 0
     this.announced = found.head?.index ?? 0
+    this.recentStarts = found.segments.slice(-watchedSegments).map(({ after }) => after)
   }
 
   /** Whether this member still has the entries that follow the head. */
@@ -104,6 +111,24 @@ export class LineageWriter {
   get hasOutgrownSnapshot(): boolean {
     const logBytes = this.segments.reduce((sum, { size }) => sum + size, 0)
     return logBytes > (this.newestSnapshot?.size ?? 0) || this.segments.length >= segmentsMax
+  }
+
+  /** Lists the last segments, and any beyond the head. Returns none if all are known to hold this cluster's history. */
+  async listUnlessKnown(signal: AbortSignal): Promise<Listed<SegmentName>[]> {
+    const watchedAfter = this.recentStarts[0] ?? this.newestSnapshot?.index ?? 0
+    const from = watchedAfter + 1
+    const segments = await collect(listObjects(this.parts.store, this.lineage, 'segment', { from, signal }))
+
+    const isKnown = segments.every(({ key }) => this.ownKeys.has(key))
+    if (!isKnown) return segments
+
+    this.markOwn(segments)
+    return []
+  }
+
+  /** Takes a result of `listUnlessKnown` that has been checked. */
+  markOwn(segments: readonly Listed<SegmentName>[]): void {
+    this.ownKeys = new Set(segments.map(({ key }) => key))
   }
 
   /** Gives up the log up to this position, and continues from there. */
@@ -131,6 +156,8 @@ export class LineageWriter {
 
       this.head = name
       this.segments.push({ ...name, key, size: bytes.length })
+      this.ownKeys.add(key)
+      this.recentStarts = [...this.recentStarts, name.after].slice(-watchedSegments)
       this.entries.dropThrough(name.index)
     }
   }

@@ -5,6 +5,7 @@
  */
 import { generationOf, isError, type Index } from '../../core/index.ts'
 import { backupIndexOf, type Operation } from '../../machine/index.ts'
+import { findForks } from './forks.ts'
 import { newLineageName, type Position } from './layout.ts'
 import { LineageWriter, survey, type Survey } from './lineage-writer.ts'
 import { putParent, type Parting } from './parents.ts'
@@ -49,6 +50,34 @@ export async function openLineage(
     )
     await beginLineage(parts, { parent: lineage, index: lastSharedIndex(entries, found) }, signal)
   }
+}
+
+/** Begins a new lineage if another cluster has written to the writer's. Returns whether it has. */
+export async function leaveIfShared(
+  parts: ArchiveParts,
+  entries: RecentEntries,
+  writer: LineageWriter,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const segments = await writer.listUnlessKnown(signal)
+  const last = segments.at(-1)
+  if (last === undefined) return false
+
+  // The segments may also come from another leader of this cluster, or from a put that seemed to fail.
+  const [fork] = await findForks(parts.store, segments, { signal })
+  if (fork === undefined && (await isOwnHistory(parts, entries, last))) {
+    writer.markOwn(segments)
+    return false
+  }
+
+  const { lineage, head } = writer
+  await beginLineage(parts, { parent: lineage, index: fork?.after ?? head?.index ?? 0 }, signal)
+  parts.log.error(
+    "another cluster writes to this cluster's lineage, so one of them runs on copied data directories: this one " +
+      'continues in a new lineage. Stop the copy, or give it another `archive.url`',
+    { url: parts.store.url, lineage, newLineage: currentLineage(parts) },
+  )
+  return true
 }
 
 /** Returns where the cluster has left the lineage that a restore or a recovery has ended, if it had one. */

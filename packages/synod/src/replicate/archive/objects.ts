@@ -85,14 +85,18 @@ export function decodeSegment(key: string, bytes: Uint8Array): Segment {
   return { after, entries }
 }
 
+/** Returns the link of the segment's history at an index that the segment covers. */
+export function linkIn({ after, entries }: Segment, index: Index): string {
+  const entry = entries.findLast((candidate) => candidate.index <= index)
+  return entry === undefined ? after.link : linkOf(entry.bytes)
+}
+
 /**
  * Returns the segment's entries that follow `reached`, which is the position of a snapshot or of the previous segment.
  * Throws `DamagedObject` if the segment does not continue that history.
  */
 export function entriesAfter(key: string, segment: Segment, reached: Position): ArchivedEntry[] {
-  const overlap = segment.entries.findLast(({ index }) => index <= reached.index)
-  const link = overlap === undefined ? segment.after.link : linkOf(overlap.bytes)
-  if (segment.after.index > reached.index || link !== reached.link)
+  if (segment.after.index > reached.index || linkIn(segment, reached.index) !== reached.link)
     throw new DamagedObject(key, `does not continue the history at index ${reached.index}`)
 
   return segment.entries.filter(({ index }) => index > reached.index)

@@ -4,6 +4,7 @@
  * @module
  */
 import { present } from '../../../core/index.ts'
+import type { Fork } from '../forks.ts'
 import type { Listed, SegmentName, SnapshotName } from '../layout.ts'
 import type { Range } from '../ranges.ts'
 import { isBefore, isWithin, pointText, targetText, type Point, type Target } from './points.ts'
@@ -46,13 +47,24 @@ function nearestText(before: Point | undefined, after: Point | undefined): strin
     : `The nearest points that can be restored are ${pointText(before)} and ${pointText(after)}`
 }
 
-/** Returns the end of the lineage. Throws `Unreachable` if its newest objects are missing. */
+/** Returns the end of the lineage. Throws `Unreachable` if its newest objects are missing, or it has two ends. */
 export function newestTarget(survey: Survey): Target {
+  if (survey.fork !== undefined) throw forked(survey, survey.fork)
+
   const last = survey.ranges.at(-1)?.to
   if (last !== undefined && !survey.isEndLost) return { index: last.index }
 
   const why = survey.gaps.at(-1)?.damage ?? 'it has no snapshot'
   throw new Unreachable(`cannot restore the end of lineage ${survey.lineage}: ${why}`, last)
+}
+
+function forked({ lineage, ranges, forkText }: Survey, fork: Fork): Unreachable {
+  const problem =
+    `cannot restore the end of lineage ${lineage}: ${forkText}. A cluster that has noticed this has continued in a ` +
+    'new lineage, which you can name instead. Otherwise, give a time'
+  const before = ranges.findLast(({ from }) => from.index <= fork.after)
+  const after = ranges.findLast(({ from }) => from.index > fork.after)
+  return new Unreachable(problem, before?.to, after?.to)
 }
 
 /** Starts from the newest snapshot before the target. Throws `Unreachable`. */
@@ -89,7 +101,8 @@ function unreachable(survey: Survey, target: Target, before: Point | undefined):
   const after = survey.ranges.find(({ from }) => !isWithin(from, target))?.from
   const gap = survey.gaps.find((candidate) => candidate.after?.index === before?.index)
 
-  const damage = [...survey.damaged.map(({ message }) => message), gap?.damage].filter((text) => text !== undefined)
+  const damaged = survey.damaged.map(({ message }) => message)
+  const damage = [survey.forkText, ...damaged, gap?.damage].filter((text) => text !== undefined)
   const why = damage.length > 0 ? damage.join('; ') : outsideText(before, after)
   return new Unreachable(`cannot restore lineage ${survey.lineage} to ${targetText(target)}: ${why}`, before, after)
 }

@@ -5,6 +5,7 @@ import { parseZonedTime, type Target } from './points.ts'
 import { replayArchive } from './replay.ts'
 import { surveyLineage } from './survey.ts'
 import { verifyLineage } from './verify.ts'
+import { restoreWarnings } from './warnings.ts'
 
 // Goal: a restore returns exactly the state that was asked for, or names the nearest points that it can reach.
 // Method: lineages in memory, in which the entry at index N has the time 00:00:N.
@@ -226,4 +227,39 @@ test('verification fails if everything that it has listed expires', async () => 
   })
 
   expect(problems).toEqual([expect.stringContaining('expired during the verification')])
+})
+
+/** The log up to index 6 is common. Then a copy has uploaded another entry 7, and its log up to `copyEnd`. */
+function forkedAt6(copyEnd: number): WrittenLineage {
+  const original = new WrittenLineage()
+  original.snapshot(3)
+  original.segment(3, 6)
+  original.segment(6, 9)
+
+  const copy = new WrittenLineage(original.store)
+  copy.writeAt(7)
+  copy.segment(6, copyEnd)
+  return original
+}
+
+test.each([8, 9, 12])('a restore names the fork if a copy has written up to index %i', async (copyEnd) => {
+  const lineage = forkedAt6(copyEnd)
+  const namesFork = /two clusters have written to the lineage after index 6.*last point.*\(index 6\)$/
+
+  await expect(restored(lineage)).rejects.toThrow(namesFork)
+  await expect(restored(lineage, { index: 8 })).rejects.toThrow(namesFork)
+  expect(await restored(lineage, { index: 6 })).toEqual(listAt(6))
+  expect(await problemsOf(lineage)).toEqual([expect.stringContaining('two clusters')])
+})
+
+test('a snapshot after a fork is restored only if it is asked for, and with a warning', async () => {
+  const lineage = forkedAt6(8)
+  lineage.snapshot(9)
+
+  await expect(restored(lineage)).rejects.toThrow(/two clusters.*\(index 6\) and .*\(index 9\)$/)
+  expect(await restored(lineage, { index: 9 })).toEqual(listAt(9))
+
+  const survey = await surveyLineage(lineage.store, lineage.name, {})
+  const warnings = restoreWarnings(survey, { index: 9 }, { index: 9, time: startTime })
+  expect(warnings).toEqual([expect.stringContaining('the right cluster')])
 })

@@ -5,6 +5,7 @@
  */
 import type { Index } from '../../../core/index.ts'
 import { DamagedObject } from '../envelope.ts'
+import { findForks, type Fork } from '../forks.ts'
 import type { Position } from '../layout.ts'
 import { firstMissingIndex, rangesOf, type Listing, type Range } from '../ranges.ts'
 import { listLineage, readLatest } from '../reading.ts'
@@ -28,6 +29,8 @@ export class Survey {
   readonly damaged: DamagedObject[] = []
   /** The furthest position that any object names, whether or not it can be reached. */
   readonly end: Position | undefined
+  /** The first place where two clusters have written different entries, if there is one. */
+  readonly fork: Fork | undefined
   listing: Listing
   ranges: readonly Range[]
   /** All objects, including the damaged ones. */
@@ -36,7 +39,12 @@ export class Survey {
   private readonly lostEnd: string | undefined
 
   /** `latest` is the content of the object that says how far the lineage reaches. */
-  constructor(lineage: string, listing: Listing, latest: Position | DamagedObject | undefined) {
+  constructor(
+    lineage: string,
+    listing: Listing,
+    latest: Position | DamagedObject | undefined,
+    forks: readonly Fork[] = [],
+  ) {
     this.lineage = lineage
     this.listed = listing
     this.listing = listing
@@ -46,6 +54,10 @@ export class Survey {
     const ends = [this.ranges.at(-1)?.to, listing.segments.at(-1), recorded].filter((end) => end !== undefined)
     this.end = ends.toSorted((a, b) => b.index - a.index)[0]
     this.lostEnd = this.findLostEnd(latest)
+
+    // Nothing says which of two segments is the right one, so neither is replayed.
+    this.fork = forks[0]
+    if (this.fork !== undefined) this.leaveOut(new Set(forks.flatMap(({ keys }) => keys)))
   }
 
   private findLostEnd(latest: Position | DamagedObject | undefined): string | undefined {
@@ -66,11 +78,15 @@ export class Survey {
 
   /** Leaves out a damaged object from now on. Others may cover the same points. */
   exclude(damage: DamagedObject): void {
-    const { snapshots, segments, gaps } = this.listing
-    const isIntact = ({ key }: { readonly key: string }): boolean => key !== damage.key
-
     this.damaged.push(damage)
-    this.listing = { snapshots: snapshots.filter(isIntact), segments: segments.filter(isIntact), gaps }
+    this.leaveOut(new Set([damage.key]))
+  }
+
+  private leaveOut(keys: ReadonlySet<string>): void {
+    const { snapshots, segments, gaps } = this.listing
+    const isKept = ({ key }: { readonly key: string }): boolean => !keys.has(key)
+
+    this.listing = { snapshots: snapshots.filter(isKept), segments: segments.filter(isKept), gaps }
     this.ranges = rangesOf(this.listing)
   }
 
@@ -121,9 +137,21 @@ export class Survey {
     return `the cluster has reached ${pointText(end)}, but after a gap it has not uploaded the snapshot that leads there`
   }
 
-  /** Describes every missing or damaged object that is known. */
+  get forkText(): string | undefined {
+    if (this.fork === undefined) return undefined
+
+    const { after, keys } = this.fork
+    return `two clusters have written to the lineage after index ${after}: ${keys.join(' and ')} hold different entries`
+  }
+
+  /** Describes the fork, and every missing or damaged object that is known. */
   get damage(): string[] {
-    return [...this.damaged.map(({ message }) => message), ...this.gaps.flatMap(({ damage }) => damage ?? [])]
+    const problems = [
+      this.forkText,
+      ...this.damaged.map(({ message }) => message),
+      ...this.gaps.map(({ damage }) => damage),
+    ]
+    return problems.filter((problem) => problem !== undefined)
   }
 
   /** The size of the lineage's snapshots and log. */
@@ -136,7 +164,8 @@ export class Survey {
 export async function surveyLineage(store: ArchiveStore, lineage: string, options: StoreCallOptions): Promise<Survey> {
   // In this order, an upload in between cannot look like a missing object.
   const latest = await readLatestOrDamage(store, lineage, options)
-  return new Survey(lineage, await listLineage(store, lineage, options), latest)
+  const listing = await listLineage(store, lineage, options)
+  return new Survey(lineage, listing, latest, await findForks(store, listing.segments, options))
 }
 
 export async function readLatestOrDamage(

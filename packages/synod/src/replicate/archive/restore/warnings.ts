@@ -14,7 +14,13 @@ const clockMarginMs = 60_000
 export function restoreWarnings(survey: Survey, until: Target | undefined, point: Point): string[] {
   const damage = survey.damaged.map(({ message }) => `${message}. Other objects were used instead`)
   const shortfall = until === undefined ? survey.unreachableEnd : clockDoubt(survey, until, point)
-  return shortfall === undefined ? damage : [...damage, shortfall]
+  return [...damage, shortfall, forkDoubt(survey, point)].filter((warning) => warning !== undefined)
+}
+
+/** A snapshot after a fork has a true state, but of either cluster. */
+function forkDoubt({ fork, forkText }: Survey, point: Point): string | undefined {
+  if (fork === undefined || point.index <= fork.after) return undefined
+  return `${forkText}. Check that the restored state is that of the right cluster`
 }
 
 /**
