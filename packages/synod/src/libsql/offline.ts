@@ -14,10 +14,17 @@ import { loadReplayCode } from './replay-code.ts'
  * file and the options that the member will pass to `createClient`. The members may differ from those of the old cluster.
  *
  * Throws if the backup is damaged or of another kind, or if the directory is not empty, and then changes nothing.
+ *
+ * With the option `archive`, it also throws if the archive has newer writes than the backup, or cannot be read. Set
+ * `acceptLoss` to skip that check.
  */
-export async function restoreFromBackup(config: Config, file: string): Promise<void> {
+export async function restoreFromBackup(
+  config: Config,
+  file: string,
+  settings: { readonly acceptLoss?: boolean | undefined } = {},
+): Promise<void> {
   await loadReplayCode()
-  await offline.restoreFromBackup(readConfig(config).member, file)
+  await offline.restoreFromBackup(readConfig(config).member, file, settings)
 }
 
 /**

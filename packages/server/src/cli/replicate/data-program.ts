@@ -79,6 +79,7 @@ const importSettings: readonly Setting[] = [
     parse: integerIn(1, 1_000_000),
     description: "How many of the machine's migrations the file has had. Default: those that Drizzle lists, or all",
   },
+  { flag: '--accept-loss', description: 'Let the member start although its archive has data, which may be newer' },
 ]
 
 const importHelp = `

@@ -45,10 +45,11 @@ export interface ImportOptions extends Omit<AdminOptions, 'endpoints' | 'dialTim
   readonly insecure?: boolean
   readonly machine?: string
   readonly applied?: number
+  readonly acceptLoss?: boolean
 }
 
 export async function importInto(file: string, options: ImportOptions): Promise<number> {
-  const { data, applied } = options
+  const { data, applied, acceptLoss: acceptsLoss = false } = options
   requireSqlite('import')
   requireFile(file)
 
@@ -64,7 +65,7 @@ export async function importInto(file: string, options: ImportOptions): Promise<
     }
 
     step(`checking and converting ${file}`)
-    await importFile({ database: file, config, machine, applied, converted }).catch(throwAsFailure)
+    await importFile({ database: file, config, machine, applied, acceptsLoss, converted }).catch(throwAsFailure)
   })
 
   const hasPeers = Object.keys(config.members ?? {}).length > 1

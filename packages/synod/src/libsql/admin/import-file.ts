@@ -14,12 +14,15 @@ export interface FileImport {
   readonly machine: SqliteMachine<never, unknown> | undefined
   /** How many of the machine's migrations the file has had. */
   readonly applied: number | undefined
+  /** Lets the member start although its archive has data. */
+  readonly acceptsLoss: boolean
   /** Called once the file is converted. If it throws, the directory stays empty. */
   readonly converted: () => Promise<void>
 }
 
 /** Implements `synod replicate import`: creates a member's data directory from a SQLite file. */
-export async function importFile({ database, config, machine, applied, converted }: FileImport): Promise<void> {
+export async function importFile(request: FileImport): Promise<void> {
+  const { database, config, machine, applied, acceptsLoss, converted } = request
   const { member } = readConfig(config)
 
   /** Returns the hash that `url` or `restoreFromBackup` would compute, so that other members may use those. */
@@ -35,7 +38,8 @@ export async function importFile({ database, config, machine, applied, converted
     return origin
   }
 
-  const source = { files: ['', '-wal', '-shm', '-journal'].map((suffix) => database + suffix), writeBackup }
+  const files = ['', '-wal', '-shm', '-journal'].map((suffix) => database + suffix)
+  const source = { files, writeBackup, needsArchiveCheck: !acceptsLoss }
   const wasImported = await (machine === undefined
     ? importOnce(member, source)
     : importOnce({ ...member, machine }, source))

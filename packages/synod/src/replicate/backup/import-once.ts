@@ -18,6 +18,8 @@ import { dataFilesIn, writeRestoredMember } from './restore.ts'
 export interface ImportSource {
   /** The paths that the import reads. They may be inside the data directory. */
   readonly files: readonly string[]
+  /** Set if the member's archive is unknown, so that its first start must look for newer writes there. */
+  readonly needsArchiveCheck?: boolean
   /** Writes a backup to `file`, and returns a hash of its data. Members form a cluster only if their hashes are equal. */
   writeBackup(file: string): Promise<string>
 }
@@ -67,7 +69,8 @@ export async function importOnce<State, Command, Result, Piece, Effect>(
       const file = join(scratch, 'backup')
       const origin = await source.writeBackup(file)
       const digest = await readBackup(file, () => undefined)
-      await writeRestoredMember(options, { file, digest, origin })
+      const { needsArchiveCheck = false } = source
+      await writeRestoredMember(options, { file, digest, origin, needsArchiveCheck })
     } finally {
       await discardScratch(data)
     }

@@ -29,13 +29,17 @@ export async function backupFromDirectory<State, Command, Result, Piece = unknow
  * the old cluster, whose members are refused as peers. Effects that were pending at the backup are performed again.
  *
  * Throws if the backup is damaged, the machine cannot load it, or the directory is not empty, and then changes nothing.
+ *
+ * With the option `archive`, it also throws if the archive has newer writes than the backup, or cannot be read. Set
+ * `acceptLoss` to skip that check.
  */
 export async function restoreFromBackup<State, Command, Result, Piece = unknown, Effect = never>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
   file: string,
+  settings: { readonly acceptLoss?: boolean | undefined } = {},
 ): Promise<void> {
   const { restore } = await import('./restore.ts')
-  return restore(options, file)
+  return restore(options, file, settings)
 }
 
 /**

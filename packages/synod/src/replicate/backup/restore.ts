@@ -4,12 +4,13 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { engines } from '../../assembly/index.ts'
 import { defaultEngine } from '../../assembly/names/index.ts'
-import { encodeUtf8, messageOf, present, sha256 } from '../../core/index.ts'
+import { encodeUtf8, messageOf, present, readSwitch, sha256 } from '../../core/index.ts'
 import type { Digest, DiskError, Halt } from '../../core/index.ts'
 import { MachineCode, ReplicatedMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../member/index.ts'
 import { snapshotName, SnapshotWriter } from '../../member/index.ts'
 import { createDirectory, lockDirectory, nativeChecksum, NodeDisk } from '../../runtime/index.ts'
+import { checkBackupAgainstArchive, uncheckedMark } from './archive-check.ts'
 import { initialIdentity, needsRandomId } from '../startup/identity.ts'
 import { restoredMarker } from '../base/lineage.ts'
 import { checkOptions } from '../startup/check-options.ts'
@@ -25,7 +26,9 @@ import { readBackup, reportingErrors } from './backup-file.ts'
 export async function restore<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
   file: string,
+  { acceptLoss }: { readonly acceptLoss?: boolean | undefined },
 ): Promise<void> {
+  const acceptsLoss = readSwitch('acceptLoss', acceptLoss)
   checkOptions(options)
   checkDataPath(options.data)
   if (readJoin(options.join) === true)
@@ -34,7 +37,11 @@ export async function restore<State, Command, Result, Piece, Effect>(
   // Read the whole file once without using its chunks. This verifies the file, and computes its digest.
   const digest = await readBackup(file, () => undefined)
 
-  await inEmptyDirectory(options.data, async () => writeRestoredMember(options, { file, digest, origin: digest }))
+  const { archive } = options
+  if (archive !== undefined && !acceptsLoss) await checkBackupAgainstArchive(archive, file)
+
+  const backup = { file, digest, origin: digest, needsArchiveCheck: archive === undefined && !acceptsLoss }
+  await inEmptyDirectory(options.data, async () => writeRestoredMember(options, backup))
 }
 
 /** A backup that `readBackup` has accepted. */
@@ -43,12 +50,14 @@ interface VerifiedBackup {
   readonly digest: Digest
   /** A hash that all members of the new cluster must share. */
   readonly origin: string
+  /** Set if the member's archive is unknown, so that its first start must look for newer writes there. */
+  readonly needsArchiveCheck: boolean
 }
 
 /** Writes the files of a member whose state is the backup. The caller has locked the directory, which is empty. */
 export async function writeRestoredMember<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-  { file, digest: backupDigest, origin }: VerifiedBackup,
+  { file, digest: backupDigest, origin, needsArchiveCheck }: VerifiedBackup,
 ): Promise<void> {
   const { urls } = checkOptions(options)
   const { node, data, engine = defaultEngine } = options
@@ -72,8 +81,8 @@ export async function writeRestoredMember<State, Command, Result, Piece, Effect>
     await checkLoadable(file, new MachineCode(options.machine), join(data, 'trial'), faultModel.isByzantine)
 
     // Each effect (work outside the state that a command requests) has an ID. The old cluster may have used further IDs
-    // after the backup. This empty file tells the new cluster that it was restored, so that it skips those IDs.
-    throwIfError(disk.write(restoredMarker, 0, new Uint8Array()))
+    // after the backup. This file tells the new cluster that it was restored, so that it skips those IDs.
+    throwIfError(disk.write(restoredMarker, 0, encodeUtf8(needsArchiveCheck ? uncheckedMark : '')))
     await completed((done) => disk.sync(restoredMarker, done))
 
     // Copy the backup into a snapshot file. `head`, `piece` and `end` each write a part, and return an error or

@@ -14,7 +14,7 @@
 import { generationOf, type Term } from '../../core/index.ts'
 
 /**
- * The name of an empty file that `restoreFromBackup` leaves in the data directory. The restore cannot be noted in the
+ * The name of a file that `restoreFromBackup` leaves in the data directory. The restore cannot be noted in the
  * restored state itself, because that may be in the format of an earlier release.
  */
 export const restoredMarker = 'restored'

@@ -1,6 +1,7 @@
 import { defaultEngine } from '../../assembly/names/index.ts'
 import { hasMember } from '../../runtime/index.ts'
-import { startOverArchive } from '../archive/restore/start-over.ts'
+import { checkFilledDirectory, startOverArchive } from '../archive/restore/start-over.ts'
+import { awaitsArchiveCheck } from '../backup/archive-check.ts'
 import { discardUnfinishedImport } from '../backup/import-once.ts'
 import type { Decision } from '../joining/decision.ts'
 import { waitInLobby } from '../joining/lobby.ts'
@@ -25,6 +26,7 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
   if (mayImport) await discardUnfinishedImport(data, waits)
 
   const beforeFounding = async (): Promise<void> => {
+    if (archive !== undefined && awaitsArchiveCheck(data)) await checkFilledDirectory(data, archive, waits)
     if (hasMember(data)) return
 
     // The archive has newer data than anything that the caller could import.

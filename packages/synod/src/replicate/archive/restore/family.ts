@@ -76,7 +76,7 @@ function ancestryOf(name: string, partings: ReadonlyMap<string, Parting>): Parti
 }
 
 /** Reads the log after the index up to its first write. A part that is absent or damaged may have had one. */
-async function hasWritesAfter(
+export async function hasWritesAfter(
   store: ArchiveStore,
   { name, end }: Extent,
   index: Index,

@@ -1,6 +1,6 @@
 /**
  * The step of a member's start that keeps a new cluster from hiding the data in its archive, and restores that data on
- * request. It runs only when an empty directory is about to become an initial member.
+ * request. It runs only when a directory is about to become an initial member.
  *
  * @module
  */
@@ -17,6 +17,7 @@ import { openStore } from '../stores/open-store.ts'
 import { StoreError, type ArchiveStore, type StoreCallOptions } from '../stores/store.ts'
 import { aliveIn, choicesText, chooseLineage, readFamily, withData, type Lineage } from './family.ts'
 import { checkUnused, lineageToRestore, restoreTogether, type Founder } from './founding-state.ts'
+import { newerWritesIn } from './newer-writes.ts'
 import { readRestoreOption, type RestoreRequest } from './option.ts'
 import { pointText } from './points.ts'
 import { progressText, type Progress, type ReplayMachine } from './replay.ts'
@@ -91,6 +92,25 @@ async function chooseOtherLineage({ store, source, request, signal }: Archives):
   // The lineages of earlier copies were deleted, but the records of their parents show that those restores are over.
   const earlierCopies = await listParents(store, { signal })
   return { family, chosen, lineages: [...earlierCopies.keys()] }
+}
+
+/** Throws if the archive has data, which a directory from an import or a restore may lack. */
+export async function checkFilledDirectory(data: string, archive: ArchiveOptions, waits: StartWaits): Promise<void> {
+  const store = await openStore(archive.url, archive)
+  const acceptance =
+    'empty the directory, and repeat its import with --accept-loss, or its `restoreFromBackup` with `{ acceptLoss: true }`'
+  const pauses = new Pauses(waits)
+
+  try {
+    const look = async (): Promise<string | undefined> => newerWritesIn(store, undefined, { signal: waits.signal })
+    const newerWrites = await pauses.untilAvailable(look, `. To start without this check, ${acceptance}`)
+    if (newerWrites === undefined) return
+
+    const problem = `this member would begin a new cluster from the import or the backup in ${data}, but ${newerWrites}`
+    throw new Error(`${problem}. To give up the archive's data, ${acceptance}`)
+  } finally {
+    pauses.end()
+  }
 }
 
 function nothingRestoredText({ url }: ArchiveStore): string {
@@ -200,14 +220,14 @@ class Pauses {
   }
 
   /** Repeats `work` for as long as the store is unavailable. An archive that cannot be listed may have data. */
-  async untilAvailable<Result>(work: () => Promise<Result>): Promise<Result> {
+  async untilAvailable<Result>(work: () => Promise<Result>, advice = ''): Promise<Result> {
     for (;;) {
       try {
         return await work()
       } catch (error) {
         if (!(error instanceof StoreError && error.code === 'unavailable')) throw error
 
-        const reason = `waiting for the archive, which must be read before a new cluster begins: ${error.message}`
+        const reason = `waiting for the archive, which must be read before a new cluster begins: ${error.message}${advice}`
         await this.pause({ reason, limit: Infinity, warnAfter: 0, period: 1000 })
       }
     }

@@ -1,0 +1,57 @@
+/**
+ * Keeps a restore from a backup, or an import, from silently dropping the newer writes in the member's archive.
+ *
+ * @module
+ */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { messageOf, present } from '../../core/index.ts'
+import { MachineSink, type Head } from '../../machine/index.ts'
+import type { ArchiveOptions } from '../archive/options.ts'
+import { newerWritesIn } from '../archive/restore/newer-writes.ts'
+import { openStore } from '../archive/stores/open-store.ts'
+import { restoredMarker } from '../base/lineage.ts'
+import { readBackup, reportingErrors } from './backup-file.ts'
+
+/** The content of the file `restoredMarker` in a directory that was filled without a look at an archive. */
+export const uncheckedMark = 'unchecked'
+
+const acceptanceAdvice = 'pass `{ acceptLoss: true }` as the third argument of `restoreFromBackup`'
+
+/** Throws if the archive has writes that the backup lacks, or cannot be read. */
+export async function checkBackupAgainstArchive(archive: ArchiveOptions, file: string): Promise<void> {
+  const head = await readHead(file)
+
+  let newerWrites: string | undefined
+  try {
+    newerWrites = await newerWritesIn(await openStore(archive.url, archive), head, {})
+  } catch (cause) {
+    const problem = `${file} was not restored, because the archive cannot be checked for newer writes: ${messageOf(cause)}`
+    throw new Error(`${problem}. To restore the backup regardless, ${acceptanceAdvice}`, { cause })
+  }
+
+  if (newerWrites !== undefined)
+    throw new Error(`${file} was not restored, because ${newerWrites}. To give up those writes, ${acceptanceAdvice}`)
+}
+
+async function readHead(file: string): Promise<Head> {
+  let head: Head | undefined
+  const skipStorage = (parsed: Head) => {
+    head = parsed
+    return { write() {}, finish() {} }
+  }
+  const explain = (error: unknown): string => `${file} cannot be restored: ${messageOf(error)}`
+
+  const sink = reportingErrors(new MachineSink(skipStorage, () => undefined), explain)
+  await readBackup(file, (bytes) => sink.write(bytes))
+  sink.finish()
+  return present(head, 'a complete backup has a head')
+}
+
+/** Whether the directory was filled without a look at an archive, and its member has never run. */
+export function awaitsArchiveCheck(data: string): boolean {
+  const marker = join(data, restoredMarker)
+  if (!existsSync(marker) || existsSync(join(data, 'openings'))) return false
+
+  return readFileSync(marker, 'utf8') === uncheckedMark
+}
