@@ -8,6 +8,7 @@ import {
   encodeLatest,
   encodeSegment,
   encodeSnapshotHeader,
+  type Latest,
   type SnapshotHeader,
 } from '../../../packages/synod/src/replicate/archive/objects.ts'
 import { parentKeyOf, parseParentKey } from '../../../packages/synod/src/replicate/archive/parents.ts'
@@ -62,6 +63,11 @@ function snapshotSample(name: string, header: SnapshotHeader): Sample {
   }
 }
 
+function latestSample(name: string, value: Latest): Sample {
+  const key = latestKeyOf(lineage)
+  return { name, value, encode: () => encodeLatest(key, value), decode: (bytes) => decodeLatest(key, bytes) }
+}
+
 const objects: Sample[] = [
   {
     name: 'segment',
@@ -71,12 +77,8 @@ const objects: Sample[] = [
   },
   snapshotSample('snapshot', snapshot.header),
   snapshotSample('snapshot with libraries', { ...snapshot.header, libraries }),
-  {
-    name: 'latest',
-    value: position,
-    encode: () => encodeLatest(latestKeyOf(lineage), position),
-    decode: (bytes) => decodeLatest(latestKeyOf(lineage), bytes),
-  },
+  latestSample('latest', position),
+  latestSample('latest with the oldest snapshot', { ...position, oldestSnapshot: 3 }),
   { name: 'gap', value: names.gap, encode: () => encodeGap(keyOf(lineage, names.gap)) },
 ]
 

@@ -90,6 +90,37 @@ test('a DELETE is undone while the cluster runs, and damage is reported', async 
   expect(JSON.parse((await archive('list', url, '--json')).stdout)).toEqual({ lineages: [] })
 })
 
+test('verify fails for a damaged or an old end, and a snapshot makes the end restorable again', async () => {
+  const cluster = await Cluster.withPortsFor(1)
+  const directory = newFolder(cluster, 'archive')
+  const url = pathToFileURL(directory).href
+  const endpoint = cluster.clientAddress('a')
+  const addresses = { node: 'a', members: { a: cluster.peerAddress('a') }, clients: { listen: endpoint } }
+  const client = createClient({ ...addresses, data: cluster.path('a'), archive: { url }, log: silent })
+  onTestFinished(async () => client.close())
+
+  // The log must stay smaller than the last snapshot, or the leader would take another by itself.
+  await client.batch(['CREATE TABLE t (v)', 'CREATE TABLE ballast AS SELECT randomblob(200000)'], 'write')
+  expect(await archive('snapshot', '--endpoints', endpoint)).toMatchObject({ code: 0 })
+  await client.execute('INSERT INTO t VALUES (1)')
+  const { lineage } = await archived(cluster, url, [{ v: 1 }])
+
+  expect(await archive('verify', url, '--max-age', '24h')).toMatchObject({ code: 0 })
+  expect(await archive('verify', url, '--max-age', '0s')).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('too old'),
+  })
+
+  const log = readdirSync(join(directory, lineage, 'log'), { recursive: true, withFileTypes: true })
+  for (const entry of log) if (entry.isFile()) truncateSync(join(entry.parentPath, entry.name))
+  const verified = await archive('verify', url)
+  expect(verified).toMatchObject({ code: 1, stdout: expect.stringContaining('archive snapshot') })
+
+  expect(await archive('snapshot', '--endpoints', endpoint)).toMatchObject({ code: 0 })
+  expect(await archive('restore', url, cluster.path('healed.db'))).toMatchObject({ code: 0 })
+  expect(rowsIn(cluster.path('healed.db'), 'SELECT * FROM t')).toEqual([{ v: 1 }])
+})
+
 test('the writes before a migration are restored without the code of their version', async () => {
   const cluster = await Cluster.withPortsFor(1)
   const url = pathToFileURL(newFolder(cluster, 'archive')).href

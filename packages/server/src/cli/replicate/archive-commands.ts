@@ -9,8 +9,9 @@ import { createPlainFile, databaseName, machineForReplay } from 'synod/internal/
 import * as archive from 'synod/internal/replicate/archive/restore'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { size } from '../../base/size.ts'
+import { parseTime } from '../../config/options.ts'
 import { printJson, printLine, printWarning } from '../../terminal/output.ts'
-import { lineageJson, lineageText, pointJson, type LineageReport } from './archive-text.ts'
+import { lineageJson, pointJson, reportsText, type LineageReport } from './archive-text.ts'
 import { requireSqlite } from './data-calls.ts'
 import { runLongOperation, type LongOperation } from './long-operation.ts'
 import { loadMachine } from './machine-file.ts'
@@ -30,6 +31,10 @@ export interface RestoreOptions extends ArchiveOptions {
   readonly index?: number
 }
 
+export interface VerifyOptions extends ArchiveOptions {
+  readonly maxAge?: string
+}
+
 export interface DeleteOptions extends ArchiveOptions {
   readonly force?: boolean
 }
@@ -39,17 +44,14 @@ export async function list(url: string, options: ArchiveOptions): Promise<number
     return surveyAll(store, options.lineage, operation)
   })
 
-  return printReports(options, reports, listSummary(url, reports))
+  const summary =
+    reports.length === 0 ? `The archive ${url} is empty. If it should have data, check its URL` : undefined
+  return printReports(options, reports, summary)
 }
 
-function listSummary(url: string, reports: readonly LineageReport[]): string | undefined {
-  if (reports.length === 0) return `The archive ${url} is empty. If it should have data, check its URL`
-
-  const alive = archive.aliveIn(reports.map(({ lineage }) => lineage))
-  return alive.length > 1 ? `${alive.length} lineages are alive, so a restore must name one` : undefined
-}
-
-export async function verify(url: string, options: ArchiveOptions): Promise<number> {
+export async function verify(url: string, options: VerifyOptions): Promise<number> {
+  // The age counts from now, because the listing comes first, and the replay may take hours.
+  const since = options.maxAge === undefined ? -Infinity : Date.now() - parseTime(options.maxAge)
   const machineFor = await machineChooser(options)
 
   const reports = await withStore(url, options, 'the archive was not verified', async (store, operation) => {
@@ -65,7 +67,7 @@ export async function verify(url: string, options: ArchiveOptions): Promise<numb
         const verification = await archive.verifyLineage(survey, replayOptions)
         verified.push({ lineage, survey, ...verification })
       }
-      return verified
+      return await withShortfall(store, verified, since, operation)
     } finally {
       await rm(scratch, { recursive: true })
     }
@@ -74,8 +76,30 @@ export async function verify(url: string, options: ArchiveOptions): Promise<numb
   return printReports(options, reports, verificationSummary(reports))
 }
 
+/** Adds to the report of the lineage in use why it lacks recent writes, if it does. */
+async function withShortfall(
+  store: archive.ArchiveStore,
+  reports: readonly LineageReport[],
+  since: number,
+  { signal }: LongOperation,
+): Promise<LineageReport[]> {
+  const inUse = present(lastWritten(reports), 'the archive has a lineage')
+  const shortfall = await archive.shortfallOf(store, inUse.survey, since, { signal })
+  return reports.map((report) => (report === inUse ? { ...report, shortfall } : report))
+}
+
+function lacksRecentWrites(reports: readonly LineageReport[]): boolean {
+  return reports.some(({ shortfall }) => shortfall !== undefined)
+}
+
 function verificationSummary(reports: readonly LineageReport[]): string {
-  if (reports.some(({ problems }) => problems.length > 0)) return 'The archive is damaged'
+  const isDamaged = reports.some(({ problems }) => problems.length > 0)
+  if (lacksRecentWrites(reports))
+    return (
+      `${isDamaged ? 'The archive is damaged, and recent' : 'Recent'} writes may not be restorable. If the cluster is ` +
+      'running, check `synod replicate status`, and run `synod replicate archive snapshot`'
+    )
+  if (isDamaged) return 'The archive is damaged'
   if (isNewestStateNotReplayed(reports))
     return 'The objects are intact, but this version of Node.js cannot restore the newest state'
 
@@ -201,10 +225,11 @@ async function surveyAll(
 
 function printReports(options: ArchiveOptions, reports: readonly LineageReport[], summary: string | undefined): number {
   if (options.json === true) printJson({ lineages: reports.map(lineageJson) })
-  else printLine([...reports.map(lineageText), ...(summary === undefined ? [] : [summary])].join('\n\n'))
+  else printLine(reportsText(reports, summary))
 
   const isDamaged = reports.some(({ problems }) => problems.length > 0)
-  return isDamaged || isNewestStateNotReplayed(reports) ? exitCodes.failed : exitCodes.ok
+  const hasFailed = isDamaged || lacksRecentWrites(reports) || isNewestStateNotReplayed(reports)
+  return hasFailed ? exitCodes.failed : exitCodes.ok
 }
 
 function targetOf({ time, index }: RestoreOptions): archive.Target | undefined {

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { integerIn, type Setting } from '../../config/options.ts'
 import { addCommand, type Done } from '../../terminal/add-command.ts'
+import type { AdminOptions } from './admin-session.ts'
 import type * as Commands from './archive-commands.ts'
 
 const loadCommands = async (): Promise<typeof Commands> => import('./archive-commands.ts')
@@ -41,6 +42,13 @@ const restoreSettings: readonly Setting[] = [
   json,
 ]
 
+const maxAge: Setting = {
+  flag: '--max-age',
+  argument: 'time',
+  description: 'Fail if the last restorable write is older than this, such as 10m or 24h',
+  environment: false,
+}
+
 const force: Setting = {
   flag: '--force',
   description: 'Delete it even if a cluster may still be using it',
@@ -67,10 +75,19 @@ Example:
 
 const verifyHelp = `
 It loads every snapshot and replays all of the log, in a temporary directory
-that needs space for the database. The exit code is 1 if it finds damage.
+that needs space for the database. The exit code is 1 if it finds damage, or if
+the end of the lineage that was last written cannot be restored. An idle cluster
+uploads nothing, so --max-age must exceed the longest pause between writes.
 
 Example:
-  synod replicate archive verify s3://bucket/shop`
+  synod replicate archive verify s3://bucket/shop --max-age 24h`
+
+const snapshotHelp = `
+Afterward, the newest state can be restored without any earlier object. Run it
+when \`verify\` reports a damaged log. It waits until the upload is complete.
+
+Example:
+  synod replicate archive snapshot --endpoints 127.0.0.1:7101`
 
 const deleteHelp = `
 Without --force, it deletes only a lineage that another one has superseded, and
@@ -79,8 +96,8 @@ that has not grown in the last 10 minutes. This cannot be undone.
 Example:
   synod replicate archive delete s3://bucket/shop 20270102T053600Z-3f9a0c1b22de`
 
-/** Adds the commands that work on an archive. They contact its store, and no member. */
-export function addArchiveCommands(parent: Command, done: Done): void {
+/** Adds the commands that work on an archive. Only `snapshot` contacts a member, with the flags in `common`. */
+export function addArchiveCommands(parent: Command, common: readonly Setting[], done: Done): void {
   const group = parent
     .command('archive')
     .description('List, restore, verify or delete what a cluster has archived.')
@@ -101,12 +118,16 @@ export function addArchiveCommands(parent: Command, done: Done): void {
       done(await (await loadCommands()).restore(url, file, options)),
     )
 
-  addCommand(group, 'verify', 'Check the archive by restoring it.', [lineage, machine, optionsFile, json])
+  addCommand(group, 'verify', 'Check the archive by restoring it.', [lineage, maxAge, machine, optionsFile, json])
     .argument('<url>', urlHelp)
     .addHelpText('after', verifyHelp)
-    .action(async (url: string, options: Commands.ArchiveOptions) =>
+    .action(async (url: string, options: Commands.VerifyOptions) =>
       done(await (await loadCommands()).verify(url, options)),
     )
+
+  addCommand(group, 'snapshot', 'Make the leader upload a snapshot now.', common)
+    .addHelpText('after', snapshotHelp)
+    .action(async (options: AdminOptions) => done(await (await import('./archive-snapshot.ts')).snapshot(options)))
 
   addCommand(group, 'delete', 'Delete an old lineage.', [force, optionsFile, json])
     .argument('<url>', urlHelp)

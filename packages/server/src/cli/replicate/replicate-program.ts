@@ -57,7 +57,7 @@ export function addReplicateCommands(program: Command, done: Done): void {
     .exitOverride()
   addClusterCommands(group, done)
   addDataCommands(group, commonSettings, done)
-  addArchiveCommands(group, done)
+  addArchiveCommands(group, commonSettings, done)
   addTimerCommands(group, done)
 }
 

@@ -1,4 +1,4 @@
-import { isError, isInstance, Rejected } from '../../core/index.ts'
+import { isError, isInstance, messageOf, Rejected, Unknown } from '../../core/index.ts'
 import type { AdminHandlers } from '../clients/serving/service.ts'
 import type { Replica } from '../replica.ts'
 import type { Replicated } from '../replicated.ts'
@@ -63,11 +63,21 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
     timers: async () => listedTimers(replica),
     retryTimers: changeHandler('retry timers', async (fields) => changeTimers(replica, 'retryTimers', fields['names'])),
     dropTimers: changeHandler('drop timers', async (fields) => changeTimers(replica, 'dropTimers', fields['names'])),
+    archiveSnapshot: changeHandler('upload a snapshot to the archive', async () => archiveSnapshot(replica)),
     backup: (_, signal) => {
       log.info('an administrator asks for a backup')
       return backup.send(signal)
     },
   }
+}
+
+async function archiveSnapshot({ archiver }: Replica): Promise<unknown> {
+  if (archiver === undefined) throw new TypeError('the leader lacks the option `archive`')
+
+  return archiver.takeSnapshot().catch((cause: unknown) => {
+    // The leader goes on trying, so the snapshot may still arrive.
+    throw new Unknown(`no snapshot was uploaded yet, because ${messageOf(cause)}`, { code: 'timeout' })
+  })
 }
 
 /** The handlers of `synod replicate sql` and `get`. The log never gets the SQL, which may contain the users' data. */

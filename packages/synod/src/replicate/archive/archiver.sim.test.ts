@@ -7,6 +7,7 @@ import {
 } from '../../../test/fixtures/replicate/archived-cluster.ts'
 import { metricOf, surveyOf } from '../../replicate-campaign/archive/contents.ts'
 import type { WriteBackup } from '../backup/live-backup.ts'
+import { replicaOf } from '../replicated.ts'
 import { keyOf } from './layout.ts'
 import { encodeSegment } from './objects.ts'
 import { readFamily } from './restore/family.ts'
@@ -224,6 +225,58 @@ test('a snapshot follows when the log has outgrown the last one, but only once i
 
   expect(unconfirmed.length).toBeGreaterThan(1)
   expect(new Set(unconfirmed)).toEqual(new Set([0]))
+})
+
+test('a write that comes a day after the last snapshot is followed by another', async () => {
+  const cluster = new ArchivedCluster()
+  const counts: number[] = []
+
+  await cluster.play(async () => {
+    await beginWithLargeSnapshot(cluster)
+    for (const pauseMs of [0.9 * dayMs, 0.2 * dayMs]) {
+      await cluster.replicas.sleep(pauseMs)
+      await cluster.add('small')
+      await cluster.pass(5000)
+      counts.push(cluster.survey.listing.snapshots.length)
+    }
+  })
+
+  expect(counts).toEqual([1, 2])
+})
+
+test('the archive records its oldest snapshot, so that its loss shows', async () => {
+  const cluster = new ArchivedCluster()
+  await cluster.play(async () => {
+    await cluster.caughtUp()
+    for (const note of numbered(5)) {
+      await cluster.add(note + large)
+      await cluster.pass(4000)
+    }
+  })
+
+  cluster.store.contents.objects.delete(cluster.survey.listing.snapshots[0]?.key ?? '')
+
+  expect(cluster.survey.lostStart).toContain('is missing')
+})
+
+test('a requested snapshot makes a damaged log unnecessary, and a request fails while the store does', async () => {
+  const cluster = new ArchivedCluster()
+  const { store, replicas } = cluster
+
+  await cluster.play(async () => {
+    await beginWithLargeSnapshot(cluster)
+    await cluster.add('in a damaged segment')
+    const { archiver } = replicaOf(replicas.replica(await cluster.caughtUp()))
+    for (const { key } of cluster.survey.listing.segments) store.contents.objects.set(key, new Uint8Array())
+
+    store.condition = 'down'
+    await expect(archiver?.takeSnapshot()).rejects.toThrow('the simulated store is down')
+
+    store.condition = 'working'
+    await Promise.all([archiver?.takeSnapshot(), cluster.pass(5000)])
+  })
+
+  expect(await restoredNotes(store.contents)).toEqual([large, 'in a damaged segment'])
 })
 
 test('a snapshot follows a migration, so that a restore need not run it', async () => {

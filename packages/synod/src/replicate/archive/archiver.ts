@@ -6,6 +6,7 @@ import { survey, type Cut, type LineageWriter } from './lineage-writer.ts'
 import { currentLineage, leaveIfShared, openLineage, submit } from './lineages.ts'
 import { defaultLimits, type ArchiveParts, type ArchiveSettings } from './parts.ts'
 import { RecentEntries } from './recent-entries.ts'
+import type { Point } from './restore/points.ts'
 import { deleteExpired } from './retention.ts'
 import { uploadSnapshot } from './snapshot-upload.ts'
 import { Task } from './task.ts'
@@ -321,6 +322,35 @@ export class Archiver {
       const { snapshot, header } = await uploadSnapshot(parts, request)
       writer.snapshotStored(snapshot, header.libraries ?? [])
     })
+  }
+
+  /** Resolves once a new snapshot makes the newest state restorable without any earlier object. Only a leader can. */
+  async takeSnapshot(): Promise<Point & { readonly lineage: string }> {
+    this.noteLeadership()
+    const writer = await this.catchUp()
+
+    writer.markBroken()
+    this.behindSince ??= this.parts.member.now()
+    while (!writer.isRestorable) {
+      this.snapshots.retryAt = -Infinity
+      if ((await this.catchUp()) !== writer) throw new Error('the leader or the lineage has changed: try again')
+
+      await this.snapshots.running
+      if (this.snapshots.problem !== undefined) throw new Error(`the archive ${this.snapshots.problem}`)
+    }
+
+    const { index, time } = present(writer.head, 'a restorable lineage has a head')
+    return { lineage: writer.lineage, index, time }
+  }
+
+  /** Runs a round, and returns its writer. Throws if it has failed. */
+  private async catchUp(): Promise<LineageWriter> {
+    const mayUpload = (): boolean => this.isLeading && !this.isStopping
+    if (mayUpload()) await this.round()
+
+    if (this.rounds.problem !== undefined) throw new Error(`the archive ${this.rounds.problem}`)
+    if (!mayUpload() || this.writer === undefined) throw new Error('this member is not the leader: try again')
+    return this.writer
   }
 
   private async storeLogThrough(writer: LineageWriter, index: Index, signal: AbortSignal): Promise<void> {

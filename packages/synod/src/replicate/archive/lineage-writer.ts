@@ -11,6 +11,8 @@ import type { ArchiveStore } from './stores/store.ts'
 
 /** A restore makes a request for each segment, so this many call for a snapshot, however small they are. */
 const segmentsMax = 20_000
+/** A damaged segment spoils the log up to the next snapshot, so a write this long after the last one calls for another. */
+const snapshotAgeMsMax = 86_400_000
 /** Another cluster's upload may land behind the head, so a round looks for one among this many of the last segments. */
 const watchedSegments = 5
 
@@ -20,6 +22,7 @@ export interface Survey {
   readonly head: Position | undefined
   /** The highest position that can be restored. */
   readonly restorable: Position | undefined
+  readonly oldestSnapshot: Listed<SnapshotName> | undefined
   readonly newestSnapshot: Listed<SnapshotName> | undefined
   /** The segments that end after that snapshot. */
   readonly segments: readonly Listed<SegmentName>[]
@@ -27,14 +30,15 @@ export interface Survey {
 
 /** Lists the snapshots, and only the log since the newest one. */
 export async function survey(store: ArchiveStore, lineage: string, signal: AbortSignal | undefined): Promise<Survey> {
-  let newestSnapshot: Listed<SnapshotName> | undefined
-  for await (const snapshot of listObjects(store, lineage, 'snapshot', { signal })) newestSnapshot = snapshot
+  const snapshots = await collect(listObjects(store, lineage, 'snapshot', { signal }))
+  const [oldestSnapshot] = snapshots
+  const newestSnapshot = snapshots.at(-1)
 
   const from = newestSnapshot === undefined ? 0 : newestSnapshot.index + 1
   const segments = await collect(listObjects(store, lineage, 'segment', { from, signal }))
 
   const [range] = rangesOf({ snapshots: newestSnapshot === undefined ? [] : [newestSnapshot], segments })
-  return { head: segments.at(-1) ?? newestSnapshot, restorable: range?.to, newestSnapshot, segments }
+  return { head: segments.at(-1) ?? newestSnapshot, restorable: range?.to, oldestSnapshot, newestSnapshot, segments }
 }
 
 /** An index that this member has applied, and what is known of its time. Both times are checked by a majority. */
@@ -55,6 +59,7 @@ export class LineageWriter {
   isRestorable: boolean
   private readonly parts: ArchiveParts
   private readonly entries: RecentEntries
+  private oldestSnapshot: Index | undefined
   private newestSnapshot: Listed<SnapshotName> | undefined
   /** The libraries that the newest snapshot records. */
   private libraries: readonly LibraryInUse[]
@@ -81,6 +86,7 @@ export class LineageWriter {
     this.lineage = lineage
     this.head = found.head
     this.isRestorable = found.head !== undefined && found.restorable?.index === found.head.index
+    this.oldestSnapshot = found.oldestSnapshot?.index
     this.newestSnapshot = found.newestSnapshot
     this.libraries = libraries
     this.segments = [...found.segments]
@@ -110,7 +116,10 @@ export class LineageWriter {
 
   get hasOutgrownSnapshot(): boolean {
     const logBytes = this.segments.reduce((sum, { size }) => sum + size, 0)
-    return logBytes > (this.newestSnapshot?.size ?? 0) || this.segments.length >= segmentsMax
+    const ageMs = (this.head?.time ?? 0) - (this.newestSnapshot?.time ?? 0)
+    return (
+      logBytes > (this.newestSnapshot?.size ?? 0) || this.segments.length >= segmentsMax || ageMs >= snapshotAgeMsMax
+    )
   }
 
   /** Lists the last segments, and any beyond the head. Returns none if all are known to hold this cluster's history. */
@@ -192,11 +201,11 @@ export class LineageWriter {
 
   /** Records how far the lineage reaches, so that a reader notices if its newest objects are missing. */
   async announce(signal: AbortSignal): Promise<void> {
-    const { head } = this
+    const { head, oldestSnapshot } = this
     if (head === undefined || !this.owesAnnouncement) return
 
     const key = latestKeyOf(this.lineage)
-    await this.parts.store.put(key, encodeLatest(key, head), { signal })
+    await this.parts.store.put(key, encodeLatest(key, { ...head, oldestSnapshot }), { signal })
     this.announced = head.index
   }
 
@@ -205,6 +214,7 @@ export class LineageWriter {
   }
 
   snapshotStored(snapshot: Listed<SnapshotName>, libraries: readonly LibraryInUse[]): void {
+    this.oldestSnapshot ??= snapshot.index
     this.newestSnapshot = snapshot
     this.libraries = libraries
     this.segments = this.segments.filter(({ index }) => index > snapshot.index)
@@ -214,7 +224,7 @@ export class LineageWriter {
     this.announced = 0
   }
 
-  /** Called if objects that the head depends on are missing or damaged. */
+  /** Called if objects that the head depends on are missing or damaged, or may be. */
   markBroken(): void {
     this.isRestorable = false
     this.unbrokenFrom = this.head?.index ?? 0

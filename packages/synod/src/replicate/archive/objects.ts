@@ -49,6 +49,12 @@ export interface SnapshotHeader {
   readonly libraries?: readonly LibraryInUse[] | undefined
 }
 
+/** A position that was restorable when it was written. */
+export interface Latest extends Position {
+  /** The index of the oldest snapshot that the writer has seen. It may have expired. Synod 0.3.0 leaves it out. */
+  readonly oldestSnapshot?: Index | undefined
+}
+
 export function encodeSegment(key: string, { after, entries }: Segment): Uint8Array {
   const header = new Writer()
   header.u53(after.index)
@@ -132,18 +138,22 @@ export function decodeSnapshotHeader(header: Uint8Array): SnapshotHeader {
   return libraries.length === 0 ? fields : { ...fields, libraries }
 }
 
-export function encodeLatest(key: string, { index, time, link }: Position): Uint8Array {
+export function encodeLatest(key: string, { index, time, link, oldestSnapshot }: Latest): Uint8Array {
   const header = new Writer()
   header.u53(index)
   header.u53(time)
   header.text(link)
+
+  // Synod 0.3.0 ignores the rest of the header.
+  if (oldestSnapshot !== undefined) header.u53(oldestSnapshot)
   return seal(key, header.written)
 }
 
 /** Throws `DamagedObject`. */
-export function decodeLatest(key: string, bytes: Uint8Array): Position {
+export function decodeLatest(key: string, bytes: Uint8Array): Latest {
   const header = new Reader(unseal(key, bytes).header)
-  return { index: header.u53(), time: header.u53(), link: header.text() }
+  const position = { index: header.u53(), time: header.u53(), link: header.text() }
+  return header.at < header.end ? { ...position, oldestSnapshot: header.u53() } : position
 }
 
 /** A gap's key says everything, so its envelope is empty. */

@@ -7,8 +7,9 @@
 import type { Index } from '../../core/index.ts'
 import { DamagedObject, EnvelopeReader } from './envelope.ts'
 import { folderOf, isLineageName, latestKeyOf, parseKey, startOfIndex } from './layout.ts'
-import type { Listed, ObjectName, Position } from './layout.ts'
-import { decodeLatest, decodeSegment, decodeSnapshotHeader, type Segment, type SnapshotHeader } from './objects.ts'
+import type { Listed, ObjectName } from './layout.ts'
+import { decodeLatest, decodeSegment, decodeSnapshotHeader } from './objects.ts'
+import type { Latest, Segment, SnapshotHeader } from './objects.ts'
 import type { Listing } from './ranges.ts'
 import { StoreError, type ArchiveStore, type StoreCallOptions } from './stores/store.ts'
 
@@ -69,7 +70,7 @@ export async function readLatest(
   store: ArchiveStore,
   lineage: string,
   options: StoreCallOptions = {},
-): Promise<Position | undefined> {
+): Promise<Latest | undefined> {
   const key = latestKeyOf(lineage)
   try {
     return decodeLatest(key, Buffer.concat(await collect(store.get(key, options))))

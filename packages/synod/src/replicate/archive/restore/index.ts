@@ -11,5 +11,5 @@ export { aliveIn, chooseLineage, conditionText, namedLineage, readFamily, type L
 export { parseZonedTime, pointText, timeText, type Point, type Target } from './points.ts'
 export { progressText, replayArchive, type Progress, type ReplayMachine, type ReplayOptions } from './replay.ts'
 export { surveyLineage, type Survey } from './survey.ts'
-export { verifyLineage, type Verification } from './verify.ts'
+export { shortfallOf, verifyLineage, type Verification } from './verify.ts'
 export { passedOverLineages, restoreWarnings } from './warnings.ts'

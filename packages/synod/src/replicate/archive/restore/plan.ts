@@ -108,7 +108,7 @@ function unreachable(survey: Survey, target: Target, before: Point | undefined):
 }
 
 function outsideText(before: Point | undefined, after: Point | undefined): string {
-  if (before === undefined) return 'that is before its beginning, or has expired'
+  if (before === undefined) return 'that is before its beginning, or has expired. An earlier lineage may have it'
   if (after !== undefined) return 'that is in a gap, which the cluster could not upload'
   return 'that is after its end. An idle cluster uploads nothing, and a write takes a few seconds to arrive'
 }

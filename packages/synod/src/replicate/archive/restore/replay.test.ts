@@ -4,7 +4,7 @@ import { versioned } from '../../../machine/plain/versioned.ts'
 import { parseZonedTime, type Target } from './points.ts'
 import { replayArchive } from './replay.ts'
 import { surveyLineage } from './survey.ts'
-import { verifyLineage } from './verify.ts'
+import { shortfallOf, verifyLineage } from './verify.ts'
 import { restoreWarnings } from './warnings.ts'
 
 // Goal: a restore returns exactly the state that was asked for, or names the nearest points that it can reach.
@@ -262,4 +262,39 @@ test('a snapshot after a fork is restored only if it is asked for, and with a wa
   const survey = await surveyLineage(lineage.store, lineage.name, {})
   const warnings = restoreWarnings(survey, { index: 9 }, { index: 9, time: startTime })
   expect(warnings).toEqual([expect.stringContaining('the right cluster')])
+})
+
+test('verification reports a missing oldest snapshot, unless it has expired', async () => {
+  const { lineage, keys, objects } = twoRanges()
+  lineage.latest(23, 3)
+
+  objects.delete(keys.snapshot3)
+  expect(await problemsOf(lineage)).toEqual([expect.stringContaining('the snapshot at index 3 is missing')])
+
+  const gap = lineage.gap(0, 8)
+  expect(await problemsOf(lineage)).toEqual([])
+
+  // A full store refuses the gap.
+  objects.delete(gap)
+  objects.delete(keys.log6)
+  expect(await problemsOf(lineage)).toEqual([])
+})
+
+test('a lineage in use falls short without its last snapshot, without `latest`, or without a recent write', async () => {
+  const lineage = new WrittenLineage()
+  const { store, name } = lineage
+  const shortfall = async (sinceSecond: number): Promise<string | undefined> =>
+    shortfallOf(store, await surveyLineage(store, name, {}), startTime + sinceSecond * 1000, {})
+  lineage.snapshot(2)
+  lineage.segment(2, 6)
+
+  expect(await shortfall(0)).toContain('latest is missing')
+
+  lineage.latest(6)
+  expect(await shortfall(6)).toBeUndefined()
+  expect(await shortfall(7)).toContain('too old')
+
+  lineage.gap(6, 10)
+  lineage.segment(10, 12)
+  expect(await shortfall(0)).toContain('has not uploaded the snapshot')
 })

@@ -7,6 +7,7 @@ import type { Index } from '../../../core/index.ts'
 import { DamagedObject } from '../envelope.ts'
 import { findForks, type Fork } from '../forks.ts'
 import type { Position } from '../layout.ts'
+import type { Latest } from '../objects.ts'
 import { firstMissingIndex, rangesOf, type Listing, type Range } from '../ranges.ts'
 import { listLineage, readLatest } from '../reading.ts'
 import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
@@ -31,6 +32,8 @@ export class Survey {
   readonly end: Position | undefined
   /** The first place where two clusters have written different entries, if there is one. */
   readonly fork: Fork | undefined
+  /** Set if the oldest snapshot is missing, and has not expired. */
+  readonly lostStart: string | undefined
   listing: Listing
   ranges: readonly Range[]
   /** All objects, including the damaged ones. */
@@ -42,7 +45,7 @@ export class Survey {
   constructor(
     lineage: string,
     listing: Listing,
-    latest: Position | DamagedObject | undefined,
+    latest: Latest | DamagedObject | undefined,
     forks: readonly Fork[] = [],
   ) {
     this.lineage = lineage
@@ -53,6 +56,7 @@ export class Survey {
     const recorded = latest instanceof DamagedObject ? undefined : latest
     const ends = [this.ranges.at(-1)?.to, listing.segments.at(-1), recorded].filter((end) => end !== undefined)
     this.end = ends.toSorted((a, b) => b.index - a.index)[0]
+    this.lostStart = findLostStart(listing, recorded?.oldestSnapshot)
     this.lostEnd = this.findLostEnd(latest)
 
     // Nothing says which of two segments is the right one, so neither is replayed.
@@ -161,6 +165,19 @@ export class Survey {
   }
 }
 
+/** `oldest` is the index of a snapshot that the lineage has had. */
+function findLostStart({ snapshots, segments, gaps }: Listing, oldest: Index | undefined): string | undefined {
+  const [first] = snapshots
+  if (oldest === undefined || first === undefined) return undefined
+
+  // Retention records a gap unless the store is full. In either case, it deletes the log along with the snapshot.
+  const hasExpired = gaps.some(({ after, index }) => after === 0 && index > oldest)
+  const hasLog = segments.some(({ index }) => oldest < index && index < first.index)
+  if (hasExpired || !hasLog) return undefined
+
+  return `the snapshot at index ${oldest} is missing, so nothing before ${pointText(first)} can be restored`
+}
+
 export async function surveyLineage(store: ArchiveStore, lineage: string, options: StoreCallOptions): Promise<Survey> {
   // In this order, an upload in between cannot look like a missing object.
   const latest = await readLatestOrDamage(store, lineage, options)
@@ -172,7 +189,7 @@ export async function readLatestOrDamage(
   store: ArchiveStore,
   lineage: string,
   options: StoreCallOptions,
-): Promise<Position | DamagedObject | undefined> {
+): Promise<Latest | DamagedObject | undefined> {
   return readLatest(store, lineage, options).catch((error: unknown) => {
     if (error instanceof DamagedObject) return error
     throw error

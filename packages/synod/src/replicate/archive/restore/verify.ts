@@ -1,12 +1,14 @@
 import type { Index } from '../../../core/index.ts'
 import { DamagedObject } from '../envelope.ts'
-import { parseKey, type Listed, type SnapshotName } from '../layout.ts'
+import { latestKeyOf, parseKey, type Listed, type SnapshotName } from '../layout.ts'
 import type { Range } from '../ranges.ts'
 import { collect, listObjects, readSegment } from '../reading.ts'
+import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
 import { NeedsOtherLibrary } from './other-library.ts'
 import { planFrom, Unreachable } from './plan.ts'
+import { pointText } from './points.ts'
 import { replayPlan, type Progress, type ReplayOptions } from './replay.ts'
-import type { Survey } from './survey.ts'
+import { readLatestOrDamage, type Survey } from './survey.ts'
 
 export interface Verification {
   /** Describes the damage. */
@@ -66,10 +68,33 @@ export async function verifyLineage(survey: Survey, options: ReplayOptions): Pro
 
   const newestSnapshotIndex = survey.ranges.at(-1)?.snapshots.at(-1)?.index ?? Infinity
   return {
-    problems: [...survey.damage, ...failures],
+    problems: [survey.lostStart, ...survey.damage, ...failures].filter((problem) => problem !== undefined),
     notReplayed: otherLibraries.map(({ message }) => message),
     isEndNotReplayed: otherLibraries.some(({ before }) => (before?.index ?? 0) >= newestSnapshotIndex),
   }
+}
+
+/**
+ * Says why the recent writes of a lineage that a cluster is using cannot be restored, or may not be in it. Returns
+ * undefined if its restorable end is complete, and no older than the time `since`.
+ */
+export async function shortfallOf(
+  store: ArchiveStore,
+  survey: Survey,
+  since: number,
+  options: StoreCallOptions,
+): Promise<string | undefined> {
+  const { unreachableEnd, damage } = survey
+  const end = survey.ranges.at(-1)?.to
+  if (end === undefined) return unreachableEnd ?? 'nothing can be restored'
+  if (unreachableEnd !== undefined)
+    return damage.length > 0 ? `nothing after ${pointText(end)} can be restored` : unreachableEnd
+
+  // This object follows the first snapshot, so it may have arrived since the listing.
+  const latest = await readLatestOrDamage(store, survey.lineage, options)
+  if (latest === undefined) return `the object ${latestKeyOf(survey.lineage)} is missing, so the newest log may be too`
+
+  return end.time < since ? `the last point that can be restored is ${pointText(end)}, which is too old` : undefined
 }
 
 /** Before retention deletes anything, it records a gap from the start of the lineage to the snapshot that it keeps. */
