@@ -28,6 +28,8 @@ export const libsqlGuarantees = [
   'the archive catches up',
   'the archive has a write within five seconds',
   'an idle cluster uploads nothing',
+  'a second writer costs no write',
+  'a recovery finds the lineage with all writes',
 ] as const
 
 export type LibsqlGuarantee = (typeof libsqlGuarantees)[number]
@@ -57,6 +59,7 @@ export const libsqlCoverageGoals = [
   'large transactions that were committed',
   'queries on threads',
   'read transactions that outlasted a write',
+  'lineages with a fork',
   'reads',
   'reads before a write of their client',
   'reads that were local',
