@@ -7,6 +7,7 @@
 import { isError } from '../../core/index.ts'
 import { Directory, type Identity } from '../../member/index.ts'
 import { nativeChecksum } from '../node-ports.ts'
+import { dataDirectories } from './data-directory.ts'
 import { ReadOnlyDisk } from './read-only-disk.ts'
 
 /** The library marks a directory with an empty file, such as `kind-sqlite`, once its state machine has run there. */
@@ -23,6 +24,9 @@ export interface DirectoryOwner {
 
 /** Returns undefined if nothing shows that. Opening an unreadable directory will report why. Writes nothing. */
 export async function ownerOfDirectory(directory: string): Promise<DirectoryOwner | undefined> {
+  const isSimulated = dataDirectories.nativePath(directory) === undefined
+  if (isSimulated) return undefined
+
   const disk = new ReadOnlyDisk(directory)
   const names = await new Promise<readonly string[] | Error>((done) => disk.list(done))
   if (isError(names)) return undefined
