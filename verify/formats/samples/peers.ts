@@ -188,6 +188,12 @@ function answer(name: string, value: handshake.Answer): Sample {
 }
 
 const versions = { lowest: 3, highest: 4 }
+const provenance = {
+  peerUrls: ['http://a:2380'],
+  isRepairing: true,
+  settledEpoch: 4,
+  runs: [{ epoch: 5, run: 77, position: 900 }],
+}
 const handshakes = [
   ...all<Channel>({ urgent: true, bulk: true, snapshot: true }).map((channel) =>
     greeting(channel, { versions, hello, channel, process: 'p1' }),
@@ -196,6 +202,12 @@ const handshakes = [
   greeting('with a watermark', {
     versions,
     hello: { ...hello, lastSeen: watermark },
+    channel: 'urgent',
+    process: 'p1',
+  }),
+  greeting('with a provenance', {
+    versions,
+    hello: { ...hello, lastSeen: watermark, provenance },
     channel: 'urgent',
     process: 'p1',
   }),
@@ -208,6 +220,7 @@ const handshakes = [
     'wrong-certificate': true,
     'lost-disk': true,
     'running-elsewhere': true,
+    'older-copy': true,
     removed: true,
     version: true,
     busy: true,

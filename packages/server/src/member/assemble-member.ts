@@ -20,6 +20,14 @@ import { failedCheckIn } from '../etcd/maintenance/failed-check.ts'
  */
 const fetchBytesMax = 2 * budgetLimits.storeBytes + 2 ** 30
 
+const copyAdvice = {
+  ifMoved:
+    'If the member has moved, run `synod member update NAME --peer-urls URL`, or name its new address in the ' +
+    "others' --initial-cluster. To make it a cluster of its own, start it with --force-new-cluster",
+  forStaging:
+    'For staging or a rehearsal, restore a snapshot into a new cluster instead (docs/operate/backup.md#restore-a-backup)',
+}
+
 interface Assembled {
   readonly member: MemberWithLeases<unknown, unknown, StoreContext>
   /**
@@ -76,6 +84,7 @@ export async function assemble(
     timing: { electionTimeoutMin: config.electionTimeout, heartbeatInterval: config.heartbeatInterval },
     settings: {
       ...parts.settings,
+      copyAdvice,
       leaderPriority: config.leaderPriority,
       acceptRevertedMajority: config.acceptRevertedMajority && (config.restoreName ?? true),
       segmentBytes: config.journalSegmentBytes,

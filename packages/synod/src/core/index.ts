@@ -72,6 +72,7 @@ export type {
   DiskErrorCode,
   Halt,
   Hello,
+  Provenance,
   Watermark,
   Host,
   Introduction,

@@ -17,6 +17,7 @@ export {
   withExtension,
   writeContact,
 } from './membership/contact.ts'
+export { configuredUrlsOf } from './membership/moves.ts'
 export { isAddition } from './membership/change-validation.ts'
 export type { ChangeRefusal } from './membership/membership-changes-codec.ts'
 export type { Address, Contact } from './membership/contact.ts'

@@ -91,6 +91,24 @@ export class GuardedHost implements Host {
     this.enter(() => this.boundMember().greeted(hello, answer))
   }
 
+  /** @internal */
+  screen(hello: Hello): Refusal | undefined {
+    let refusal: Refusal | undefined
+    this.enter(() => {
+      refusal = this.boundMember().screen?.(hello)
+    })
+    return refusal
+  }
+
+  /** @internal */
+  provenance(): Hello['provenance'] {
+    let provenance: Hello['provenance']
+    this.enter(() => {
+      provenance = this.boundMember().provenance?.()
+    })
+    return provenance
+  }
+
   lastSeen(peer: NodeId): Watermark | undefined {
     let watermark: Watermark | undefined
     this.enter(() => {

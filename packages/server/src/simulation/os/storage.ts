@@ -1,4 +1,4 @@
-import type { RandomState } from 'synod/internal/core'
+import { present, type RandomState } from 'synod/internal/core'
 import { StartFailed, withResolvers } from 'synod/internal/runtime'
 import type { DataDirectory } from 'synod/internal/runtime'
 import { chance, VirtualDisk } from 'synod/internal/simulator'
@@ -122,6 +122,14 @@ export class Storage {
     return () => {
       for (const { disk, files } of copies) disk.revert(files)
     }
+  }
+
+  /** Replaces a directory that no process uses with a copy of another. */
+  copyDirectory(from: string, to: string): void {
+    const original = present(this.disks.get(from), 'the directory has been used')
+    const copy = new VirtualDisk(original.world, this.faults)
+    copy.revert(original.copy())
+    this.disks.set(to, copy)
   }
 
   /** Loses or tears the writes that were not synced. */

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import type { SimulatedWorld } from '../../../src/simulation/simulated-world.ts'
+import type { World } from '../../../src/simulation/world.ts'
 import { askHttp } from '../../fixtures/ask-http.ts'
 import { listMembers } from '../../fixtures/membership/listed-members.ts'
 import { simulateMembers, type SimulatedCluster } from '../../fixtures/simulated-cluster.ts'
@@ -95,6 +97,35 @@ test.each(['raft', 'multi-paxos'] as const)('%s: members can be moved one at a t
     expect(new Set(listedUrls)).toEqual(new Set(cluster.members.map(({ peerUrl }) => peerUrl)))
   }),
 )
+
+/** Moves member 3 on an older copy of its directory, with which it halts. */
+async function moveOlderCopy(cluster: SimulatedCluster, world: World): Promise<void> {
+  const member = cluster.member(3)
+  const copy = `${member.directory}-copy`
+  const { storage } = (world as SimulatedWorld).machine('test')
+  storage.copyDirectory(member.directory, copy)
+  await untilWritable(cluster, 3)
+  await sleep(1000)
+
+  await member.stop()
+  storage.copyDirectory(copy, member.directory)
+  await move(cluster, 3, 'new')
+  await sleep(1000)
+}
+
+test('an older copy at a new address stays out until MemberUpdate names that address', () =>
+  simulateMembers(3, {}, async (cluster, world) => {
+    const member = cluster.member(3)
+    const ID = String(member.id)
+    await moveOlderCopy(cluster, world)
+    expect(member.halted?.message).toContain('synod member update')
+
+    await member.start()
+    expect(await cluster.ask(3, 'KV/Put', { key: btoa('a'), value: btoa('2') })).toHaveProperty('error')
+
+    await cluster.ask(1, 'Cluster/MemberUpdate', { ID, peerURLs: [member.peerUrl] })
+    await untilWritable(cluster, 3)
+  }))
 
 test('a moved member that cannot tell whether its flags are current serves, and leaves the membership alone', () =>
   simulateMembers(3, {}, async (cluster) => {

@@ -136,6 +136,22 @@ export interface MemberOptions {
    */
   readonly manualPages?: ManualPages
   /**
+   * The peer URLs in the settings: this member's `own`, and those that are `configured` for each member's name.
+   *
+   * @internal
+   */
+  readonly addresses?: {
+    readonly own: readonly string[]
+    readonly configured: Readonly<Record<string, readonly string[]>>
+  }
+  /**
+   * Two sentences for the messages about a copy of a data directory: how to admit it as the member at its new address,
+   * and how to copy a cluster safely.
+   *
+   * @internal
+   */
+  readonly copyAdvice?: { readonly ifMoved: string; readonly forStaging: string }
+  /**
    * If true, an election does not wait for the election timeout. It starts as soon as the leader's connections close,
    * or as soon as the members of a starting cluster have connected. True in `defaultMemberOptions`.
    */

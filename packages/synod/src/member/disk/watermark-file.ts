@@ -120,7 +120,10 @@ export function historyBefore(
  * | another incarnation, in epoch 5 or 6  | true   | the directory was copied before that incarnation began |
  * | any incarnation in epoch 4 or earlier | false  | an incarnation from a settled epoch need not be listed |
  */
-export function isBeyond(seen: Watermark, { diskId, settledEpoch, runs }: StoredWatermarks): boolean {
+export function isBeyond(
+  seen: Watermark,
+  { diskId, settledEpoch, runs }: Pick<StoredWatermarks, 'diskId' | 'settledEpoch' | 'runs'>,
+): boolean {
   // A watermark from another disk says nothing about this one. A separate check refuses a replaced disk.
   if (seen.diskId !== diskId) return false
 

@@ -116,7 +116,7 @@ export class Watermarks {
   }
 
   /** The contents that the file would have if it were saved now. */
-  private get current(): StoredWatermarks {
+  get current(): StoredWatermarks {
     const { history, isReverted, settledEpoch, core } = this
     const runs = [...history.runs, { ...this.incarnation, position: this.parts.journal.synced }]
 
@@ -223,6 +223,14 @@ export class Watermarks {
 
   /** Records in the file that the directory is an older copy of one that reached `epoch`. Then halts the member. */
   private recordRevertAndHalt(epoch: number, evidence: string): void {
+    const message =
+      `the data directory is an older copy, as after a virtual machine or a volume was reverted: ${evidence}. ` +
+      this.revertAdvice()
+    this.haltAsOlderCopy(message, epoch)
+  }
+
+  /** The next start is then under repair. `epoch` is the highest that a forgotten incarnation is known to have had. */
+  haltAsOlderCopy(message: string, epoch: number = this.incarnation.epoch): void {
     if (this.isReverted || this.core.state.isHalted) return
 
     this.isReverted = true
@@ -231,9 +239,6 @@ export class Watermarks {
     // that.
     this.settledEpoch = Math.min(epoch, this.incarnation.epoch + skippedEpochsMax)
 
-    const message =
-      `the data directory is an older copy, as after a virtual machine or a volume was reverted: ${evidence}. ` +
-      this.revertAdvice()
     this.save(() => this.core.halt({ code: 'reverted', message }))
   }
 

@@ -99,7 +99,7 @@ export class KnownDisks {
 
   /** Handles a peer's handshake. The peer's disk ID is made durable before the peer is accepted. */
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    const refusal = this.checkCluster(hello) ?? this.checkSender(hello) ?? this.checkFounding(hello)
+    const refusal = this.check(hello)
     if (refusal !== undefined) {
       answer(refusal)
       return
@@ -111,6 +111,11 @@ export class KnownDisks {
       answer(undefined)
       this.dependencies.peerWelcomed(hello)
     })
+  }
+
+  /** Returns why `greeted` would refuse this handshake. */
+  check(hello: Hello): Refusal | undefined {
+    return this.checkCluster(hello) ?? this.checkFounding(hello) ?? this.checkSender(hello)
   }
 
   /** Returns a refusal unless this member is ready, and the handshake is meant for it, its cluster and its engine. */
@@ -165,19 +170,24 @@ export class KnownDisks {
   }
 
   /**
-   * A cluster that is founded again after a loss of its disks has the same ID as before. If members that were added to
-   * the earlier one return, they pass for unknown peers, and their leader would append to this member's log. What gives
-   * them away is that they have seen this member's ID with another disk.
+   * Two clusters that were founded with the same settings may have the same ID. What gives a member of the other one
+   * away is that it has seen this member's ID with another disk. It must not be accepted as an unknown peer, because its
+   * leader would append to this member's log. Nor must it be told that it was removed or has lost its disk.
    */
-  private checkFounding({ from, lastSeen }: Hello): Refusal | undefined {
+  private checkFounding(hello: Hello): Refusal | undefined {
+    const { from, lastSeen } = hello
     const { self, ownDisk } = this.dependencies
     const seenDisk = lastSeen?.diskId ?? noWatermark.diskId
     if (seenDisk === noWatermark.diskId || seenDisk === ownDisk) return undefined
 
     const isUnknownPeer = this.dependencies.isMember(self) && !this.dependencies.isMember(from)
-    if (!isUnknownPeer) return undefined
+    const senderProblem = this.checkSender(hello)?.code
+    const wouldHaltSender = senderProblem === 'lost-disk' || senderProblem === 'removed'
+    if (!isUnknownPeer && !wouldHaltSender) return undefined
 
-    const message = `member ${self} has started with an empty directory, in a new cluster that has the ID of the connecting member's`
+    const message =
+      `member ${self} has another data directory than the connecting member knows, and belongs to another cluster ` +
+      'with the same ID: either its address leads to another deployment, or its cluster was founded again'
     return { code: 'cluster-mismatch', message }
   }
 

@@ -24,6 +24,8 @@ interface Parts {
   accepted(): void
   /** Called when this member learns that it was removed. */
   removed(): void
+  /** Called when the peers have refused this member as an older copy at a new address. */
+  refusedAsOlderCopy(by: NodeId, message: string): void
 }
 
 /** Creates and connects the parts of a member that deal with the cluster's membership. */
@@ -43,6 +45,7 @@ export class MembershipManager {
   /** Keeps this member's own metadata in the membership up to date. */
   readonly selfDescription: SelfDescription
   private readonly core: MemberCore
+  private readonly parts: Parts
   /** For each reason to refuse this member, the peers that have given it. */
   private readonly refusedBy = new Map<Refusal['code'], Set<NodeId>>()
 
@@ -50,6 +53,7 @@ export class MembershipManager {
     const { directory, protocol } = parts
     const { self, cluster, farewell: gracePeriod } = core.options
     this.core = core
+    this.parts = parts
 
     this.knownDisks = new KnownDisks(directory, {
       self,
@@ -97,7 +101,7 @@ export class MembershipManager {
    */
   refused(by: NodeId, { code, message }: Refusal): void {
     const { core } = this
-    const { self, clusterMismatchAdvice, lostDiskAdvice } = core.options
+    const { self, clusterMismatchAdvice, lostDiskAdvice, copyAdvice } = core.options
     if (!this.peerSet.trusts(by)) return
 
     const reporters = this.refusedBy.get(code) ?? new Set()
@@ -119,7 +123,10 @@ export class MembershipManager {
       core.halt({ code: 'incompatible', message: `member ${by} refuses member ${self}: ${clusterMismatchAdvice}` })
     } else if (code === 'running-elsewhere') {
       const advice = 'stop one of them and delete its copy; another member needs its own name and an empty directory'
-      core.halt({ code, message: `${message} (reported by member ${by}): ${advice}` })
+      const staging = copyAdvice === undefined ? '' : `. ${copyAdvice.forStaging}`
+      core.halt({ code, message: `${message} (reported by member ${by}): ${advice}${staging}` })
+    } else if (code === 'older-copy') {
+      this.parts.refusedAsOlderCopy(by, message)
     } else if (code === 'lost-disk') {
       const lost = `member ${self} has lost its disk (member ${by} knows it with a different disk)`
       const alternative = lostDiskAdvice === undefined ? '' : `, or ${lostDiskAdvice}`

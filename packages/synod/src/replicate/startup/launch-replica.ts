@@ -144,6 +144,13 @@ const manualPages = {
   haltedMember: 'docs/replicate/troubleshooting.md#when-a-member-stops',
 }
 
+const copyAdvice: NonNullable<MemberOptions['copyAdvice']> = {
+  ifMoved: 'If the member has moved, restart the others with its new address in `members`',
+  forStaging:
+    'For staging or a rehearsal, restore a backup or the archive into a new cluster instead ("Make a copy for ' +
+    'staging" in docs/replicate/backup.md)',
+}
+
 /** The member's settings that follow from the options. */
 function memberSettings(
   options: Pick<
@@ -160,6 +167,7 @@ function memberSettings(
     ...(couldJoinAutomatically && { lostDiskAdvice: "start all members with `join: 'auto'`" }),
     ...(clusterMismatchAdvice !== undefined && { clusterMismatchAdvice }),
     manualPages,
+    copyAdvice,
     leaderPriority: options.leaderPriority ?? 0,
     acceptRevertedMajority: options.acceptRevertedMajority ?? false,
     // For changes of the membership: `patience` is how long one may take, and `learners` is the maximum number of

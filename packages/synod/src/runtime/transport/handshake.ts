@@ -3,10 +3,13 @@ import {
   encodeUtf8,
   type Hello,
   Malformed,
+  type Provenance,
   Reader,
+  readList,
   readWatermark,
   type Refusal,
   type VersionRange,
+  writeList,
   Writer,
   writeWatermark,
 } from '../../core/index.ts'
@@ -29,6 +32,8 @@ import {
  *   process    optional: the ID of the sender's process
  *   lastSeen   optional: a _watermark_, which says how far the receiver's disk had progressed when the sender last
  *              heard from it. If that disk is now behind, the receiver runs on an old copy of its directory.
+ *   provenance optional: the sender's addresses, and how far its own disk has progressed. If that is behind what the
+ *              receiver has seen, the sender runs on an old copy.
  *
  * Versions and lengths are little-endian u32, and a string begins with its length. These layouts are the same in every
  * version, so that any two versions can refuse each other with a reason. A later version may append to a body.
@@ -84,6 +89,7 @@ const refusalCodes: readonly Refusal['code'][] = [
   'version',
   'busy',
   'running-elsewhere',
+  'older-copy',
 ]
 
 /** Returns the highest version that both sides support, or undefined if there is none. */
@@ -101,11 +107,44 @@ export function encodeGreeting(greeting: Greeting): Uint8Array {
   body.u8(channels.indexOf(greeting.channel))
   body.text(greeting.hello.contact)
   body.text(greeting.hello.protocol)
-  if (greeting.process !== undefined) {
-    body.text(greeting.process)
-    if (greeting.hello.lastSeen !== undefined) writeWatermark(greeting.hello.lastSeen, body)
-  }
+  writeOptionalFields(greeting, body)
   return encodeMessage('SYNP', [greeting.versions.lowest, greeting.versions.highest], body)
+}
+
+/** Each of these fields needs the ones before it. */
+function writeOptionalFields({ process, hello: { lastSeen, provenance } }: Greeting, out: Writer): void {
+  if (process === undefined) return
+  out.text(process)
+
+  if (lastSeen === undefined) return
+  writeWatermark(lastSeen, out)
+
+  if (provenance !== undefined) writeProvenance(provenance, out)
+}
+
+function writeProvenance({ peerUrls, isRepairing, settledEpoch, runs }: Provenance, out: Writer): void {
+  writeList(peerUrls, (url) => out.text(url), out)
+  out.flag(isRepairing)
+  out.u32(settledEpoch)
+
+  out.u32(runs.length)
+  for (const { epoch, run, position } of runs) {
+    out.u32(epoch)
+    out.u32(run)
+    out.u53(position)
+  }
+}
+
+function readProvenance(input: Reader): Provenance {
+  // An empty text takes the 4 bytes of its length, and a run takes 4 + 4 + 8.
+  const urlBytesMin = 4
+  const runBytes = 16
+  return {
+    peerUrls: readList(input, urlBytesMin, () => input.text()),
+    isRepairing: input.flag(),
+    settledEpoch: input.u32(),
+    runs: readList(input, runBytes, () => ({ epoch: input.u32(), run: input.u32(), position: input.u53() })),
+  }
 }
 
 export function encodeAnswer(answer: Answer): Uint8Array {
@@ -172,14 +211,18 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   const protocol = readId(input, 'engine')
   const greeting = { versions: head.versions, hello: { cluster, from, to, diskId, protocol, contact }, channel }
 
-  // Two optional fields follow: the process ID, which the first release does not send, and the watermark.
+  // Three optional fields follow, which earlier releases lack: the process ID, the watermark and the provenance.
   const bodyLength = head.length - greetingHeadLength
   const isAtEnd = (): boolean => input.at === bodyLength
   if (isAtEnd()) return greeting
 
   const process = readId(input, 'process')
-  const hello = isAtEnd() ? greeting.hello : { ...greeting.hello, lastSeen: readWatermark(input) }
-  return { ...greeting, hello, process }
+  if (isAtEnd()) return { ...greeting, process }
+
+  const hello = { ...greeting.hello, lastSeen: readWatermark(input) }
+  if (isAtEnd()) return { ...greeting, hello, process }
+
+  return { ...greeting, hello: { ...hello, provenance: readProvenance(input) }, process }
 }
 
 /** Returns undefined if more bytes are needed. Throws `Malformed` as soon as the bytes cannot be an answer. */

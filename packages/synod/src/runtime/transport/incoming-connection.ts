@@ -226,7 +226,7 @@ export class IncomingConnection {
     this.socket.end(answer)
   }
 
-  /** Checks the peer's release and certificate, and that no other process runs as the same member. */
+  /** Checks the peer's release, certificate and identity, and that no other process runs as the same member. */
   private checkGreeting(greeting: Greeting, version: number): void {
     this.buffered = new Uint8Array(0)
     this.state = 'checking'
@@ -251,6 +251,13 @@ export class IncomingConnection {
       return
     }
 
+    // A process of another cluster, with another disk, or with older data is not a rival of the member that it names.
+    const senderProblem = this.context.host.screen(greeting.hello)
+    if (senderProblem !== undefined) {
+      this.refuse(senderProblem)
+      return
+    }
+
     this.events.findRival(this, (rival) => {
       // The connection may have closed while it waited for the answer.
       if (this.state !== 'checking') return
@@ -266,7 +273,7 @@ export class IncomingConnection {
     })
   }
 
-  /** Lets the member make the final decision, because only it knows the cluster's ID, its members and their disks. */
+  /** Lets the member make the final decision, and record what it must remember about the peer. */
   private askMember(greeting: Greeting, version: number): void {
     this.context.host.greeted(greeting.hello, (refusal) => {
       // Ignore a second answer, and an answer that comes after the connection has closed.

@@ -240,7 +240,9 @@ export class OutgoingConnection {
     // The greeting tells the peer how far its disk had progressed when this member last heard from it. From that, the
     // peer can notice that it has lost data.
     const lastSeen = this.context.host.lastSeen(this.peer.id)
-    const hello = { cluster, from: id, to: this.peer.id, diskId, protocol, contact: this.context.contact(), lastSeen }
+    const provenance = this.context.host.provenance()
+    const contact = this.context.contact()
+    const hello = { cluster, from: id, to: this.peer.id, diskId, protocol, contact, lastSeen, provenance }
     // `process` is a random ID for this start, by which the peer notices two processes that run as the same member.
     const greeting = { versions: formatVersions, hello, channel: this.channel, process: this.context.process }
     socket.write(encodeGreeting(greeting))

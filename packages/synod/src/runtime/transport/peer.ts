@@ -1,5 +1,5 @@
 import type { NodeId } from '../../core/index.ts'
-import { addressIn, signerIn, type Address } from '../../member/index.ts'
+import { addressIn, configuredUrlsOf, type Address } from '../../member/index.ts'
 import { contactIn } from './contact.ts'
 
 /** Another member, and where it listens for its peers. */
@@ -34,9 +34,7 @@ export function peerOf(
 
   // The configured URLs are tried after the published ones. They help if the member has moved while it could not tell
   // the cluster.
-  const addressBookKey = hasPublishedName ? contact.name : (signerIn(contactText) ?? '')
-  const configuredUrls = Object.hasOwn(configured, addressBookKey) ? (configured[addressBookKey] ?? []) : []
-  const urls = new Set([...contact.peerUrls, ...configuredUrls])
+  const urls = new Set([...contact.peerUrls, ...configuredUrlsOf(contactText, configured)])
 
   // The peer's own word is tried last. It cannot turn TLS off, which takes a change of the membership or the settings.
   const usesTls = contact.peerUrls.some((url) => addressIn(url)?.secure === true)

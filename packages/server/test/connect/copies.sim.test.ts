@@ -1,0 +1,113 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { addressesFrom, withDeployments, type Deployments } from '../fixtures/connect/local-replicas.ts'
+
+// Goal: a copy of a volume at other addresses leaves the cluster that it came from alone, while members can still move.
+// Method: simulated members of a ledger, whose command `add` appends an entry.
+
+const recorded = addressesFrom(7000)
+const elsewhere = addressesFrom(7100)
+
+/** Starts production, copies c's directory to staging, writes once more, and stops c. */
+async function copyAndStopC({ production, staging }: Deployments) {
+  const { a, b, c } = await production.startAll(recorded)
+
+  await a.commands.add('before the copy')
+  production.copyTo(staging, 'c')
+  await a.commands.add('after the copy')
+  await sleep(1000)
+  await c.close()
+  return { a, b }
+}
+
+test('an older copy halts, is still refused after its restart, and does not lock the original out', () =>
+  withDeployments(async ({ production, staging }) => {
+    const { a } = await copyAndStopC({ production, staging })
+
+    const first = await staging.start('c', elsewhere)
+    const halt = await Promise.race([first.closed, sleep(5000)])
+    expect(halt).toMatchObject({ code: 'reverted', message: expect.stringContaining('copy for staging') })
+
+    const second = await staging.start('c', elsewhere)
+    await expect(second.commands.add('from staging')).rejects.toMatchObject({ name: 'Rejected' })
+    expect(staging.log).toContain('an older copy or damaged')
+
+    const original = await production.start('c', recorded)
+    await original.commands.add('from the original')
+    expect(await a.queries.all()).toEqual(['before the copy', 'after the copy', 'from the original'])
+  }))
+
+test('beside the running original, an older copy is refused for its age', () =>
+  withDeployments(async ({ production, staging }) => {
+    await copyAndStopC({ production, staging })
+    await production.start('c', recorded)
+    await sleep(1000)
+
+    const copy = await staging.start('c', elsewhere)
+
+    expect(await copy.closed).toMatchObject({ code: 'reverted' })
+  }))
+
+test('an older copy is repaired once the settings of its peers name its address', () =>
+  withDeployments(async ({ production, staging }) => {
+    const { a, b } = await copyAndStopC({ production, staging })
+    const members = { ...recorded, c: elsewhere.c }
+    const refused = await staging.start('c', members)
+    await refused.closed
+    const moved = await staging.start('c', members)
+
+    await Promise.all([a.close(), b.close()])
+    await Promise.all([production.start('a', members), production.start('b', members)])
+    await sleep(5000)
+
+    expect(await moved.queries.all()).toEqual(['before the copy', 'after the copy'])
+  }))
+
+test('a member moves with its current data, and both sides warn that it may be a copy', () =>
+  withDeployments(async ({ production, staging }) => {
+    const { a } = await copyAndStopC({ production, staging })
+
+    const moved = await production.start('c', elsewhere)
+    await moved.commands.add('after the move')
+
+    expect(await a.queries.all()).toContain('after the move')
+    expect(production.log).toMatch(/^a: member c has moved .* If it runs on a copy/m)
+    expect(production.log).toMatch(/^c: member c has moved .* If it runs on a copy/m)
+  }))
+
+test('volumes of different ages that were all restored at new addresses recover with consent', () =>
+  withDeployments(async ({ production, staging: restored }) => {
+    const originals = await production.startAll(recorded)
+    for (const name of ['a', 'b', 'c']) {
+      await originals.a.commands.add(`before the copy of ${name}`)
+      await sleep(6000)
+      production.copyTo(restored, name)
+    }
+    await Promise.all(Object.values(originals).map(async (member) => member.close()))
+
+    const consent = { acceptRevertedMajority: 'new-site' }
+    const { a, b, c } = await restored.startAll(elsewhere, consent)
+    // The two older copies halt once.
+    const halts = await Promise.race([Promise.all([a.closed, b.closed]), sleep(5000)])
+    expect(halts).toMatchObject([{ code: 'reverted' }, { code: 'reverted' }])
+    await Promise.all([restored.start('a', elsewhere, consent), restored.start('b', elsewhere, consent)])
+    await sleep(10_000)
+
+    expect(await c.queries.all()).toHaveLength(3)
+  }))
+
+test('a member that reaches another deployment with the same cluster ID keeps running', () =>
+  withDeployments(async ({ production, staging }) => {
+    // Without `join: 'auto'`, equal options give equal IDs. Staging's c ends up at the address of production's c.
+    const founders = await staging.startAll(recorded)
+    await Promise.all(Object.values(founders).map(async (member) => member.close()))
+    const { a, b, c } = await production.startAll(recorded)
+    await c.close()
+
+    await staging.startAll({ ...elsewhere, c: recorded.c })
+
+    await a.commands.add('still serving')
+    expect(await b.queries.all()).toEqual(['still serving'])
+    expect(production.log).toContain('belongs to another cluster with the same ID')
+    expect(production.log + staging.log).not.toContain('halted')
+  }))
