@@ -93,12 +93,12 @@ async function importAndStart(
   const files = ['', '-wal', '-shm', '-journal'].map((suffix) => file + suffix)
 
   let wasImported = false
-  const beforeFounding = async (): Promise<void> => {
-    wasImported = await importOnce(member, { files, writeBackup }, startWaits(member, launch))
+  const beforeFounding: LaunchSettings['beforeFounding'] = async (foundingMark) => {
+    wasImported = await importOnce(member, { files, writeBackup, foundingMark }, startWaits(member, launch))
     if (wasImported) log.info('imported the database: the file is no longer used', { file })
   }
 
-  // The cluster's ID is a hash of the members and of the imported data.
+  // Half of the cluster's ID is a hash of the members and of the imported data.
   const clusterMismatchAdvice =
     'they have imported different data from `url`, or were started with different `members`. If the cluster has ' +
     `served before, delete only ${member.data}, and start this member again. If it never has, ` +

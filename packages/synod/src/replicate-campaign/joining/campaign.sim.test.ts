@@ -56,6 +56,18 @@ const cases: readonly Case[] = [
     goal: 'initial members that were stranded',
   },
   {
+    title: 'founders restart while they agree on the ID',
+    plan: { earlyIncidents: ['restartFounders'] },
+    seeds: [1, 2],
+    goal: 'runs that healed',
+  },
+  {
+    title: 'all members found a second cluster',
+    plan: { incidents: ['foundAgain'], mayLoseQuorum: true },
+    seeds: [1],
+    goal: 'members that met a later founding',
+  },
+  {
     title: 'a member is wiped while its list has only itself',
     plan: { sizes: [1, 3], earlyIncidents: ['wipeOutdated'] },
     seeds: [1],

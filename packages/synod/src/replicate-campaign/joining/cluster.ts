@@ -6,8 +6,8 @@ import type { CallingTrial } from '../trial.ts'
 import type { Handle, Process, Surroundings } from './surroundings.ts'
 
 /**
- * What the campaign knows of one cluster, from its founding on. A cluster's ID does not identify it: if all members
- * lose their disks, they found another cluster with the same ID.
+ * What the campaign knows of one cluster, from its founding on. It is identified by its founders' disks, so that a
+ * second founding is recognized even if it has the same ID.
  */
 export class Cluster {
   /** The names in the list of its initial members. */

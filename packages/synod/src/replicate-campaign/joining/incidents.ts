@@ -24,6 +24,8 @@ const incidents: Readonly<Record<IncidentName, Incident>> = {
   wipeLeader,
   wipeFounder,
   wipeOutdated,
+  foundAgain,
+  restartFounders,
   startDuplicate,
   bringBackOldDirectory,
   removeAndAdd,
@@ -178,6 +180,49 @@ function leadersMemberships({ deployment }: JoiningTrial): Membership[] {
     process?.isAlive === true && process.replica !== undefined ? process.replica.member.status : [],
   )
   return statuses.filter(({ leading }) => leading).map(({ membership }) => membership)
+}
+
+// Foundings
+
+/** Wipes every name, so that they found a second cluster. This name's old directory then runs beside it for a while. */
+async function foundAgain(trial: JoiningTrial, name: string): Promise<void> {
+  const { deployment, busyNames, plan } = trial
+  if (!plan.mayLoseQuorum) return
+
+  const isAlone = await until(trial, replacementMs, () => busyNames.size === 1)
+  if (!isAlone) return
+
+  const { names } = deployment
+  const old = deployment.holderOf(name)
+  const earlierCluster = currentCluster(trial)
+  for (const victim of names) busyNames.add(victim)
+  await Promise.all(names.map(async (victim) => replaceDisk(trial, victim)))
+
+  if (await until(trial, replacementMs, () => currentCluster(trial) !== earlierCluster)) {
+    trial.noteFault(old.id, 'returns from the earlier cluster')
+    trial.checks.count('members that met a later founding')
+    deployment.putInService(old)
+    await pause(trial, 1500)
+    deployment.retire(old)
+  }
+  for (const victim of names) if (victim !== name) busyNames.delete(victim)
+}
+
+/** Restarts members in quick succession, while they agree on the cluster's ID. */
+async function restartFounders(trial: JoiningTrial): Promise<void> {
+  const { deployment } = trial
+  const restartsMax = 12
+
+  for (let restart = 0; restart < restartsMax && currentCluster(trial) === undefined; restart++) {
+    await pause(trial, 150)
+    const founder = oneOf(trial, deployment.inService)
+    if (founder === undefined) continue
+
+    trial.noteFault(founder.id, 'restarts during the founding')
+    trial.checks.count('restarts during a founding')
+    deployment.kill(founder)
+    deployment.startIfDown(founder)
+  }
 }
 
 // Two directories with one name

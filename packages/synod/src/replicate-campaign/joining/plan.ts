@@ -9,6 +9,8 @@ export type IncidentName =
   | 'wipeLeader'
   | 'wipeFounder'
   | 'wipeOutdated'
+  | 'foundAgain'
+  | 'restartFounders'
   | 'startDuplicate'
   | 'bringBackOldDirectory'
   | 'removeAndAdd'
@@ -20,6 +22,7 @@ const incidentMix: readonly IncidentName[] = [
   'wipeTwice',
   'wipeSeveral',
   'wipeLeader',
+  'foundAgain',
   'startDuplicate',
   'startDuplicate',
   'bringBackOldDirectory',
@@ -31,6 +34,7 @@ const earlyMix: readonly IncidentName[] = [
   'wipe',
   'wipeFounder',
   'wipeOutdated',
+  'restartFounders',
   'startDuplicate',
   'bringBackOldDirectory',
 ]

@@ -4,7 +4,7 @@ import { MachineCode } from '../../machine/index.ts'
 import { memberTimeouts } from '../../member/index.ts'
 import type { MemberHost } from '../../replicate/base/member-host.ts'
 import type { Decision, Newcomer } from '../../replicate/joining/decision.ts'
-import { discover, newcomerAnswer } from '../../replicate/joining/discovery.ts'
+import { Discovery } from '../../replicate/joining/discovery.ts'
 import { contentsOf } from '../../replicate/joining/lobby.ts'
 import type { Answer, Question } from '../../replicate/joining/messages.ts'
 import { haltIfStranded } from '../../replicate/joining/stranded-founder.ts'
@@ -37,7 +37,7 @@ export class SimulatedProcess implements Process {
   /** The ID that the directory gets if this process formats it. */
   private readonly newDiskId: string
   /** Set while the process asks its peers. */
-  private newcomer: Newcomer | undefined
+  private discovery: Discovery | undefined
 
   constructor(deployment: Surroundings, computer: Computer, ports: Ports, newDiskId: string) {
     this.deployment = deployment
@@ -69,7 +69,7 @@ export class SimulatedProcess implements Process {
   }
 
   answer(question: Question): Answer | undefined {
-    return this.newcomer === undefined ? this.replica?.admission.answer(question) : newcomerAnswer(this.newcomer)
+    return this.discovery === undefined ? this.replica?.admission.answer(question) : this.discovery.answer()
   }
 
   /** Calls `opened` once the member has read or formatted its directory. */
@@ -115,8 +115,7 @@ export class SimulatedProcess implements Process {
     const { deployment, computer } = this
     let lastReason: string | undefined
 
-    this.newcomer = newcomer
-    const decision = await discover(newcomer, {
+    this.discovery = new Discovery(newcomer, {
       token: this.newDiskId.slice(0, 16),
       ask: async (url, question) => this.ask(url, question),
       sleep: async (duration) => this.sleep(duration),
@@ -125,6 +124,7 @@ export class SimulatedProcess implements Process {
         lastReason = reason
       },
     })
+    const decision = await this.discovery.run()
 
     deployment.note(
       computer.id,
@@ -133,7 +133,7 @@ export class SimulatedProcess implements Process {
     if (decision.type === 'resume') deployment.parts.checks.count('directories that were resumed')
 
     // A real process needs time to close its port, and to open it again as a member.
-    this.newcomer = undefined
+    this.discovery = undefined
     await this.sleep(deployment.choose(100))
     return decision
   }

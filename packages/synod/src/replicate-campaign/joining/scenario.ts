@@ -60,8 +60,9 @@ async function causeIncidents(trial: JoiningTrial): Promise<void> {
 
   await until(trial, 5000, () => deployment.names.length === plan.sizes[0])
   for (const incident of plan.earlyIncidents) {
-    // A duplicate is most dangerous while all its peers are still empty.
-    await pause(trial, incident === 'startDuplicate' ? 20 : 600)
+    // These two are most dangerous while all members are still empty.
+    const isUrgent = incident === 'startDuplicate' || incident === 'restartFounders'
+    await pause(trial, isUrgent ? 20 : 600)
     begin(incident)
   }
 

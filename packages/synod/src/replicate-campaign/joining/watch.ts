@@ -1,4 +1,4 @@
-import { membersOf, noWatermark, present, type Membership, type NodeId } from '../../core/index.ts'
+import { membersOf, present, type Membership, type NodeId } from '../../core/index.ts'
 import type { MachineMember } from '../../replicate/base/local-member.ts'
 import { nameIn } from '../../replicate/base/names.ts'
 import { tokenIn } from '../../replicate/joining/removed-names.ts'
@@ -34,6 +34,7 @@ export class Watch {
   private readonly acceptors = new Map<string | undefined, Set<string | undefined>>()
   /** The disk ID with which each added member has first started. */
   private readonly firstDisks = new Map<NodeId, string | undefined>()
+  private readonly clusterIds = new Set<string>()
   private readonly silences = new Silences(missedMsMin)
 
   constructor(deployment: Surroundings) {
@@ -55,9 +56,6 @@ export class Watch {
     const cluster = this.clusterOf(receiver)
     const sendersCluster = this.clusterOf(sender)
     if (cluster === undefined || sendersCluster === undefined) return
-
-    if (cluster !== sendersCluster && cannotTellApart(receiver, sender, [cluster, sendersCluster]))
-      return this.checks.count('messages between two clusters of the same list')
 
     const details = (): string => `${receiver.computer.id} receives a message from ${sender.computer.id}`
     this.checks.demand('no member receives messages from another cluster', cluster === sendersCluster, details)
@@ -118,7 +116,7 @@ export class Watch {
     return cluster
   }
 
-  private founded({ list, computer }: Process): Cluster {
+  private founded({ list, computer, replica }: Process): Cluster {
     // A founder cannot know of a directory that was not at its listed address.
     const holder = list.find((name) => {
       const address = this.deployment.addressOf(name)
@@ -127,6 +125,11 @@ export class Watch {
     })
     const details = (): string => `${computer.id} founds a cluster, although ${holder} has data`
     this.checks.demand('no cluster forms beside one that a listed member holds', holder === undefined, details)
+
+    const id = replica?.member.options.cluster ?? ''
+    const isIdNew = !this.clusterIds.has(id)
+    this.checks.demand('each founding has its own cluster ID', isIdNew, () => `${computer.id} founds ${id} again`)
+    this.clusterIds.add(id)
 
     if (this.clusters.length > 0) this.checks.count('clusters that formed after all listed members had lost their data')
     this.deployment.note(computer.id, `founds cluster ${this.clusters.length + 1}`)
@@ -206,16 +209,6 @@ export class Watch {
     const details = (): string => `${self} is ready in ${textOf(status.committedMembership)}`
     this.checks.demand('a member is ready only as a voter, unless it was added as a non-voter', mayBeReady, details)
   }
-}
-
-/**
- * This is a documented limit. Two clusters that were founded from the same list of several names have the same ID. A
- * member then recognizes a sender of the other cluster only if that sender has seen its ID with another disk.
- */
-function cannotTellApart(receiver: Process, sender: Process, [first, second]: readonly [Cluster, Cluster]): boolean {
-  const haveSameId = first.founders.length > 1 && first.founders.length === second.founders.length
-  const seenDisk = sender.replica?.member.lastSeen(receiver.self ?? '')?.diskId ?? noWatermark.diskId
-  return haveSameId && (seenDisk === noWatermark.diskId || seenDisk === receiver.diskId)
 }
 
 export function textOf({ voters, outgoing, learners }: Membership): string {

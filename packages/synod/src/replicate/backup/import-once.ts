@@ -11,6 +11,7 @@ import { readdir, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { createDirectory, hasMember, lockDirectory, syncDirectory } from '../../runtime/index.ts'
 import type { StartWaits } from '../../runtime/start-waits.ts'
+import type { FoundingMark } from '../joining/founding-mark.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { readBackup } from './backup-file.ts'
 import { dataFilesIn, writeRestoredMember } from './restore.ts'
@@ -20,6 +21,8 @@ export interface ImportSource {
   readonly files: readonly string[]
   /** Set if the member's archive is unknown, so that its first start must look for newer writes there. */
   readonly needsArchiveCheck?: boolean
+  /** The part of the new cluster's ID on which its founders have agreed. */
+  readonly foundingMark?: FoundingMark
   /** Writes a backup to `file`, and returns a hash of its data. Members form a cluster only if their hashes are equal. */
   writeBackup(file: string): Promise<string>
 }
@@ -69,8 +72,8 @@ export async function importOnce<State, Command, Result, Piece, Effect>(
       const file = join(scratch, 'backup')
       const origin = await source.writeBackup(file)
       const digest = await readBackup(file, () => undefined)
-      const { needsArchiveCheck = false } = source
-      await writeRestoredMember(options, { file, digest, origin, needsArchiveCheck })
+      const { needsArchiveCheck = false, foundingMark } = source
+      await writeRestoredMember(options, { file, digest, origin, needsArchiveCheck, foundingMark })
     } finally {
       await discardScratch(data)
     }

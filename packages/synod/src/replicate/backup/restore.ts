@@ -13,6 +13,7 @@ import { createDirectory, lockDirectory, nativeChecksum, NodeDisk } from '../../
 import { checkBackupAgainstArchive, uncheckedMark } from './archive-check.ts'
 import { initialIdentity, needsRandomId } from '../startup/identity.ts'
 import { restoredMarker } from '../base/lineage.ts'
+import { withMark, type FoundingMark } from '../joining/founding-mark.ts'
 import { checkOptions } from '../startup/check-options.ts'
 import { checkDataPath } from '../startup/data-path.ts'
 import { readJoin } from '../startup/join-option.ts'
@@ -52,12 +53,13 @@ interface VerifiedBackup {
   readonly origin: string
   /** Set if the member's archive is unknown, so that its first start must look for newer writes there. */
   readonly needsArchiveCheck: boolean
+  readonly foundingMark?: FoundingMark
 }
 
 /** Writes the files of a member whose state is the backup. The caller has locked the directory, which is empty. */
 export async function writeRestoredMember<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-  { file, digest: backupDigest, origin, needsArchiveCheck }: VerifiedBackup,
+  { file, digest: backupDigest, origin, needsArchiveCheck, foundingMark }: VerifiedBackup,
 ): Promise<void> {
   const { urls } = checkOptions(options)
   const { node, data, engine = defaultEngine } = options
@@ -67,7 +69,8 @@ export async function writeRestoredMember<State, Command, Result, Piece, Effect>
 
   // The cluster ID includes the backup's origin. Members of the old cluster, and members that were restored from
   // another backup, thus have another ID, and are refused as peers.
-  const sharedId = sha256(encodeUtf8(`${freshCluster.cluster} ${origin}`)).slice(0, 16)
+  const derivedId = sha256(encodeUtf8(`${freshCluster.cluster} ${origin}`)).slice(0, 16)
+  const sharedId = withMark(derivedId, foundingMark)
   const cluster = needsRandomId(readJoin(options.join), urls) ? randomBytes(8).toString('hex') : sharedId
 
   // The backup becomes the snapshot at index 1 and term 1, as if the first log entry had produced it. Each consensus

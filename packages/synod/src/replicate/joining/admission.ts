@@ -4,6 +4,7 @@ import type { LocalMember, MachineMember } from '../base/local-member.ts'
 import { isName, joiningMember, nameOf } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaParts } from '../replica-parts.ts'
+import { markIn } from './founding-mark.ts'
 import { foundingList, type Answer, type Question } from './messages.ts'
 import { MissedMembers } from './missed-members.ts'
 import { removedByOperator, removedNamesIn, tokenIn, withToken } from './removed-names.ts'
@@ -46,7 +47,10 @@ export class Admission {
     if (introduction === undefined) return undefined
 
     const disks = watched.peerDisks
-    if (member.isJoining) return { type: 'empty', name, disks, isRestored, list: this.ownList(introduction.protocol) }
+    if (member.isJoining) {
+      const list = this.ownList(introduction.protocol)
+      return { type: 'empty', name, disks, isRestored, list, mark: markIn(introduction.cluster) }
+    }
 
     const isRequest = question.cluster === introduction.cluster && member.status.leading
     const obstacle = isRequest ? this.admit(question) : undefined

@@ -33,7 +33,14 @@ test.each([
 
 test("a peer's control characters are escaped in the error of a call", async () => {
   const { a } = await clusterOf('a', 'b')
-  const answer = encodeAnswer({ type: 'empty', name: 'b', disks: new Map(), list: '\u001B[2J', isRestored: false })
+  const answer = encodeAnswer({
+    type: 'empty',
+    name: 'b',
+    disks: new Map(),
+    list: '\u001B[2J',
+    isRestored: false,
+    mark: undefined,
+  })
   const peer = createServer((socket) => {
     // The asker closes its socket abruptly.
     socket.on('error', () => socket.destroy())

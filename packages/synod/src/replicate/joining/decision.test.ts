@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { simpleMembership, type Membership } from '../../core/index.ts'
 import { writeContact } from '../../member/index.ts'
 import { decide, type Newcomer } from './decision.ts'
+import { noMarkYet } from './founding-mark.ts'
 import { foundingList, type Answer, type EmptyPeer, type MemberPeer } from './messages.ts'
 import { withToken } from './removed-names.ts'
 
@@ -11,6 +12,7 @@ const urls = { a: 'http://a:1', b: 'http://b:1', c: 'http://c:1' }
 const newcomer: Newcomer = { node: 'c', engine: 'raft', urls, unused: undefined, canRestore: false }
 const cluster = '00000000000000c1'
 const token = 'token of c'
+const mark = '0000000a'
 /** The directory of an earlier start, which has never taken part. */
 const unused = { cluster, self: 'c', diskId: 'disk of c', protocol: 'raft' }
 const addedId = 'c-000000000001'
@@ -26,7 +28,7 @@ function withLearner(contact: string): Membership {
 }
 
 function empty(name: string, facts: Partial<EmptyPeer> = {}): EmptyPeer {
-  return { type: 'empty', name, disks: new Map(), list: foundingList('raft', urls), isRestored: false, ...facts }
+  return { type: 'empty', name, disks: new Map(), list: foundingList('raft', urls), isRestored: false, mark, ...facts }
 }
 
 function member(name: string, membership: Membership, facts: Partial<MemberPeer> = {}): MemberPeer {
@@ -43,7 +45,7 @@ const waits = (reason: string): unknown =>
 
 describe('founding', () => {
   test('a cluster is founded if all peers are empty', () => {
-    expect(decisionOn(empty('a'), empty('b'))).toEqual({ type: 'found' })
+    expect(decisionOn(empty('a'), empty('b'))).toEqual({ type: 'found', mark })
   })
 
   test('a silent peer does not count as empty', () => {
@@ -60,18 +62,49 @@ describe('founding', () => {
     const peer = empty('a', { disks: new Map([['c', unused.diskId]]) })
 
     expect(decisionOn(peer, empty('b'))).toEqual(waits('an earlier directory of c'))
-    expect(decisionOn(peer, empty('b'), { unused })).toEqual({ type: 'found' })
+    expect(decisionOn(peer, empty('b'), { unused })).toEqual({ type: 'found', mark })
   })
 
   test('a restored peer prevents it, unless this member restores too', () => {
     const peer = empty('a', { isRestored: true })
 
     expect(decisionOn(peer, empty('b'))).toEqual(waits('a was restored from a backup'))
-    expect(decisionOn(peer, empty('b'), { canRestore: true })).toEqual({ type: 'found' })
+    expect(decisionOn(peer, empty('b'), { canRestore: true })).toEqual({ type: 'found', mark })
   })
 
   test('one peer with data prevents it, and the reason names the recovery procedure', () => {
     expect(decisionOn(member('a', founders), empty('b'))).toEqual(waits('#disaster-recovery'))
+  })
+})
+
+describe("the mark in a new cluster's ID", () => {
+  const undecided = (name: string): EmptyPeer => empty(name, { mark: noMarkYet })
+  /** The decision of a, which is first in the list. */
+  const decisionOfA = (ownToken: string, b: EmptyPeer): unknown =>
+    decide({ ...newcomer, node: 'a' }, ownToken, new Map(Object.entries({ b, c: undecided('c') })))
+
+  test('is chosen by the first name, and differs for each founding', () => {
+    const first = decisionOfA('one token', undecided('b'))
+    const second = decisionOfA('another token', undecided('b'))
+
+    expect(first).toEqual({ type: 'found', mark: expect.stringMatching(/^[0-9a-f]{8}$/) })
+    expect(second).not.toEqual(first)
+  })
+
+  test('is awaited by the others', () => {
+    expect(decisionOn(undecided('a'), undecided('b'))).toEqual(waits("a has not chosen the new cluster's ID"))
+  })
+
+  test('is adopted by a first name that has restarted', () => {
+    expect(decisionOfA('new token', empty('b'))).toEqual({ type: 'found', mark })
+  })
+
+  test('is that of the earlier name, if two differ', () => {
+    expect(decisionOn(empty('a'), empty('b', { mark: '00000001' }))).toEqual({ type: 'found', mark })
+  })
+
+  test('is left out if a founder runs 0.3.0', () => {
+    expect(decisionOn(empty('a'), empty('b', { mark: undefined }))).toEqual({ type: 'found', mark: undefined })
   })
 })
 

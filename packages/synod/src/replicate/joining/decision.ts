@@ -11,6 +11,7 @@ import { diskIn, readContact, type Identity } from '../../member/index.ts'
 import { addedIdentity } from '../../runtime/resolve-identity.ts'
 import { reportOf } from '../../runtime/seeds.ts'
 import { nameIn, nameOf } from '../base/names.ts'
+import { agreedMark, newMark, noMarkYet, type FoundingMark } from './founding-mark.ts'
 import { foundingList, type Answer, type EmptyPeer, type MemberPeer } from './messages.ts'
 import { tokenIn } from './removed-names.ts'
 
@@ -28,7 +29,7 @@ export interface Newcomer {
 
 export type Decision =
   /** Start as an initial member of a new cluster. */
-  | { readonly type: 'found' }
+  | { readonly type: 'found'; readonly mark: FoundingMark }
   /** Start as a member that the cluster has just added. */
   | { readonly type: 'join'; readonly identity: MemberIdentity }
   /** Start with the identity in the directory. */
@@ -56,7 +57,17 @@ export function decide(newcomer: Newcomer, token: string, responses: Responses):
     return wait(`a new cluster forms once every listed member answers that it is empty, but ${silencesIn(responses)}`)
 
   const obstacle = emptyPeers.map((peer) => obstacleToFounding(newcomer, peer)).find((text) => text !== undefined)
-  return obstacle === undefined ? { type: 'found' } : wait(obstacle)
+  return obstacle === undefined ? decideToFound(newcomer, token, emptyPeers) : wait(obstacle)
+}
+
+/** Only the first name of the list chooses a mark, so that the founders do not choose different ones. */
+function decideToFound({ node, urls }: Newcomer, token: string, peers: readonly EmptyPeer[]): Decision | Waiting {
+  const mark = agreedMark(peers)
+  if (mark !== noMarkYet) return { type: 'found', mark }
+
+  const [first] = Object.keys(urls).toSorted()
+  if (node === first) return { type: 'found', mark: newMark(token) }
+  return wait(`${first} has not chosen the new cluster's ID yet. If this lasts, its log says what it is waiting for`)
 }
 
 function wait(reason: string): Waiting {

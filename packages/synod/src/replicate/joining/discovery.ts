@@ -1,5 +1,6 @@
 import { messageOf, type Milliseconds } from '../../core/index.ts'
 import { decide, type Decision, type Newcomer, type Responses } from './decision.ts'
+import { noMarkYet, type FoundingMark } from './founding-mark.ts'
 import { foundingList, type Answer, type EmptyPeer, type Question } from './messages.ts'
 
 /** What a discovery needs from its surroundings, which are either a real process or a simulation. */
@@ -18,30 +19,46 @@ export interface DiscoveryHost {
 const shortestPause: Milliseconds = 25
 const longestPause: Milliseconds = 500
 
-/** Asks the listed peers until it is clear how a process with an empty directory must start. There is no time limit. */
-export async function discover(newcomer: Newcomer, host: DiscoveryHost): Promise<Decision> {
-  const { node: name, urls } = newcomer
-  const { token } = host
-  let cluster: string | undefined
-  let lastReason: string | undefined
-  let pause = shortestPause
+/** Finds out how a process with an empty directory must start, and answers its peers meanwhile. */
+export class Discovery {
+  private readonly newcomer: Newcomer
+  private readonly host: DiscoveryHost
+  private mark: FoundingMark = noMarkYet
 
-  for (;;) {
-    const responses = await askPeers(newcomer, host, { name, url: urls[name] ?? '', token, cluster })
-    const decision = decide(newcomer, token, responses)
-    if (decision.type !== 'wait') return decision
-
-    cluster = decision.cluster
-    pause = decision.reason === lastReason ? Math.min(2 * pause, longestPause) : shortestPause
-    lastReason = decision.reason
-    host.waiting(decision.reason)
-    await host.sleep(pause)
+  constructor(newcomer: Newcomer, host: DiscoveryHost) {
+    this.newcomer = newcomer
+    this.host = host
   }
-}
 
-/** What the process answers its peers meanwhile. */
-export function newcomerAnswer({ node, engine, urls }: Newcomer): EmptyPeer {
-  return { type: 'empty', name: node, disks: new Map(), list: foundingList(engine, urls), isRestored: false }
+  /** Asks the listed peers until there is a decision. There is no time limit. */
+  async run(): Promise<Decision> {
+    const { newcomer, host } = this
+    const { node: name, urls } = newcomer
+    const { token } = host
+    let cluster: string | undefined
+    let lastReason: string | undefined
+    let pause = shortestPause
+
+    for (;;) {
+      const responses = await askPeers(newcomer, host, { name, url: urls[name] ?? '', token, cluster })
+      const decision = decide(newcomer, token, responses)
+      if (decision.type === 'found') this.mark = decision.mark
+      if (decision.type !== 'wait') return decision
+
+      cluster = decision.cluster
+      pause = decision.reason === lastReason ? Math.min(2 * pause, longestPause) : shortestPause
+      lastReason = decision.reason
+      host.waiting(decision.reason)
+      await host.sleep(pause)
+    }
+  }
+
+  /** What the process answers its peers until its member has started. */
+  answer(): EmptyPeer {
+    const { node, engine, urls } = this.newcomer
+    const list = foundingList(engine, urls)
+    return { type: 'empty', name: node, disks: new Map(), list, isRestored: false, mark: this.mark }
+  }
 }
 
 /** Asks each listed member except the asker once. */

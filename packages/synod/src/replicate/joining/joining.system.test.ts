@@ -1,4 +1,5 @@
 import { cpSync, rmSync } from 'node:fs'
+import { DatabaseSync } from 'node:sqlite'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { clusterOf, column, open, patiently } from '../../../test/fixtures/libsql/members.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
@@ -162,6 +163,26 @@ test('a list of one that restores the same backup twice gets two cluster IDs', a
 
   const restored = await Promise.all(directories.map(async (directory) => memberIn(directory)))
   expect(new Set(restored.map(({ cluster }) => cluster)).size).toBe(2)
+})
+
+test('two deployments that import the same file with the same options get two cluster IDs', async () => {
+  const file = `${folder()}/notes.db`
+  const database = new DatabaseSync(file)
+  database.exec(createTea)
+  database.close()
+  const configs = Object.values(await replicas('a', 'b'))
+  const deploy = async (): Promise<string> => {
+    const parent = folder()
+    const clients = configs.map((config) => open({ ...config, data: `${parent}/${config.node}`, url: `file:${file}` }))
+    await untilReady(...clients)
+    await Promise.all(clients.map(async (client) => client.close()))
+    return (await memberIn(`${parent}/a`)).cluster
+  }
+
+  const first = await deploy()
+  const second = await deploy()
+
+  expect(second).not.toBe(first)
 })
 
 test('members without a quorum name the recovery, and join the recovered member', async () => {

@@ -1,5 +1,5 @@
 /**
- * The _lobby_ is where a real process with an empty directory waits until `discover` has decided how it must start.
+ * The _lobby_ is where a real process with an empty directory waits until a `Discovery` has decided how it must start.
  * It listens on the peer port, so that its peers can learn that it is empty. It writes nothing.
  *
  * @module
@@ -17,14 +17,15 @@ import type { StartWaits } from '../../runtime/start-waits.ts'
 import { storedIdentity } from '../../runtime/stored-identity.ts'
 import { Transport } from '../../runtime/transport/transport.ts'
 import type { Decision, Newcomer } from './decision.ts'
-import { discover, newcomerAnswer } from './discovery.ts'
+import { Discovery, type DiscoveryHost } from './discovery.ts'
+import type { FoundingMark } from './founding-mark.ts'
 import { answering, askPeer } from './inquiries.ts'
 
 interface LobbyOptions extends Pick<StartMemberOptions, 'directory' | 'listen' | 'tls'> {
   readonly newcomer: Omit<Newcomer, 'unused'>
   readonly waits: StartWaits
   /** Runs once the decision is to found a cluster. The directory is unlocked then, but the peers still get answers. */
-  readonly beforeFounding: () => Promise<void>
+  readonly beforeFounding: (mark: FoundingMark) => Promise<void>
 }
 
 /** The identity of the lobby's transport, which never sends it, because it connects to no member. */
@@ -47,15 +48,15 @@ export async function waitInLobby(options: LobbyOptions): Promise<Decision | und
       const contents = await readContents(directory)
       if (contents === 'data') return undefined
 
-      const newcomer = { ...options.newcomer, unused: contents }
-      transport = answeringTransport(newcomer, options)
+      const discovery = new Discovery({ ...options.newcomer, unused: contents }, discoveryHost(options))
+      transport = answeringTransport(discovery, options)
       await transport.start(placeholder)
-      decision = await askUntilDecided(newcomer, options)
+      decision = await askUntilDecided(discovery, options.waits)
     } finally {
       directory.release()
     }
 
-    if (decision.type === 'found') await options.beforeFounding()
+    if (decision.type === 'found') await options.beforeFounding(decision.mark)
     return decision
   } finally {
     await transport?.close()
@@ -83,31 +84,35 @@ export async function contentsOf(ports: Pick<Ports, 'disk' | 'checksum'>): Promi
   return names.some((name) => name === 'openings' || name.startsWith('snapshot-')) ? 'data' : undefined
 }
 
-function answeringTransport(newcomer: Newcomer, { listen, tls, waits }: LobbyOptions): Transport {
+function answeringTransport(discovery: Discovery, { newcomer, listen, tls, waits }: LobbyOptions): Transport {
   const { log } = waits
   const host = new GuardedHost(({ message }) => log.error(`cannot answer the peers: ${message}`))
   host.bind(refusingHost(newcomer.node))
 
-  const answerInquiry = answering(() => newcomerAnswer(newcomer))
+  const answerInquiry = answering(() => discovery.answer())
   return new Transport({ host, listen, tls, log, waits, answerInquiry, expectsToBeBusy: true, random: Math.random })
 }
 
-async function askUntilDecided(newcomer: Newcomer, { tls, waits }: LobbyOptions): Promise<Decision> {
+function discoveryHost({ tls, waits }: LobbyOptions): DiscoveryHost {
   const { log, signal, onWait } = waits
   const logReason = reasonLogger(log)
 
+  return {
+    token: randomBytes(8).toString('hex'),
+    ask: async (url, question) => askPeer(url, question, { tls, signal }),
+    sleep: async (duration) => sleep(duration, undefined, { signal }),
+    waiting: (reason) => {
+      signal?.throwIfAborted()
+      // The reason quotes the peers, and ends up in the errors of calls.
+      onWait?.(printable(reason))
+      logReason(reason)
+    },
+  }
+}
+
+async function askUntilDecided(discovery: Discovery, { signal, onWait }: StartWaits): Promise<Decision> {
   try {
-    return await discover(newcomer, {
-      token: randomBytes(8).toString('hex'),
-      ask: async (url, question) => askPeer(url, question, { tls, signal }),
-      sleep: async (duration) => sleep(duration, undefined, { signal }),
-      waiting: (reason) => {
-        signal?.throwIfAborted()
-        // The reason quotes the peers, and ends up in the errors of calls.
-        onWait?.(printable(reason))
-        logReason(reason)
-      },
-    })
+    return await discovery.run()
   } catch (error) {
     // An interrupted `sleep` throws an error of its own, and not the signal's reason.
     signal?.throwIfAborted()

@@ -7,6 +7,7 @@
 import { Malformed, Reader, readList, readMembership, readOptional } from '../../core/index.ts'
 import { writeList, writeMembership, writeOptional, Writer } from '../../core/index.ts'
 import type { Introduction, NodeId } from '../../core/index.ts'
+import { noMarkYet, type FoundingMark } from './founding-mark.ts'
 
 export interface Question {
   /** The asker's name and peer URL. */
@@ -32,6 +33,8 @@ export interface EmptyPeer extends PeerFacts {
   readonly list: string
   /** Whether its directory was filled from a backup or an import. */
   readonly isRestored: boolean
+  /** The mark with which it founds the cluster, or `noMarkYet`. Release 0.3.0 sends none. */
+  readonly mark: FoundingMark
 }
 
 export interface MemberPeer extends PeerFacts {
@@ -72,6 +75,7 @@ export function encodeAnswer(answer: Answer): Uint8Array {
   if (answer.type === 'empty') {
     out.text(answer.list)
     out.flag(answer.isRestored)
+    if (answer.mark !== undefined) out.text(answer.mark)
     return out.written
   }
 
@@ -93,7 +97,12 @@ export function decodeAnswer(bytes: Uint8Array): Answer {
   const name = input.text()
   const disks = new Map(readList(input, diskBytesMin, () => [input.text(), input.text()] as const))
 
-  if (type === 'empty') return { type, name, disks, list: input.text(), isRestored: input.flag() }
+  if (type === 'empty') {
+    const list = input.text()
+    const isRestored = input.flag()
+    const mark = input.at === bytes.length ? undefined : readMark(input)
+    return { type, name, disks, list, isRestored, mark }
+  }
   if (type !== 'member') throw new Malformed(`its answer has the unknown type ${JSON.stringify(type)}`)
 
   const self = input.text()
@@ -104,6 +113,12 @@ export function decodeAnswer(bytes: Uint8Array): Answer {
     membership: readMembership(input),
   }
   return { type, name, disks, self, introduction, obstacle: readOptional(input, readText) }
+}
+
+function readMark(input: Reader): string {
+  const mark = input.text()
+  if (mark === noMarkYet || /^[0-9a-f]{8}$/u.test(mark)) return mark
+  throw new Malformed('its answer has an invalid part of a cluster ID')
 }
 
 function writeDisk([id, disk]: readonly [NodeId, string], out: Writer): void {

@@ -6,6 +6,7 @@ import { readContact, writeContact } from '../../member/index.ts'
 import { resolveIdentity, type JoinFailure, type PeerSecurity } from '../../runtime/index.ts'
 import { loneId, loneName, nameIn } from '../base/names.ts'
 import type { Decision } from '../joining/decision.ts'
+import { withMark } from '../joining/founding-mark.ts'
 import { loneAddresses, loneUrl } from './lone-member.ts'
 import { idWithKey } from './signing.ts'
 
@@ -70,7 +71,8 @@ function identityIfUnused(options: IdentityOptions, ports: Ports): MemberIdentit
   if (join === true || decision?.type === 'resume') return undefined
 
   const identity = initialIdentity(options)
-  return needsRandomId(join, urls) ? { ...identity, cluster: randomClusterId(ports) } : identity
+  const cluster = needsRandomId(join, urls) ? randomClusterId(ports) : withMark(identity.cluster, decision?.mark)
+  return { ...identity, cluster }
 }
 
 /**
@@ -105,7 +107,8 @@ function checkOwner(owner: string, { node, data, urls }: IdentityOptions): void 
 
 /**
  * Returns the identity of a member of a new cluster. The cluster's ID is a hash of the options that all initial members
- * share, so they all compute the same ID without communicating.
+ * share, so they all compute the same ID without communicating. Founders that have asked each other replace half of
+ * it with their mark.
  */
 export function initialIdentity({
   node,

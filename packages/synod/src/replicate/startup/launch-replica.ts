@@ -15,6 +15,7 @@ import { wrapPlatform } from '../ambient/platform-wrappers.ts'
 import { openArchive } from '../archive/in-process.ts'
 import { batchVerifier } from '../clients/vouched/statements.ts'
 import type { Decision } from '../joining/decision.ts'
+import type { FoundingMark } from '../joining/founding-mark.ts'
 import { answering } from '../joining/inquiries.ts'
 import { checkNamedOwner, identify } from './identity.ts'
 import { checkKind, markKind } from './kind-marker.ts'
@@ -36,8 +37,9 @@ export interface LaunchSettings
   /**
    * Called when an empty directory is about to become an initial member of a new cluster. It may lock the directory and
    * fill it, as a restore does. Meanwhile, a member with `join: 'auto'` goes on telling its peers that it is empty.
+   * The cluster's ID must begin with `foundingMark`.
    */
-  readonly beforeFounding?: (() => Promise<void>) | undefined
+  readonly beforeFounding?: ((foundingMark: FoundingMark) => Promise<void>) | undefined
 }
 
 interface Launch extends LaunchSettings {

@@ -4,6 +4,7 @@ import { checkFilledDirectory, startOverArchive } from '../archive/restore/start
 import { awaitsArchiveCheck } from '../backup/archive-check.ts'
 import { discardUnfinishedImport } from '../backup/import-once.ts'
 import type { Decision } from '../joining/decision.ts'
+import type { FoundingMark } from '../joining/founding-mark.ts'
 import { waitInLobby } from '../joining/lobby.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { startWaits, type LaunchSettings } from './launch-replica.ts'
@@ -25,13 +26,13 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
   const mayImport = settings.beforeFounding !== undefined || archive !== undefined
   if (mayImport) await discardUnfinishedImport(data, waits)
 
-  const beforeFounding = async (): Promise<void> => {
+  const beforeFounding = async (foundingMark?: FoundingMark): Promise<void> => {
     if (archive !== undefined && awaitsArchiveCheck(data)) await checkFilledDirectory(data, archive, waits)
     if (hasMember(data)) return
 
     // The archive has newer data than anything that the caller could import.
-    const wasRestored = archive !== undefined && (await startOverArchive(options, archive, waits))
-    if (!wasRestored) await settings.beforeFounding?.()
+    const wasRestored = archive !== undefined && (await startOverArchive(options, archive, waits, foundingMark))
+    if (!wasRestored) await settings.beforeFounding?.(foundingMark)
   }
 
   const hasPeers = Object.keys(urls).length > 1

@@ -10,6 +10,7 @@ import { Wait, type Obstacle, type StartWaits } from '../../../runtime/start-wai
 import { writeBackup } from '../../backup/backup-file.ts'
 import { importOnce } from '../../backup/import-once.ts'
 import { dataFilesIn } from '../../backup/restore.ts'
+import type { FoundingMark } from '../../joining/founding-mark.ts'
 import type { ReplicateOptions } from '../../options.ts'
 import type { ArchiveOptions } from '../options.ts'
 import { listParents } from '../parents.ts'
@@ -30,7 +31,12 @@ type Options = Omit<ReplicateOptions<unknown, never, unknown, unknown, unknown>,
 const progressPeriodMs = 10_000
 
 /** Returns whether it has restored the archive into the directory. Throws if the cluster must not start. */
-export async function startOverArchive(options: Options, archive: ArchiveOptions, waits: StartWaits): Promise<boolean> {
+export async function startOverArchive(
+  options: Options,
+  archive: ArchiveOptions,
+  waits: StartWaits,
+  foundingMark?: FoundingMark,
+): Promise<boolean> {
   const { log, signal } = waits
   const request = readRestoreOption(archive.restore)
   const store = await openStore(archive.url, archive)
@@ -56,7 +62,7 @@ export async function startOverArchive(options: Options, archive: ArchiveOptions
     if (others.length > 0) log.warn(`restoring lineage ${lineage}, without the writes of ${choicesText(others)}`)
 
     const restoration = { options, store, source, lineage, lineages, request, waits, pauses }
-    await pauses.untilAvailable(async () => fillDirectory(restoration))
+    await pauses.untilAvailable(async () => fillDirectory(restoration, foundingMark))
     return true
   } finally {
     pauses.end()
@@ -129,13 +135,17 @@ interface Restoration extends Pick<Archives, 'store' | 'source'> {
   readonly pauses: Pauses
 }
 
-async function fillDirectory(restoration: Restoration): Promise<void> {
+async function fillDirectory(restoration: Restoration, foundingMark: FoundingMark): Promise<void> {
   const { options, waits } = restoration
 
   // The directory may hold other files, such as the one in `url`. Those with the names of a member's own are refused.
   createDirectory(options.data)
   const files = (await dataFilesIn(options.data)).map((name) => join(options.data, name))
-  await importOnce(options, { files, writeBackup: async (file) => writeAgreedState(restoration, file) }, waits)
+  await importOnce(
+    options,
+    { files, foundingMark, writeBackup: async (file) => writeAgreedState(restoration, file) },
+    waits,
+  )
 }
 
 /** Writes a backup, and returns a text that is equal on the members that have restored the same state. */
