@@ -96,6 +96,26 @@ test('volumes of different ages that were all restored at new addresses recover 
     expect(await c.queries.all()).toHaveLength(3)
   }))
 
+test('an empty member that lists only itself founds no cluster until its old peers have stopped', () =>
+  withDeployments(async ({ production, staging: emptyDisks }) => {
+    const auto = { join: 'auto' } as const
+    const shortList = { a: recorded.a }
+    const first = await production.start('a', shortList, auto)
+    const others = await Promise.all([production.start('b', recorded, auto), production.start('c', recorded, auto)])
+    await sleep(5000)
+    await first.close()
+    // By now, the others pause for as long as they ever do between two attempts to connect.
+    await sleep(10_000)
+
+    const wiped = emptyDisks.start('a', shortList, auto).then(() => 'founded')
+
+    expect(await Promise.race([wiped, sleep(20_000, 'waits')])).toBe('waits')
+    expect(emptyDisks.log).toContain(`are dialing a (b at http://${recorded.b}, c at http://${recorded.c})`)
+
+    await Promise.all(others.map(async (member) => member.close()))
+    expect(await wiped).toBe('founded')
+  }))
+
 test('a member that reaches another deployment with the same cluster ID keeps running', () =>
   withDeployments(async ({ production, staging }) => {
     // Without `join: 'auto'`, equal options give equal IDs. Staging's c ends up at the address of production's c.

@@ -10,6 +10,7 @@ export {
   contactLengthMax,
   diskIn,
   extensionIn,
+  isContact,
   mergeContact,
   movedUrlsIn,
   readContact,

@@ -71,7 +71,7 @@ const cases: readonly Case[] = [
     title: 'a member is wiped while its list has only itself',
     plan: { sizes: [1, 3], earlyIncidents: ['wipeOutdated'] },
     seeds: [1],
-    goal: 'runs that ended with several clusters',
+    goal: 'dials of old peers that reached an empty member',
   },
 ]
 

@@ -5,6 +5,7 @@ import type { CoverageGoal, Guarantee } from '../guarantees.ts'
 export const joiningGuarantees = [
   'no acknowledged command is lost',
   'no cluster forms beside one that a listed member holds',
+  'no cluster forms while old peers dial its founder',
   'each founding has its own cluster ID',
   'no member receives messages from another cluster',
   'no ID votes with two disks',
@@ -21,6 +22,7 @@ export type JoiningGuarantee = (typeof joiningGuarantees)[number]
 export const joiningCoverageGoals = [
   'calls with an outcome',
   'clusters that formed after all listed members had lost their data',
+  'dials of old peers that reached an empty member',
   'directories that were resumed',
   'disks lost as a learner',
   'disks lost as the leader',

@@ -1,5 +1,5 @@
 import type { MemberIdentity } from '../../assembly/index.ts'
-import type { NodeId, Ports } from '../../core/index.ts'
+import type { Hello, NodeId, Ports } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
 import { memberTimeouts } from '../../member/index.ts'
 import type { MemberHost } from '../../replicate/base/member-host.ts'
@@ -21,6 +21,8 @@ import { SimulatedTransport } from './transport.ts'
 export const electionTimeout: number = crashFaultTiming.electionTimeoutMin
 /** How long a call or a membership change may take, in milliseconds. */
 export const callTimeout = 1000
+/** The simulated transport dials much more often than a real one. */
+const dialInterval = 400
 
 /** One run of a program with `join: 'auto'`. It takes the steps of `replicate`, on the ports of a simulated computer. */
 export class SimulatedProcess implements Process {
@@ -28,6 +30,7 @@ export class SimulatedProcess implements Process {
   readonly transport: SimulatedTransport
   /** The names in its option `members`. */
   readonly list: readonly string[]
+  readonly startedAt: number
   /** These two are undefined until the process knows which member it is. */
   replica: Replica | undefined
   handle: Handle | undefined
@@ -43,6 +46,7 @@ export class SimulatedProcess implements Process {
     this.deployment = deployment
     this.computer = computer
     this.list = deployment.listOf(computer.name)
+    this.startedAt = deployment.now
     this.life = deployment.world.node(computer.id).life
     this.newDiskId = newDiskId
     this.transport = new SimulatedTransport(this, deployment, ports.links)
@@ -72,6 +76,10 @@ export class SimulatedProcess implements Process {
     return this.discovery === undefined ? this.replica?.admission.answer(question) : this.discovery.answer()
   }
 
+  dialed(hello: Pick<Hello, 'from' | 'to' | 'contact'>): void {
+    this.discovery?.greeted(hello)
+  }
+
   /** Calls `opened` once the member has read or formatted its directory. */
   start(opened: (outcome: unknown) => void): void {
     this.launch(opened).catch((error: unknown) => this.deployment.fail(error))
@@ -83,7 +91,7 @@ export class SimulatedProcess implements Process {
     const urls = Object.fromEntries(this.list.map((name) => [name, urlOf(name)]))
 
     const contents = await contentsOf(this.ports)
-    const asksPeers = contents !== 'data' && this.list.length > 1
+    const asksPeers = contents !== 'data'
     const decision = asksPeers
       ? await this.askPeers({ node, engine, urls, unused: contents, canRestore: false })
       : undefined
@@ -116,6 +124,8 @@ export class SimulatedProcess implements Process {
     let lastReason: string | undefined
 
     this.discovery = new Discovery(newcomer, {
+      now: () => deployment.now,
+      dialInterval,
       token: this.newDiskId.slice(0, 16),
       ask: async (url, question) => this.ask(url, question),
       sleep: async (duration) => this.sleep(duration),

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Halt, NodeId } from '../../core/index.ts'
+import type { Halt, Hello, NodeId } from '../../core/index.ts'
 import type { Answer, Question } from '../../replicate/joining/messages.ts'
 import type { Replica } from '../../replicate/replica.ts'
 import type { Replicated } from '../../replicate/replicated.ts'
@@ -20,6 +20,7 @@ export type Handle = Replicated<unknown, unknown, unknown>
 export interface Process {
   readonly computer: Computer
   readonly list: readonly string[]
+  readonly startedAt: number
   readonly replica: Replica | undefined
   readonly handle: Handle | undefined
   readonly isAlive: boolean
@@ -28,6 +29,7 @@ export interface Process {
   start(opened: (outcome: unknown) => void): void
   startTimer(delay: number, ring: () => void): () => void
   answer(question: Question): Answer | undefined
+  dialed(hello: Pick<Hello, 'from' | 'to' | 'contact'>): void
 }
 
 /** A node of the simulated world, with one data directory. A name that loses its disk moves to a new computer. */
@@ -61,6 +63,7 @@ export interface Surroundings {
   readonly clock: ScenarioClock
   readonly watch: {
     accepted(process: Process, by: Process): void
+    dialedInVain(listener: Process, caller: Process): void
     received(receiver: Process, sender: Process): void
   }
   readonly now: number

@@ -85,9 +85,22 @@ export class SimulatedTransport implements SimulatedNode {
 
     for (const id of this.wanted) {
       const listener = this.listenerFor(id)
-      if (listener !== undefined && !this.outgoing.has(id)) this.outgoing.set(id, listener)
+      if (listener === undefined) this.dialNewcomer(id)
+      else if (!this.outgoing.has(id)) this.outgoing.set(id, listener)
     }
     this.updateWorld()
+  }
+
+  /** A process that is not a member yet refuses the connection, but learns who has dialed. */
+  private dialNewcomer(id: NodeId): void {
+    const { deployment, process } = this
+    const listener = deployment.listenerAt(nameIn(id))
+    if (listener === undefined || listener.replica !== undefined || listener.computer === process.computer) return
+    if (process.self === undefined || deployment.world.link(`${process.computer.id}>${listener.computer.id}`).isCut)
+      return
+
+    deployment.watch.dialedInVain(listener, process)
+    listener.dialed({ from: process.self, to: id, contact: '' })
   }
 
   /** A process with another ID would refuse the connection without any effect, so it is not dialed. */

@@ -11,6 +11,9 @@ import type { Process, Surroundings } from './surroundings.ts'
 /** The manual promises this time. It is not imported, so that a change of the product's value is noticed. */
 const missedMsMin = 10 * electionTimeout
 
+/** Covers the pause between two dials, and the time to format a directory. A newcomer must listen for longer. */
+const dialMarginMs = 200
+
 /** What was last observed of a process whose engine runs. */
 interface Observed {
   readonly cluster: Cluster
@@ -34,6 +37,8 @@ export class Watch {
   private readonly acceptors = new Map<string | undefined, Set<string | undefined>>()
   /** The disk ID with which each added member has first started. */
   private readonly firstDisks = new Map<NodeId, string | undefined>()
+  /** When members that it does not list have dialed each empty process. */
+  private readonly dials = new Map<Process, { readonly firstAt: number; readonly lastAt: number }>()
   private readonly clusterIds = new Set<string>()
   private readonly silences = new Silences(missedMsMin)
 
@@ -50,6 +55,15 @@ export class Watch {
   accepted({ diskId }: Process, by: Process): void {
     const acceptors = this.acceptors.get(diskId) ?? new Set()
     this.acceptors.set(diskId, acceptors.add(by.diskId))
+  }
+
+  dialedInVain(listener: Process, caller: Process): void {
+    if (this.clusterOf(caller) === undefined || listener.list.includes(caller.computer.name)) return
+
+    const { now } = this.deployment
+    const firstAt = this.dials.get(listener)?.firstAt ?? now
+    this.dials.set(listener, { firstAt, lastAt: now })
+    this.checks.count('dials of old peers that reached an empty member')
   }
 
   received(receiver: Process, sender: Process): void {
@@ -116,7 +130,8 @@ export class Watch {
     return cluster
   }
 
-  private founded({ list, computer, replica }: Process): Cluster {
+  private founded(founder: Process): Cluster {
+    const { list, computer, replica } = founder
     // A founder cannot know of a directory that was not at its listed address.
     const holder = list.find((name) => {
       const address = this.deployment.addressOf(name)
@@ -125,6 +140,10 @@ export class Watch {
     })
     const details = (): string => `${computer.id} founds a cluster, although ${holder} has data`
     this.checks.demand('no cluster forms beside one that a listed member holds', holder === undefined, details)
+
+    // A longer list does not wait for dials, so its decision may come before the first one.
+    const wasDialed = list.length === 1 && this.wasDialedAllAlong(founder)
+    this.checks.demand('no cluster forms while old peers dial its founder', !wasDialed, () => computer.id)
 
     const id = replica?.member.options.cluster ?? ''
     const isIdNew = !this.clusterIds.has(id)
@@ -137,6 +156,12 @@ export class Watch {
     const cluster = new Cluster(this.deployment, list)
     this.clusters.push(cluster)
     return cluster
+  }
+
+  /** Whether old peers have dialed the process both at its start and just before it became a member. */
+  private wasDialedAllAlong(process: Process): boolean {
+    const { firstAt = Infinity, lastAt = -Infinity } = this.dials.get(process) ?? {}
+    return firstAt <= process.startedAt + dialMarginMs && lastAt >= this.deployment.now - dialMarginMs
   }
 
   /** Called when a member's newest membership has changed. */

@@ -1,7 +1,8 @@
-import { messageOf, type Milliseconds } from '../../core/index.ts'
-import { decide, type Decision, type Newcomer, type Responses } from './decision.ts'
+import { messageOf, type Hello, type Milliseconds } from '../../core/index.ts'
+import { decide, type Decision, type Newcomer, type Responses, type Waiting } from './decision.ts'
 import { noMarkYet, type FoundingMark } from './founding-mark.ts'
 import { foundingList, type Answer, type EmptyPeer, type Question } from './messages.ts'
+import { OldPeers } from './old-peers.ts'
 
 /** What a discovery needs from its surroundings, which are either a real process or a simulation. */
 export interface DiscoveryHost {
@@ -11,6 +12,9 @@ export interface DiscoveryHost {
   sleep(duration: Milliseconds): Promise<void>
   /** Called after each round of questions that has led to no decision. */
   waiting(reason: string): void
+  now(): Milliseconds
+  /** The longest time between two attempts of a member to connect to a peer that is down. */
+  readonly dialInterval: Milliseconds
   /** A text that no other process uses. */
   readonly token: string
 }
@@ -23,11 +27,13 @@ const longestPause: Milliseconds = 500
 export class Discovery {
   private readonly newcomer: Newcomer
   private readonly host: DiscoveryHost
+  private readonly oldPeers: OldPeers
   private mark: FoundingMark = noMarkYet
 
   constructor(newcomer: Newcomer, host: DiscoveryHost) {
     this.newcomer = newcomer
     this.host = host
+    this.oldPeers = new OldPeers(newcomer, host.dialInterval)
   }
 
   /** Asks the listed peers until there is a decision. There is no time limit. */
@@ -39,9 +45,12 @@ export class Discovery {
     let lastReason: string | undefined
     let pause = shortestPause
 
+    // A list of one has nobody to ask. If others have joined its former self, they dial within this time.
+    if (Object.keys(urls).length === 1) await host.sleep(host.dialInterval)
+
     for (;;) {
       const responses = await askPeers(newcomer, host, { name, url: urls[name] ?? '', token, cluster })
-      const decision = decide(newcomer, token, responses)
+      const decision = this.decideOn(responses)
       if (decision.type === 'found') this.mark = decision.mark
       if (decision.type !== 'wait') return decision
 
@@ -51,6 +60,19 @@ export class Discovery {
       host.waiting(decision.reason)
       await host.sleep(pause)
     }
+  }
+
+  private decideOn(responses: Responses): Decision | Waiting {
+    const decision = decide(this.newcomer, this.host.token, responses)
+    if (decision.type !== 'found') return decision
+
+    const reason = this.oldPeers.obstacle(this.host.now())
+    return reason === undefined ? decision : { type: 'wait', reason }
+  }
+
+  /** Called when a member has dialed this process, which refuses it. */
+  greeted(hello: Pick<Hello, 'from' | 'to' | 'contact'>): void {
+    this.oldPeers.greeted(hello, this.host.now())
   }
 
   /** What the process answers its peers until its member has started. */

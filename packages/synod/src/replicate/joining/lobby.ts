@@ -15,6 +15,7 @@ import { dataDirectories, nativeChecksum } from '../../runtime/index.ts'
 import type { StartMemberOptions } from '../../runtime/start-member.ts'
 import type { StartWaits } from '../../runtime/start-waits.ts'
 import { storedIdentity } from '../../runtime/stored-identity.ts'
+import { defaultLimits } from '../../runtime/transport/limits.ts'
 import { Transport } from '../../runtime/transport/transport.ts'
 import type { Decision, Newcomer } from './decision.ts'
 import { Discovery, type DiscoveryHost } from './discovery.ts'
@@ -87,7 +88,7 @@ export async function contentsOf(ports: Pick<Ports, 'disk' | 'checksum'>): Promi
 function answeringTransport(discovery: Discovery, { newcomer, listen, tls, waits }: LobbyOptions): Transport {
   const { log } = waits
   const host = new GuardedHost(({ message }) => log.error(`cannot answer the peers: ${message}`))
-  host.bind(refusingHost(newcomer.node))
+  host.bind(refusingHost(newcomer.node, discovery))
 
   const answerInquiry = answering(() => discovery.answer())
   return new Transport({ host, listen, tls, log, waits, answerInquiry, expectsToBeBusy: true, random: Math.random })
@@ -98,6 +99,8 @@ function discoveryHost({ tls, waits }: LobbyOptions): DiscoveryHost {
   const logReason = reasonLogger(log)
 
   return {
+    now: () => performance.now(),
+    dialInterval: defaultLimits.connectTimeout + defaultLimits.backoffMax,
     token: randomBytes(8).toString('hex'),
     ask: async (url, question) => askPeer(url, question, { tls, signal }),
     sleep: async (duration) => sleep(duration, undefined, { signal }),
@@ -123,10 +126,13 @@ async function askUntilDecided(discovery: Discovery, { signal, onWait }: StartWa
 }
 
 /** Stands in for the member. The peers may still be dialing its former self, and are told to try again later. */
-function refusingHost(node: string): Host {
+function refusingHost(node: string, discovery: Discovery): Host {
   const nothing = (): undefined => undefined
   return {
-    greeted: (_hello, answer) => answer({ code: 'busy', message: `${node} has not joined a cluster yet` }),
+    greeted: (hello, answer) => {
+      discovery.greeted(hello)
+      answer({ code: 'busy', message: `${node} has not joined a cluster yet` })
+    },
     alarm: nothing,
     flush: nothing,
     arrived: nothing,

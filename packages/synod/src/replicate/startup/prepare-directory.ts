@@ -8,6 +8,7 @@ import type { FoundingMark } from '../joining/founding-mark.ts'
 import { waitInLobby } from '../joining/lobby.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { startWaits, type LaunchSettings } from './launch-replica.ts'
+import { isLone } from './lone-member.ts'
 import type { ParsedOptions } from './parsed-options.ts'
 
 /**
@@ -35,8 +36,8 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
     if (!wasRestored) await settings.beforeFounding?.(foundingMark)
   }
 
-  const hasPeers = Object.keys(urls).length > 1
-  if (join === 'auto' && hasPeers) {
+  // A lone member has no port, so it can neither ask a peer nor be dialed by one.
+  if (join === 'auto' && !isLone(options)) {
     const canRestore = settings.beforeFounding !== undefined || Boolean(archive?.restore)
     const newcomer = { node, engine, urls, canRestore }
     return waitInLobby({ newcomer, directory: data, listen, tls, waits, beforeFounding })
