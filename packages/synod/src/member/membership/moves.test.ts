@@ -52,6 +52,14 @@ test.each(['http://b:1', 'https://b:1', 'http://configured:1'])('a member under 
   expect(refusalOf({ ...moved, peerUrls: [url], isRepairing: true }, {})).toBeUndefined()
 })
 
+test('a member under repair is refused by a lagging peer, if its own membership records another address', () => {
+  const contact = writeContact({ name: 'added', peerUrls: ['http://added:1'] })
+  const provenance = { ...moved, isRepairing: true }
+  const hello: Hello = { cluster: '', from: 'added', to: 'a', diskId: 'its disk', protocol: '', contact, provenance }
+
+  expect(movesOfA({}).moves.check(hello)?.code).toBe('wrong-address')
+})
+
 test('a member of an earlier release is accepted', () => {
   expect(refusalOf(undefined, { position: 901 })).toBeUndefined()
 })

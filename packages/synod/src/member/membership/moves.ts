@@ -74,7 +74,11 @@ export class Moves {
   /** Returns a refusal if the sender is at an unknown address, and may lack the member's current data. */
   check(hello: Hello): Refusal | undefined {
     const { from, diskId, provenance } = hello
-    if (provenance === undefined || !this.isUnknownAddress(from, provenance.peerUrls)) return undefined
+    if (provenance === undefined) return undefined
+
+    // A member that lags may not know the sender. The sender's own membership then shows whether it has moved.
+    const contact = this.contactOf(from) || readable(hello.contact)
+    if (!this.isUnknownAddress(contact, provenance.peerUrls)) return undefined
 
     const refusal = (code: Refusal['code'], problem: string): Refusal => {
       const { ifMoved = '', forStaging = '' } = this.core.options.copyAdvice ?? {}
@@ -91,16 +95,15 @@ export class Moves {
 
   /** Called when this member has accepted a peer. */
   accepted({ from, provenance }: Hello): void {
-    if (provenance !== undefined && this.isUnknownAddress(from, provenance.peerUrls))
+    if (provenance !== undefined && this.isUnknownAddress(this.contactOf(from), provenance.peerUrls))
       this.reportMove(from, provenance.peerUrls, this.core.options.self)
   }
 
-  /** A member that lags may not know the peer at all, and then has nothing to compare. */
-  private isUnknownAddress(peer: NodeId, urls: readonly string[]): boolean {
-    const recorded = this.recordedUrlsOf(peer)
+  private isUnknownAddress(contact: string, urls: readonly string[]): boolean {
+    const recorded = readContact(contact).peerUrls
     if (recorded.length === 0) return false
 
-    const configured = configuredUrlsOf(this.contactOf(peer), this.core.options.addresses?.configured ?? {})
+    const configured = configuredUrlsOf(contact, this.core.options.addresses?.configured ?? {})
     return !shareAddress(urls, [...recorded, ...configured])
   }
 
@@ -121,8 +124,7 @@ export class Moves {
   /** The contact in the newest membership, or an empty one if that has none that this release can read. */
   private contactOf(id: NodeId): string {
     const { contacts } = this.core.status.membership
-    const contact = Object.hasOwn(contacts, id) ? (contacts[id] ?? '') : ''
-    return isContact(contact) ? contact : ''
+    return Object.hasOwn(contacts, id) ? readable(contacts[id] ?? '') : ''
   }
 
   private recordedUrlsOf(id: NodeId): readonly string[] {
@@ -132,6 +134,10 @@ export class Moves {
   private nameOf(id: NodeId): string {
     return readContact(this.contactOf(id)).name || id
   }
+}
+
+function readable(contact: string): string {
+  return isContact(contact) ? contact : ''
 }
 
 /** Compares a process's account of its directory with the last watermark that was seen from that member. */

@@ -68,6 +68,12 @@ const cases: readonly Case[] = [
     goal: 'members that met a later founding',
   },
   {
+    title: 'an older copy starts at other addresses',
+    plan: { incidents: ['startOlderCopy'] },
+    seeds: [1],
+    goal: 'older copies that halted',
+  },
+  {
     title: 'a member is wiped while its list has only itself',
     plan: { sizes: [1, 3], earlyIncidents: ['wipeOutdated'] },
     seeds: [1],

@@ -63,8 +63,10 @@ export class Deployment implements Surroundings {
     return this.world.now
   }
 
+  /** Copies at other addresses are not part of the service. */
   get inService(): Computer[] {
-    return [...this.computers.values()].filter(({ isInService }) => isInService)
+    const computers = [...this.computers.values()]
+    return computers.filter(({ isInService, copiedInEpoch }) => isInService && copiedInEpoch === undefined)
   }
 
   /** The names that have been deployed. */
@@ -179,7 +181,7 @@ export class Deployment implements Surroundings {
 
   private afterEvent(computer: Computer): void {
     const { process } = computer
-    if (process?.isAlive !== true) return
+    if (process?.isAlive !== true || computer.copiedInEpoch !== undefined) return
 
     // The event may have been entered from the replica's own code, which must not receive the violation.
     try {
@@ -189,7 +191,7 @@ export class Deployment implements Surroundings {
     }
   }
 
-  /** Restarts each process that has halted, with its directory. Only an expelled or a stranded member may halt. */
+  /** Restarts each process that has halted, with its directory. Only a copy, an expelled or a stranded member may halt. */
   private supervise(): void {
     for (const computer of this.computers.values()) {
       const { member, halted } = this.world.node(computer.id)
@@ -197,7 +199,9 @@ export class Deployment implements Surroundings {
 
       const isExpelled = halted.code === 'removed' || halted.code === 'lost-disk'
       const isStranded = halted.code === 'incompatible' && this.watch.clusterOf(computer.process) === undefined
+      const isOlderCopy = halted.code === 'reverted' && computer.copiedInEpoch !== undefined
       if (isStranded) this.parts.checks.count('initial members that were stranded')
+      else if (isOlderCopy) this.parts.checks.count('older copies that halted')
       else if (!isExpelled) this.fault ??= `${computer.id} has stopped: ${halted.message}`
       if (computer.halt?.code !== halted.code) this.note(computer.id, `halts: ${halted.message}`)
 

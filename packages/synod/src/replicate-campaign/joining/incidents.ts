@@ -27,6 +27,7 @@ const incidents: Readonly<Record<IncidentName, Incident>> = {
   foundAgain,
   restartFounders,
   startDuplicate,
+  startOlderCopy,
   bringBackOldDirectory,
   removeAndAdd,
 }
@@ -236,6 +237,28 @@ async function startDuplicate(trial: JoiningTrial, name: string): Promise<void> 
   trial.noteFault(duplicate.id, `starts as a duplicate ${takesAddress ? 'with' : 'without'} the address`)
   checks.count(takesAddress ? 'duplicates that took over the address' : 'duplicates without the address')
   await runSideBySide(trial, duplicate, takesAddress)
+}
+
+/** Copies the member's directory, and starts the copy at other addresses after the member has restarted. */
+async function startOlderCopy(trial: JoiningTrial, name: string): Promise<void> {
+  const { deployment } = trial
+  const { world } = deployment
+  const original = deployment.holderOf(name)
+  const epoch = original.process?.replica?.member.provenance()?.runs.at(-1)?.epoch
+  if (epoch === undefined || !isMember(trial, original)) return
+
+  const copy = deployment.addComputer(name)
+  copy.copiedInEpoch = epoch
+  world.node(copy.id).disk.revert(world.node(original.id).disk.copy())
+  trial.noteFault(original.id, `is copied to ${copy.id}, and restarts`)
+  deployment.kill(original)
+  deployment.startIfDown(original)
+  await pause(trial, 1000)
+
+  trial.noteFault(copy.id, 'starts at other addresses')
+  deployment.putInService(copy)
+  await deployment.sleep(2000)
+  deployment.retire(copy)
 }
 
 async function bringBackOldDirectory(trial: JoiningTrial, name: string): Promise<void> {

@@ -12,6 +12,7 @@ export type IncidentName =
   | 'foundAgain'
   | 'restartFounders'
   | 'startDuplicate'
+  | 'startOlderCopy'
   | 'bringBackOldDirectory'
   | 'removeAndAdd'
 
@@ -25,6 +26,7 @@ const incidentMix: readonly IncidentName[] = [
   'foundAgain',
   'startDuplicate',
   'startDuplicate',
+  'startOlderCopy',
   'bringBackOldDirectory',
   'removeAndAdd',
   'removeAndAdd',

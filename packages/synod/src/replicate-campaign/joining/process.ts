@@ -14,7 +14,7 @@ import { identify } from '../../replicate/startup/identity.ts'
 import { smallMemberOptions } from '../../testing/member-world.ts'
 import { crashFaultTiming, quickRetries } from '../../testing/replicas/simulated-timing.ts'
 import type { Computer, Handle, Process, Surroundings } from './surroundings.ts'
-import { urlOf } from './urls.ts'
+import { stagingUrlOf, urlOf } from './urls.ts'
 import { ask } from './inquiries.ts'
 import { SimulatedTransport } from './transport.ts'
 
@@ -65,6 +65,12 @@ export class SimulatedProcess implements Process {
     return this.replica?.member.diskId
   }
 
+  /** The option `members`. */
+  private get urls(): Newcomer['urls'] {
+    const urlFor = this.computer.copiedInEpoch === undefined ? urlOf : stagingUrlOf
+    return Object.fromEntries(this.list.map((name) => [name, urlFor(name)]))
+  }
+
   /** Returns a function that cancels the timer. It does not ring after the process has ended. */
   startTimer(delay: number, ring: () => void): () => void {
     return this.deployment.clock.start('alarm', delay, () => {
@@ -88,7 +94,7 @@ export class SimulatedProcess implements Process {
   private async launch(opened: (outcome: unknown) => void): Promise<void> {
     const { id: data, name: node } = this.computer
     const { engine } = this.deployment.parts.plan
-    const urls = Object.fromEntries(this.list.map((name) => [name, urlOf(name)]))
+    const { urls } = this
 
     const contents = await contentsOf(this.ports)
     const asksPeers = contents !== 'data'
@@ -151,6 +157,8 @@ export class SimulatedProcess implements Process {
   private assemble(identity: MemberIdentity): Replica {
     const { deployment, computer } = this
     const warn = (message: string): void => deployment.note(computer.id, message)
+    const configured = Object.fromEntries(Object.entries(this.urls).map(([name, url]) => [name, [url]]))
+    const own = configured[computer.name] ?? []
 
     const replica = new Replica({
       engine: deployment.parts.plan.engine,
@@ -162,10 +170,11 @@ export class SimulatedProcess implements Process {
         ...memberTimeouts(electionTimeout),
         ...identity,
         diskId: this.newDiskId,
+        addresses: { own, configured },
         changes: { patience: callTimeout, learners: 16 },
       },
       timing: crashFaultTiming,
-      description: { name: computer.name, clientUrls: [], peerUrls: [urlOf(computer.name)] },
+      description: { name: computer.name, clientUrls: [], peerUrls: own },
       host: this.host(),
       perform: ignore,
       log: { debug: ignore, info: ignore, warn, error: warn },

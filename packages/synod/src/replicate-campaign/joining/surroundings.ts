@@ -47,6 +47,8 @@ export interface Computer {
   halt: Halt | undefined
   /** Whether an operator has removed its name, or has run another directory under it. Either may end its membership. */
   mayBeExpelled: boolean
+  /** Set if it runs at other addresses, on a copy that was made of a member's directory in this epoch of that member. */
+  copiedInEpoch?: number
 }
 
 export interface DeploymentParts {
@@ -63,6 +65,7 @@ export interface Surroundings {
   readonly clock: ScenarioClock
   readonly watch: {
     accepted(process: Process, by: Process): void
+    welcomed(sender: Process, receiver: Process): void
     dialedInVain(listener: Process, caller: Process): void
     received(receiver: Process, sender: Process): void
   }

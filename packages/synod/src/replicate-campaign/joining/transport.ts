@@ -130,13 +130,21 @@ export class SimulatedTransport implements SimulatedNode {
 
     const { name } = sender.computer
     const contact = writeContact({ name, peerUrls: [urlOf(name)] })
-    member.greeted({ ...hello, from, to: member.options.self, contact }, (refusal) => {
+    const provenance = sender.replica?.member.provenance()
+
+    // That a member without a later watermark takes a copy for a move is a documented limit.
+    const { copiedInEpoch = -Infinity } = sender.computer
+    const passesForCurrent = provenance?.isRepairing === false && (member.lastSeen(from)?.epoch ?? 0) <= copiedInEpoch
+    if (passesForCurrent) return answer({ code: 'busy', message: 'the copy does not reach this member' })
+
+    member.greeted({ ...hello, from, to: member.options.self, contact, provenance }, (refusal) => {
       if (refusal === undefined) this.accept(from, sender)
       answer(refusal)
     })
   }
 
   private accept(id: NodeId, sender: Process): void {
+    this.deployment.watch.welcomed(sender, this.process)
     if (this.incoming.get(id)?.computer !== sender.computer) this.closeIncoming(id)
     this.incoming.set(id, sender)
   }

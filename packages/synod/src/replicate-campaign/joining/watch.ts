@@ -57,6 +57,15 @@ export class Watch {
     this.acceptors.set(diskId, acceptors.add(by.diskId))
   }
 
+  welcomed({ computer }: Process, receiver: Process): void {
+    const details = (): string => `${receiver.computer.id} accepts ${computer.id}`
+    this.checks.demand(
+      'no member accepts an older copy at another address',
+      computer.copiedInEpoch === undefined,
+      details,
+    )
+  }
+
   dialedInVain(listener: Process, caller: Process): void {
     if (this.clusterOf(caller) === undefined || listener.list.includes(caller.computer.name)) return
 
