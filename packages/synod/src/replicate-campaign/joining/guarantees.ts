@@ -6,6 +6,7 @@ export const joiningGuarantees = [
   'no acknowledged command is lost',
   'no cluster forms beside one that a listed member holds',
   'no cluster forms while old peers dial its founder',
+  'empty members agree on a cluster',
   'each founding has its own cluster ID',
   'no member receives messages from another cluster',
   'no member accepts an older copy at another address',

@@ -57,6 +57,11 @@ async function waitForHealing(trial: JoiningTrial): Promise<Cluster | undefined>
     await deleteExpelledDirectories(trial)
 
     const [cluster, ...others] = clustersInService(trial)
+    if (cluster === undefined && canFound(trial)) {
+      lastHopeAt = deployment.now
+      checks.demand('empty members agree on a cluster', deployment.now < deadline, () => deployment.inService.map(problemOf).join('; '))
+    }
+
     if (cluster === undefined || others.length > 0 || !hasQuorum(trial, cluster)) continue
     lastHopeAt = deployment.now
 
@@ -75,6 +80,14 @@ async function waitForHealing(trial: JoiningTrial): Promise<Cluster | undefined>
 async function deleteExpelledDirectories(trial: JoiningTrial): Promise<void> {
   const expelled = trial.deployment.inService.filter(({ halt, mayBeExpelled }) => halt !== undefined && mayBeExpelled)
   for (const { name } of expelled) await replaceDisk(trial, name)
+}
+
+/** This is a documented limit: no cluster forms while a founder knows a peer with a disk that has been lost. */
+function canFound({ deployment }: JoiningTrial): boolean {
+  const { inService } = deployment
+  const disks = new Set(inService.map(({ process }) => process?.diskId))
+  const knownDisks = inService.flatMap(({ process }) => Array.from(process?.replica?.member.peerDisks.values() ?? []))
+  return knownDisks.every((disk) => disks.has(disk))
 }
 
 function clustersInService({ deployment }: JoiningTrial): Cluster[] {
