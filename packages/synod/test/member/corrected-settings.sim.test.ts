@@ -43,6 +43,26 @@ describe('an initial member with changed settings', () => {
     },
   )
 
+  it.each([0.5, 1, 1.5, 2, 3, 5, 8, 13])('returns to the first settings after a crash at %d ms', (interruption) => {
+    const settings = { now: corrected }
+    const world = worldWith(settings)
+    world.start('a')
+    world.run(1000)
+    world.kill('a')
+
+    settings.now = mistaken
+    world.start('a')
+    world.run(interruption)
+    world.kill('a')
+
+    settings.now = corrected
+    for (const id of corrected.voters) world.start(id)
+    world.run(3000)
+
+    expect(world.node('a').halted).toBeUndefined()
+    expect(world.put('a', 1, 10_000)).toBeTypeOf('number')
+  })
+
   it('refuses them once it has participated', () => {
     const settings = { now: corrected }
     const world = worldWith(settings)

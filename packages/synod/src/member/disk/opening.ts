@@ -28,6 +28,8 @@ import { checkJournalOwner, expectedPosition, historyBefore, lastEpoch } from '.
 import type { StoredWatermarks } from './watermark-file.ts'
 
 const firstSegment = 'journal-0000000001'
+/** The cluster ID of a directory that is being formatted again. */
+const noCluster = '0000000000000000'
 const replaceAdvice = 'remove the member and add it again with an empty directory'
 
 /** The parts of a member that startup needs. */
@@ -151,7 +153,7 @@ function* claimDirectory(parts: StartupParts): Task<Claimed | Halt> {
 
   const mismatch = identityMismatch(identity, core.options)
   if (mismatch !== undefined) {
-    const reformatted = yield* reformatIfNeverUsed(parts, names)
+    const reformatted = yield* reformatIfNeverUsed(parts, identity, names)
     return reformatted ?? mismatch
   }
 
@@ -195,7 +197,11 @@ function identityMismatch(identity: Identity, { cluster, self }: MemberOptions):
  * An operator may start a new member with wrong settings, and then correct them. If the member has not voted or
  * acknowledged anything yet, its directory is simply formatted again. Otherwise, this returns undefined.
  */
-function* reformatIfNeverUsed(parts: StartupParts, names: readonly string[]): Task<Claimed | undefined> {
+function* reformatIfNeverUsed(
+  parts: StartupParts,
+  former: Identity,
+  names: readonly string[],
+): Task<Claimed | undefined> {
   const { disk, log } = parts.core.ports
   const peers = yield* waitFor<Peers | Error | undefined>((done) => parts.directory.readPeers(done))
   if (peers instanceof DiskError) throw peers
@@ -208,6 +214,11 @@ function* reformatIfNeverUsed(parts: StartupParts, names: readonly string[]): Ta
   if (!isUnused || hasSnapshot) return undefined
 
   log.info('the settings were corrected before this member took part: reformatting its data directory')
+
+  // After a crash, the next start may have the former settings again. It must not take the half-formatted directory for
+  // the former one, so first give it an identity that no settings describe.
+  yield* waitOrThrow((done) => parts.directory.writeIdentity({ ...former, cluster: noCluster }, done))
+
   // These segments were preallocated but never used.
   for (const name of names.filter(isLaterSegment)) yield* removeIfPresent(disk, name)
   return yield* format(parts, names)

@@ -59,7 +59,9 @@ async function waitForHealing(trial: JoiningTrial): Promise<Cluster | undefined>
     const [cluster, ...others] = clustersInService(trial)
     if (cluster === undefined && canFound(trial)) {
       lastHopeAt = deployment.now
-      checks.demand('empty members agree on a cluster', deployment.now < deadline, () => deployment.inService.map(problemOf).join('; '))
+      checks.demand('empty members agree on a cluster', deployment.now < deadline, () =>
+        deployment.inService.map(problemOf).join('; '),
+      )
     }
 
     if (cluster === undefined || others.length > 0 || !hasQuorum(trial, cluster)) continue
