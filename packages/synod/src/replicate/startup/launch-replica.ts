@@ -105,6 +105,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
       // While a command runs, the clock and the random functions must return the same values on every member.
       wrapPlatform({ crypto, syncBuiltinESMExports })
       const ownSettings = memberSettings(options, settings, timeout, join)
+      const volumeSettings = machineCode.isLibsql ? fittedTo(volumeOf(data), ownSettings) : ownSettings
       replica = new Replica({
         ...parts,
         engine,
@@ -121,10 +122,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         log,
         timeout,
         joinsAutomatically: join === 'auto',
-        settings: {
-          ...parts.settings,
-          ...(machineCode.isLibsql ? fittedTo(volumeOf(data), ownSettings) : ownSettings),
-        },
+        settings: { ...parts.settings, ...volumeSettings },
         description: {
           name: node,
           clientUrls: clients === undefined ? [] : [clients.url],
@@ -149,8 +147,8 @@ const manualPages = {
 const copyAdvice: NonNullable<MemberOptions['copyAdvice']> = {
   ifMoved: 'If the member has moved, restart the others with its new address in `members`',
   forStaging:
-    'For staging or a rehearsal, restore a backup or the archive into a new cluster instead ("Make a copy for ' +
-    'staging" in docs/replicate/backup.md)',
+    'For staging or a rehearsal, restore a backup or the archive into a new cluster instead ' +
+    '(docs/replicate/backup.md#make-a-copy-for-staging)',
 }
 
 /** The member's settings that follow from the options. */
