@@ -28,7 +28,10 @@ function fieldsOf(name: string, file: string): string[] {
 function withNestedFields(options: readonly string[]): Set<string> {
   const nested: Record<string, string[]> = {
     clients: fieldsOf('ClientsOptions', 'replicate/clients/options.ts'),
-    archive: fieldsOf('ArchiveOptions', 'replicate/archive/options.ts'),
+    archive: [
+      ...fieldsOf('ArchiveOptions', 'replicate/archive/options.ts'),
+      ...fieldsOf('S3Options', 'replicate/archive/stores/s3/settings.ts'),
+    ],
   }
   return new Set(options.flatMap((option) => nested[option]?.map((field) => `${option}.${field}`) ?? option))
 }

@@ -8,12 +8,17 @@
 /** A value, or a promise of it. */
 export type Eventual<Value> = Value | Promise<Value>
 
+/** It also recognizes the promise of another realm, as under Jest. */
+export function isPending<Value>(value: Eventual<Value>): value is Promise<Value> {
+  return typeof (value as Partial<Promise<Value>> | undefined)?.then === 'function'
+}
+
 /** Calls `proceed` with the value as soon as that exists. */
 export function andThen<Value, Next>(
   value: Eventual<Value>,
   proceed: (value: Value) => Eventual<Next>,
 ): Eventual<Next> {
-  return value instanceof Promise ? value.then(proceed) : proceed(value)
+  return isPending(value) ? value.then(proceed) : proceed(value)
 }
 
 /** Returns the result of `work`, or what `recover` makes of its error. */
@@ -23,7 +28,7 @@ export function orElse<Value>(
 ): Eventual<Value> {
   try {
     const value = work()
-    return value instanceof Promise ? value.catch(recover) : value
+    return isPending(value) ? value.catch(recover) : value
   } catch (error) {
     return recover(error)
   }
@@ -51,7 +56,7 @@ export function inSequence<Item, Result>(
 
   while (!isComplete) {
     const result = runNext()
-    if (result instanceof Promise) return completeLater(result)
+    if (isPending(result)) return completeLater(result)
     add(result)
   }
   return results
@@ -59,6 +64,6 @@ export function inSequence<Item, Result>(
 
 /** Returns the value of work that had no reason to wait. */
 export function immediately<Value>(value: Eventual<Value>): Value {
-  if (value instanceof Promise) throw new Error('the work should have completed at once')
+  if (isPending(value)) throw new Error('the work should have completed at once')
   return value
 }

@@ -1,8 +1,11 @@
 import { replicaOf } from '../../replicate/replicated.ts'
+import type { SqlState } from '../../sqlite/interactive/contract.ts'
 import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import type { StartThread } from '../../sqlite/pages/threads/sql-thread.ts'
+import type { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
+import type { AimedFaults } from './aimed-faults.ts'
+import type { LibsqlChecks } from './history.ts'
 import { simulatedThreads } from './simulated-threads.ts'
-import type { LibsqlTrial } from './trial.ts'
 
 /** The limit on a single write that runs on a thread. Only statements during the faults may reach it. */
 export const statementTimeLimit = 1000
@@ -14,14 +17,21 @@ const statementsPerSlowOne = { duringFaults: 20, afterward: 50 }
 /** One slow write in this many meets a fault. */
 const slowWritesPerFault = 2
 
+/** What slow statements need of their trial. */
+interface TrialAccess {
+  readonly replicas: SimulatedReplicas<SqlState, unknown, unknown>
+  readonly aimedFaults: AimedFaults
+  readonly checks: LibsqlChecks
+}
+
 /** Gives the members threads, and chooses how long each statement takes there. */
 export class SlowStatements {
   readonly startThread: StartThread
   /** The members are built before their trial. */
-  private readonly trial: () => LibsqlTrial
+  private readonly trial: () => TrialAccess
   private planned: { readonly sql: string; readonly milliseconds: number } | undefined
 
-  constructor(trial: () => LibsqlTrial) {
+  constructor(trial: () => TrialAccess) {
     this.trial = trial
     this.startThread = simulatedThreads({
       sleep: async (milliseconds) => trial().replicas.sleep(milliseconds),

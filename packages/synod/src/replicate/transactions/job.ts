@@ -1,4 +1,4 @@
-import { andThen, orElse, type Eventual } from '../../platform/eventual.ts'
+import { andThen, isPending, orElse, type Eventual } from '../../platform/eventual.ts'
 import { present, Rejected, Unknown, type Failure } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import type { CallIdentity, ChangeInputs, OpenChange, Outcome, RunOperation, Speculation } from '../../machine/index.ts'
@@ -308,7 +308,7 @@ export abstract class TransactionJob {
     this.awaited = undefined
 
     const result = work()
-    if (!(result instanceof Promise)) return result
+    if (!isPending(result)) return result
 
     const awaited: Awaited = { open, settlement: undefined }
     const began = this.parts.now()

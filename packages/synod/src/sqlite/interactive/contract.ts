@@ -6,7 +6,7 @@
 import type { Eventual } from '../../platform/eventual.ts'
 import type { WriteKind } from '../../replicate/transactions/transaction-source.ts'
 import type { SqlValue } from '../database.ts'
-import type { SessionState, SqlSession } from './session.ts'
+import type { SessionNotes, SqlSession } from './session.ts'
 
 /** A statement's parameters, by position, or by name without the prefix. Nobody may modify them afterward. */
 export type SqlArguments = readonly SqlValue[] | Readonly<Record<string, SqlValue>>
@@ -42,16 +42,12 @@ export interface SqlFailure {
 export type SqlOutcome = SqlResult | SqlFailure
 
 /** Says on whose behalf statements run, and how. All statements of a transaction, in all its attempts, share one. */
-export interface SqlContext {
+export interface SqlContext extends SessionNotes {
   readonly session: SqlSession
   /** The value of `PRAGMA foreign_keys`. */
   readonly hasForeignKeys: boolean
   /** Whether the program has run the statement outside any transaction. */
   readonly isAutocommit: boolean
-  /** The storage notes here in which state the transaction's latest attempt has found the session. */
-  stateAtStart?: SessionState | undefined
-  /** The storage numbers a session's transactions, in the order of their first attempts. */
-  position?: number | undefined
 }
 
 /** The state as reads see it. */

@@ -1,5 +1,3 @@
-import type { SqlContext } from './contract.ts'
-
 /** What SQLite remembers for a connection from one transaction to the next, as far as Synod can restore it. */
 export interface SessionState {
   /** For each setting that differs from its default, the pragma that has set it. */
@@ -16,6 +14,14 @@ export interface TemporaryObject {
   readonly name: string
   /** Only for a trigger: the table on which it fires. */
   readonly table: string | undefined
+}
+
+/** What a session notes about one transaction, for all its attempts. */
+export interface SessionNotes {
+  /** The state in which the latest attempt has found the session. */
+  stateAtStart?: SessionState | undefined
+  /** A session numbers its transactions, in the order of their first attempts. */
+  position?: number | undefined
 }
 
 export const initialSessionState: SessionState = {
@@ -42,7 +48,7 @@ export class SqlSession {
   isClosed = false
 
   /** Called when a transaction begins. One that is repeated must not see what its earlier attempt has left here. */
-  rewind(context: SqlContext): void {
+  rewind(context: SessionNotes): void {
     context.position ??= ++this.transactions
 
     // If an earlier transaction was repeated since, the session continues from that one.
@@ -54,7 +60,7 @@ export class SqlSession {
   }
 
   /** Called when a transaction has run on another member, and has left this state there. */
-  follow(context: SqlContext, state: SessionState): void {
+  follow(context: SessionNotes, state: SessionState): void {
     this.rewind(context)
     this.state = state
   }

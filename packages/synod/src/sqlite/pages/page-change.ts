@@ -1,4 +1,4 @@
-import { andThen, immediately, inSequence, orElse, type Eventual } from '../../platform/eventual.ts'
+import { andThen, immediately, inSequence, isPending, orElse, type Eventual } from '../../platform/eventual.ts'
 import { messageOf } from '../../core/index.ts'
 import type { ChangeInputs, InteractiveChange, PageWrites } from '../../machine/index.ts'
 import { SqlError, type SqlArguments, type SqlChange, type SqlContext } from '../interactive/contract.ts'
@@ -108,7 +108,7 @@ export class PageChange implements SqlChange, InteractiveChange {
   }
 
   private whileRunning<Result>(work: Eventual<Result>): Eventual<Result> {
-    if (!(work instanceof Promise)) return work
+    if (!isPending(work)) return work
 
     const running = work.finally(() => {
       this.running = undefined

@@ -4,23 +4,33 @@ import { checkNothingFollows } from '../../interactive/one-statement.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import type { Authorizer, Database, NativeArguments, NativeStatement } from '../sql/database.ts'
 import type { Request, Response } from './program.ts'
-import type { WorkerThread } from './sql-thread.ts'
 
 interface Slice {
   readonly rows: SqlValue[][]
   readonly hasMore: boolean
 }
 
+/** What a connection needs of its thread. */
+interface ThreadLink {
+  readonly isAlive: boolean
+  /** Undefined unless a statement is running. */
+  readonly statement: object | undefined
+  send(request: Request): void
+  /** Blocks until the thread has responded. */
+  call(database: RemoteDatabase, request: Request): Response
+  start(database: RemoteDatabase, request: Request, sql: string): Promise<Response>
+}
+
 /** A connection on another thread. */
 export class RemoteDatabase implements Database {
   isTransaction = false
   authorize: Authorizer = () => sqliteConstants().SQLITE_DENY
-  private readonly thread: WorkerThread
+  private readonly thread: ThreadLink
   /** The connection's number on its thread. */
   private readonly connection: number
   private isClosed = false
 
-  constructor(thread: WorkerThread, connection: number) {
+  constructor(thread: ThreadLink, connection: number) {
     this.thread = thread
     this.connection = connection
   }

@@ -1,12 +1,15 @@
 import { expect, test, vi } from 'vitest'
 import { patient, refuse, respond, scriptedS3, type Step } from '../../../../../test/fixtures/replicate/scripted-s3.ts'
+import type { S3Options } from './settings.ts'
 
 // Goal: the option `credentials` is called when its keys are needed, and its failures are those of the store.
+
+type Provider = NonNullable<S3Options['credentials']>
 
 const bytes = Buffer.from('bytes')
 const stored = respond(200, '', { etag: '"1"' })
 
-function keys(sessionToken: string, minutesLeft: number): object {
+function keys(sessionToken: string, minutesLeft: number): Awaited<ReturnType<Provider>> {
   const expiration = new Date(Date.now() + minutesLeft * 60_000)
   return { accessKeyId: 'role-id', secretAccessKey: 'role-secret', sessionToken, expiration }
 }
@@ -21,7 +24,7 @@ function noteTokenIn(tokens: unknown[]): Step {
 
 test('requests share the keys until those are about to expire', async () => {
   const tokens: unknown[] = []
-  const credentials = vi.fn().mockResolvedValueOnce(keys('old', 4)).mockResolvedValue(keys('new', 60))
+  const credentials = vi.fn<Provider>().mockResolvedValueOnce(keys('old', 4)).mockResolvedValue(keys('new', 60))
   const { store } = await scriptedS3([noteTokenIn(tokens)], patient, { credentials })
 
   await Promise.all([store.put('a', bytes), store.put('b', bytes)])
@@ -34,7 +37,7 @@ test('requests share the keys until those are about to expire', async () => {
 
 test('a request is repeated with new keys if the server says that they have expired', async () => {
   const tokens: unknown[] = []
-  const credentials = vi.fn().mockResolvedValueOnce(keys('old', 60)).mockResolvedValue(keys('new', 60))
+  const credentials = vi.fn<Provider>().mockResolvedValueOnce(keys('old', 60)).mockResolvedValue(keys('new', 60))
   const { store } = await scriptedS3([refuse(400, 'ExpiredToken'), noteTokenIn(tokens)], patient, { credentials })
 
   await store.put('a', bytes)
@@ -43,7 +46,7 @@ test('a request is repeated with new keys if the server says that they have expi
 })
 
 test('a refusal of the new keys too names the option, and quotes no key', async () => {
-  const credentials = vi.fn().mockResolvedValue(keys('token', 60))
+  const credentials = vi.fn<Provider>().mockResolvedValue(keys('token', 60))
   const { store, requests } = await scriptedS3([refuse(403, 'AccessDenied', 'role-id')], patient, { credentials })
 
   await expect(store.put('a', bytes)).rejects.toThrow('[redacted]. Check the keys that `archive.credentials` returns')
@@ -53,7 +56,7 @@ test('a refusal of the new keys too names the option, and quotes no key', async 
 
 test('keys that are still valid are used while their renewal fails', async () => {
   const tokens: unknown[] = []
-  const credentials = vi.fn().mockResolvedValueOnce(keys('old', 4)).mockRejectedValue(new Error('no role'))
+  const credentials = vi.fn<Provider>().mockResolvedValueOnce(keys('old', 4)).mockRejectedValue(new Error('no role'))
   const { store } = await scriptedS3([noteTokenIn(tokens)], patient, { credentials })
 
   await store.put('a', bytes)
@@ -68,7 +71,10 @@ test.each([
   { fault: 'must return `accessKeyId`', provide: async () => ({ AccessKeyId: 'id' }) },
   { fault: 'must return its `expiration`', provide: async () => ({ ...keys('token', 60), expiration: 'soon' }) },
 ])('the store is unavailable for one request if the function $fault', async ({ fault, provide }) => {
-  const credentials = vi.fn().mockImplementationOnce(provide).mockResolvedValue(keys('token', 60))
+  const credentials = vi
+    .fn<Provider>()
+    .mockImplementationOnce(provide as Provider)
+    .mockResolvedValue(keys('token', 60))
   const { store } = await scriptedS3([stored], { ...patient, stallTimeout: 1000 }, { credentials })
 
   const failure = { code: 'unavailable', message: expect.stringContaining(fault) }

@@ -6,8 +6,11 @@ import { listKeys, readObject, testStoreContract } from '../../../../../test/fix
 import type { ArchiveStore } from '../store.ts'
 import { S3Client } from './client.ts'
 import { openS3Store } from './s3-store.ts'
+import type { S3Options } from './settings.ts'
 
 // Goal: a real S3 server accepts the store's requests and signatures.
+
+type Provider = NonNullable<S3Options['credentials']>
 
 const mebibyte = 1024 * 1024
 const day = 24 * 60 * 60 * 1000
@@ -31,9 +34,9 @@ describe.runIf(hasGarage)('an archive on Garage', () => {
   testStoreContract(openEmpty)
 
   test('is reached with options alone, and with new keys once the server refuses the old ones', async () => {
-    const { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_ENDPOINT_URL_S3, AWS_REGION } = garage.environment
+    const { AWS_ACCESS_KEY_ID = '', AWS_SECRET_ACCESS_KEY = '', AWS_ENDPOINT_URL_S3, AWS_REGION } = garage.environment
     const credentials = vi
-      .fn()
+      .fn<Provider>()
       .mockResolvedValueOnce({ accessKeyId: 'GK-revoked', secretAccessKey: 'revoked' })
       .mockResolvedValue({ accessKeyId: AWS_ACCESS_KEY_ID, secretAccessKey: AWS_SECRET_ACCESS_KEY })
     const options = { credentials, endpoint: AWS_ENDPOINT_URL_S3, region: AWS_REGION, timing: patient }
