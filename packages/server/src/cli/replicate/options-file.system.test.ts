@@ -1,6 +1,8 @@
+import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
-import { expect, test } from 'vitest'
-import { page, scriptedS3 } from '../../../../synod/test/fixtures/replicate/scripted-s3.ts'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
 import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { Cluster } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
@@ -14,15 +16,17 @@ async function moduleWith(source: string): Promise<string> {
 
 test('an archive command reaches S3 with the keys and the endpoint of a module', async () => {
   const signatures: unknown[] = []
-  const { environment } = await scriptedS3([
-    (response, request) => {
-      signatures.push(request.headers.authorization)
-      page([])(response, request)
-    },
-  ])
+  const emptyBucket = createServer((request, response) => {
+    signatures.push(request.headers.authorization)
+    response.end('<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>')
+  })
+  await once(emptyBucket.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => emptyBucket.close().closeAllConnections())
+
+  const endpoint = `http://127.0.0.1:${(emptyBucket.address() as AddressInfo).port}`
   const file = await moduleWith(`
     const credentials = async () => ({ accessKeyId: 'role', secretAccessKey: 'secret' })
-    export const options = { archive: { url: 's3://bucket/shop', endpoint: '${environment['AWS_ENDPOINT_URL']}', credentials } }`)
+    export const options = { archive: { url: 's3://bucket/shop', endpoint: '${endpoint}', credentials } }`)
 
   const listed = await runCommandInProcess([...list, file])
 
