@@ -9,6 +9,7 @@ import type { InitialMemberOptions } from '../config/initial-members.ts'
 import { defaultClusterToken } from '../config/start-settings.ts'
 import type { StartOptions } from '../config/start-settings.ts'
 import { findUnfinishedRestore } from './directory-markers.ts'
+import { refuseLibraryData } from './library-directory.ts'
 import { quoted } from '../base/shell.ts'
 
 // A member must not start in a directory that holds other data, such as etcd's. This file words the refusal, with the
@@ -25,6 +26,7 @@ export function refuseForeignData(directory: string, settings: Settings): void {
   const unfinished = findUnfinishedRestore(directory)
   if (unfinished !== undefined) throw new UsageError(`--data-dir ${unfinished.found}; ${unfinished.advice}`)
 
+  refuseLibraryData(directory)
   const found = findForeignData(directory)
   if (found !== undefined) throw foreignDataError(directory, found, settings)
 }

@@ -7,8 +7,8 @@ interface Refusal {
 }
 
 /** Finds out whether an application keeps its data in the directory. The server would read no keys from it. */
-export async function findLibraryData(directory: string): Promise<Refusal | undefined> {
-  const owner = await ownerOfDirectory(directory)
+export function findLibraryData(directory: string): Refusal | undefined {
+  const owner = ownerOfDirectory(directory)
   if (owner?.program !== 'library') return undefined
 
   return {
@@ -20,7 +20,7 @@ export async function findLibraryData(directory: string): Promise<Refusal | unde
 }
 
 /** Throws a `UsageError` that names the library's own commands. Writes nothing. */
-export async function refuseLibraryData(directory: string): Promise<void> {
-  const refusal = await findLibraryData(directory)
+export function refuseLibraryData(directory: string): void {
+  const refusal = findLibraryData(directory)
   if (refusal !== undefined) throw new UsageError(`--data-dir ${refusal.found}. Nothing was changed: ${refusal.advice}`)
 }

@@ -37,7 +37,7 @@ export type MemberOnDisk = Identity & { readonly protocol: EngineName }
 /** Reads which member a data directory belongs to. Throws a `CommandError` if it has no member's data. */
 export async function memberOnDisk(directory: string): Promise<MemberOnDisk> {
   if (!existsSync(directory)) throw new CommandError(`--data-dir ${directory} does not exist`)
-  await refuseLibraryData(directory)
+  refuseLibraryData(directory)
 
   const files = new Directory(new ReadOnlyDisk(directory), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))

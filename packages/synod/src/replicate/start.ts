@@ -23,7 +23,6 @@ import type { Replica } from './replica.ts'
 import type { HostCounters } from './monitoring/replicated-metrics.ts'
 import { Replicated } from './replicated.ts'
 import { joiningMemberWithKey } from './startup/signing.ts'
-import { refuseServerDirectory } from './startup/kind-marker.ts'
 import { launchReplica, startWaits, type LaunchSettings } from './startup/launch-replica.ts'
 import { isLone } from './startup/lone-member.ts'
 import { parseOptions, type ParsedOptions } from './startup/parsed-options.ts'
@@ -49,7 +48,6 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   if (credentials !== undefined) checkOwnCertificate(credentials, options.node, log)
 
   const failStart = startFailureHandler(parsed)
-  await refuseServerDirectory(options.data, options.node).catch(failStart)
   const decision = await prepareDirectory(options, parsed, settings).catch(failStart)
 
   const halted = withResolvers<Halt>()

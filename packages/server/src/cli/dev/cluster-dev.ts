@@ -35,7 +35,7 @@ export async function clusterDev(options: DevOptions, environment: Environment):
 
   // The directory records these options, so that a later run can check that it describes the same cluster.
   const shape = { nodes, basePort, tls, engine }
-  await refuseLibraryData(dataDir)
+  refuseLibraryData(dataDir)
   claimDirectory(dataDir, shape)
 
   // The same directory of certificates has the keys for TLS, and the keys with which PBFT members sign messages.

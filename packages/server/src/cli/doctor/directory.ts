@@ -45,7 +45,7 @@ export async function checkContents(directory: DataDirectory, engine: string): P
   if (!directory.exists) return []
   const unfinished = findUnfinishedRestore(directory.path)
   if (unfinished !== undefined) return [problem('identity', unfinished.found, unfinished.advice)]
-  const ofLibrary = await findLibraryData(directory.path)
+  const ofLibrary = findLibraryData(directory.path)
   if (ofLibrary !== undefined) return [problem('identity', ofLibrary.found, ofLibrary.advice)]
 
   const files = new Directory(new ReadOnlyDisk(directory.path), nativeChecksum)

@@ -6,7 +6,6 @@ import { CommandError, exitCodes } from '../../base/exit.ts'
 import { resolveConfig } from '../../config/resolve-config.ts'
 import { exitNow } from '../start/force-exit.ts'
 import { refuseForeignData } from '../../snapshots/foreign-directory.ts'
-import { refuseLibraryData } from '../../snapshots/library-directory.ts'
 import { openProcessLog } from '../start/process-log.ts'
 import { start } from '../start/start.ts'
 import { onStopSignals, serverStopSignals } from '../../terminal/stop-signals.ts'
@@ -29,7 +28,6 @@ export async function startPod(options: PodOptions): Promise<number> {
   // not happen if the member then cannot start.
   const { directory } = resolveConfig(pod.startOptions([]))
   refuseForeignData(directory, options)
-  await refuseLibraryData(directory)
 
   const asEtcd = false
   const log = openProcessLog(options, directory, asEtcd)

@@ -11,7 +11,6 @@ import type { EtcdData } from '../../snapshots/etcd-directory.ts'
 import { restoreDirectory } from '../../snapshots/restore-directory.ts'
 import { printLine, printWarning } from '../../terminal/output.ts'
 import { refuseForeignData } from '../../snapshots/foreign-directory.ts'
-import { refuseLibraryData } from '../../snapshots/library-directory.ts'
 import { Interruption } from '../../terminal/interruption.ts'
 import { describeWal, readSource } from './source.ts'
 
@@ -42,7 +41,6 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
   const initial = resolveInitialMember(options)
   const directory = options.dataDir ?? `synod-data/${name}`
   refuseForeignData(directory, options)
-  await refuseLibraryData(directory)
 
   const source = await readSource(file, { skipHashCheck, bumpRevision, markCompacted }, options.etcdWalDir)
 

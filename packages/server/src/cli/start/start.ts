@@ -10,7 +10,6 @@ import { exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { isOpenToOthers } from '../../base/file-modes.ts'
 import { memoryHere } from '../../base/memory.ts'
 import { refuseForeignData } from '../../snapshots/foreign-directory.ts'
-import { refuseLibraryData } from '../../snapshots/library-directory.ts'
 import type { ServerLogger } from './logging.ts'
 import { openProcessLog } from './process-log.ts'
 import { capacityText } from '../cluster/capacity.ts'
@@ -74,7 +73,6 @@ async function runMember(options: StartOptions, variant: Variant): Promise<numbe
   const honestConfig = resolveConfig(options)
   const config = attack === undefined ? honestConfig : asByzantine(honestConfig, attack)
   refuseForeignData(config.directory, options)
-  await refuseLibraryData(config.directory)
 
   // 1. Set up the process: its log, its name and its signals.
   const log = variant.log ?? openProcessLog(options, config.directory, asEtcd)

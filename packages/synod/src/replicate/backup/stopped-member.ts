@@ -23,7 +23,7 @@ const notStorageFile = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverg
 
 /** Reads the identity of the member that owns a data directory. Throws if there is none. */
 export async function memberIn(data: string, node?: string): Promise<StoppedMember> {
-  await refuseServerDirectory(data, node)
+  refuseServerDirectory(data, node)
 
   const directory = new Directory(new ReadOnlyDisk(data), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => directory.readIdentity(done))

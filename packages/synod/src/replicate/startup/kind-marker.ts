@@ -16,8 +16,8 @@ import { HaltedAtStart, kindMarkerPrefix as prefix, ownerOfDirectory } from '../
 const pagesMarker = 'libsql-pages'
 
 /** Throws if the directory belongs to Synod's server. `node` is the caller's name, which might look like a server's ID. */
-export async function refuseServerDirectory(directory: string, node: string | undefined): Promise<void> {
-  const owner = await ownerOfDirectory(directory)
+export function refuseServerDirectory(directory: string, node: string | undefined): void {
+  const owner = ownerOfDirectory(directory)
   if (owner?.program !== 'server' || owner.member === node) return
 
   throw new TypeError(

@@ -7,6 +7,7 @@ import type { Decision } from '../joining/decision.ts'
 import type { FoundingMark } from '../joining/founding-mark.ts'
 import { waitInLobby } from '../joining/lobby.ts'
 import type { ReplicateOptions } from '../options.ts'
+import { refuseServerDirectory } from './kind-marker.ts'
 import { startWaits, type LaunchSettings } from './launch-replica.ts'
 import { isLone } from './lone-member.ts'
 import type { ParsedOptions } from './parsed-options.ts'
@@ -20,6 +21,7 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
   { join, urls, listen, tls }: ParsedOptions,
   settings: LaunchSettings,
 ): Promise<Decision | undefined> {
+  refuseServerDirectory(options.data, options.node)
   if (join === true) return undefined
 
   const { node, data, archive, engine = defaultEngine } = options

@@ -4,10 +4,13 @@
  *
  * @module
  */
-import { isError } from '../../core/index.ts'
-import { Directory, type Identity } from '../../member/index.ts'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { DiskError, isError } from '../../core/index.ts'
+import { Directory } from '../../member/index.ts'
 import { nativeChecksum } from '../node-ports.ts'
 import { dataDirectories } from './data-directory.ts'
+import { ifAccessible } from './foreign-data.ts'
 import { ReadOnlyDisk } from './read-only-disk.ts'
 
 /** The library marks a directory with an empty file, such as `kind-sqlite`, once its state machine has run there. */
@@ -22,18 +25,31 @@ export interface DirectoryOwner {
   readonly member: string | undefined
 }
 
+/** Reads small files without Node.js's thread pool, whose size `synod start` can set only before its first use. */
+class BlockingDisk extends ReadOnlyDisk {
+  private readonly path: string
+
+  constructor(path: string) {
+    super(path)
+    this.path = path
+  }
+
+  override read(name: string, offset: number, length: number, done: (outcome: Uint8Array | DiskError) => void): void {
+    const bytes = ifAccessible(() => readFileSync(join(this.path, name)))
+    done(bytes?.subarray(offset, offset + length) ?? new DiskError('not-found', `${name} cannot be read`))
+  }
+}
+
 /** Returns undefined if nothing shows that. Opening an unreadable directory will report why. Writes nothing. */
-export async function ownerOfDirectory(directory: string): Promise<DirectoryOwner | undefined> {
+export function ownerOfDirectory(directory: string): DirectoryOwner | undefined {
   const isSimulated = dataDirectories.nativePath(directory) === undefined
   if (isSimulated) return undefined
 
-  const disk = new ReadOnlyDisk(directory)
-  const names = await new Promise<readonly string[] | Error>((done) => disk.list(done))
-  if (isError(names)) return undefined
-
-  const files = new Directory(disk, nativeChecksum)
-  const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
-  const member = isError(identity) ? undefined : identity?.self
+  const names = ifAccessible(() => readdirSync(directory)) ?? []
+  let member: string | undefined
+  new Directory(new BlockingDisk(directory), nativeChecksum).readIdentity((identity) => {
+    member = isError(identity) ? undefined : identity?.self
+  })
 
   if (names.some((name) => name.startsWith(kindMarkerPrefix))) return { program: 'library', member }
   if (member === undefined) return undefined

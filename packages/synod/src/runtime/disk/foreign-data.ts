@@ -166,7 +166,7 @@ function entriesOf(path: string): Dirent[] {
  * Returns the result of `read`, or undefined if a system call fails. Such failures can be ignored during the search: if
  * the data directory itself is unreadable, the member reports that when it opens the directory.
  */
-function ifAccessible<Result>(read: () => Result): Result | undefined {
+export function ifAccessible<Result>(read: () => Result): Result | undefined {
   try {
     return read()
   } catch (error) {
