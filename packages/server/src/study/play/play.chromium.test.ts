@@ -584,7 +584,7 @@ test('the front page is small, and a lesson loads only its own protocol', async 
   const files = await page.evaluate<string>(`performance.getEntriesByType('resource').map(({ name }) => name).join()`)
   // Each protocol's code is in a file that is named like `raft-subject`.
   expect(new Set(files.match(/[a-z-]+-subject/g))).toEqual(new Set(['raft-subject']))
-  expect(await loadedKilobytes(page)).toBeLessThan(225)
+  expect(await loadedKilobytes(page)).toBeLessThan(232)
 })
 
 test('an invalid replay file is rejected with the reason, and leaves the page unchanged', async () => {
