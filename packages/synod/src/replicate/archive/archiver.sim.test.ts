@@ -5,11 +5,13 @@ import {
   restoredNotes,
   upperCaseNotesMachine,
 } from '../../../test/fixtures/replicate/archived-cluster.ts'
+import { WrittenLineage } from '../../../test/fixtures/replicate/written-lineage.ts'
 import { metricOf, surveyOf } from '../../replicate-campaign/archive/contents.ts'
 import type { WriteBackup } from '../backup/live-backup.ts'
 import { replicaOf } from '../replicated.ts'
 import { keyOf } from './layout.ts'
 import { encodeSegment } from './objects.ts'
+import { putParent } from './parents.ts'
 import { readFamily } from './restore/family.ts'
 
 // Goal: the leader keeps the archive restorable through failovers and failures of the store, and never delays a command.
@@ -262,6 +264,7 @@ test('the archive records its oldest snapshot, so that its loss shows', async ()
 test('a requested snapshot makes a damaged log unnecessary, and a request fails while the store does', async () => {
   const cluster = new ArchivedCluster()
   const { store, replicas } = cluster
+  let time = 0
 
   await cluster.play(async () => {
     await beginWithLargeSnapshot(cluster)
@@ -273,10 +276,12 @@ test('a requested snapshot makes a damaged log unnecessary, and a request fails 
     await expect(archiver?.takeSnapshot()).rejects.toThrow('the simulated store is down')
 
     store.condition = 'working'
-    await Promise.all([archiver?.takeSnapshot(), cluster.pass(5000)])
+    const [point] = await Promise.all([archiver?.takeSnapshot(), cluster.pass(5000)])
+    time = point?.time ?? 0
   })
 
   expect(await restoredNotes(store.contents)).toEqual([large, 'in a damaged segment'])
+  expect(await restoredNotes(store.contents, { time })).toEqual([large, 'in a damaged segment'])
 })
 
 test('a snapshot follows a migration, so that a restore need not run it', async () => {
@@ -321,21 +326,78 @@ test.each([
     expect(await restoredNotes(cluster.store.contents, { time: time - 500 })).toHaveLength(3 * round + 1)
 })
 
-test('the archive begins again from a snapshot if someone empties it', async () => {
+test('the archive begins again from a snapshot if someone deletes its snapshots', async () => {
   const cluster = new ArchivedCluster({ keepMs: 4000 })
 
   await cluster.play(async () => {
     await beginWithLargeSnapshot(cluster)
+    await cluster.add('earlier')
+    await cluster.caughtUp()
     await cluster.pass(1000)
-    cluster.store.contents.objects.clear()
+    for (const { key } of cluster.survey.listing.snapshots) cluster.store.contents.objects.delete(key)
 
     await cluster.add('later')
     await cluster.pass(5000)
   })
 
-  expect(await restoredNotes(cluster.store.contents)).toEqual([large, 'later'])
+  expect(await restoredNotes(cluster.store.contents)).toEqual([large, 'earlier', 'later'])
   expect(cluster.warnings).toContainEqual(expect.stringContaining('missing or damaged'))
 })
+
+test("a cluster warns if it begins its first lineage beside another cluster's", async () => {
+  const cluster = new ArchivedCluster()
+  new WrittenLineage(cluster.store.contents).snapshot(2)
+
+  await cluster.play(() => cluster.pass(10_000))
+
+  expect(cluster.warnings).toEqual([expect.stringContaining('lineages that this cluster does not descend from')])
+})
+
+test('an idle cluster that returns to a superseded lineage makes it alive, and the last written', async () => {
+  const cluster = new ArchivedCluster()
+  const { replicas, store } = cluster
+  let restartedAt = 0
+
+  await cluster.play(async () => {
+    await cluster.add('note')
+    const leader = await cluster.caughtUp()
+    const [parent = ''] = cluster.lineages
+    const rollback = new WrittenLineage(store.contents)
+    rollback.snapshot(2)
+    await putParent(store.contents, { lineage: rollback.name, parent, index: cluster.survey.end?.index ?? 0 }, {})
+
+    restartedAt = replicas.timeOfDay
+    replicas.crash(leader)
+    replicas.start(leader)
+    await cluster.pass(10_000)
+  })
+
+  const [own] = (await readFamily(store.contents, {})).filter(({ parting }) => parting === undefined)
+  expect(own?.supersededBy).toBeUndefined()
+  expect(own?.end?.time).toBeGreaterThan(restartedAt)
+})
+
+test.each([0, 3])(
+  'a lineage that is deleted after %d more uploads gets a snapshot with the next write',
+  async (uploads) => {
+    const cluster = new ArchivedCluster()
+
+    await cluster.play(async () => {
+      await beginWithLargeSnapshot(cluster)
+      for (const note of numbered(uploads)) {
+        await cluster.add(note)
+        await cluster.caughtUp()
+      }
+
+      cluster.store.contents.objects.clear()
+      await cluster.add('last')
+      await cluster.pass(10_000)
+    })
+
+    expect(await restoredNotes(cluster.store.contents)).toEqual([large, ...numbered(uploads), 'last'])
+    expect(cluster.warnings).toContainEqual(expect.stringContaining('objects were deleted from the archive'))
+  },
+)
 
 // Two runs of one seed choose the same name for their lineage, like two copies of a cluster's directories.
 test.each([

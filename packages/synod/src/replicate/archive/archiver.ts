@@ -339,8 +339,7 @@ export class Archiver {
       if (this.snapshots.problem !== undefined) throw new Error(`the archive ${this.snapshots.problem}`)
     }
 
-    const { index, time } = present(writer.head, 'a restorable lineage has a head')
-    return { lineage: writer.lineage, index, time }
+    return { lineage: writer.lineage, ...writer.newestPoint }
   }
 
   /** Runs a round, and returns its writer. Throws if it has failed. */

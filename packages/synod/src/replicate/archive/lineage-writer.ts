@@ -127,12 +127,33 @@ export class LineageWriter {
     const watchedAfter = this.recentStarts[0] ?? this.newestSnapshot?.index ?? 0
     const from = watchedAfter + 1
     const segments = await collect(listObjects(this.parts.store, this.lineage, 'segment', { from, signal }))
+    await this.noticeDeletion(segments, signal)
 
     const isKnown = segments.every(({ key }) => this.ownKeys.has(key))
     if (!isKnown) return segments
 
     this.markOwn(segments)
     return []
+  }
+
+  /** Calls for a snapshot if the object at the head is gone, as after `archive delete` of a lineage in use. */
+  private async noticeDeletion(listedSegments: readonly Listed<SegmentName>[], signal: AbortSignal): Promise<void> {
+    const { parts, lineage, newestSnapshot } = this
+    if (!this.isRestorable || newestSnapshot === undefined) return
+
+    const lastSegment = this.segments.at(-1)
+    const listed =
+      lastSegment === undefined
+        ? await collect(listObjects(parts.store, lineage, 'snapshot', { from: newestSnapshot.index, signal }))
+        : listedSegments
+    const lastIndex = (lastSegment ?? newestSnapshot).index
+    if (listed.some(({ index }) => index >= lastIndex)) return
+
+    parts.log.error("this cluster's objects were deleted from the archive: it continues from a new snapshot", {
+      url: parts.store.url,
+      lineage,
+    })
+    this.markBroken()
   }
 
   /** Takes a result of `listUnlessKnown` that has been checked. */
@@ -207,6 +228,12 @@ export class LineageWriter {
     const key = latestKeyOf(this.lineage)
     await this.parts.store.put(key, encodeLatest(key, { ...head, oldestSnapshot }), { signal })
     this.announced = head.index
+  }
+
+  /** The newest point that can be restored, once `isRestorable` holds. A snapshot may be later than the log's end. */
+  get newestPoint(): Pick<Position, 'index' | 'time'> {
+    const { index, time } = present(this.head, 'a restorable lineage has a head')
+    return { index, time: Math.max(time, this.newestSnapshot?.time ?? 0) }
   }
 
   get owesAnnouncement(): boolean {

@@ -8,8 +8,9 @@ import { backupIndexOf, type Operation } from '../../machine/index.ts'
 import { findForks } from './forks.ts'
 import { newLineageName, type Position } from './layout.ts'
 import { LineageWriter, survey, type Survey } from './lineage-writer.ts'
-import { putParent, type Parting } from './parents.ts'
+import { listParents, putParent, type Parting } from './parents.ts'
 import type { ArchiveParts } from './parts.ts'
+import { listLineages } from './reading.ts'
 import type { RecentEntries } from './recent-entries.ts'
 import { recordedLibraries } from './snapshot-libraries.ts'
 import { checkedTime } from './waiting.ts'
@@ -39,6 +40,9 @@ export async function openLineage(
 
     const found = await survey(parts.store, lineage, signal)
     if (found.head === undefined || (await isOwnHistory(parts, entries, found.head))) {
+      if (found.head === undefined) await warnIfUnrelated(parts, lineage, signal)
+      else await reviveIfParent(parts, lineage, signal)
+
       const libraries = await recordedLibraries(parts, found.newestSnapshot?.key, signal)
       return new LineageWriter(parts, entries, lineage, found, libraries)
     }
@@ -50,6 +54,20 @@ export async function openLineage(
     )
     await beginLineage(parts, { parent: lineage, index: lastSharedIndex(entries, found) }, signal)
   }
+}
+
+/**
+ * If a rollback is abandoned, the cluster returns to a lineage that the rollback may have superseded. It records a write
+ * that changes nothing, so that this lineage is alive and the last written, even if the cluster stays idle.
+ */
+async function reviveIfParent(parts: ArchiveParts, lineage: string, signal: AbortSignal): Promise<void> {
+  const partings = await listParents(parts.store, { signal })
+  const isParent = [...partings.values()].some(({ parent }) => parent === lineage)
+  if (!isParent || !parts.member.status.leading) return
+
+  // The upload gets the current time only if the clock has been checked.
+  await checkedTime(parts, signal)
+  await submit(parts, { type: 'retryTimers', names: [] })
 }
 
 /** Begins a new lineage if another cluster has written to the writer's. Returns whether it has. */
@@ -91,6 +109,21 @@ async function partingFromEnded(
 
   const index = backupIndexOf(ended) ?? lastSharedIndex(entries, await survey(store, ended.name, signal))
   return { parent: ended.name, index }
+}
+
+/** A new cluster is refused if its archive has data, but one that only gets the option `archive` must keep serving. */
+async function warnIfUnrelated({ store, log }: ArchiveParts, lineage: string, signal: AbortSignal): Promise<void> {
+  const others = (await listLineages(store, { signal })).filter((name) => name !== lineage)
+  if (others.length === 0) return
+
+  const partings = await listParents(store, { signal })
+  if (partings.has(lineage)) return
+
+  log.warn(
+    'the archive has lineages that this cluster does not descend from, so a restore will have to name one. If they ' +
+      "are another cluster's, give this one its own `archive.url`",
+    { url: store.url, lineages: others.join(', ') },
+  )
 }
 
 /** Returns the index of the last object that is known to hold this member's history, or 0. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { listAt, listMachine, startTime, WrittenLineage } from '../../../../test/fixtures/replicate/written-lineage.ts'
 import { MemoryStore } from '../stores/memory-store.ts'
 import { readFamily, withData } from './family.ts'
-import { lineageToRestore, restoreTogether } from './founding-state.ts'
+import { checkSeparate, lineageToRestore, restoreTogether } from './founding-state.ts'
 import { readRestoreOption } from './option.ts'
 import { surveyLineage } from './survey.ts'
 
@@ -177,4 +177,11 @@ test.each([
   [{ lineage: 'newest' }, 'is not the name of a lineage'],
 ])('the option %j is refused', (option, message) => {
   expect(() => readRestoreOption(option)).toThrow(message)
+})
+
+test('a copy is refused if its own archive is its source', () => {
+  const production = { url: 's3://bucket/shop' }
+
+  expect(() => checkSeparate(production, { url: 's3://bucket/shop/' })).toThrow('give the copy its own `url`')
+  expect(() => checkSeparate({ url: 's3://bucket/shop-staging' }, production)).not.toThrow()
 })

@@ -54,6 +54,16 @@ function notRequested({ url }: ArchiveStore, family: readonly Lineage[]): Error 
   )
 }
 
+/** Throws if a copy would write to the archive that it is restored from. */
+export function checkSeparate(store: Pick<ArchiveStore, 'url'>, source: Pick<ArchiveStore, 'url'>): void {
+  const withoutEndSlash = (url: string): string => url.replace(/\/$/, '')
+  if (withoutEndSlash(store.url) !== withoutEndSlash(source.url)) return
+
+  throw new TypeError(
+    `\`archive.url\` and \`archive.restore.from\` name the same archive, ${store.url}: give the copy its own \`url\``,
+  )
+}
+
 /** Throws unless `store`, which has the lineages of `family`, may receive the restore of another archive. */
 export function checkUnused({ url }: ArchiveStore, family: readonly Lineage[]): void {
   if (withData(family).length === 0) return

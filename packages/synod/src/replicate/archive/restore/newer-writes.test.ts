@@ -47,6 +47,17 @@ test('another lineage counts only if it was written later', async () => {
   expect(await newerWritesIn(lineage.store, backupOf(lineage, 9, { commands: 8 }), {})).toContain(other.name)
 })
 
+test('a backup that is ahead of its own lineage is not steered to another history', async () => {
+  const lineage = lineageUpTo7()
+  const abandoned = new WrittenLineage(lineage.store, 1)
+  abandoned.snapshot(8)
+
+  const refusal = await newerWritesIn(lineage.store, backupOf(lineage, 9, { commands: 8 }), {})
+
+  expect(refusal).toContain(`all writes of its own lineage, ${lineage.name}, and may be the only copy`)
+  expect(refusal).not.toContain('restore: {')
+})
+
 test('data of unknown origin is allowed only over an empty archive', async () => {
   expect(await newerWritesIn(new WrittenLineage().store, undefined, {})).toBeUndefined()
   expect(await newerWritesIn(lineageUpTo7().store, { commands: 100 }, {})).toContain('may be newer')

@@ -30,10 +30,20 @@ export async function newerWritesIn(
   if (lastWritten === undefined) return undefined
   if (head !== undefined && (await hasAllWritesOf(store, lastWritten, head, options))) return undefined
 
-  const isFromArchive = family.some(({ name }) => name === head?.archiveLineage?.name)
-  const finding = isFromArchive ? 'has newer writes' : 'has data, which may be newer'
   const where = `lineage ${lastWritten.name}, ${conditionText(lastWritten)}`
-  return `the archive ${store.url} ${finding} (${where}). ${restoreAdvice(family)}, and start them with empty directories`
+  const advice = `${restoreAdvice(family)}, and start them with empty directories`
+  const own = family.find(({ name }) => name === head?.archiveLineage?.name)
+  if (head === undefined || own === undefined)
+    return `the archive ${store.url} has data, which may be newer (${where}). ${advice}`
+
+  const isOtherHistory = own !== lastWritten && (await hasAllWritesOf(store, own, head, options))
+  if (!isOtherHistory) return `the archive ${store.url} has newer writes (${where}). ${advice}`
+
+  // Restoring either lineage could lose acknowledged writes, so neither is advised.
+  return (
+    `the archive ${store.url} has writes of another history (${where}). The backup has all writes of its own lineage, ` +
+    `${own.name}, and may be the only copy of later ones. If the other history was abandoned, the backup is the best data`
+  )
 }
 
 async function hasAllWritesOf(

@@ -17,7 +17,7 @@ import { listParents } from '../parents.ts'
 import { openStore } from '../stores/open-store.ts'
 import { StoreError, type ArchiveStore, type StoreCallOptions } from '../stores/store.ts'
 import { aliveIn, choicesText, chooseLineage, readFamily, withData, type Lineage } from './family.ts'
-import { checkUnused, lineageToRestore, restoreTogether, type Founder } from './founding-state.ts'
+import { checkSeparate, checkUnused, lineageToRestore, restoreTogether, type Founder } from './founding-state.ts'
 import { newerWritesIn } from './newer-writes.ts'
 import { readRestoreOption, type RestoreRequest } from './option.ts'
 import { pointText } from './points.ts'
@@ -90,6 +90,7 @@ async function chooseOwnLineage({ store, request, signal }: Archives): Promise<C
 }
 
 async function chooseOtherLineage({ store, source, request, signal }: Archives): Promise<Choice> {
+  checkSeparate(store, source)
   checkUnused(store, await readFamily(store, { signal }))
 
   const family = await readFamily(source, { signal })
