@@ -111,6 +111,7 @@ const messages = codecSamples<PeerMessage<string>>(
     syncTime: [{ current: 300, usual: 2500 }],
     signOfLife: [{ term: 3, round: 2 ** 40 }],
     logReport: [{ isRepairing: true, lastIndex: 9, decided: 7, decidedTerm: 3, voters: ['a', 'b'] }],
+    logEnd: [{ index: 9, term: 3, newestTerm: 4 }],
     restoreReport: [{ name: '2027-01-01', progress: 'recovered' }],
     hosted: [{ bytes: Uint8Array.of(1, 2, 3) }],
     healthQuery: [{ survey: 2 ** 40 }],

@@ -238,6 +238,8 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
   setRecovery?(stage: RecoveryStage | undefined): void
   /** The last index that a journal record shows this member's own log to have reached, or 0 if it shows none. */
   lastIndexIn?(record: Durable): Index
+  /** @internal The term of the entry at that index, or undefined if the record does not show it. */
+  lastTermIn?(record: Durable): Term | undefined
   /**
    * Appends a membership change and returns its index, or returns why it was refused. An appended change is committed
    * or lost like any other entry, and `decide` reports it without a command.
@@ -385,6 +387,10 @@ export interface EngineStatus {
   readonly repairThrough?: Index | undefined
   /** The index up to which the log has no missing entry. It is set only if it can differ from `lastIndex`. */
   readonly completeThrough?: Index
+  /** @internal The last entry up to which the log is known to equal that of some leader. */
+  readonly logEnd?: { readonly index: Index; readonly term: Term }
+  /** @internal The highest term of any entry, even of one after `logEnd`. It is set only if it can differ from that. */
+  readonly newestTerm?: Term
   /**
    * True if the repair can never finish. That happens if the member has lost both its latest vote or promise, which it
    * could only learn from its peers, and the membership that says who those peers are. It is checked at startup.

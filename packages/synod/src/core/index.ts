@@ -55,6 +55,7 @@ export type {
   TimerName,
 } from './contract.ts'
 export { isByzantineEngine, isNodeId } from './contract.ts'
+export { isLaterPosition, type LogPosition } from './log-position.ts'
 export { interruptible } from './interruptible.ts'
 export { recognizeInAllCopies, sharedWeakMap } from './copies.ts'
 export { overlay } from './overlay.ts'

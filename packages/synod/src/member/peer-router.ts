@@ -99,6 +99,8 @@ export class PeerRouter<Message> {
       case 'logReport':
         this.parts.learnerCheck.handleReport(from, message)
         return this.parts.recovery?.handleReport(from, message)
+      case 'logEnd':
+        return this.parts.recovery?.handleLogEnd(from, message)
       case 'restoreReport':
         return this.parts.recovery?.restore?.handleReport(from, message)
 

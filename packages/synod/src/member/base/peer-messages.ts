@@ -111,6 +111,7 @@ export type PeerMessage<Message> =
   /** The follower is alive, but its response to the heartbeat with this round number is waiting for its disk. */
   | { readonly type: 'signOfLife'; readonly term: Term; readonly round: number }
   | LogReport
+  | LogEnd
   | RestoreReport
   /** A message between the programs that host the two members. The members only carry it. */
   | { readonly type: 'hosted'; readonly bytes: Uint8Array }
@@ -144,6 +145,16 @@ export type LogReport = {
   /** The term of the entry at the commit index. */
   readonly decidedTerm: Term
   readonly voters: readonly NodeId[]
+}
+
+/** Accompanies each `LogReport`, except from a member of release 0.3.0 or earlier. */
+export type LogEnd = {
+  readonly type: 'logEnd'
+  /** With `term`, the last entry up to which the sender's log is known to equal that of some leader. */
+  readonly index: Index
+  readonly term: Term
+  /** The highest term of any entry that the sender has, even after a missing one. */
+  readonly newestTerm: Term
 }
 
 /** The restore that the sender's `acceptRevertedMajority` names. `NamedRestore` explains the progress. */
@@ -321,6 +332,7 @@ export const messageTypes: { readonly [Type in MemberMessage['type']]: MessageTy
     fields: { term: u53, id: u53, lease: i64, confirms: flag, credentials },
   },
   leaseRenewed: { code: 26, channel: 'urgent', needsTrust: true, fields: { id: u53, response } },
+  logEnd: { code: 27, channel: 'urgent', needsTrust: true, fields: { index: u53, term: u53, newestTerm: u53 } },
 }
 
 const protocolCode = 0

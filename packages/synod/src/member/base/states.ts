@@ -5,7 +5,7 @@
  * For each, a table lists every legal transition with its cause, and `MemberState` asserts that no other is made.
  */
 import { assert } from '../../core/index.ts'
-import type { Blocker, Halt, Index, Milliseconds, SnapshotId, Term } from '../../core/index.ts'
+import type { Blocker, Halt, Index, LogPosition, Milliseconds, SnapshotId, Term } from '../../core/index.ts'
 
 /** For each state, the states that may follow it. The text names the cause, and is only documentation. */
 type Transitions<State extends { readonly type: string }> = {
@@ -126,6 +126,14 @@ const stageRules: Readonly<Record<ApplyStage['type'], StageRules>> = {
  */
 export type Phase = 'opening' | 'joining' | 'running' | 'stopping' | 'halted'
 
+/** What the journal's readable records showed about the log at startup. */
+export interface JournalExtent {
+  /** The latest position that the log had reached. */
+  readonly furthest: LogPosition
+  /** Whether the record with that position comes after an unreadable part of the journal. */
+  readonly followsHole: boolean
+}
+
 /**
  * A member's current state, which all of its parts read. Only `Member` changes `lifecycle` and `diskId`, and only
  * `ApplyLoop` changes `stage` and `applied`.
@@ -137,8 +145,7 @@ export class MemberState {
   stage: ApplyStage = { type: 'idle' }
   /** The index of the last entry that the state machine has applied completely. */
   applied: Index = 0
-  /** The highest index that the journal's readable records had reached at startup, even if the log now ends earlier. */
-  lastIndexInJournal: Index = 0
+  journalExtent: JournalExtent = { furthest: { index: 0, term: 0 }, followsHole: false }
 
   enter(next: Lifecycle): void {
     const { type } = this.lifecycle

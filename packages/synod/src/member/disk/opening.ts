@@ -12,7 +12,7 @@
  *   then `repairing`: it will get the data from its peers.
  */
 import { DiskError, isError, Malformed, membersOf } from '../../core/index.ts'
-import type { Codec, Halt, Index, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
+import type { Codec, Halt, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
 import { isSegmentFileName, JournalUnreadable, UnknownFormat, type Journal, type Scan } from '../../journal/index.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import { removedHalt } from '../membership/removal.ts'
@@ -22,6 +22,7 @@ import { isFullFile } from '../snapshots/snapshot-files.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
 import { runOpening, writeIdentityFiles } from './directory.ts'
 import type { Directory, Identity, Openings, Peers, Removed } from './directory.ts'
+import { extentOfJournal } from './journal-extent.ts'
 import { manualPagesOf } from '../base/manual-pages.ts'
 import { removeIfPresent, waitFor, waitOrThrow, type Task } from '../base/task.ts'
 import { checkJournalOwner, expectedPosition, historyBefore, lastEpoch } from './watermark-file.ts'
@@ -321,15 +322,17 @@ function* readJournal(
 }
 
 /** Gives the journal's records to the engine, and logs any damage. At each `yield`, other work may run. */
-function* replayJournal({ engine, ports, state }: StartupParts['core'], found: Scan<unknown>): Steps<void> {
+function* replayJournal({ engine, options, ports, state }: StartupParts['core'], found: Scan<unknown>): Steps<void> {
   for (const range of found.unreadable) ports.log.error('part of the journal is unreadable: replace the disk', range)
   if (found.lostEnd !== undefined) ports.log.error(`the end of the journal is lost: ${found.lostEnd}`)
 
   for (const item of found.items) {
     yield
     restoreItem(engine, item)
-    state.lastIndexInJournal = Math.max(state.lastIndexInJournal, lastIndexIn(engine, item))
   }
+
+  // The extent matters only in the decision about a recovery.
+  if (options.acceptRevertedMajority) state.journalExtent = extentOfJournal(engine, found)
 
   // Holes are logged in a second pass. A hole stays in the journal even after a repair, so only after the last record
   // does the engine know whether anything is still missing. The message names no cause, because damage and an older
@@ -354,13 +357,6 @@ export function restoreItem(engine: MemberCore['engine'], item: Scan<unknown>['i
   } else {
     engine.lost('records')
   }
-}
-
-/** The last index that an item of the journal shows the log to have reached. */
-function lastIndexIn(engine: MemberCore['engine'], item: Scan<unknown>['items'][number]): Index {
-  if (item.type === 'checkpoint') return engine.lastIndexIn?.(item.record) ?? 0
-  if (item.type !== 'records') return 0
-  return item.records.reduce<Index>((last, record) => Math.max(last, engine.lastIndexIn?.(record) ?? 0), 0)
 }
 
 /** The result of `loadSnapshot`. Both fields are missing if the journal needs no snapshot. */

@@ -29,7 +29,7 @@ function isRecordedIn({ contacts }: Membership, name: string): boolean {
  *
  * The name is recorded only after the recovery, so a crash in between at worst repeats the recovery. A crash can also
  * leave the record on only some voters. Members therefore report their progress to each other, and one that has the
- * record goes on consenting while another voter lacks it.
+ * record may still help to finish that same recovery (`Recovery.canFinishRecordedRecovery`).
  */
 export class NamedRestore {
   readonly name: string
@@ -56,6 +56,10 @@ export class NamedRestore {
     return this.progress === 'new'
   }
 
+  get isRecorded(): boolean {
+    return this.progress === 'recorded'
+  }
+
   /**
    * Whether this member must stay out of ordinary elections. Once it has found a leader, the cluster is evidently
    * running. The member then helps to keep it running, until every voter has the name.
@@ -70,11 +74,9 @@ export class NamedRestore {
     return this.isNew && [...electors].every((id) => id === self || this.progressOf(id) === 'new')
   }
 
-  /** Whether the name no longer gives any consent: it is recorded, and none of these members says otherwise. */
-  isOver(electors: ReadonlySet<NodeId>): boolean {
-    return (
-      this.progress === 'recorded' && [...electors].every((id) => (this.progressOf(id) ?? 'recorded') === 'recorded')
-    )
+  /** Whether the name is recorded, and none of these members says that it lacks the record. */
+  isRecordedByAll(electors: ReadonlySet<NodeId>): boolean {
+    return this.isRecorded && [...electors].every((id) => (this.progressOf(id) ?? 'recorded') === 'recorded')
   }
 
   /** The progress that a peer has reported for the same name. */

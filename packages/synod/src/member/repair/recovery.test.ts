@@ -25,7 +25,7 @@ function stageWith(decidedTerms: { readonly b: Term; readonly c: Term }): Recove
   const core = {
     options: { self: 'a', electionTimeout: 1000 },
     status: { term: recoveryTerm, decided: oldCommitIndex, lastIndex, repairing: false, membership },
-    state: { lastIndexInJournal: lastIndex },
+    state: { journalExtent: { furthest: { index: lastIndex, term: oldTerm }, followsHole: false } },
     engine: {
       // `Recovery` calls this to look up the term of a committed entry.
       snapshotAt: () => ({ term: oldTerm }),

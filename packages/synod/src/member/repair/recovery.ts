@@ -1,10 +1,10 @@
-import { generationOf, membersOf, voteResult } from '../../core/index.ts'
-import type { Electorate, Index, Milliseconds, NodeId, RecoveryStage, Term } from '../../core/index.ts'
+import { generationOf, isLaterPosition, membersOf, voteResult } from '../../core/index.ts'
+import type { Electorate, Index, LogPosition, Milliseconds, NodeId, RecoveryStage, Term } from '../../core/index.ts'
 import { manualPagesOf } from '../base/manual-pages.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import type { SelfDescription } from '../membership/self-description.ts'
 import { NamedRestore } from './named-restore.ts'
-import type { LogReport } from '../base/peer-messages.ts'
+import type { LogEnd, LogReport } from '../base/peer-messages.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers' | 'transmit'>
 
@@ -16,8 +16,8 @@ type Finding =
   | { readonly type: 'intact' }
   /** An ordinary election is impossible, or could discard a committed entry. */
   | { readonly type: 'reverted'; readonly logs: ReadonlyMap<NodeId, LogReport> }
-  /** As `reverted`, but this member knows of entries up to `through`, and no voter's log reaches that far. */
-  | { readonly type: 'damaged'; readonly through: Index }
+  /** As `reverted`, but this member knows of an entry at the position `lost`, and no voter's log has got that far. */
+  | { readonly type: 'damaged'; readonly lost: LogPosition }
   /** This peer has committed an entry that contradicts one of this member's. */
   | { readonly type: 'forked'; readonly peer: NodeId }
 
@@ -67,6 +67,8 @@ export class Recovery {
   private readonly core: Core
   /** Each member's last report, with the value that `checkCount` had when it arrived. */
   private readonly reports = new Map<NodeId, { readonly report: LogReport; readonly receivedAtCheck: number }>()
+  /** The same for the ends of their logs. */
+  private readonly logEnds = new Map<NodeId, { readonly end: LogEnd; readonly receivedAtCheck: number }>()
   /** The stage that the engine was last given. */
   private stage: RecoveryStage | undefined
   /** The number of checks that were made without a leader. */
@@ -119,6 +121,7 @@ export class Recovery {
     if (this.core.status.leader === undefined) return
 
     if (this.reports.size > 0) this.reports.clear()
+    if (this.logEnds.size > 0) this.logEnds.clear()
     this.streak = undefined
     this.waitForReportsUntil = 0
     if (this.mustAbstain()) this.setStage('abstaining')
@@ -156,6 +159,10 @@ export class Recovery {
     this.reports.set(from, { report, receivedAtCheck: this.checkCount })
   }
 
+  handleLogEnd(from: NodeId, end: LogEnd): void {
+    this.logEnds.set(from, { end, receivedAtCheck: this.checkCount })
+  }
+
   private check(): void {
     const { timers, options, status } = this.core
     timers.set('recovery', options.electionTimeout / checksPerElectionTimeout)
@@ -164,17 +171,40 @@ export class Recovery {
     if (status.leader !== undefined) return this.checkRunningCluster()
 
     this.checkCount++
-    for (const [id, { receivedAtCheck }] of this.reports) {
-      if (receivedAtCheck + reportLifetimeChecks < this.checkCount) this.reports.delete(id)
+    for (const received of [this.reports, this.logEnds]) {
+      for (const [id, { receivedAtCheck }] of received) {
+        if (receivedAtCheck + reportLifetimeChecks < this.checkCount) received.delete(id)
+      }
     }
 
-    if (this.restore?.isOver(this.electors) === true) {
-      this.streak = undefined
-      return this.setStage(undefined)
-    }
+    if (this.restore?.isRecordedByAll(this.electors) === true) return this.withholdConsent()
+
+    this.sendLogEnd()
+    if (this.restore?.isRecorded === true && !this.canFinishRecordedRecovery()) return this.withholdConsent()
 
     this.sendReport()
     this.actOn(this.examineReports())
+  }
+
+  private withholdConsent(): void {
+    this.streak = undefined
+    this.setStage(undefined)
+  }
+
+  /**
+   * A recorded name allows only one more thing: to finish its own recovery, if a crash has left the record on only some
+   * voters. A quorum then has an entry of that recovery's generation, and whoever has the record is intact. Otherwise
+   * the voters have lost records again, which needs a new name.
+   */
+  private canFinishRecordedRecovery(): boolean {
+    const { status } = this.core
+    if (status.repairing) return false
+
+    // The record is among the committed entries, unless the engine forgets at a restart how far those reach.
+    const termOfRecord = status.remembersDecided === true ? this.termAt(status.decided) : this.ownLogEnd().term
+    const isInGeneration = ({ newestTerm }: LogEnd): boolean => generationOf(newestTerm) >= generationOf(termOfRecord)
+    const votes = Object.fromEntries([...this.logEnds].map(([id, { end }]) => [id, isInGeneration(end)]))
+    return this.isQuorum(votes)
   }
 
   /**
@@ -220,7 +250,7 @@ export class Recovery {
     const isConfirmed = this.streak.checks >= checksToConfirm
     const stage = this.stageFor(finding, isConfirmed)
     // A damaged member withholds its vote even while reports are missing, because a candidate may have them all.
-    const isDamaged = this.lastLostIndex() !== undefined
+    const isDamaged = this.lostPosition() !== undefined
     if (isDamaged) this.setStage(undefined)
     else this.setStage(stage !== 'due' && this.mustAbstain() ? 'abstaining' : stage)
 
@@ -239,11 +269,28 @@ export class Recovery {
       voters: status.membership.voters,
     }
     this.handleReport(options.self, report)
+    this.tellPeers(report)
+  }
+
+  private sendLogEnd(): void {
+    const end = this.ownLogEnd()
+    this.handleLogEnd(this.core.options.self, end)
+    this.tellPeers(end)
+  }
+
+  private tellPeers(message: LogReport | LogEnd): void {
+    const { status, options } = this.core
 
     // Anyone who has reported gets a report too. It may be a voter that this member's older copy does not know yet.
     const peers = new Set([...membersOf(status.membership), ...this.reports.keys()])
     peers.delete(options.self)
-    for (const peer of peers) this.core.transmit(peer, report)
+    for (const peer of peers) this.core.transmit(peer, message)
+  }
+
+  private ownLogEnd(): LogEnd {
+    const { status } = this.core
+    const { index, term } = status.logEnd ?? { index: status.lastIndex, term: this.termAt(status.decided) }
+    return { type: 'logEnd', index, term, newestTerm: status.newestTerm ?? term }
   }
 
   private examineReports(): Finding {
@@ -262,8 +309,8 @@ export class Recovery {
     const isIntact = canElect && !this.doMostLackCommittedEntry(logs)
     if (isIntact) return { type: 'intact' }
 
-    const through = this.lastLostIndex()
-    return through === undefined ? { type: 'reverted', logs } : { type: 'damaged', through }
+    const lost = this.lostPosition()
+    return lost === undefined ? { type: 'reverted', logs } : { type: 'damaged', lost }
   }
 
   /** The groups of voters whose votes the engine needs in an election. */
@@ -282,24 +329,29 @@ export class Recovery {
   }
 
   /**
-   * Returns the last index that this member's journal shows to have been in its log, if no voter has reported a log
-   * that reaches it. An older copy shows no later entries, so this member is damaged. A recovery would continue from a
-   * voter that merely lagged, and could discard far more than the operator expects.
-   *
-   * The candidate's own log need not reach the index. A Raft candidate may have a shorter log with a later term, and a
-   * Multi-Paxos candidate gets the values from the voters.
+   * A damaged member consents to a recovery only if some voter's log is at least as up to date as its own once was.
+   * Otherwise the cluster would continue from a voter that merely lagged, or from a deposed leader, and could discard far
+   * more than the operator expects. Returns the position that no voter has reached, if there is one.
    */
-  private lastLostIndex(): Index | undefined {
+  private lostPosition(): LogPosition | undefined {
     const { status, state } = this.core
-    // Either index alone may be too high. The repair's may come from a learner, and the journal's from entries that a
-    // later leader has replaced.
-    const through = Math.min(status.repairThrough ?? 0, state.lastIndexInJournal)
-    if (through <= status.lastIndex) return undefined
+    const { furthest, followsHole } = state.journalExtent
+    if (status.repairThrough === undefined) return undefined
 
-    const isLeftOnVoter = [...this.reports].some(
-      ([id, { report }]) => report.voters.includes(id) && report.lastIndex >= through,
-    )
-    return isLeftOnVoter ? undefined : through
+    // Either index alone may be too high. The repair's may come from a learner, and the journal's from a segment's head
+    // whose entries were never written.
+    const known = { index: Math.min(status.repairThrough, furthest.index), term: furthest.term }
+
+    // An older copy shows nothing beyond its log. That log may have a gap, but only because the member was catching up.
+    const isDamaged = followsHole || known.index > status.lastIndex
+    if (!isDamaged) return undefined
+
+    const isLeftOnVoter = [...this.reports].some(([id, { report }]) => {
+      // A voter of release 0.3.0 does not tell the term of its last entry, which is at least that of its commit index.
+      const end = this.logEnds.get(id)?.end ?? { index: report.lastIndex, term: report.decidedTerm }
+      return report.voters.includes(id) && !isLaterPosition(known, end)
+    })
+    return isLeftOnVoter ? undefined : known
   }
 
   /** Whether the reporting peer has committed entries that differ from this member's. */
@@ -415,9 +467,9 @@ export class Recovery {
       }
       case 'damaged':
         return (
-          `this member is damaged rather than reverted: its log had reached index ${finding.through}, and no voter ` +
-          'has that many entries. It refuses a recovery, which would discard them: save the newest intact data, or ' +
-          `restore a backup (${disasterRecovery})`
+          `this member is damaged rather than reverted: its log had reached index ${finding.lost.index} in term ` +
+          `${finding.lost.term}, and no voter has all entries up to there. It refuses a recovery, which would discard ` +
+          `them: save the newest intact data, or restore a backup (${disasterRecovery})`
         )
       case 'forked':
         return (

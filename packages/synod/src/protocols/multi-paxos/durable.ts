@@ -1,4 +1,4 @@
-import { assert, type Index } from '../../core/index.ts'
+import { assert, type Index, type Term } from '../../core/index.ts'
 import { highest, isLower } from './ballot.ts'
 import { acceptedAt, compactThrough, lastIndex, positionOf, put } from './log.ts'
 import type { CheckpointRecord, Durable, Repair, SnapshotRecord } from './messages.ts'
@@ -177,6 +177,16 @@ export function lastIndexIn(record: Durable): Index {
     return record.accepted.reduce((last, { slot }) => Math.max(last, slot), record.decided)
   if (record.type === 'snapshot') return record.snapshot.index
   return record.type === 'checkpoint' ? record.last : record.decided
+}
+
+/** The highest term up to that slot, or undefined if the record does not show it. */
+export function lastTermIn(record: Durable): Term | undefined {
+  if (record.type === 'snapshot') return record.snapshot.term
+  // During a repair, the last slot may hold a leftover of any earlier term.
+  if (record.type === 'checkpoint' && record.repair !== undefined) return positionOf(record.snapshot).term
+  if (record.type !== 'accepted' || record.accepted.length === 0) return undefined
+
+  return record.accepted.reduce((highestTerm, { value }) => Math.max(highestTerm, value.term), 0)
 }
 
 /** Called when part of the journal is unreadable. */

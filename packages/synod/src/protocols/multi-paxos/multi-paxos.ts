@@ -21,7 +21,15 @@ import {
 import { onAccept } from './accepting.ts'
 import { isLower, noBallot } from './ballot.ts'
 import { activeMembership, electorsOf, openElectorates } from './configuration.ts'
-import { checkpointOf, connectLogToSnapshot, lastIndexIn, loseRecords, loseSnapshot, restore } from './durable.ts'
+import {
+  checkpointOf,
+  connectLogToSnapshot,
+  lastIndexIn,
+  lastTermIn,
+  loseRecords,
+  loseSnapshot,
+  restore,
+} from './durable.ts'
 import {
   campaign,
   leadIfElected,
@@ -106,6 +114,11 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
 
   lastIndexIn(record: Durable): Index {
     return lastIndexIn(record)
+  }
+
+  /** @internal */
+  lastTermIn(record: Durable): Term | undefined {
+    return lastTermIn(record)
   }
 
   restore(record: Durable): void {

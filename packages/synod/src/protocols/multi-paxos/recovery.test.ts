@@ -118,3 +118,12 @@ test('a log is complete only up to its first lost slot', () => {
 
   expect(member.paxos.status).toMatchObject({ completeThrough: 2, lastIndex: 4 })
 })
+
+test("the start of a later term does not vouch for an earlier ballot's undecided values", () => {
+  const member = new OneMember(['a', 'b', 'c'])
+
+  member.accept('b', 1, { 1: { term: 1 }, 2: commandOf('x') })
+  member.accept('c', 3, { 3: { term: 3 } })
+
+  expect(member.paxos.status).toMatchObject({ completeThrough: 3, logEnd: { index: 2, term: 1 }, newestTerm: 3 })
+})

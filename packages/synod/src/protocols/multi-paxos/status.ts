@@ -2,6 +2,7 @@ import {
   type Electorate,
   type EngineStatus,
   type Index,
+  type LogPosition,
   type Membership,
   type NodeId,
   type SnapshotId,
@@ -53,6 +54,36 @@ export class MultiPaxosStatus implements EngineStatus {
     const { state } = this.paxos
     const base = { index: state.decided, term: state.decidedTerm }
     return firstLostSlot(base, (slot) => acceptedAt(state, slot)) - 1
+  }
+
+  /**
+   * The decided slots are certain, and so are the values after them that one ballot has proposed. A value of another
+   * ballot proves nothing about the slots before it, where its leader may have replaced what this member has.
+   *
+   * @internal
+   */
+  get logEnd(): LogPosition {
+    const { state } = this.paxos
+    const round = acceptedAt(state, state.decided + 1)?.ballot.round
+
+    let end = { index: state.decided, term: state.decidedTerm }
+    for (;;) {
+      const next = acceptedAt(state, end.index + 1)
+      if (next === undefined || next.ballot.round !== round) return end
+
+      end = { index: end.index + 1, term: Math.max(end.term, next.value.term) }
+    }
+  }
+
+  /** @internal */
+  get newestTerm(): Term {
+    const { state } = this.paxos
+
+    let newest = state.decidedTerm
+    for (let slot = state.decided + 1; slot <= lastIndex(state); slot++) {
+      newest = Math.max(newest, acceptedAt(state, slot)?.value.term ?? 0)
+    }
+    return newest
   }
 
   get compacted(): Index {

@@ -13,7 +13,7 @@ import {
   termAt,
   truncateAfter,
 } from './log.ts'
-import type { CheckpointRecord, Durable, EntriesRecord, Repair, SnapshotRecord } from './messages.ts'
+import type { CheckpointRecord, Durable, EntriesRecord, Position, Repair, SnapshotRecord } from './messages.ts'
 import { initialState, type RaftState } from './state.ts'
 
 // How journal records become Raft's persistent state. "Figure 2" and "§5.2" cite the Raft paper.
@@ -306,11 +306,21 @@ function withKnownLength(repair: Repair, index: Index): Repair {
   return { ...repair, through: Math.max(repair.through, index), bounded: repair.noted ? repair.bounded : true }
 }
 
-/** The last index that a record shows the log to have reached. A repair's `through` may come from peers instead. */
-export function lastIndexIn(record: Durable): Index {
-  if (record.type === 'entries') return record.prevIndex + record.entries.length
-  if (record.type === 'snapshot') return record.snapshot.index
-  return record.type === 'checkpoint' || record.type === 'repaired' ? record.last.index : 0
+/** The last entry that a record shows the log to have had. A repair's `through` may come from peers instead. */
+export function lastPositionIn(record: Durable): Position | undefined {
+  switch (record.type) {
+    case 'entries':
+      return { index: record.prevIndex + record.entries.length, term: record.entries.at(-1)?.term ?? record.prevTerm }
+    case 'snapshot':
+      return positionOf(record.snapshot)
+    case 'hardState':
+      return record.committed
+    case 'checkpoint':
+    case 'repaired':
+      return record.last
+    case 'repairing':
+      return undefined
+  }
 }
 
 // Damage that the host reports

@@ -19,7 +19,7 @@ import {
   type Term,
   type TimerName,
 } from '../../core/index.ts'
-import { checkpointOf, connectLogToSnapshot, lastIndexIn, loseRecords, loseSnapshot, restore } from './durable.ts'
+import { checkpointOf, connectLogToSnapshot, lastPositionIn, loseRecords, loseSnapshot, restore } from './durable.ts'
 import {
   awaitElection,
   becomeFollower,
@@ -110,7 +110,12 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   }
 
   lastIndexIn(record: Durable): Index {
-    return lastIndexIn(record)
+    return lastPositionIn(record)?.index ?? 0
+  }
+
+  /** @internal */
+  lastTermIn(record: Durable): Term | undefined {
+    return lastPositionIn(record)?.term
   }
 
   lost(what: 'records' | 'snapshot'): void {

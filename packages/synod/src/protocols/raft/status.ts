@@ -1,5 +1,5 @@
-import type { EngineStatus, Index, Membership, NodeId, SnapshotId, Term } from '../../core/index.ts'
-import { lastIndex, membershipAt, membershipOf } from './log.ts'
+import type { EngineStatus, Index, LogPosition, Membership, NodeId, SnapshotId, Term } from '../../core/index.ts'
+import { lastIndex, lastPosition, membershipAt, membershipOf } from './log.ts'
 import type { PlacedMembership } from './messages.ts'
 import type { RaftContext } from './raft-context.ts'
 import { isRepairing, repairWaitsFor } from './repair.ts'
@@ -84,7 +84,13 @@ export class RaftStatus implements EngineStatus {
   }
 
   get repairThrough(): Index | undefined {
-    return this.raft.state.repair?.through
+    const { repair, committed } = this.raft.state
+    return repair === undefined ? undefined : Math.max(repair.through, committed?.index ?? 0)
+  }
+
+  /** @internal */
+  get logEnd(): LogPosition {
+    return lastPosition(this.raft.state)
   }
 
   /** Never true in Raft: even a member that has no log and knows no peer is repaired once a leader contacts it. */

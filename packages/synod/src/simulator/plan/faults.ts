@@ -140,8 +140,9 @@ export interface Restore {
   /** Determines the cluster's settings, and all other details. */
   readonly seed: number
   /**
-   * Either all volumes are replaced by older `copies`, or a majority loses its `snapshots`. The operator then allows a
-   * recovery. In a `fork`, a majority continues on older copies without noticing, and the others return later.
+   * Either all volumes are replaced by older `copies`, or a majority loses its `snapshots` or single records.
+   * The operator then allows a recovery. In a `fork`, a majority continues on older copies without noticing, and the
+   * others return later.
    */
   readonly loss: (typeof restoreLosses)[number]
   /** What happens to one voter before that. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { EngineName } from '../../../src/assembly/names/index.ts'
 import { present, type NodeId } from '../../../src/core/index.ts'
+import { tallyOperation } from '../../../src/testing/tally-machine.ts'
 import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 
 // If most members are _reverted_ to older copies of their volumes, their peers cannot repair them. The cluster then
@@ -22,6 +23,19 @@ function loseSnapshots(cluster: VolumeCluster, id: NodeId): void {
   const { disk } = cluster.node(id)
   const others = [...disk.copy()].filter(([name]) => !name.startsWith('snapshot-'))
   disk.revert(new Map(others))
+}
+
+/** A write whose bytes are easy to find in a journal. */
+const marker = 0x7e_d1_ca_fe
+
+/** Stops a member, and changes one byte in its journal's record of the write `marker`. */
+function corruptMarker(cluster: VolumeCluster, id: NodeId): void {
+  cluster.kill(id)
+  const { disk } = cluster.node(id)
+  for (const [name, bytes] of disk.copy()) {
+    const offset = Buffer.from(bytes).indexOf(tallyOperation(marker))
+    if (offset >= 0) disk.corrupt(name, offset)
+  }
 }
 
 /** Starts the voters a, b and c. */
@@ -118,6 +132,41 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.takesWrites(4000)).toBe(false)
     expect(cluster.hasRecovered).toBe(false)
     expect(cluster.hasLogged('a error this member is damaged rather than reverted')).toBe(true)
+  })
+
+  test('two voters with a hole in the journal do not drop the writes that follow it', () => {
+    const cluster = new VolumeCluster({ engine, snapshotEntries: 100_000 })
+    cluster.startAll()
+    cluster.operate(500)
+    cluster.kill('c')
+    cluster.takesWrites(2000)
+    cluster.put(present(cluster.leader(), 'a and b elect a leader'), marker)
+    cluster.operate(500)
+    corruptMarker(cluster, 'a')
+    corruptMarker(cluster, 'b')
+
+    cluster.startAccepting()
+
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasLogged('a error this member is damaged rather than reverted')).toBe(true)
+  })
+
+  test('two damaged voters do not elect a deposed leader, although its log is the longest', () => {
+    const cluster = started(engine)
+    cluster.operate(4000)
+    const deposed = present(cluster.leader(), 'the cluster has a leader')
+    const others = cluster.followers()
+    cluster.proposeUnheard(deposed, 8)
+    cluster.kill(deposed)
+    cluster.heal()
+    cluster.run(3000, () => cluster.leader() !== undefined)
+    cluster.put(present(cluster.leader(), 'the others elect a leader'), marker)
+    for (const id of others) loseSnapshots(cluster, id)
+
+    cluster.startAccepting()
+
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasLogged('error this member is damaged rather than reverted')).toBe(true)
   })
 
   test('two damaged voters elect a third that has all their entries', () => {

@@ -21,20 +21,50 @@ import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 // - `missingAt(id, writes)` returns the writes that a member has not applied.
 
 /** Starts the voters a, b and c. */
-function started(engine: EngineName): VolumeCluster {
-  const cluster = new VolumeCluster({ engine })
+function started(engine: EngineName, seed = 1): VolumeCluster {
+  const cluster = new VolumeCluster({ engine, seed })
   cluster.startAll()
   return cluster
 }
 
 /** Restores copies that the watermarks cannot tell apart, of which only c's has the last writes. */
-function withNewestCopyAtC(engine: EngineName): VolumeCluster {
-  const cluster = started(engine)
+function withNewestCopyAtC(engine: EngineName, seed?: number): VolumeCluster {
+  const cluster = started(engine, seed)
   cluster.copyVolumes(['a', 'b'], { apartMs: 0 })
   cluster.operate(200)
   cluster.copyVolume('c')
   cluster.restoreVolumes()
   return cluster
+}
+
+/**
+ * Begins a recovery, and stops c at a dangerous moment: a and b are not under repair, and yet they lack some of c's
+ * writes, which are returned as `newest`. If a and b elected a leader without c, those writes would be lost.
+ */
+function crashHolderOfNewestCopy(engine: EngineName, moment: string): { cluster: VolumeCluster; newest: number[] } {
+  // With some seeds, c's entries are already on their way.
+  for (let seed = 1; seed <= 20; seed++) {
+    const cluster = withNewestCopyAtC(engine, seed)
+    cluster.startAccepting()
+
+    const hasReachedMoment = (id: NodeId): boolean => {
+      const status = cluster.member(id)?.status
+      // A term's generation counts recoveries. It is 0 until the member enters the term of a recovery election.
+      const hasVoted = generationOf(status?.term ?? 0) > 0
+      return hasVoted && (moment === 'voted' || status?.leader !== undefined)
+    }
+    expect(cluster.run(5000, () => hasReachedMoment('a') && hasReachedMoment('b'))).toBe(true)
+
+    const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
+    cluster.kill('c')
+    cluster.run(50)
+
+    const isInDanger = (id: NodeId): boolean =>
+      !cluster.runningMember(id).status.repairing && cluster.missingAt(id, newest).length > 0
+    const hasOtherLeader = cluster.leader() !== undefined
+    if (isInDanger('a') && isInDanger('b') && !hasOtherLeader) return { cluster, newest }
+  }
+  throw new Error('no seed leads to the dangerous moment')
 }
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
@@ -75,28 +105,8 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   // Multi-Paxos has no such moment: any member can win, and the winner has c's log before the others hear from it.
   const moments = engine === 'raft' ? ['voted', 'heard from it'] : ['voted']
   test.each(moments)('the others wait for the newest copy if its member crashes once they have %s', (moment) => {
-    const cluster = withNewestCopyAtC(engine)
-    cluster.startAccepting()
+    const { cluster, newest } = crashHolderOfNewestCopy(engine, moment)
 
-    const hasReachedMoment = (id: NodeId): boolean => {
-      const status = cluster.member(id)?.status
-      // A term's generation counts recoveries. It is 0 until the member enters the term of a recovery election.
-      const hasVoted = generationOf(status?.term ?? 0) > 0
-      return hasVoted && (moment === 'voted' || status?.leader !== undefined)
-    }
-    // Advance in single milliseconds, so as to stop at that very moment.
-    for (let ms = 0; ms < 5000; ms++) {
-      if (hasReachedMoment('a') && hasReachedMoment('b')) break
-      cluster.run(1)
-    }
-
-    // This is the danger: no follower considers itself under repair, and yet a lacks some of c's writes. If a and b
-    // elected a leader without c, those writes would be lost.
-    const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
-    expect(cluster.followers().filter((id) => cluster.runningMember(id).status.repairing)).toEqual([])
-    expect(cluster.missingAt('a', newest)).not.toEqual([])
-
-    cluster.kill('c')
     expect(cluster.takesWrites(4500)).toBe(false)
     cluster.start('c')
 

@@ -137,6 +137,29 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(recordedAt(cluster, 'a')).toEqual(['first', 'second'])
   })
 
+  test.each([
+    { copies: 'both from before its recovery', laterCopies: [] },
+    { copies: 'from before and after its recovery', laterCopies: ['b'] },
+  ])('a recorded name does not consent again for two copies, $copies', ({ laterCopies }) => {
+    const cluster = started(engine)
+    const copies = new Map(['a', 'b'].map((id) => [id, cluster.node(id).disk.copy()]))
+    cluster.startNaming('first')
+    cluster.operate(3000)
+    for (const id of laterCopies) copies.set(id, cluster.node(id).disk.copy())
+    // Member c saves its peers' watermarks, and then misses some writes.
+    cluster.operate(6000)
+    cluster.kill('c')
+    cluster.operate(2000)
+    cluster.restoreVolumes()
+    for (const [id, copy] of copies) cluster.node(id).disk.revert(copy)
+
+    cluster.startNaming('first')
+    expect(cluster.takesWrites(5000)).toBe(false)
+
+    cluster.startNaming('second')
+    expect(cluster.takesWrites(5000)).toBe(true)
+  })
+
   test('voters with different names do not recover, and say which names they have', () => {
     const cluster = started(engine)
     restoreUnnoticed(cluster)

@@ -29,7 +29,7 @@ export const checkMeanings: ReadonlyMap<string, string> = new Map(
     'no member mixes forked histories': 'a member that returns with lost writes appends none of the later ones to them',
     'a restored cluster continues': 'it accepts writes again once the operator has allowed a recovery',
     'a recovery keeps a prefix of the history': 'no acknowledged write survives without the earlier ones',
-    'damaged voters elect no stale one': 'a majority that loses its snapshots loses no acknowledged write',
+    'damaged voters elect no stale one': 'a majority that loses snapshots or records loses no acknowledged write',
     'the disk tells what a member knows': "a member's journal matches its state in memory",
 
     // Raft

@@ -178,11 +178,7 @@ function copyCloseTogether<Message, Durable>(cluster: RestoredCluster<Message, D
 
 /** Returns a copy of the leader's volume with proposals that no other member gets. The leader then restarts. */
 function copyCutOffLeader<Message, Durable>(cluster: RestoredCluster<Message, Durable>, leader: NodeId): Copy {
-  for (const id of cluster.voters) cluster.cut.add(`${leader}>${id}`)
-  for (let i = 0; i < cluster.runningMember(leader).options.proposals.undecided; i++) {
-    cluster.submitUnawaited(leader)
-    cluster.run(5)
-  }
+  cluster.cutOffWithProposals(leader)
   const copy = copyVolume(cluster, leader)
 
   cluster.kill(leader)

@@ -105,6 +105,16 @@ export class RestoredCluster<Message, Durable> extends TallyWorld<Message, Durab
     this.act(id, () => this.runningMember(id).submit(operation, ignoreOutcome))
   }
 
+  /** Cuts the leader's links to the others, and fills its log with proposals that they never get. */
+  cutOffWithProposals(leader: NodeId): void {
+    for (const id of this.voters) this.cut.add(`${leader}>${id}`)
+
+    for (let i = 0; i < this.runningMember(leader).options.proposals.undecided; i++) {
+      this.submitUnawaited(leader)
+      this.run(5)
+    }
+  }
+
   /** Whether each voter runs, is intact, and knows exactly the current voters. */
   get isHealthy(): boolean {
     const expectedVoters = this.voters.toSorted().join()

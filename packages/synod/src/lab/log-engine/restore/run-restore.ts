@@ -4,8 +4,8 @@ import { chance, Draws, pick, type Restore, type RestoreContext } from '../../..
 import type { EngineParts } from '../../../testing/index.ts'
 import { optionsForAdminOperations } from '../store/member-settings.ts'
 import type { StoreSettings } from '../tested-engine.ts'
+import { damageMajority, entriesPerSnapshot } from './damaged-majority.ts'
 import { forkHistory } from './forked-history.ts'
-import { entriesPerSnapshot, loseSnapshots } from './lost-snapshots.ts'
 import { restoreOlderCopies } from './older-copies.ts'
 import { RestoredCluster } from './restored-cluster.ts'
 import { addVoter, removeVoters } from './voter-changes.ts'
@@ -40,7 +40,7 @@ export function runRestore<Message, Durable>(
   if (restore.change !== 'none') removeVoters(cluster, [pick(stream, nodes)])
   cluster.run(cluster.electionTimeout)
 
-  const play = { copies: restoreOlderCopies, snapshots: loseSnapshots, fork: forkHistory }[restore.loss]
+  const play = { copies: restoreOlderCopies, snapshots: damageMajority, fork: forkHistory }[restore.loss]
   play(cluster, stream, checks)
 }
 
