@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
-import { aBoolean, aFunction, anyValue, aPositiveNumber, aString, checkOptions, oneOf } from '../core/index.ts'
+import { aBoolean, aFunction, anyValue, aPositiveNumber, aString, checkOptions } from '../core/index.ts'
+import { isPlainObject, messageOf, oneOf } from '../core/index.ts'
 import type { Advice, Logger, Rule, Rules } from '../core/index.ts'
 import { checkClients } from '../replicate/clients/options.ts'
 import type { ReplicateOptions } from '../replicate/options.ts'
@@ -9,6 +10,7 @@ import { readJoin } from '../replicate/startup/join-option.ts'
 import { loneMember } from '../replicate/startup/lone-member.ts'
 import type { TimeLimits } from '../replicate/transactions/scheduler.ts'
 import { standardErrorLogger } from '../runtime/index.ts'
+import { openWithExtensions, type Extensions } from '../sqlite/extensions.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
 import type { StatementOptions } from '../sqlite/pages/page-storage.ts'
@@ -40,7 +42,10 @@ type SharedOptions = Pick<
 
 /** Options for `createClient`. Those that are not described here mean the same as in `replicate`. */
 export interface Config extends Undefinable<SharedOptions> {
-  /** This member's data directory. No other client may use it, and it must not be copied to another member. */
+  /**
+   * This member's data directory. It must not be copied to another member. Clients in one process that name the same
+   * directory share one member, and need the same options, except for `intMode`, `log`, `setup` and `signal`.
+   */
   readonly data: string
   /** This member's name in `members`. Without both options, the cluster has one member, which opens no port. */
   readonly node?: string | undefined
@@ -55,6 +60,11 @@ export interface Config extends Undefinable<SharedOptions> {
    * The file is never modified. It is ignored once `data` belongs to a member, and by a member that joins a cluster.
    */
   readonly url?: string | undefined
+  /**
+   * The files of SQLite extensions, which are loaded into every connection. Give all members the same ones. A cluster
+   * that still replays statements does not use them.
+   */
+  readonly extensions?: readonly string[] | undefined
   /** Receives the log messages. By default, warnings and errors are written to standard error. */
   readonly log?: Logger | undefined
   /** The type in which integers are returned. Default: `number`. */
@@ -102,16 +112,25 @@ export interface Config extends Undefinable<SharedOptions> {
 type Undefinable<Options> = { readonly [Name in keyof Options]: Options[Name] | undefined }
 
 /** The checked options, with their defaults. */
-export interface Settings extends Pick<Config, 'setup' | 'signal'> {
+export interface Settings extends ClientSettings, Pick<Config, 'signal'> {
+  readonly optionTexts: OptionTexts
+  readonly extensions: Extensions
   readonly member: MemberConfig & { readonly log: Logger }
   /** The absolute path of the file in `url`. Undefined if there is none, or if the member joins a cluster. */
   readonly importedFile: string | undefined
-  readonly intMode: IntMode
   readonly reads: NonNullable<Config['reads']>
   readonly transactionTimeLimits: TimeLimits
-  readonly setupTimeLimit: number
   readonly switchToPages: boolean
 }
+
+/** The settings in which the clients of one member may differ. */
+export interface ClientSettings extends Pick<Config, 'setup'> {
+  readonly intMode: IntMode
+  readonly setupTimeLimit: number
+}
+
+/** The options in which the clients of one member must agree, by name. Equal values have equal texts. */
+export type OptionTexts = Readonly<Record<string, string>>
 
 const aTimeLimit: Rule = {
   expected: 'a finite number greater than 0',
@@ -144,6 +163,10 @@ const rules = {
   data: aString,
   url: aString,
   intMode: oneOf('number', 'bigint', 'string'),
+  extensions: {
+    expected: 'a list of paths',
+    accepts: (value: unknown) => Array.isArray(value) && value.every((path) => typeof path === 'string' && path !== ''),
+  },
   setup: aFunction,
   reads: oneOf('linearizable', 'local'),
   transactionTimeLimit: aTimeLimit,
@@ -196,10 +219,38 @@ export function readConfig(config: Config): Settings {
   }
   const readTimeLimit = Math.max(transactionTimeLimits.uncontended, 600_000)
   const file = url === undefined ? undefined : pathInFileUrl(url)
-  const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit })
+  const extensions = checkedExtensions(config.extensions ?? [])
+  const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit, extensions })
   const importedFile = readJoin(config.join) === true ? undefined : file
 
-  return { member, importedFile, setup, signal, intMode, reads, transactionTimeLimits, setupTimeLimit, switchToPages }
+  const optionTexts = optionTextsOf({ ...given, url: file, extensions, reads, statementTimeLimit, switchToPages })
+  const own = { setup, signal, intMode, setupTimeLimit }
+  return { ...own, member, optionTexts, importedFile, extensions, reads, transactionTimeLimits, switchToPages }
+}
+
+/** Returns absolute paths, because the process may change its working directory. Throws if one cannot be loaded. */
+function checkedExtensions(given: Extensions): Extensions {
+  const extensions = given.map((path) => resolve(path))
+  if (extensions.length === 0) return extensions
+
+  try {
+    openWithExtensions(':memory:', {}, extensions).close()
+  } catch (cause) {
+    throw new TypeError(`extensions: ${messageOf(cause)}. Check that the file is built for this system`, { cause })
+  }
+  return extensions
+}
+
+/** `data` is already known to be the same, and the first client's `log` serves the member. */
+const uncomparedOptions = new Set(['data', 'intMode', 'log', 'setup', 'setupTimeLimit', 'signal'])
+
+function optionTextsOf(options: Readonly<Record<string, unknown>>): OptionTexts {
+  // The order of an object's fields does not matter. Neither does a function, which hot reloading creates anew.
+  const withSortedFields = (_: string, value: unknown): unknown =>
+    isPlainObject(value) ? Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)) : value
+
+  const compared = Object.entries(options).filter(([name]) => !uncomparedOptions.has(name))
+  return Object.fromEntries(compared.map(([name, value]) => [name, JSON.stringify(value, withSortedFields)]))
 }
 
 function hasEffect(name: string, value: unknown): boolean {

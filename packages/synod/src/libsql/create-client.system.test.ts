@@ -104,12 +104,10 @@ test('a port that is in use is logged and fails the calls, although nobody await
   expect(log.error).toHaveBeenCalledWith(expect.stringContaining('the address is in use'), expect.anything())
 })
 
-test('a second client is refused while the first is open, and waits for one whose close is not awaited', async () => {
+test('a second client waits for one whose close is not awaited', async () => {
   const data = folder()
   const first = open({ data })
   await first.execute(createTable)
-
-  await expect(open({ data }).execute('SELECT 1')).rejects.toThrow('another client in this process')
 
   const write = first.execute('INSERT INTO t VALUES (1)')
   void first.close()

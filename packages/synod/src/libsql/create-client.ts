@@ -2,6 +2,7 @@ import type { Client as SqlClient, InArgs, InStatement, ResultSet } from './clie
 import type { Transaction, TransactionMode } from './client/client-interface.ts'
 import type { GivenStatement } from './client/statement.ts'
 import { readConfig, type Config, type Settings } from './config.ts'
+import { memberToShare, type Attachment } from './directory-claims.ts'
 import { Incarnation } from './incarnation.ts'
 import type { ClientMember } from './member.ts'
 
@@ -10,8 +11,8 @@ export interface Client extends SqlClient {
   /** Resolves once the member has started, even without a quorum. Rejects if it cannot start. */
   readonly member: Promise<ClientMember>
   /**
-   * Rolls back the open transactions, waits up to 3 seconds for the other calls, and stops the member. The promise need
-   * not be awaited: a new client for the same directory waits for it.
+   * Rolls back the open transactions. The last client of a directory also waits up to 3 seconds for the other calls, and
+   * stops the member. The promise need not be awaited: a new client for the same directory waits for it.
    */
   close(): Promise<void>
   /**
@@ -32,14 +33,20 @@ export function createClient(config: Config): Client {
   return new MemberClient(readConfig(config))
 }
 
+/** Uses the member that this process already runs in the directory, or else starts one. */
+function attach(settings: Settings): Attachment {
+  const running = memberToShare(settings.member.data, settings.optionTexts)
+  return running?.attach?.(settings) ?? new Incarnation(settings).attach(settings)
+}
+
 /** Passes each call to the member's latest incarnation. */
 class MemberClient implements Client {
   readonly #settings: Settings
-  #incarnation: Incarnation
+  #attachment: Attachment
 
   constructor(settings: Settings) {
     this.#settings = settings
-    this.#incarnation = new Incarnation(settings)
+    this.#attachment = attach(settings)
 
     const { signal } = settings
     if (signal?.aborted === true) void this.close()
@@ -47,49 +54,49 @@ class MemberClient implements Client {
   }
 
   get member(): Promise<ClientMember> {
-    return this.#incarnation.member
+    return this.#attachment.member
   }
 
   get closed(): boolean {
-    return this.#incarnation.client.closed
+    return this.#attachment.client.closed
   }
 
   get protocol(): string {
-    return this.#incarnation.client.protocol
+    return this.#attachment.client.protocol
   }
 
   execute(statement: InStatement, args?: InArgs): Promise<ResultSet> {
-    return this.#incarnation.callersClient.execute(statement, args)
+    return this.#attachment.callersClient.execute(statement, args)
   }
 
   batch(statements: GivenStatement[], mode?: TransactionMode): Promise<ResultSet[]> {
-    return this.#incarnation.callersClient.batch(statements, mode)
+    return this.#attachment.callersClient.batch(statements, mode)
   }
 
   migrate(statements: InStatement[]): Promise<ResultSet[]> {
-    return this.#incarnation.callersClient.migrate(statements)
+    return this.#attachment.callersClient.migrate(statements)
   }
 
   transaction(mode?: TransactionMode): Promise<Transaction> {
-    return this.#incarnation.callersClient.transaction(mode)
+    return this.#attachment.callersClient.transaction(mode)
   }
 
   executeMultiple(sql: string): Promise<void> {
-    return this.#incarnation.callersClient.executeMultiple(sql)
+    return this.#attachment.callersClient.executeMultiple(sql)
   }
 
   sync(): Promise<never> {
-    return this.#incarnation.callersClient.sync()
+    return this.#attachment.callersClient.sync()
   }
 
   reconnect(): void {
     this.#settings.signal?.throwIfAborted()
 
-    if (this.#incarnation.isStopping) this.#incarnation = new Incarnation(this.#settings)
-    else this.#incarnation.callersClient.reconnect()
+    if (this.#attachment.hasEnded) this.#attachment = attach(this.#settings)
+    else this.#attachment.callersClient.reconnect()
   }
 
   close(): Promise<void> {
-    return this.#incarnation.client.close()
+    return this.#attachment.client.close()
   }
 }

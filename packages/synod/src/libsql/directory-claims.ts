@@ -1,21 +1,40 @@
 /**
- * Knows which data directories the clients in this process use. Programs call `close` without awaiting it, as
- * `@libsql/client` lets them, and then open the database again. The new client must wait for the old one's member to
- * stop, instead of finding the directory locked.
+ * Knows which data directories the clients in this process use. Clients with the same directory share its member.
+ *
+ * Programs also call `close` without awaiting it, as `@libsql/client` lets them, and then open the database again. The
+ * new member must wait for the old one to stop, instead of finding the directory locked.
  *
  * @module
  */
 import { sharedWeakMap } from '../core/index.ts'
 import { StartFailed } from '../runtime/index.ts'
+import type { LibsqlClient } from './client/client.ts'
+import type { ClientSettings, OptionTexts } from './config.ts'
+import type { ClientMember } from './member.ts'
 
-/** A client that uses a directory. Other copies of Synod read this too, so its fields must not change. */
+// Hot reloading may load Synod again. Its copies use each other's claims, so the fields of these types must not change.
+
+/** A member that uses a directory. Those of Synod 0.3.0 cannot be shared, and lack the optional fields. */
 export interface Claimant {
   readonly isStopping: boolean
   /** Resolves once the claim has been released. */
   readonly stopped: Promise<void>
+  readonly optionTexts?: OptionTexts
+  attach?(settings: ClientSettings): Attachment
 }
 
-/** The claims by absolute path. Hot reloading may load this module again, so all copies share the map. */
+/** One client's use of a member. */
+export interface Attachment {
+  /** Takes calls at any time. Closing the last such client stops the member. */
+  readonly client: LibsqlClient
+  /** The client that serves the calling code. Calls from `setup` must not wait for `setup`. */
+  readonly callersClient: LibsqlClient
+  readonly member: Promise<ClientMember>
+  /** Whether the client was closed, or the member has failed. */
+  readonly hasEnded: boolean
+}
+
+/** The claims by absolute path. */
 function claims(): Map<string, Claimant> {
   const shared = sharedWeakMap<object, Map<string, Claimant>>('libsqlDirectories')
   const map = shared.get(globalThis) ?? new Map<string, Claimant>()
@@ -23,22 +42,38 @@ function claims(): Map<string, Claimant> {
   return map
 }
 
-/** Waits for earlier clients that are stopping. Throws `StartFailed` if an open client has the directory. */
+/** Returns the directory's running member, if it has one with the same options. */
+export function memberToShare(directory: string, options: OptionTexts): Claimant | undefined {
+  const holder = claims().get(directory)
+  if (holder?.optionTexts === undefined || holder.isStopping) return undefined
+
+  return differences(holder.optionTexts, options).length === 0 ? holder : undefined
+}
+
+function differences(running: OptionTexts, wanted: OptionTexts): string[] {
+  return Object.keys({ ...running, ...wanted }).filter((name) => running[name] !== wanted[name])
+}
+
+/** Waits for an earlier member that is stopping. Throws `StartFailed` if one is running in the directory. */
 export async function claimDirectory(directory: string, claimant: Claimant): Promise<void> {
-  for (let holder = claims().get(directory); holder !== undefined; holder = claims().get(directory)) {
-    if (!holder.isStopping) throw inUse(directory)
-    await holder.stopped
-  }
+  const holder = claims().get(directory)
+  if (holder?.isStopping === false) throw inUse(directory, holder, claimant)
+
+  // Further clients can share the new member while it waits.
   claims().set(directory, claimant)
+  await holder?.stopped
 }
 
 export function releaseDirectory(directory: string, claimant: Claimant): void {
   if (claims().get(directory) === claimant) claims().delete(directory)
 }
 
-function inUse(directory: string): StartFailed {
-  const message =
-    `${directory} is in use by another client in this process: share that client, or close it first. With hot ` +
-    'reloading, keep the client in `globalThis`'
+function inUse(directory: string, { optionTexts }: Claimant, { optionTexts: wanted = {} }: Claimant): StartFailed {
+  const conflict =
+    optionTexts === undefined
+      ? 'an earlier release of Synod: share that client'
+      : `other values for ${differences(optionTexts, wanted).join(', ')}: pass the same options`
+
+  const message = `${directory} is in use by a client in this process with ${conflict}, or close that client first`
   return new StartFailed(message, { code: 'locked', directory, pid: process.pid })
 }

@@ -61,6 +61,11 @@ export class Gate implements SqlSource {
     for (const call of this.waiting.splice(0)) call.run(source)
   }
 
+  /** Makes later calls wait until the next `open`. */
+  hold(): void {
+    this.source = undefined
+  }
+
   /** Fails the waiting calls, and all later ones. Only the first error counts. */
   shut(error: unknown): void {
     if (this.isShut) return

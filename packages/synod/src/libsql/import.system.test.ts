@@ -249,3 +249,22 @@ test('an import works without `serialize`, which Node.js 24 lacks', async () => 
 
   expect(await column(client, 'SELECT v FROM t')).toEqual(['tea'])
 })
+
+test('a start warns if the imported file has been written to, but not if it was only copied', async () => {
+  const file = createFile('CREATE TABLE t (v)')
+  const data = folder()
+  const warningsOfStart = async (): Promise<string[]> => {
+    const warnings: string[] = []
+    const client = open({ url: `file:${file}`, data, log: { ...silent, warn: (message) => warnings.push(message) } })
+    await client.execute('SELECT 1')
+    await client.close()
+    return warnings
+  }
+  await warningsOfStart()
+
+  writeFileSync(file, readFileSync(file))
+  expect(await warningsOfStart()).toEqual([])
+
+  createFile('PRAGMA journal_mode = WAL; INSERT INTO t VALUES (1)', file)
+  expect(await warningsOfStart()).toEqual([expect.stringContaining('has changed since it was imported')])
+})

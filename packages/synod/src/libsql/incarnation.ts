@@ -10,10 +10,11 @@ import { guardedLogger } from '../runtime/index.ts'
 import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
 import { LibsqlClient } from './client/client.ts'
 import { guestWrites } from './client/portable-writes.ts'
-import type { Settings } from './config.ts'
-import { claimDirectory, releaseDirectory, type Claimant } from './directory-claims.ts'
+import type { IntMode } from './client/client-interface.ts'
+import type { ClientSettings, OptionTexts, Settings } from './config.ts'
+import { claimDirectory, releaseDirectory, type Attachment, type Claimant } from './directory-claims.ts'
 import { Gate } from './gate.ts'
-import { clientMember, type ClientMember } from './member.ts'
+import { clientMember } from './member.ts'
 import { offerSwitchToPages } from './page-switch.ts'
 import { PendingCalls } from './pending-calls.ts'
 import { runSetup } from './setup.ts'
@@ -24,66 +25,103 @@ import { Upkeep } from './upkeep.ts'
 /** How often the calls that wait for the start or for a setup are checked for their timeout, in milliseconds. */
 const checkPeriod = 100
 const maintenancePeriod = 250
+/** How long a call is held back for a later client's setup that has not begun yet. */
+const holdPeriod = 500
 
 interface Running {
   readonly replicated: Replicated<SqlState, never, unknown>
   readonly transactions: Transactions<SqlState, SqlChange>
 }
 
-/** One run of a client's member: its start, its setup, and its stop. `reconnect` creates a new one. */
+type Setup = NonNullable<ClientSettings['setup']>
+
+/** Returns the client through which the code of a `setup` makes its calls. */
+type SetupClients = (intMode: IntMode) => LibsqlClient
+
+/** One run of a member: its start, the setups of its clients, and its stop. `reconnect` may create a new one. */
 export class Incarnation implements Claimant {
-  /** Takes calls at any time. Closing it stops the member. */
-  readonly client: LibsqlClient
-  readonly member: Promise<ClientMember>
+  readonly optionTexts: OptionTexts
   /** Resolves once the member has stopped and released its directory, for whatever reason. It never rejects. */
   readonly stopped: Promise<void>
+  isStopping = false
   private readonly settings: Settings
   private readonly log: Logger
-  private readonly gate = new Gate()
-  /** For all the code that `setup` calls, this holds a client that bypasses the gate, and replaces `client`. */
-  private readonly setupClient = new AsyncLocalStorage<LibsqlClient>()
+  /** One for each client that is open. */
+  private readonly gates = new Set<Gate>()
+  /** For all the code that `setup` calls, this holds clients that bypass the gates, and replace the usual ones. */
+  private readonly setupClients = new AsyncLocalStorage<SetupClients>()
+  /** Clients with the same options have the same function, which runs only once. */
+  private readonly begunSetups = new WeakSet<object>()
   private readonly pendingCalls = new PendingCalls()
   private readonly stopRequest = withResolvers<void>()
   /** Ends the waits of a member that has not started yet, and the backup before a switch to pages. */
   private readonly startCanceler = new AbortController()
+  private readonly starting: Promise<Running>
+  /** Resolves once the newest client's gate is open or shut. It is undefined if the start has failed. */
+  private newestOpening: Promise<Running | undefined>
   /** Like `stopped`, but rejects if the member could not be closed. */
   private readonly closed: Promise<void>
 
+  /** `attach` must follow at once. */
   constructor(settings: Settings) {
     this.settings = settings
+    this.optionTexts = settings.optionTexts
     this.log = guardedLogger(settings.member.log)
 
-    const source = this.pendingCalls.trackSource(this.gate)
-    this.client = new LibsqlClient(source, { intMode: settings.intMode, close: () => this.close() })
+    this.starting = this.pendingCalls.track(this.start())
+    this.closed = this.runUntilStopped(this.starting)
+    this.newestOpening = this.starting.catch((error: unknown) => this.reportFailedStart(error))
 
-    const starting = this.pendingCalls.track(this.start())
-    this.member = starting.then(({ replicated }) =>
-      clientMember({ replicated, pendingCalls: this.pendingCalls, servesCalls: () => this.gate.isOpen }),
-    )
-    this.closed = this.runUntilStopped(starting)
-
-    // The program need not await `member` or `close`, so their failures are handled here too.
-    this.member.catch((error: unknown) => this.reportFailedStart(error))
+    // The program need not await `close`, so its failure is handled here too.
     this.stopped = this.closed.catch((error: unknown) => this.log.error('cannot close the member', { error }))
   }
 
-  get isStopping(): boolean {
-    return this.gate.isShut
+  /** Adds a client. Its calls wait for the start, for the setups of earlier clients, and for its own. */
+  attach(settings: ClientSettings): Attachment {
+    const { pendingCalls, setupClients } = this
+    const { intMode } = settings
+    const gate = new Gate()
+    this.gates.add(gate)
+
+    const opening = this.newestOpening.then(async (running) => {
+      if (running !== undefined) await this.openGate(gate, running, settings)
+      return running
+    })
+    this.newestOpening = pendingCalls.track(opening)
+
+    const member = this.starting.then(({ replicated }) =>
+      clientMember({ replicated, pendingCalls, servesCalls: () => gate.isOpen }),
+    )
+    // The program need not await `member`, and `reportFailedStart` logs the error.
+    member.catch(() => undefined)
+
+    const client = new LibsqlClient(pendingCalls.trackSource(gate), { intMode, close: () => this.detach(gate) })
+    return {
+      client,
+      member,
+      get callersClient() {
+        return setupClients.getStore()?.(intMode) ?? client
+      },
+      get hasEnded() {
+        return gate.isShut
+      },
+    }
   }
 
-  /** The client that serves the calling code. Calls from `setup` must not wait for `setup`. */
-  get callersClient(): LibsqlClient {
-    return this.setupClient.getStore() ?? this.client
-  }
+  private async detach(gate: Gate): Promise<void> {
+    const error = new Rejected('the client was closed', { code: 'stopping' })
+    gate.shut(error)
+    this.gates.delete(gate)
 
-  private close(): Promise<void> {
-    this.stop(new Rejected('the client was closed', { code: 'stopping' }))
-    return this.closed
+    if (this.gates.size === 0) this.stop(error)
+    if (this.isStopping) await this.closed
   }
 
   /** Fails the calls that have not reached the member with `error`, and begins to close the member. */
   private stop(error: unknown): void {
-    this.gate.shut(error)
+    this.isStopping = true
+    for (const gate of this.gates) gate.shut(error)
+
     this.startCanceler.abort(error)
     this.stopRequest.resolve()
   }
@@ -121,7 +159,7 @@ export class Incarnation implements Claimant {
     }
   }
 
-  private reportFailedStart(error: unknown): void {
+  private reportFailedStart(error: unknown): undefined {
     const wasClosed = error instanceof Rejected && error.detail.code === 'stopping'
     if (!wasClosed) this.log.error(`cannot start: ${messageOf(error)}`, { error })
   }
@@ -132,7 +170,6 @@ export class Incarnation implements Claimant {
       if (running === undefined) return
 
       void running.replicated.closed.then((halt) => halt && this.stop(haltError(halt)))
-      void this.pendingCalls.track(this.openGate(running))
       const maintenance = this.startMaintenance(running)
 
       await this.stopRequest.promise
@@ -152,7 +189,8 @@ export class Incarnation implements Claimant {
     let hasOfferedSwitch = false
 
     const timer = startInterval(() => {
-      if (!this.gate.isOpen || !replicated.ready) return
+      const servesCalls = [...this.gates].some((gate) => gate.isOpen)
+      if (!servesCalls || !replicated.ready) return
 
       if (!hasOfferedSwitch) void offerSwitchToPages({ ...switchParts, signal: this.startCanceler.signal })
       hasOfferedSwitch = true
@@ -161,48 +199,63 @@ export class Incarnation implements Claimant {
     return timer.unref()
   }
 
-  /** Runs `setup`, if there is one, and then lets the calls through. It never rejects. */
-  private async openGate(running: Running): Promise<void> {
-    const { setup, setupTimeLimit: timeLimit } = this.settings
+  /** Runs a client's `setup`, if it has one, and then lets its calls through. It never rejects. */
+  private async openGate(gate: Gate, running: Running, settings: ClientSettings): Promise<void> {
+    const { setup, setupTimeLimit: timeLimit, intMode } = settings
     const { transactions } = running
-    if (setup === undefined) return this.gate.open(transactions)
+    if (gate.isShut) return
+    if (setup === undefined || this.begunSetups.has(setup)) return gate.open(transactions)
 
+    this.begunSetups.add(setup)
+    const openGates = [...this.gates].filter(({ isOpen }) => isOpen)
+    const draining = holdCalls(openGates, transactions)
     const quorumCheck = startInterval(() => this.checkQuorum(running), checkPeriod)
+
     try {
-      const finished = runSetup({ transactions, timeLimit, log: this.log }, (source) => this.callSetup(setup, source))
+      const finished = runSetup({ transactions, timeLimit, log: this.log }, async (source) => {
+        clearInterval(draining)
+        await this.callSetup(setup, source, intMode)
+      })
 
       // A setup that never ends must not outlast the member.
       await Promise.race([finished, this.stopRequest.promise])
-      this.gate.open(transactions)
+      for (const held of [...openGates, gate]) held.open(transactions)
     } catch (cause) {
       const error = setupError(cause)
       if (!this.isStopping) this.log.error(error.message, { error: cause })
       this.stop(error)
     } finally {
+      clearInterval(draining)
       clearInterval(quorumCheck)
       // On some runtimes, a storage slows down every promise in the process until it is disabled.
-      this.setupClient.disable()
+      this.setupClients.disable()
     }
   }
 
-  private async callSetup(setup: NonNullable<Settings['setup']>, exclusiveSource: SqlSource): Promise<void> {
+  private async callSetup(setup: Setup, exclusiveSource: SqlSource, ownIntMode: IntMode): Promise<void> {
     if (this.isStopping) return
     const source = this.pendingCalls.trackSource(exclusiveSource)
 
-    // A migrator may close its argument when it is done. That must affect neither the member nor the outer client.
-    const options = { intMode: this.settings.intMode, close: async () => {} }
-    const argument = new LibsqlClient(source, options)
-    const outerSubstitute = new LibsqlClient(source, options)
+    // A migrator may close its argument when it is done. That must affect neither the member nor the outer clients.
+    const newClient = (intMode: IntMode): LibsqlClient => new LibsqlClient(source, { intMode, close: async () => {} })
+    const argument = newClient(ownIntMode)
+
+    const substitutes = new Map<IntMode, LibsqlClient>()
+    const substituteFor: SetupClients = (intMode) => {
+      const substitute = substitutes.get(intMode) ?? newClient(intMode)
+      substitutes.set(intMode, substitute)
+      return substitute
+    }
 
     try {
-      await this.setupClient.run(outerSubstitute, setup, argument)
+      await this.setupClients.run(substituteFor, setup, argument)
     } finally {
-      for (const client of [argument, outerSubstitute]) client.releaseConnection()
+      for (const client of [argument, ...substitutes.values()]) client.releaseConnection()
     }
   }
 
   private checkQuorum({ replicated }: Running): void {
-    if (replicated.ready) return this.gate.quorumSeen()
+    if (replicated.ready) return this.gates.forEach((gate) => gate.quorumSeen())
 
     const { problem = 'it is not ready' } = replicaOf(replicated).events
     this.countWait(`this member had run \`setup\`: ${problem}`)
@@ -212,8 +265,23 @@ export class Incarnation implements Claimant {
   private countWait(awaited: string): void {
     const { timeout = defaultTimeout() } = this.settings.member
     const createError = (): Rejected => new Rejected(`the call timed out before ${awaited}`, { code: 'no-leader' })
-    this.gate.quorumMissed(checkPeriod, timeout, createError)
+    for (const gate of this.gates) gate.quorumMissed(checkPeriod, timeout, createError)
   }
+}
+
+/**
+ * Holds back the calls of earlier clients, so that a setup can have the member for itself. An open transaction must end
+ * first, and may be waiting for such a call. So the returned interval lets them through now and then.
+ */
+function holdCalls(gates: readonly Gate[], source: SqlSource): ReturnType<typeof startInterval> {
+  for (const gate of gates) gate.hold()
+
+  return startInterval(() => {
+    for (const gate of gates) {
+      gate.open(source)
+      gate.hold()
+    }
+  }, holdPeriod)
 }
 
 async function closeMember({ replicated, transactions }: Running): Promise<void> {

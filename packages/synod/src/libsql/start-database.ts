@@ -15,6 +15,7 @@ import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { ChangedOutside, hasPageFiles } from '../sqlite/pages/state/recovery.ts'
 import { backupFromInteractiveDatabase } from '../sqlite/transfer/import-interactive.ts'
 import type { MemberConfig, Settings } from './config.ts'
+import { fingerprintOf, hasChangedSinceImport, recordFingerprint, type Fingerprint } from './imported-file.ts'
 import { loadReplayCode } from './replay-code.ts'
 
 const repairAttemptsMax = 10
@@ -78,23 +79,26 @@ function isChangedOutside(error: unknown): boolean {
 
 /** If the member founds a cluster, it first imports the file in `url`. */
 async function importAndStart(
-  { member, importedFile: file }: Settings,
+  { member, importedFile: file, extensions }: Settings,
   log: Logger,
   launch: LaunchSettings,
 ): Promise<Replicated<SqlState, never, unknown>> {
   if (file === undefined) return startReplicated(member, launch)
 
+  let fingerprint: Fingerprint | undefined
   const writeBackup = async (backup: string): Promise<string> => {
     if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) throw missingFile(file, member.data)
 
     log.info('importing the database', { file })
-    return backupFromInteractiveDatabase(file, backup)
+    fingerprint = await fingerprintOf(file)
+    return backupFromInteractiveDatabase(file, backup, extensions)
   }
   const files = ['', '-wal', '-shm', '-journal'].map((suffix) => file + suffix)
 
   let wasImported = false
   const beforeFounding: LaunchSettings['beforeFounding'] = async (foundingMark) => {
     wasImported = await importOnce(member, { files, writeBackup, foundingMark }, startWaits(member, launch))
+    if (fingerprint !== undefined) await recordFingerprint(member.data, fingerprint)
     if (wasImported) log.info('imported the database: the file is no longer used', { file })
   }
 
@@ -104,9 +108,25 @@ async function importAndStart(
     `served before, delete only ${member.data}, and start this member again. If it never has, ` +
     'stop all members, delete their data directories, and give each a copy of the same file, and the same Node.js'
 
+  await warnIfChanged(file, member.data, log)
   const replicated = await startReplicated(member, { ...launch, beforeFounding, clusterMismatchAdvice })
   if (!wasImported) reportIgnored(file, member.data, replicaOf(replicated).local.self, log)
   return replicated
+}
+
+async function warnIfChanged(file: string, data: string, log: Logger): Promise<void> {
+  try {
+    if (!(await hasChangedSinceImport(file, data))) return
+  } catch (error) {
+    // The member does not need the file.
+    return log.warn(`cannot check whether the file in \`url\` has changed: ${messageOf(error)}`, { file })
+  }
+
+  log.warn(
+    'the file in `url` has changed since it was imported, and those changes are not in the database: find the tool or ' +
+      'library that still opens it. Then remove `url`',
+    { file },
+  )
 }
 
 /** The user may expect the file's data in a directory that was first started without `url`. */

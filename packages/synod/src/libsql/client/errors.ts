@@ -2,6 +2,7 @@ import { recognizeInAllCopies } from '../../core/copies.ts'
 import { Rejected, Unknown } from '../../core/errors.ts'
 import { isError, isInstance } from '../../core/realms.ts'
 import { SqlError, type SqlFailure } from '../../sqlite/interactive/contract.ts'
+import { explainedMessage } from './libsql-additions.ts'
 import { extendedNameOf, primaryNameOf, resultCodes } from './result-codes.ts'
 
 /** The error of a client's call. It has the same fields as the class of this name in `@libsql/client`. */
@@ -78,7 +79,7 @@ export function statementErrorOf({ message, code }: SqlFailure): LibsqlError {
   const cause = Object.assign(new Error(message), { code: extendedNameOf(code), rawCode: code })
   Object.defineProperty(cause, 'name', { value: 'SqliteError', writable: true, configurable: true })
 
-  return sqliteErrorOf(message, code, cause)
+  return sqliteErrorOf(explainedMessage(message), code, cause)
 }
 
 /** Whether the member has refused a write. A transaction that outgrows a log entry throws a `RangeError`. */

@@ -91,7 +91,7 @@ export class Recovery {
     const { data, guard, machine } = this
 
     // Commands must get the same values from functions such as `crypto.randomUUID` as in the running member.
-    wrapPlatform({ crypto, syncBuiltinESMExports })
+    if (!machine.state.code.isLibsql) wrapPlatform({ crypto, syncBuiltinESMExports })
 
     // This also loads the snapshot into the machine.
     const log = await this.readLog()

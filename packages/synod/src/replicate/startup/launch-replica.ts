@@ -103,7 +103,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
       checkKind(data, fileNames, machineCode)
 
       // While a command runs, the clock and the random functions must return the same values on every member.
-      wrapPlatform({ crypto, syncBuiltinESMExports })
+      if (!machineCode.isLibsql) wrapPlatform({ crypto, syncBuiltinESMExports })
       const ownSettings = memberSettings(options, settings, timeout, join)
       const volumeSettings = machineCode.isLibsql ? fittedTo(volumeOf(data), ownSettings) : ownSettings
       replica = new Replica({

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { deriveKeys, secretsIn } from './secrets.ts'
 
 const first = 'a'.repeat(32)
@@ -45,4 +45,11 @@ test.each([
 
 test('printing a key shows no bytes', () => {
   expect(inspect(deriveKeys([first], 'member'), { depth: Infinity, showHidden: true })).not.toMatch(/Buffer|aaaa/)
+})
+
+test('a secret is refused on a runtime without pre-shared keys', () => {
+  Object.assign(process.versions, { bun: '1.5.0' })
+  onTestFinished(() => void Reflect.deleteProperty(process.versions, 'bun'))
+
+  expect(() => deriveKeys([first], 'member')).toThrow('which the runtime Bun lacks')
 })

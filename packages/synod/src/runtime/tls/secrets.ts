@@ -60,6 +60,8 @@ function checkSecret(secret: unknown, subject: string, listHint: string): string
 
 /** Derives a key from each secret. The same secret gives unrelated keys for the two roles. */
 export function deriveKeys(secrets: readonly string[], role: Role): readonly PresharedKey[] {
+  checkRuntime()
+
   // Loaded here, so that a client without a secret never pays for it.
   const { createSecretKey, hkdfSync } = process.getBuiltinModule('node:crypto')
   const derive = (secret: string, purpose: string, length: number): Buffer =>
@@ -70,6 +72,16 @@ export function deriveKeys(secrets: readonly string[], role: Role): readonly Pre
     id: derive(secret, 'id', 8).toString('hex'),
     value: createSecretKey(derive(secret, 'key', 32)),
   }))
+}
+
+/** These runtimes accept the options for pre-shared keys and ignore them, so every handshake would fail. */
+function checkRuntime(): void {
+  const runtime = ['Bun', 'Deno'].find((name) => name.toLowerCase() in process.versions)
+  if (runtime === undefined) return
+
+  throw new Error(
+    `\`secret\` needs TLS with pre-shared keys, which the runtime ${runtime} lacks: run this program with Node.js`,
+  )
 }
 
 /** Tells the keys of a secret from the settings for certificates. */

@@ -15,6 +15,7 @@
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import type { SnapshotSource } from '../../core/index.ts'
+import { missingExtension, openWithExtensionsCode, type Extensions } from '../extensions.ts'
 import { headerStamp } from './checksum-header.ts'
 import { chunkBytes } from '../medium.ts'
 import { PageSum } from './page-sum.ts'
@@ -32,24 +33,33 @@ const batchBytes = 8 * chunkBytes
  * The worker's code. It is a string so that it needs no file of its own, which a bundler might leave out.
  *
  * It uses VACUUM INTO because a plain VACUUM may change rowids. That runs the schema's definitions again, and those of
- * an imported file may have text in double quotes.
+ * an imported file may have text in double quotes. If they need an extension that is missing, the pages stay as they are.
  */
 const program = `
-  const { workerData: { from, to, cleanUpSql } } = process.getBuiltinModule('node:worker_threads')
-  const db = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(from, { enableDoubleQuotedStringLiterals: true })
+  const { workerData: { from, to, cleanUpSql, extensions } } = process.getBuiltinModule('node:worker_threads')
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite')
+  const { copyFileSync, rmSync } = process.getBuiltinModule('node:fs')
+  ${openWithExtensionsCode}
+
+  const db = openWithExtensions(from, { enableDoubleQuotedStringLiterals: true }, extensions)
   try {
     db.exec('PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF;' + cleanUpSql)
     db.exec('PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL')
     db.prepare('VACUUM INTO ?').run(to)
+  } catch (error) {
+    if (!${String(missingExtension)}.test(error.message)) throw error
+    copyFileSync(from, to)
   } finally {
     db.close()
   }
-  process.getBuiltinModule('node:fs').rmSync(from)`
+  rmSync(from)`
 
 /** What differs between the snapshots of Synod's storages. */
 export interface SnapshotFormat {
   /** Removes what a backup does not need. */
   readonly cleanUpSql: string
+  /** Those that the schema may need. */
+  readonly extensions?: Extensions
   /** Step 3. It may change the file, and yield bytes that precede it. */
   addChecksum(file: ScratchFile): Generator<Uint8Array, void>
 }
@@ -156,7 +166,7 @@ function* compact(from: string, format: SnapshotFormat): Generator<Uint8Array, u
   try {
     // Step 2. Create the file here, with private permissions, before SQLite fills it.
     yield* file.created()
-    yield* vacuum(from, to, format.cleanUpSql)
+    yield* vacuum(from, to, format)
     yield* file.write(walMode, journalModeOffset)
 
     // Steps 3 and 4.
@@ -168,11 +178,11 @@ function* compact(from: string, format: SnapshotFormat): Generator<Uint8Array, u
 }
 
 /** Runs `program` on a worker thread, and yields empty chunks until that has exited. */
-function* vacuum(from: string, to: string, cleanUpSql: string): Generator<Uint8Array> {
+function* vacuum(from: string, to: string, { cleanUpSql, extensions = [] }: SnapshotFormat): Generator<Uint8Array> {
   // Without `env`, the thread would run the modules that NODE_OPTIONS preloads.
   const worker = new Worker(program, {
     eval: true,
-    workerData: { from, to, cleanUpSql },
+    workerData: { from, to, cleanUpSql, extensions },
     env: {},
     execArgv: ['--no-warnings'],
   })

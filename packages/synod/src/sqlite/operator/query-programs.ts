@@ -5,10 +5,12 @@
  * @module
  */
 import type { QueryResult } from '../../replicate/admin/sql-access.ts'
+import { openWithExtensionsCode, type Extensions } from '../extensions.ts'
 
 /** The `workerData` of `queryThread`. */
 export interface QueryJob {
   readonly path: string
+  readonly extensions: Extensions
   /** One statement. */
   readonly sql: string
   readonly limit: number
@@ -21,10 +23,11 @@ export type QueryOutcome = { readonly result: QueryResult } | { readonly error: 
  * A worker thread that runs a `QueryJob`, and posts its `QueryOutcome`. The connection is read-only, keeps temporary
  * data in memory, and refuses ATTACH, which VACUUM INTO needs too. So a query can reach no other file.
  */
-export const queryThread = `
+export const queryThread: string = `
   const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads')
   const { DatabaseSync, constants } = process.getBuiltinModule('node:sqlite')
-  const { path, sql, limit, bytesMax } = workerData
+  const { path, extensions, sql, limit, bytesMax } = workerData
+  ${openWithExtensionsCode}
 
   function cellOf(value) {
     if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : { $integer: String(value) }
@@ -57,7 +60,7 @@ export const queryThread = `
   let db
   let outcome
   try {
-    db = new DatabaseSync(path, { readOnly: true, defensive: true, timeout: 5000 })
+    db = openWithExtensions(path, { readOnly: true, defensive: true, timeout: 5000 }, extensions)
     outcome = { result: run(db) }
   } catch (error) {
     outcome = { error: error.message }

@@ -11,6 +11,7 @@ import { once } from 'node:events'
 import { resolve as resolvePath } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { rowBytesMax, type QueryRequest, type QueryResult } from '../../replicate/admin/sql-access.ts'
+import type { Extensions } from '../extensions.ts'
 import { kindOf, parsePragma, verbOf } from '../interactive/statement-kind.ts'
 import { splitStatements } from '../statements/split-statements.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
@@ -41,8 +42,9 @@ export async function queryInChildProcess(
   path: string,
   { sql, limit, timeLimit }: QueryRequest,
   signal: AbortSignal,
+  extensions: Extensions = [],
 ): Promise<QueryResult> {
-  const job = jobOf(path, sql, limit)
+  const job = { ...jobOf(path, sql, limit), extensions }
   signal.throwIfAborted()
 
   const child = startQueryProcess(signal)
@@ -94,7 +96,7 @@ function jobOf(path: string, script: string, limit: number): QueryJob {
   const [sql] = statements
   if (sql === undefined) throw new Error('the SQL contains no statement')
   if (statements.length > 1) throw new Error(`the SQL contains ${statements.length} queries: run one at a time`)
-  return { path: resolvePath(path), sql, limit, bytesMax: rowBytesMax }
+  return { path: resolvePath(path), extensions: [], sql, limit, bytesMax: rowBytesMax }
 }
 
 function checkReadOnly(sql: string): void {

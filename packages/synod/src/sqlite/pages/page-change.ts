@@ -8,6 +8,7 @@ import { SqlSession, type TemporaryObject } from '../interactive/session.ts'
 import { connectionSettings, type Pragma } from '../interactive/statement-kind.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
+import { alterColumn } from './sql/alter-column.ts'
 import { statementFailureOf } from './sql/failures.ts'
 import { statementOf, type Statement } from './sql/statement.ts'
 import { checkFiresNoLostTrigger, checkNamesNoLostObject, forgetLostTarget } from './sql/temporary-objects.ts'
@@ -180,6 +181,14 @@ export class PageChange implements SqlChange, InteractiveChange {
       const isDropped = forgetLostTarget(session, statement) && statement.verb === 'DROP'
       if (isDropped) this.isRepeatable = false
       if (isDropped) return noResult
+    }
+
+    if (statement.columnChange !== undefined) {
+      const run = (sql: string, given: SqlArguments = []): Eventual<SqlResult> => {
+        this.checkNotStopped()
+        return this.run(writer, statementOf(sql), given)
+      }
+      return alterColumn(statement.columnChange, { writer, extensions: this.host.file.extensions, run })
     }
 
     writer.db.useInputs(this.inputs)

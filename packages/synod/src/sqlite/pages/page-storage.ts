@@ -6,6 +6,7 @@ import type { DigestSource, PageWrites, StorageFiles, WriteRecorder } from '../.
 import type { QueryRequest, QueryResult } from '../../replicate/admin/sql-access.ts'
 import { limitOn, volumeOf } from '../../runtime/index.ts'
 import { BackgroundScan } from '../checksums/background-scan.ts'
+import type { Extensions } from '../extensions.ts'
 import type { SqlState } from '../interactive/contract.ts'
 import { damaged, failureOf, orFail } from '../node-sqlite.ts'
 import { queryInChildProcess } from '../operator/query.ts'
@@ -29,6 +30,7 @@ import { Views } from './views.ts'
 
 /** What a program can set for the statements of all its members. Times are in milliseconds. */
 export interface StatementOptions {
+  readonly extensions?: Extensions | undefined
   /** How long a statement on a thread may run without a warning. */
   readonly statementTimeLimit?: number | undefined
   /** How long a read transaction may stay open. */
@@ -111,7 +113,7 @@ export class PageStorage {
     this.readTimeLimit = readTimeLimit
     this.reserve = isDurable ? new DiskReserve(path) : undefined
 
-    const file = new DatabaseFile(path, obstacle === undefined)
+    const file = new DatabaseFile(path, obstacle === undefined, options.extensions)
     this.file = file
     this.log = log
     try {
@@ -386,7 +388,7 @@ export class PageStorage {
     while (performance.now() < deadline) {
       const { undoCount } = database
       this.outsideQueries++
-      const [outcome] = await Promise.allSettled([queryInChildProcess(file.path, request, signal)])
+      const [outcome] = await Promise.allSettled([queryInChildProcess(file.path, request, signal, file.extensions)])
       this.outsideQueries--
 
       const isValid = (): boolean => file.isOpen && database.undoCount === undoCount

@@ -1,4 +1,4 @@
-import { lstatSync, renameSync, writeFileSync } from 'node:fs'
+import { chmodSync, copyFileSync, lstatSync, renameSync, writeFileSync } from 'node:fs'
 import { mkdtemp, open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
@@ -6,6 +6,7 @@ import { messageOf } from '../../core/index.ts'
 import { libsqlVersions, MachineSink } from '../../machine/index.ts'
 import { readBackup, reportingErrors } from '../../replicate/backup/backup-file.ts'
 import { syncDirectory } from '../../runtime/index.ts'
+import { missingExtension } from '../extensions.ts'
 import { withDatabase } from '../node-sqlite.ts'
 import { pageBytes } from '../pages/file/page.ts'
 import { SnapshotHeaderReader } from '../pages/state/snapshot-header.ts'
@@ -116,7 +117,12 @@ async function writePlain(from: string, to: string): Promise<void> {
       if (hasOwnTables(db)) db.exec(dropOwnTablesSql(db))
 
       db.exec('PRAGMA auto_vacuum = NONE')
-      db.prepare('VACUUM INTO ?').run(to)
+      try {
+        db.prepare('VACUUM INTO ?').run(to)
+      } catch (error) {
+        if (!missingExtension.test(messageOf(error))) throw error
+        copyWithoutWal(db, from, to)
+      }
     }
     // VACUUM runs the schema's definitions again, and those of an imported file may have text in double quotes.
     withDatabase(from, copy, { enableDoubleQuotedStringLiterals: true })
@@ -125,4 +131,10 @@ async function writePlain(from: string, to: string): Promise<void> {
   } finally {
     await file.close()
   }
+}
+
+function copyWithoutWal(db: DatabaseSync, from: string, to: string): void {
+  db.exec('PRAGMA journal_mode = DELETE')
+  copyFileSync(from, to)
+  chmodSync(to, 0o600)
 }

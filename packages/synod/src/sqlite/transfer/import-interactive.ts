@@ -11,6 +11,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { messageOf, type SnapshotSource } from '../../core/index.ts'
 import { libsqlVersions, MachineSnapshot } from '../../machine/index.ts'
 import { writeBackup } from '../../replicate/backup/backup-file.ts'
+import { missingExtension, openWithExtensions, type Extensions } from '../extensions.ts'
 import { sourceOf } from '../files/compacted-copy.ts'
 import { needsWriteAccess, withDatabase } from '../node-sqlite.ts'
 import { writeAt } from '../pages/file/io.ts'
@@ -22,31 +23,48 @@ import { checkIntegrity, firstValueOf, hasTable, snapshotHead } from './source-f
 
 const readOnly = { readOnly: true }
 /** VACUUM runs the schema's definitions again, and SQLite's shell accepts text in double quotes there. */
-const forVacuum = { enableDoubleQuotedStringLiterals: true }
+const forVacuum = { timeout: 5000, defensive: true, enableDoubleQuotedStringLiterals: true }
+const extensionAdvice =
+  '. Its schema needs an extension, or an addition of libSQL: drop that index or definition, or import the file with ' +
+  'the options `url` and `extensions`'
 
 /**
  * Writes the backup to `file`, and returns a hash of its pages. Every member imports its own copy, and all need the same
  * bytes, so the result does not depend on the file's history. Throws if it is damaged. It blocks the event loop.
  */
-export async function backupFromInteractiveDatabase(database: string, file: string): Promise<string> {
+export async function backupFromInteractiveDatabase(
+  database: string,
+  file: string,
+  extensions: Extensions = [],
+): Promise<string> {
   let hash = ''
 
   await writeBackup(file, async (scratch) => {
     try {
-      const snapshot = snapshotOf(compactCopyOf(database, scratch))
+      const snapshot = snapshotOf(compactCopyOf(database, scratch, extensions))
       hash = snapshot.hash
       return new MachineSnapshot(snapshotHead('libsql', libsqlVersions.pages), snapshot.source)
     } catch (cause) {
-      throw new Error(`cannot import ${database}: ${messageOf(cause)}`, { cause })
+      const advice = missingExtension.test(messageOf(cause)) ? extensionAdvice : ''
+      throw new Error(`cannot import ${database}: ${messageOf(cause)}${advice}`, { cause })
     }
   })
   return hash
 }
 
 /** Returns the path of a copy with the page size and the settings of a member's database. */
-function compactCopyOf(database: string, scratch: string): string {
+function compactCopyOf(database: string, scratch: string, extensions: Extensions): string {
+  const withExtensions = (path: string, options: object, use: (db: DatabaseSync) => void): void => {
+    const db = openWithExtensions(path, { ...forVacuum, ...options }, extensions)
+    try {
+      use(db)
+    } finally {
+      db.close()
+    }
+  }
+
   const copy = join(scratch, 'copy.sqlite')
-  withDatabase(readablePathOf(database, scratch), (db) => checkAndCopy(db, copy), { ...readOnly, ...forVacuum })
+  withExtensions(readablePathOf(database, scratch), readOnly, (db) => checkAndCopy(db, copy))
 
   // The settings take a second copy, because a read-only connection cannot change them.
   const compacted = join(scratch, 'compacted.sqlite')
@@ -55,7 +73,7 @@ function compactCopyOf(database: string, scratch: string): string {
     db.exec(`PRAGMA synchronous = OFF; PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL`)
     db.prepare('VACUUM INTO ?').run(compacted)
   }
-  withDatabase(copy, convert, forVacuum)
+  withExtensions(copy, {}, convert)
 
   rmSync(copy)
   return compacted

@@ -14,6 +14,7 @@ import { dirname } from 'node:path'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { StorageFailure } from '../../../machine/index.ts'
 import { syncDirectory } from '../../../runtime/index.ts'
+import { openWithExtensions, type Extensions } from '../../extensions.ts'
 import { codeOf, nodeSqlite } from '../../node-sqlite.ts'
 import { frameHeaderBytes, FrameWriter, invertSalt, pageOffsetInWal } from './frame-writer.ts'
 import { readAt } from './io.ts'
@@ -57,7 +58,7 @@ interface Connection {
 interface Thread<Db = Connection> {
   /** Undefined unless a statement is running there. */
   readonly statement: object | undefined
-  connect(path: string, options: object): Db
+  connect(path: string, options: object, extensions: Extensions): Db
 }
 
 /** The files that are open in this process. */
@@ -75,6 +76,8 @@ export class DatabaseFile {
    * rebuilds the index from the WAL.
    */
   readonly writesIndex: boolean
+  /** Each connection for the user's SQL loads these. */
+  readonly extensions: Extensions
   /** Describes the newest commit. It is replaced whenever that changes, and after each checkpoint. */
   header: IndexHeader
   /** Called before the files are closed, which must not happen while a thread uses them. */
@@ -90,7 +93,8 @@ export class DatabaseFile {
   private readonly databaseWindow = new ReadAhead()
   private readonly walWindow = new ReadAhead()
 
-  constructor(path: string, writesIndex: boolean) {
+  constructor(path: string, writesIndex: boolean, extensions: Extensions = []) {
+    this.extensions = extensions
     this.path = path
     this.writesIndex = writesIndex
     this.opened = open(path)
@@ -121,12 +125,12 @@ export class DatabaseFile {
 
   /** Opens a connection for the user's SQL. Its owner must expect it to be closed by any later `commitFrames`. */
   connect({ readOnly }: { readonly readOnly: boolean }): DatabaseSync {
-    return this.track(new (nodeSqlite().DatabaseSync)(this.path, optionsFor(readOnly)))
+    return this.track(openWithExtensions(this.path, optionsFor(readOnly), this.extensions))
   }
 
   /** Like `connect`, on another thread. It needs `writesIndex`. */
   connectOn<Db extends Connection>(thread: Thread<Db>, { readOnly }: { readonly readOnly: boolean }): Db {
-    return this.track(thread.connect(this.path, optionsFor(readOnly)))
+    return this.track(thread.connect(this.path, optionsFor(readOnly), this.extensions))
   }
 
   private track<Db extends Connection>(db: Db): Db {

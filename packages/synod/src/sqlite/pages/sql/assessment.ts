@@ -28,6 +28,7 @@ export function assessWrite(
 
     const { functions } = plans.of(statement, hasForeignKeys)
     if (functions === undefined || plans.usesTimeZone(statement, hasForeignKeys)) return false
+    if (plans.usesExtension(statement, hasForeignKeys)) return false
 
     // Giving these counters to another member's connection may take as long as the changes that they count.
     return !functions.has('changes') && !functions.has('total_changes')

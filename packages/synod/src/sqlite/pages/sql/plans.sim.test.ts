@@ -1,4 +1,6 @@
+import { getLoadablePath } from 'sqlite-vec'
 import { describe, expect, test } from 'vitest'
+import { folder } from '../../../../test/fixtures/sqlite-store.ts'
 import { rowsOf } from '../../../../test/fixtures/sqlite/interactive.ts'
 import { contextOf, PageMember, PagePair } from '../../../../test/fixtures/sqlite/page-members.ts'
 import { present } from '../../../core/index.ts'
@@ -13,8 +15,8 @@ const schema = [
 ]
 
 /** Returns a function that says where a write runs in a database with these definitions. */
-function assessorOf(definitions: readonly string[]): (sql: string) => string | undefined {
-  const member = new PageMember()
+function assessorOf(definitions: readonly string[], extensions: string[] = []): (sql: string) => string | undefined {
+  const member = new PageMember(folder(), { extensions })
   member.apply(member.propose(definitions))
   return (sql) => member.storage.state.assess?.([{ sql, values: [] }], contextOf())
 }
@@ -38,6 +40,20 @@ describe('the place where a write runs', () => {
     const kinds = Object.fromEntries(Object.keys(expected).map((sql) => [sql, assess(sql)]))
 
     expect(kinds).toEqual(expected)
+  })
+
+  test('is its own member if it uses an extension, even through a default', () => {
+    const definitions = [
+      'CREATE TABLE plain (v)',
+      'CREATE TABLE stamped (v DEFAULT (vec_version()))',
+      'CREATE VIRTUAL TABLE pages USING vec0 (embedding float[1])',
+    ]
+    const assess = assessorOf(definitions, [getLoadablePath()])
+
+    expect(assess("INSERT INTO plain VALUES (lower('A'))")).toBe('portable')
+    expect(assess("INSERT INTO plain VALUES (vec_f32('[1]'))")).toBe('short')
+    expect(assess('INSERT INTO stamped DEFAULT VALUES')).toBe('short')
+    expect(assess("INSERT INTO pages (embedding) VALUES ('[1]')")).toBe('short')
   })
 
   test('depends on a literal that decides whether a partial index is used', () => {

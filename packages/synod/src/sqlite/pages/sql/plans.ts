@@ -8,6 +8,7 @@
  * @module
  */
 import type { DatabaseSync } from 'node:sqlite'
+import { additionsOf, type Additions } from '../../extensions.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import { scanTokens } from '../../statements/sql-tokens.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
@@ -43,6 +44,7 @@ interface SchemaFacts {
 
 /** Each of these may visit every row of a table. */
 const slowOpcodes = new Set(['Clear', 'Count', 'Destroy', 'IntegrityCk', 'SqlExec', 'VCreate', 'VDestroy', 'VFilter'])
+const callOpcodes = new Set(['AggFinal', 'AggStep', 'Function', 'PureFunc'])
 const slowPragmas = new Set(['foreign_key_check', 'incremental_vacuum', 'integrity_check', 'optimize', 'quick_check'])
 /** An INSERT of one of these texts into a full-text table is a command that processes the whole index. */
 const fullTextCommands = ['delete-all', 'integrity-check', 'merge', 'optimize', 'rebuild']
@@ -62,6 +64,7 @@ export class Plans {
   private readonly withForeignKeys = new Map<string, Plan>()
   private readonly withoutForeignKeys = new Map<string, Plan>()
   private schema: SchemaFacts | undefined
+  private additions: Additions | undefined
   /** Whether the last statement that SQLite has prepared has a recursive query. */
   private isRecursive = false
 
@@ -85,7 +88,7 @@ export class Plans {
     const { kind, verb, pragma, shape, names } = statement
     if (pragma !== undefined) return slowPragmas.has(pragma.name) ? slow : short
     if (kind !== 'query' && kind !== 'write' && kind !== 'schema') return verb === 'VACUUM' ? slow : short
-    if (shape.length > cachedLengthMax) return slow
+    if (shape.length > cachedLengthMax || statement.columnChange !== undefined) return slow
 
     const key = this.facts?.hasIndexWithLiteral === true ? statement.sql : shape
     const plan = this.cached(key, statement, hasForeignKeys)
@@ -101,6 +104,18 @@ export class Plans {
     // Any date function may be the one from that definition. A plan of another text is not good enough here.
     const { functions } = this.cached(statement.sql, statement, hasForeignKeys)
     return dateFunctions.some((name) => functions?.has(name) !== false)
+  }
+
+  /** Whether a statement that SQLite accepts may use an extension, which another member may lack. */
+  usesExtension(statement: Statement, hasForeignKeys: boolean): boolean {
+    const { extensions } = this.file
+    if (extensions.length === 0) return false
+
+    // Any comparison may use a collation, and even a built-in virtual table may have an extension's tokenizer.
+    this.additions ??= additionsOf(extensions)
+    const { functions: added, hasCollations } = this.additions
+    const { functions = new Set<string>() } = this.of(statement, hasForeignKeys)
+    return hasCollations || [...functions].some((name) => name === virtualUpdate || added.has(name.toLowerCase()))
   }
 
   private cached(key: string, statement: Statement, hasForeignKeys: boolean): Plan {
@@ -178,7 +193,7 @@ function functionsIn(program: readonly Instruction[]): Set<string> {
 
   for (const { opcode, p4 } of program) {
     // The operand has the form `name(arguments)`.
-    if (opcode === 'Function' || opcode === 'PureFunc') functions.add(p4?.split('(')[0] ?? '')
+    if (callOpcodes.has(opcode)) functions.add(p4?.split('(')[0] ?? '')
     if (opcode === virtualUpdate) functions.add(opcode)
   }
   return functions

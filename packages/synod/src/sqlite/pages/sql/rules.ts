@@ -13,8 +13,16 @@ const attachReason =
   'create a second client'
 const vacuumIntoReason = 'VACUUM INTO is not supported, because SQL may not write other files: use `backup` for a copy'
 const controlReason = 'this statement cannot run inside a batch or a transaction: use `commit()` or `rollback()`'
-const tokenizerReason =
-  'fts3_tokenizer() is not supported, because it deals in memory addresses: use a built-in tokenizer'
+const refusedFunctions = new Map([
+  [
+    'fts3_tokenizer',
+    'fts3_tokenizer() is not supported, because it deals in memory addresses: use a built-in tokenizer',
+  ],
+  [
+    'load_extension',
+    'load_extension() is not supported, because every connection needs it: use the option `extensions`',
+  ],
+])
 
 const reportedValues = new Set(['application_id', 'user_version', 'foreign_keys'])
 
@@ -55,7 +63,7 @@ export function refusalOf(
   // VACUUM has a transaction of its own.
   if (action === codes.SQLITE_TRANSACTION && kind === 'other' && verb !== 'VACUUM') return controlReason
 
-  if (action === codes.SQLITE_FUNCTION) return second === 'fts3_tokenizer' ? tokenizerReason : undefined
+  if (action === codes.SQLITE_FUNCTION) return refusedFunctions.get(second ?? '')
 
   // This is a pragma behind EXPLAIN, a table-valued one, or one that SQLite runs by itself.
   if (action === codes.SQLITE_PRAGMA && pragma === undefined) {

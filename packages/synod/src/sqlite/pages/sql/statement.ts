@@ -7,6 +7,7 @@ import { tokensOfOne } from '../../interactive/one-statement.ts'
 import { slotsOf, type Slots } from '../../interactive/parameters.ts'
 import { kindOf, parsePragma, verbOf, type Pragma, type StatementKind } from '../../interactive/statement-kind.ts'
 import { foldCase, type Token } from '../../statements/sql-tokens.ts'
+import { parseColumnChange, type ColumnChange } from './column-change.ts'
 import { mayUseTimeZone } from './time-zone.ts'
 
 export interface Statement {
@@ -18,6 +19,8 @@ export interface Statement {
   readonly slots: Slots
   /** Only for a pragma. */
   readonly pragma: Pragma | undefined
+  /** Only for libSQL's ALTER COLUMN, which SQLite cannot run. */
+  readonly columnChange: ColumnChange | undefined
   /** Every token in lower case and without its quotes, which includes all names. Texts in single quotes may be names. */
   readonly names: ReadonlySet<string>
   /** Only for CREATE and DROP: the object's name, in lower case. */
@@ -75,6 +78,7 @@ function parse(sql: string): Statement {
     verb,
     slots: slotsOf(tokens),
     pragma: kind === 'pragma' ? parsePragma(tokens) : undefined,
+    columnChange: parseColumnChange(sql, tokens),
     names,
     target: verb === 'CREATE' || verb === 'DROP' ? targetOf(tokens) : undefined,
     shape: shapeOf(tokens),

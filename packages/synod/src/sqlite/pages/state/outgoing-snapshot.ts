@@ -60,7 +60,7 @@ const compactedFormat: SnapshotFormat = {
 
 /** Returns a snapshot without the remains of deleted data. `scratch` is a directory for temporary files. */
 export function backupSnapshot(file: DatabaseFile, applied: AppliedPages, scratch: string): SnapshotSource {
-  return compactedSnapshot(new FrozenPages(file, applied), scratch, compactedFormat)
+  return compactedSnapshot(new FrozenPages(file, applied), scratch, { ...compactedFormat, extensions: file.extensions })
 }
 
 /**

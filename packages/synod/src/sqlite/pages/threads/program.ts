@@ -7,6 +7,7 @@
  * @module
  */
 import type { MessagePort } from 'node:worker_threads'
+import { openWithExtensionsCode, type Extensions } from '../../extensions.ts'
 import type { Authorizer, NativeArguments } from '../sql/database.ts'
 
 /** The places of the two counters of messages, in shared memory. Each side sleeps until the other raises its counter. */
@@ -20,7 +21,7 @@ export interface ThreadData {
 }
 
 export type Request = { readonly connection: number } & (
-  | { readonly type: 'open'; readonly path: string; readonly options: object }
+  | { readonly type: 'open'; readonly path: string; readonly options: object; readonly extensions: Extensions }
   | { readonly type: 'exec' | 'prepare'; readonly sql: string }
   | { readonly type: 'rows'; readonly sql: string; readonly values: readonly bigint[] }
   | { readonly type: 'all' | 'run'; readonly sql: string; readonly parameters: NativeArguments }
@@ -58,6 +59,7 @@ export const program: string = `
   let isUsersSql = false
   let rowsLeft = []
   let nextRow = 0
+  ${openWithExtensionsCode}
 
   function receive() {
     for (;;) {
@@ -122,8 +124,8 @@ export const program: string = `
   }
 
   const handlers = {
-    open(_, { connection, path, options }) {
-      const db = new DatabaseSync(path, options)
+    open(_, { connection, path, options, extensions }) {
+      const db = openWithExtensions(path, options, extensions)
       db.setAuthorizer(authorize)
       connections.set(connection, { db, statements: new Map(), cachedLength: 0 })
     },

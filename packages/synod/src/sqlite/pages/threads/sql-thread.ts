@@ -1,6 +1,7 @@
 import { MessageChannel, receiveMessageOnPort, Worker, type MessagePort } from 'node:worker_threads'
 import { assert, messageOf } from '../../../core/index.ts'
 import { StorageFailure } from '../../../machine/index.ts'
+import type { Extensions } from '../../extensions.ts'
 import type { Database } from '../sql/database.ts'
 import { refusableActions } from '../sql/rules.ts'
 import { counters, program, type Question, type Request, type Response, type ThreadData } from './program.ts'
@@ -13,7 +14,7 @@ export interface SqlThread {
   /** The statement that is running, if any. */
   readonly statement: { readonly sql: string; readonly since: number } | undefined
   /** `options` are those of `DatabaseSync`. */
-  connect(path: string, options: object): Database
+  connect(path: string, options: object, extensions: Extensions): Database
   /** Makes the running statement fail at once, and returns true, if that is possible. */
   interrupt(): boolean
   /** Ends the thread once its statement has ended. Its connections must be closed. */
@@ -83,11 +84,11 @@ export class WorkerThread implements SqlThread {
     worker.unref()
   }
 
-  connect(path: string, options: object): Database {
+  connect(path: string, options: object, extensions: Extensions): Database {
     const connection = ++this.lastConnection
     const database = new RemoteDatabase(this, connection)
 
-    database.call({ type: 'open', connection, path, options })
+    database.call({ type: 'open', connection, path, options, extensions })
     return database
   }
 

@@ -1,0 +1,144 @@
+import { createClient as createFileClient } from '@libsql/client'
+import { expect, onTestFinished, test } from 'vitest'
+import { column, open } from '../../test/fixtures/libsql/members.ts'
+import { folder } from '../../test/fixtures/sqlite-store.ts'
+import type { Client } from './client/client-interface.ts'
+
+// Goal: `ALTER COLUMN … TO` has the results of libSQL, and never damages a table. Method: run it on both, and compare.
+
+const schema = `
+  CREATE TABLE parent (id INTEGER PRIMARY KEY);
+  CREATE TABLE t (
+    id INTEGER PRIMARY KEY, a TEXT /* a */ DEFAULT 'x', "b c" INT CHECK ("b c" > 0),
+    u TEXT UNIQUE, g AS (a || 'x'), z, CHECK (z <> 1));
+  INSERT INTO t (id, a, u) VALUES (1, NULL, 'b'), (2, '7', 'C'), (3, 'q', 'a');
+  CREATE TABLE keyed (k TEXT PRIMARY KEY, v INT) WITHOUT ROWID;
+  CREATE TABLE typed (a INT) STRICT;
+  CREATE VIEW v AS SELECT a FROM t;
+  CREATE VIRTUAL TABLE search USING fts5 (a)`
+
+type Executor = Pick<Client, 'execute' | 'executeMultiple'>
+
+async function withSchema<Db extends Executor>(client: Db): Promise<Db> {
+  await client.executeMultiple(schema)
+  return client
+}
+
+async function openFile(): Promise<Executor> {
+  const client = createFileClient({ url: ':memory:' })
+  onTestFinished(() => client.close())
+  return withSchema(client)
+}
+
+async function contentsOf(client: Executor): Promise<unknown> {
+  const definitions = "SELECT sql FROM sqlite_master WHERE name NOT LIKE 'sqlite%' AND name NOT LIKE 'search_%'"
+  return [await column(client, definitions), await column(client, 'SELECT json_array(id, a, u, g) FROM t')]
+}
+
+test('accepted changes leave the same schema and rows as in libSQL', async () => {
+  const [synod, file] = [await withSchema(open({ data: folder() })), await openFile()]
+  const changes = [
+    '`t` ALTER COLUMN "a" TO "a" text NOT NULL',
+    "t ALTER COLUMN a TO a INT DEFAULT 'y'",
+    'main.T ALTER COLUMN "b c" TO "b c" REFERENCES parent (id) ON DELETE CASCADE',
+    't ALTER COLUMN u TO u TEXT NOT NULL UNIQUE',
+    "t ALTER COLUMN g TO g AS (a || 'y')",
+    't ALTER COLUMN z TO z DECIMAL(10, 2) CHECK (t.z > 0)',
+    'keyed ALTER COLUMN v TO v TEXT',
+  ]
+
+  for (const change of changes) {
+    const [result] = await Promise.all([synod, file].map(async (client) => client.execute(`ALTER TABLE ${change}`)))
+
+    expect(result).toMatchObject({ rows: [], rowsAffected: 0 })
+    expect(await contentsOf(synod)).toEqual(await contentsOf(file))
+  }
+  await expect(synod.execute('INSERT INTO t (a) VALUES (1)')).rejects.toThrow('NOT NULL constraint failed: t.u')
+})
+
+test('what libSQL refuses is refused, and changes nothing', async () => {
+  const [synod, file] = [await withSchema(open({ data: folder() })), await openFile()]
+  const before = await contentsOf(synod)
+  const refusals = {
+    't ALTER COLUMN a TO b TEXT': 'cannot also rename',
+    't ALTER COLUMN q TO q TEXT': 'no such column: "q"',
+    'missing ALTER COLUMN a TO a': 'no such table: missing',
+    'v ALTER COLUMN a TO a': 'columns of view "v"',
+    'search ALTER COLUMN a TO a': 'columns of virtual table "search"',
+    'sqlite_master ALTER COLUMN name TO name': 'table sqlite_master may not be altered',
+    't ALTER COLUMN a TO a TEXT UNIQUE': 'error in adding a TEXT UNIQUE to t: UNIQUE constraint cannot be altered',
+    't ALTER COLUMN u TO u TEXT': 'UNIQUE constraint cannot be altered',
+    't ALTER COLUMN id TO id INTEGER': 'PRIMARY KEY constraint cannot be altered',
+    't ALTER COLUMN g TO g TEXT': 'GENERATED constraint cannot be altered',
+    't ALTER COLUMN a TO a, extra': 'near ",": syntax error',
+    't ALTER COLUMN a TO a) --': 'near ")": syntax error',
+    't ALTER COLUMN a TO': 'incomplete input',
+    't ALTER COLUMN a TO a CHECK (missing > 1)': 'missing',
+    'typed ALTER COLUMN a TO a unknown': 'unknown',
+  }
+
+  for (const [change, message] of Object.entries(refusals)) {
+    const expected = { code: 'SQLITE_ERROR', message: expect.stringContaining(message) }
+    await expect(file.execute(`ALTER TABLE ${change}`)).rejects.toMatchObject(expected)
+    await expect(synod.execute(`ALTER TABLE ${change}`)).rejects.toMatchObject(expected)
+  }
+  expect(await contentsOf(synod)).toEqual(before)
+})
+
+test.each([
+  ['t ALTER COLUMN id TO id INT PRIMARY KEY', 'PRIMARY KEY constraint cannot be altered'],
+  ['keyed ALTER COLUMN k TO k TEXT PRIMARY KEY COLLATE NOCASE', 'PRIMARY KEY constraint cannot be altered'],
+  ["t ALTER COLUMN g TO g AS (a || 'x') STORED", 'GENERATED constraint cannot be altered'],
+  ['t ALTER COLUMN a TO a COLLATE missing', 'no such collation sequence'],
+])('a change that would make the table unusable is refused: %s', async (change, message) => {
+  const client = await withSchema(open({ data: folder() }))
+
+  await expect(client.execute(`ALTER TABLE ${change}`)).rejects.toThrow(message)
+})
+
+test('a new collation rebuilds the index, and is refused if that makes two keys equal', async () => {
+  const client = await withSchema(open({ data: folder() }))
+  const ignoreCase = 'ALTER TABLE t ALTER COLUMN u TO u TEXT UNIQUE COLLATE NOCASE'
+  await client.execute("INSERT INTO t (id, u) VALUES (4, 'c')")
+  const transaction = await client.transaction()
+
+  await expect(transaction.execute(ignoreCase)).rejects.toThrow('UNIQUE constraint failed')
+  expect(await column(transaction, "SELECT id FROM t NOT INDEXED WHERE u = 'c'")).toEqual([4])
+
+  await transaction.execute('DELETE FROM t WHERE id = 4')
+  await transaction.execute(ignoreCase)
+  await transaction.commit()
+  expect(await column(client, 'SELECT u FROM t ORDER BY u')).toEqual(['a', 'b', 'C'])
+  expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
+})
+
+test('a change is rolled back with its batch, and leaves the schema table protected', async () => {
+  const client = await withSchema(open({ data: folder() }))
+  const before = await contentsOf(client)
+
+  const failing = client.batch(['ALTER TABLE t ALTER COLUMN z TO z NOT NULL', 'INSERT INTO t (id) VALUES (4)'])
+
+  await expect(failing).rejects.toThrow('NOT NULL constraint failed: t.z')
+  expect(await contentsOf(client)).toEqual(before)
+  await expect(client.execute('DELETE FROM sqlite_master')).rejects.toThrow('may not be modified')
+})
+
+test('a comma in a comment, a text or a list does not end the old definition', async () => {
+  const client = open({ data: folder() })
+  await client.execute("CREATE TABLE t (a /* , */ DEFAULT ',)' CHECK (a IN (1, 2)), b)")
+
+  await client.execute('ALTER TABLE t ALTER COLUMN a TO a INT -- now a number')
+
+  expect(await column(client, 'SELECT sql FROM sqlite_master')).toEqual(['CREATE TABLE t (a INT, b)'])
+})
+
+test('a temporary table can be changed, and AUTOINCREMENT can be added', async () => {
+  const client = await withSchema(open({ data: folder() }))
+
+  await client.execute('CREATE TEMP TABLE typed (a)')
+  await client.execute('ALTER TABLE typed ALTER COLUMN a TO a DEFAULT 5')
+  await client.execute('ALTER TABLE parent ALTER COLUMN id TO id INTEGER PRIMARY KEY AUTOINCREMENT')
+
+  expect(await column(client, 'INSERT INTO typed DEFAULT VALUES RETURNING a')).toEqual([5])
+  expect(await column(client, 'INSERT INTO parent DEFAULT VALUES RETURNING id')).toEqual([1])
+})

@@ -1,0 +1,133 @@
+/**
+ * Understands libSQL's `ALTER TABLE table ALTER COLUMN name TO definition`, which SQLite lacks. It replaces the column's
+ * definition in the text of the table's `CREATE TABLE`, and neither checks nor converts the rows.
+ *
+ * @module
+ */
+import type { DatabaseSync } from 'node:sqlite'
+import { messageOf } from '../../../core/index.ts'
+import { openWithExtensions, type Extensions } from '../../extensions.ts'
+import { prepareOne } from '../../interactive/one-statement.ts'
+import { foldCase, scanTokens, type Token } from '../../statements/sql-tokens.ts'
+
+export interface ColumnChange {
+  /** In lower case. Undefined if the table's name is not qualified. */
+  readonly schema: string | undefined
+  readonly table: string
+  readonly column: string
+  /** The column's new definition, which begins with its name. */
+  readonly definition: string
+}
+
+/** Returns undefined for any other statement. Throws if the definition is not that of this one column. */
+export function parseColumnChange(sql: string, tokens: readonly Token[]): ColumnChange | undefined {
+  if (tokens[0]?.word !== 'ALTER' || tokens[1]?.word !== 'TABLE') return undefined
+
+  const isQualified = tokens[3]?.word === '.'
+  const [table, alter, keyword, column, to, ...definition] = tokens.slice(isQualified ? 4 : 2)
+  const isChange = alter?.word === 'ALTER' && keyword?.word === 'COLUMN' && to?.word === 'TO'
+  if (!isChange || table === undefined || column === undefined) return undefined
+
+  const [name] = definition
+  if (name === undefined) throw new Error('incomplete input')
+  if (foldCase(name.name) !== foldCase(column.name))
+    throw new Error(`ALTER COLUMN cannot also rename "${column.name}" to "${name.name}": use RENAME COLUMN`)
+
+  const separator = definition[lengthOfItem(definition)]
+  if (separator !== undefined) throw new Error(`near "${separator.word}": syntax error`)
+
+  return {
+    schema: isQualified ? foldCase(tokens[2]?.name ?? '') : undefined,
+    table: table.name,
+    column: column.name,
+    definition: sql.slice(name.start, definition.at(-1)?.end),
+  }
+}
+
+/** Counts the tokens before the comma or the parenthesis that ends an item of a list. */
+function lengthOfItem(tokens: readonly Token[]): number {
+  let depth = 0
+
+  for (const [at, { word }] of tokens.entries()) {
+    if (depth === 0 && (word === ',' || word === ')')) return at
+    if (word === '(') depth++
+    if (word === ')') depth--
+  }
+  return tokens.length
+}
+
+/**
+ * Returns a table's `CREATE TABLE` with the column's new definition. Throws if SQLite would not accept that text, or if
+ * it would misread the stored rows with it.
+ */
+export function changedTable(createSql: string, change: ColumnChange, extensions: Extensions): string {
+  const before = layoutOf(createSql, extensions)
+  const position = before.columns.indexOf(foldCase(change.column))
+  if (position < 0) throw new Error(`no such column: "${change.column}"`)
+
+  const { start, end } = spanOfItem(createSql, position)
+  const changed = createSql.slice(0, start) + change.definition + createSql.slice(end)
+
+  try {
+    checkSameStorage(before, layoutOf(changed, extensions))
+  } catch (cause) {
+    throw new Error(`error in adding ${change.definition} to ${change.table}: ${messageOf(cause)}`, { cause })
+  }
+  return changed
+}
+
+/** Finds an item in the list of a `CREATE TABLE`, in which the columns come first. */
+function spanOfItem(createSql: string, position: number): { readonly start: number; readonly end: number } {
+  const tokens = [...scanTokens(createSql)]
+
+  let rest = tokens.slice(tokens.findIndex(({ word }) => word === '(') + 1)
+  for (let skipped = 0; skipped < position; skipped++) rest = rest.slice(lengthOfItem(rest) + 1)
+
+  return { start: rest[0]?.start ?? 0, end: rest[lengthOfItem(rest) - 1]?.end ?? 0 }
+}
+
+/** The parts of a definition that decide where SQLite stores a table's values. Each is described by some text. */
+interface Layout {
+  /** The names, in lower case. */
+  readonly columns: readonly string[]
+  readonly storage: Readonly<Record<'PRIMARY KEY' | 'UNIQUE' | 'GENERATED', string>>
+}
+
+function checkSameStorage(before: Layout, after: Layout): void {
+  const kinds = ['PRIMARY KEY', 'UNIQUE', 'GENERATED'] as const
+  const altered = kinds.find((kind) => before.storage[kind] !== after.storage[kind])
+  if (altered !== undefined) throw new Error(`${altered} constraint cannot be altered. Rebuild the table instead`)
+}
+
+/** Creates the table in an empty database, so that SQLite itself checks and describes it. */
+function layoutOf(createSql: string, extensions: Extensions): Layout {
+  // An imported table may have text in double quotes.
+  const db = openWithExtensions(':memory:', { enableDoubleQuotedStringLiterals: true }, extensions)
+  try {
+    prepareOne(db, createSql).run()
+    return describeOnlyTable(db)
+  } finally {
+    db.close()
+  }
+}
+
+function describeOnlyTable(db: DatabaseSync): Layout {
+  const table = String(db.prepare('SELECT name FROM sqlite_master').get()?.['name'])
+  const columns = db.prepare('SELECT name, pk, hidden FROM pragma_table_xinfo(?)').all(table)
+
+  // The indexes are rebuilt, so their collations may change. A table without rowid is its own index, and is not rebuilt.
+  const indexedColumns = db.prepare(`
+    SELECT list.name, info.cid, info.desc, iif(tables.wr AND origin = 'pk' AND info.key, upper(info.coll), NULL)
+    FROM pragma_table_list(:table) AS tables, pragma_index_list(:table) AS list, pragma_index_xinfo(list.name) AS info
+    WHERE origin = :origin`)
+  const indexesOf = (origin: string): unknown[] => indexedColumns.all({ table, origin })
+
+  return {
+    columns: columns.map(({ name }) => foldCase(String(name))),
+    storage: {
+      'PRIMARY KEY': JSON.stringify([columns.map(({ pk }) => pk), indexesOf('pk')]),
+      UNIQUE: JSON.stringify(indexesOf('u')),
+      GENERATED: JSON.stringify(columns.map(({ hidden }) => hidden)),
+    },
+  }
+}
