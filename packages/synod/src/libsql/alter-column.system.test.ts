@@ -112,6 +112,18 @@ test('a new collation rebuilds the index, and is refused if that makes two keys 
   expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
 })
 
+test('a new default reaches the indexes on an added column, and on the values that are computed from it', async () => {
+  const client = open({ data: folder() })
+  await client.executeMultiple(`
+    CREATE TABLE t (a); INSERT INTO t VALUES (1); ALTER TABLE t ADD b DEFAULT 1; ALTER TABLE t ADD g AS (b + 1);
+    CREATE INDEX direct ON t (b); CREATE INDEX computed ON t (b * 2); CREATE INDEX generated ON t (g);
+    CREATE INDEX partial ON t (a) WHERE b = 1`)
+
+  await client.execute('ALTER TABLE t ALTER COLUMN b TO b DEFAULT 2')
+
+  expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
+})
+
 test('a change is rolled back with its batch, and leaves the schema table protected', async () => {
   const client = await withSchema(open({ data: folder() }))
   const before = await contentsOf(client)

@@ -236,7 +236,7 @@ function checkedExtensions(given: Extensions): Extensions {
   try {
     openWithExtensions(':memory:', {}, extensions).close()
   } catch (cause) {
-    throw new TypeError(`extensions: ${messageOf(cause)}. Check that the file is built for this system`, { cause })
+    throw new TypeError(`extensions: ${messageOf(cause)}`, { cause })
   }
   return extensions
 }

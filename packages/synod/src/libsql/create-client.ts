@@ -33,10 +33,20 @@ export function createClient(config: Config): Client {
   return new MemberClient(readConfig(config))
 }
 
+/**
+ * Hot reloading drops clients without closing them, so their SQLite connections would pile up. The member keeps running,
+ * because a program may start one only to serve its peers.
+ */
+const droppedClients = new FinalizationRegistry<Attachment>(({ client }) => client.releaseConnection())
+
 /** Uses the member that this process already runs in the directory, or else starts one. */
-function attach(settings: Settings): Attachment {
+function attach(owner: Client, settings: Settings): Attachment {
   const running = memberToShare(settings.member.data, settings.optionTexts)
-  return running?.attach?.(settings) ?? new Incarnation(settings).attach(settings)
+  const attachment = running?.attach?.(settings) ?? new Incarnation(settings).attach(settings)
+
+  droppedClients.unregister(owner)
+  droppedClients.register(owner, attachment, owner)
+  return attachment
 }
 
 /** Passes each call to the member's latest incarnation. */
@@ -46,7 +56,7 @@ class MemberClient implements Client {
 
   constructor(settings: Settings) {
     this.#settings = settings
-    this.#attachment = attach(settings)
+    this.#attachment = attach(this, settings)
 
     const { signal } = settings
     if (signal?.aborted === true) void this.close()
@@ -92,7 +102,7 @@ class MemberClient implements Client {
   reconnect(): void {
     this.#settings.signal?.throwIfAborted()
 
-    if (this.#attachment.hasEnded) this.#attachment = attach(this.#settings)
+    if (this.#attachment.hasEnded) this.#attachment = attach(this, this.#settings)
     else this.#attachment.callersClient.reconnect()
   }
 

@@ -6,6 +6,8 @@
  *
  * @module
  */
+import { existsSync, realpathSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { sharedWeakMap } from '../core/index.ts'
 import { StartFailed } from '../runtime/index.ts'
 import type { LibsqlClient } from './client/client.ts'
@@ -34,7 +36,15 @@ export interface Attachment {
   readonly hasEnded: boolean
 }
 
-/** The claims by absolute path. */
+/** Resolves symbolic links in an absolute path, whose end need not exist yet. */
+function keyOf(directory: string): string {
+  if (existsSync(directory)) return realpathSync(directory)
+
+  const parent = dirname(directory)
+  return parent === directory ? directory : join(keyOf(parent), basename(directory))
+}
+
+/** The claims by the result of `keyOf`. */
 function claims(): Map<string, Claimant> {
   const shared = sharedWeakMap<object, Map<string, Claimant>>('libsqlDirectories')
   const map = shared.get(globalThis) ?? new Map<string, Claimant>()
@@ -44,7 +54,7 @@ function claims(): Map<string, Claimant> {
 
 /** Returns the directory's running member, if it has one with the same options. */
 export function memberToShare(directory: string, options: OptionTexts): Claimant | undefined {
-  const holder = claims().get(directory)
+  const holder = claims().get(keyOf(directory))
   if (holder?.optionTexts === undefined || holder.isStopping) return undefined
 
   return differences(holder.optionTexts, options).length === 0 ? holder : undefined
@@ -56,16 +66,16 @@ function differences(running: OptionTexts, wanted: OptionTexts): string[] {
 
 /** Waits for an earlier member that is stopping. Throws `StartFailed` if one is running in the directory. */
 export async function claimDirectory(directory: string, claimant: Claimant): Promise<void> {
-  const holder = claims().get(directory)
+  const holder = claims().get(keyOf(directory))
   if (holder?.isStopping === false) throw inUse(directory, holder, claimant)
 
   // Further clients can share the new member while it waits.
-  claims().set(directory, claimant)
+  claims().set(keyOf(directory), claimant)
   await holder?.stopped
 }
 
-export function releaseDirectory(directory: string, claimant: Claimant): void {
-  if (claims().get(directory) === claimant) claims().delete(directory)
+export function releaseDirectory(claimant: Claimant): void {
+  for (const [key, holder] of claims()) if (holder === claimant) claims().delete(key)
 }
 
 function inUse(directory: string, { optionTexts }: Claimant, { optionTexts: wanted = {} }: Claimant): StartFailed {
@@ -74,6 +84,6 @@ function inUse(directory: string, { optionTexts }: Claimant, { optionTexts: want
       ? 'an earlier release of Synod: share that client'
       : `other values for ${differences(optionTexts, wanted).join(', ')}: pass the same options`
 
-  const message = `${directory} is in use by a client in this process with ${conflict}, or close that client first`
+  const message = `${directory} is in use by a client in this process with ${conflict}, close it first, or restart the process`
   return new StartFailed(message, { code: 'locked', directory, pid: process.pid })
 }

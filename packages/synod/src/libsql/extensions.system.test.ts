@@ -41,7 +41,7 @@ test('a follower writes and searches vectors, although the leader lacks the exte
 
   expect(await nearest(extended)).toEqual([3])
   expect(await column(plain, 'SELECT count(*) FROM plain')).toEqual([10])
-  await expect(nearest(plain)).rejects.toThrow('no such module: vec0')
+  await expect(nearest(plain)).rejects.toThrow(/no such module: vec0.*option `extensions`/)
 })
 
 test('a rolled back vector is not found', async () => {
@@ -88,20 +88,23 @@ test('an import that needs a missing extension names the option', async () => {
 
   const client = open({ data: folder(), url: `file:${file}` })
 
-  await expect(client.member).rejects.toThrow(/vec_length.*`url` and `extensions`/)
+  await expect(client.member).rejects.toThrow(/vec_length.*in the option `extensions`/)
 })
 
 test('SQL can load no extension, and a file that cannot be loaded is refused at once', async () => {
   const client = open({ data: folder(), extensions })
 
   await expect(client.execute('SELECT load_extension(?)', extensions)).rejects.toThrow('use the option `extensions`')
-  expect(() => createClient({ data: folder(), extensions: ['missing.so'] })).toThrow(/cannot load .*missing\.so/)
+  expect(() => createClient({ data: folder(), extensions: ['missing.so'] })).toThrow(
+    'missing.so: there is no such file',
+  )
+  expect(() => createClient({ data: folder(), extensions: [import.meta.filename] })).toThrow('it is not a library')
 })
 
 test.each([
-  ["SELECT vector32('[1]')", 'load sqlite-vec'],
-  ['CREATE INDEX near ON t (libsql_vector_idx(v))', 'load sqlite-vec'],
-  ["SELECT * FROM vector_top_k('near', 1, 1)", 'load sqlite-vec'],
+  ["SELECT vector32('[1]')", 'sqlite-vec'],
+  ['CREATE INDEX near ON t (libsql_vector_idx(v))', 'sqlite-vec'],
+  ["SELECT * FROM vector_top_k('near', 1, 1)", 'sqlite-vec'],
   ["SELECT 'a' REGEXP 'a'", 'use LIKE or GLOB'],
   ['CREATE TABLE r (v) RANDOM ROWID', 'pass the IDs as arguments'],
   ['CREATE FUNCTION f LANGUAGE wasm AS 1', 'use JavaScript'],

@@ -109,12 +109,15 @@ export class Incarnation implements Claimant {
   }
 
   private async detach(gate: Gate): Promise<void> {
-    const error = new Rejected('the client was closed', { code: 'stopping' })
+    this.dropClient(gate, new Rejected('the client was closed', { code: 'stopping' }))
+    if (this.isStopping) await this.closed
+  }
+
+  /** Fails one client's calls with `error`. The member stops with its last client. */
+  private dropClient(gate: Gate, error: unknown): void {
     gate.shut(error)
     this.gates.delete(gate)
-
     if (this.gates.size === 0) this.stop(error)
-    if (this.isStopping) await this.closed
   }
 
   /** Fails the calls that have not reached the member with `error`, and begins to close the member. */
@@ -177,7 +180,7 @@ export class Incarnation implements Claimant {
       await this.pendingCalls.track(closeMember(running))
     } finally {
       this.pendingCalls.close()
-      releaseDirectory(this.settings.member.data, this)
+      releaseDirectory(this)
     }
   }
 
@@ -223,7 +226,12 @@ export class Incarnation implements Claimant {
     } catch (cause) {
       const error = setupError(cause)
       if (!this.isStopping) this.log.error(error.message, { error: cause })
-      this.stop(error)
+
+      // Clients that were already in use go on, as they would if another member's setup had failed.
+      for (const held of openGates) held.open(transactions)
+      const hasOtherUsers = openGates.some(({ isOpen }) => isOpen)
+      if (hasOtherUsers) this.dropClient(gate, error)
+      else this.stop(error)
     } finally {
       clearInterval(draining)
       clearInterval(quorumCheck)

@@ -1,3 +1,5 @@
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { column, open, runScript } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
@@ -105,6 +107,27 @@ test("a later client's `setup` waits for an open transaction, and no other write
   expect(await column(second, 'SELECT v FROM t')).toEqual(['transaction', 'setup 1', 'setup 2', 'other'])
 })
 
+test("a later client's failed `setup` fails only that client", async () => {
+  const data = folder()
+  const first = open({ data, setup: createTable })
+  await first.execute('INSERT INTO t VALUES (1)')
+
+  const second = open({ data, setup: async (own) => own.execute('CREAT TABLE u (v)') })
+
+  await expect(second.execute('SELECT 1')).rejects.toMatchObject({ code: 'SYNOD_SETUP_FAILED' })
+  expect(await column(first, 'INSERT INTO t VALUES (2) RETURNING v')).toEqual([2])
+})
+
+test('a symbolic link leads to the same member, even before the directory exists', async () => {
+  const [parent, link] = [folder(), join(folder(), 'link')]
+  symlinkSync(parent, link)
+  const [direct, linked] = [open({ data: join(parent, 'data') }), open({ data: join(link, 'data') })]
+
+  await createTable(direct)
+
+  expect(await column(linked, 'SELECT v FROM t')).toEqual([])
+})
+
 test('a copy of Synod that hot reloading has loaded shares the member too', async () => {
   const data = folder()
   const first = open({ data, setup: createTable })
@@ -118,6 +141,30 @@ test('a copy of Synod that hot reloading has loaded shares the member too', asyn
   await expect(second.execute('SELECT * FROM missing')).rejects.toBeInstanceOf(reloaded.LibsqlError)
   await second.close()
 })
+
+test.runIf(process.platform === 'linux')(
+  'clients that were dropped without `close` free their connections',
+  async () => {
+    const script = runScript(
+      { data: folder() },
+      `process.getBuiltinModule('node:v8').setFlagsFromString('--expose-gc')
+    const collectGarbage = process.getBuiltinModule('node:vm').runInNewContext('gc')
+    const openFiles = () => process.getBuiltinModule('node:fs').readdirSync('/proc/self/fd').length
+    const kept = createClient(config)
+    await kept.execute('CREATE TABLE t (v)')
+
+    for (let i = 0; i < 20; i++) await createClient(config).execute('INSERT INTO t VALUES (1)')
+    const before = openFiles()
+    for (let i = 0; i < 100 && openFiles() > before - 15; i++) {
+      collectGarbage()
+      await kept.execute('INSERT INTO t VALUES (2)')
+    }
+    console.log('freed', openFiles() <= before - 15)`,
+    )
+
+    expect(await script.succeeded()).toContain('freed true')
+  },
+)
 
 test('opening a database replaces no global function', async () => {
   const script = runScript(

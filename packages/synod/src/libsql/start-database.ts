@@ -123,8 +123,8 @@ async function warnIfChanged(file: string, data: string, log: Logger): Promise<v
   }
 
   log.warn(
-    'the file in `url` has changed since it was imported, and those changes are not in the database: find the tool or ' +
-      'library that still opens it. Then remove `url`',
+    'the file in `url` has changed since it was imported, so a tool or a library still opens it. Whatever that writes ' +
+      'does not reach the database. Stop it, and remove `url`',
     { file },
   )
 }

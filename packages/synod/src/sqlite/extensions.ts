@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { existsSync } from 'node:fs'
 import type { DatabaseSync, DatabaseSyncOptions } from 'node:sqlite'
 import { messageOf } from '../core/index.ts'
 import { nodeSqlite } from './node-sqlite.ts'
@@ -19,11 +20,22 @@ export function openWithExtensions(path: string, options: DatabaseSyncOptions, e
       db.loadExtension(file)
     } catch (cause) {
       db.close()
-      throw new Error(`cannot load the SQLite extension ${file}: ${messageOf(cause)}`, { cause })
+      throw new Error(`cannot load the SQLite extension ${file}: ${loadProblem(file, cause)}`, { cause })
     }
   }
   db.enableLoadExtension(false)
   return db
+}
+
+/** After any failure, SQLite tries the name with one more suffix, and reports only that this second file is missing. */
+function loadProblem(file: string, cause: unknown): string {
+  const message = messageOf(cause)
+  const isAboutSecondFile = ['.so', '.dylib', '.dll'].some((suffix) => message.includes(file + suffix))
+  if (!isAboutSecondFile) return message
+
+  return existsSync(file)
+    ? 'it is not a library for this system, or needs one that is missing'
+    : 'there is no such file'
 }
 
 /** The same function for the code of a thread, which is a string. It needs `DatabaseSync` in its scope. */

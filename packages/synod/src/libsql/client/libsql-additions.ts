@@ -10,7 +10,7 @@ const loadOne = 'load an extension that has it with the option `extensions`'
 const alternatives: readonly (readonly [names: RegExp, alternative: string])[] = [
   [
     /^(?:libsql_vector_idx|vector(?:1bit|8|16|b16|32|64|_distance_cos|_distance_l2|_extract|_top_k)?)$/,
-    'for vector search, load sqlite-vec with the option `extensions`, and use its functions',
+    'use the tables `vec0` and functions such as `vec_f32()` of sqlite-vec, which the option `extensions` can load',
   ],
   [/^regexpi?$/, `use LIKE or GLOB, filter the rows in JavaScript, or ${loadOne}`],
   [/^uuid(?:_blob|_str)?$/, `pass \`crypto.randomUUID()\` as an argument, or ${loadOne}`],
@@ -30,6 +30,8 @@ const syntaxAlternatives: Readonly<Record<string, string>> = {
 /** Returns SQLite's message, with an explanation if it is about one of libSQL's additions. */
 export function explainedMessage(message: string): string {
   if (Object.hasOwn(syntaxAlternatives, message)) return `${message}. ${syntaxAlternatives[message]}`
+  if (message.startsWith('no such module: '))
+    return `${message}. If an extension has it, add that to the option \`extensions\` of this member`
 
   const name = /^(?:no such|unknown) (?:function|table): (?:main\.)?(\w+)(?:\(\))?$/.exec(message)?.[1]?.toLowerCase()
   if (name === undefined) return message

@@ -25,8 +25,8 @@ const readOnly = { readOnly: true }
 /** VACUUM runs the schema's definitions again, and SQLite's shell accepts text in double quotes there. */
 const forVacuum = { timeout: 5000, defensive: true, enableDoubleQuotedStringLiterals: true }
 const extensionAdvice =
-  '. Its schema needs an extension, or an addition of libSQL: drop that index or definition, or import the file with ' +
-  'the options `url` and `extensions`'
+  '. Its schema needs an extension, or an addition of libSQL: drop the index or definition that uses it, or let ' +
+  '`createClient` import the file, with that extension in the option `extensions`'
 
 /**
  * Writes the backup to `file`, and returns a hash of its pages. Every member imports its own copy, and all need the same

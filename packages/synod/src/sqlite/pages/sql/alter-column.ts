@@ -23,19 +23,33 @@ interface Table {
   readonly createSql: string
 }
 
+/**
+ * Lists the indexes of table ?1 in schema ?2 that may depend on column ?3: on its collation, or on its default in rows
+ * that are older than the column. An expression has the `cid` -2, and a generated column is `hidden`.
+ */
+const affectedIndexesSql = `
+  SELECT list.name FROM pragma_index_list(?1, ?2) AS list
+  WHERE list.partial OR EXISTS (
+    SELECT 1 FROM pragma_index_xinfo(list.name, ?2) AS part LEFT JOIN pragma_table_xinfo(?1, ?2) AS info USING (cid)
+    WHERE part.key AND (part.cid = -2 OR info.hidden OR info.name = ?3 COLLATE NOCASE))`
+
 /** Changes nothing if it throws. */
 export function alterColumn(change: ColumnChange, { writer, extensions, run }: AlterParts): Eventual<SqlResult> {
   const { db } = writer
   const { schema, name, createSql } = findTable(writer, change)
   const changed = changedTable(createSql, change, extensions)
 
+  const rebuildIndexes = (): Eventual<unknown> =>
+    andThen(run(affectedIndexesSql, [name, schema, change.column]), ({ rows }) =>
+      inSequence(rows, ([index]) => run(`REINDEX ${schema}."${String(index).replaceAll('"', '""')}"`)),
+    )
+
   const steps: (() => Eventual<unknown>)[] = [
     () => db.exec('PRAGMA writable_schema = ON'),
     () => run(`UPDATE ${schema}.sqlite_master SET sql = ? WHERE type = 'table' AND name = ?`, [changed, name]),
     () => db.exec(`PRAGMA ${schema}.schema_version = ${writer.pragma(`${schema}.schema_version`) + 1n}`),
     () => writer.reloadSchema(),
-    // A collation, a generated value or the default of an added column may be part of an index.
-    () => run(`REINDEX ${schema}."${name.replaceAll('"', '""')}"`),
+    () => rebuildIndexes(),
   ]
 
   // SQLite creates the table `sqlite_sequence` only together with a table that needs it.
