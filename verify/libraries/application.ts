@@ -24,7 +24,8 @@ const concurrentRequests = 8
 
 const { library, release, config } = JSON.parse(process.argv[2] ?? '') as Settings
 const scenario = await loadScenario(library)
-const client = createClient({ ...config, setup: async (own) => scenario.migrate(own, release) })
+const options = { ...config, extensions: scenario.extensions ?? [] }
+const client = createClient({ ...options, setup: async (own) => scenario.migrate(own, release) })
 const member = await client.member
 
 /** The process ID of each member. */
@@ -40,6 +41,7 @@ async function leader(): Promise<string> {
 
 const surroundings: Surroundings = {
   client,
+  options,
 
   async killLeader() {
     // On a busy machine, this member may have won an election since the first step.

@@ -29,8 +29,11 @@ if (unknown !== undefined) {
 run('npm', 'install', '--no-save', '--prefix', here)
 run(join(here, 'node_modules/.bin/prisma'), 'generate', '--no-hints', '--schema', 'scenarios/schema.prisma')
 
-// The scenarios start 32 processes, whose modules are then compiled only once.
+// The scenarios start 44 processes, whose modules are then compiled only once.
 process.env['NODE_COMPILE_CACHE'] = join(here, 'node_modules/.cache/node-compile')
+
+// Mastra would otherwise report its use to its makers.
+process.env['MASTRA_TELEMETRY_DISABLED'] = '1'
 
 const list = new Checklist('libraries')
 if (chosen.includes('types')) {

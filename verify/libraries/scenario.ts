@@ -1,4 +1,4 @@
-import type { SqlClient } from 'synod/libsql'
+import type { Config, SqlClient } from 'synod/libsql'
 
 /** Which migrations an application has: only its first, or also a second one that rebuilds a table. */
 export type Release = 'first' | 'second'
@@ -6,6 +6,8 @@ export type Release = 'first' | 'second'
 /** What a step can use besides its library. */
 export interface Surroundings {
   readonly client: SqlClient
+  /** The options of `client`, without `setup`. Another client with these shares its member. */
+  readonly options: Config
   /** Kills the leader's process with SIGKILL. Each scenario calls it once. */
   readonly killLeader: () => Promise<void>
   /** Runs `request` several times at once, and returns how often. */
@@ -14,6 +16,8 @@ export interface Surroundings {
 
 /** A small application that uses one library as its manual describes. `Db` is that library's main object. */
 export interface Scenario<Db> {
+  /** The files of the SQLite extensions that every member loads. */
+  readonly extensions?: readonly string[]
   /** Runs the library's migrator. Every member does so in `setup`. */
   migrate(client: SqlClient, release: Release): Promise<void>
   open(surroundings: Surroundings): Db | Promise<Db>
@@ -22,7 +26,19 @@ export interface Scenario<Db> {
 }
 
 /** Each has a file in `scenarios`. */
-export const libraries = ['drizzle', 'kysely', 'better-auth', 'auth-js', 'prisma', 'knex', 'mikro-orm', 'typeorm']
+export const libraries = [
+  'drizzle',
+  'kysely',
+  'better-auth',
+  'auth-js',
+  'prisma',
+  'knex',
+  'mikro-orm',
+  'typeorm',
+  'mastra',
+  'effect',
+  'sqlite-vec',
+]
 
 /** Imports only this library, because the others may not be installed. */
 export async function loadScenario(library: string): Promise<Scenario<unknown>> {
