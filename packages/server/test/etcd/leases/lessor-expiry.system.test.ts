@@ -1,5 +1,6 @@
+import { putOf } from 'synod/internal/store'
 import { expect, test } from 'vitest'
-import { startClockedNode } from '../../fixtures/leases/clocked-node.ts'
+import { applyProposals, startClockedNode } from '../../fixtures/leases/clocked-node.ts'
 import { noLeader } from '../../fixtures/one-node.ts'
 
 // Goal: the lessor, which tracks the leases' time on the leader, expires each lease on time and never early. Method:
@@ -73,16 +74,20 @@ test('a failed expiry is proposed again', async () => {
   expect(node.activeLeases()).toEqual([])
 })
 
-test('many leases expire over several ticks, so that writes can run in between', async () => {
+test('many leases expire in batches, with writes in between, and without waiting for further ticks', async () => {
   const node = startClockedNode()
   await node.tickAt(0)
   for (let id = 1n; id <= 2400n; id++) await node.grant(id, { ttlSeconds: 5 })
 
-  await node.tickAt(5000)
-  // One tick expires 1,000 leases.
-  expect(node.activeLeases()).toHaveLength(1400)
+  node.now = 5000
+  node.lessor.tick()
+  const leasesAtWrite = await new Promise((resolve) => {
+    const applied = (): void => resolve(node.activeLeases().length)
+    node.etcd.member.submit(putOf(Uint8Array.of(1), new Uint8Array(0)), { applied, readable: applied, failed: applied })
+  })
+  for (let batch = 0; batch < 3; batch++) await applyProposals()
 
-  await node.tickAt(5500)
-  await node.tickAt(6000)
-  expect(node.activeLeases()).toEqual([])
+  // The write has waited for only one batch, which is 1,000 leases.
+  expect(leasesAtWrite).toBe(1400)
+  expect(node.activeLeases()).toHaveLength(0)
 })

@@ -14,8 +14,8 @@ interface Leases {
   readonly ttl: number
 }
 
-// The test renews the `kept` leases, and lets the others expire. TTLs are in seconds. A leader expires 1,000 leases at
-// a time, so 5,000 leave work for both leaders.
+// The test renews the `kept` leases, and lets the others expire. TTLs are in seconds. Each further thousand leases
+// lasts one second longer, so that 5,000 leave work for both leaders.
 const kept: Leases = { name: 'kept', firstId: 1, count: 200, ttl: 10 }
 const expiring: Leases = { name: 'expiring', firstId: 1001, count: 5000, ttl: 5 }
 
@@ -28,7 +28,8 @@ async function grant(cluster: SimulatedCluster, member: number, { name, firstId,
   const batch = 100
   for (let from = firstId; from < firstId + count; from += batch) {
     const ids = idsFrom(from, batch)
-    await Promise.all(ids.map(async (ID) => cluster.ask(member, 'Lease/LeaseGrant', { ID, TTL: ttl })))
+    const TTL = ttl + Math.floor((from - firstId) / 1000)
+    await Promise.all(ids.map(async (ID) => cluster.ask(member, 'Lease/LeaseGrant', { ID, TTL })))
 
     const success = ids.map((lease) => ({ requestPut: { key: btoa(`${name}/${lease}`), lease } }))
     expect(await cluster.ask(member, 'KV/Txn', { success })).toHaveProperty('header')

@@ -8,8 +8,8 @@ import type { StoreObserver } from '../store.ts'
 
 /** How often the lessor checks for expired leases. */
 const tickMs = 500
-/** The maximum number of leases that expire per tick, so that client writes get through in between. */
-export const endsPerTick = 1000
+/** The maximum number of expirations that are proposed together, so that client writes get through in between. */
+export const expirationsPerBatch = 1000
 
 /** The TTL that etcd's API reports for a lease that does not exist. */
 export const lostLease = -1
@@ -76,6 +76,8 @@ export class Lessor implements StoreObserver {
   private readonly countdowns = new Map<bigint, Countdown>()
   /** Leases whose expiration has been proposed, but not yet decided or rejected. */
   private readonly expirationsInFlight = new Set<bigint>()
+  /** Whether more leases had run out than fit into the last batch of expirations. */
+  private hasBacklog = false
   /** This member's open questions to the leader, by ID, with the callbacks for their responses. */
   private readonly questions = new Map<bigint, (seconds: number) => void>()
 
@@ -110,6 +112,12 @@ export class Lessor implements StoreObserver {
     if (!this.ensureLeadership()) return
 
     this.checkpointer?.tick()
+    this.expireBatch()
+  }
+
+  /** Proposes the expiration of up to `expirationsPerBatch` leases that have run out. */
+  private expireBatch(): void {
+    this.hasBacklog = false
 
     // No lease expires while the members' data is known to differ, which is what this alarm reports.
     if (this.member.store.alarms.corrupt) return
@@ -118,11 +126,24 @@ export class Lessor implements StoreObserver {
     let expirations = 0
     for (const countdown of this.countdowns.values()) {
       if (!hasRunOut(countdown, now) || this.expirationsInFlight.has(countdown.lease.id)) continue
-      if (expirations === endsPerTick) return
+      if (expirations === expirationsPerBatch) {
+        this.hasBacklog = true
+        return
+      }
 
       expirations++
       this.proposeExpiration(countdown.lease)
     }
+  }
+
+  /** Starts the next batch once the earlier ones are applied. After a failure, it waits for the next tick instead. */
+  private continueWithBacklog(): void {
+    if (!this.hasBacklog || this.expirationsInFlight.size > 0) return
+
+    // The store is still applying the last expiration, and must not be modified meanwhile.
+    this.ports.later(() => {
+      if (this.ensureLeadership()) this.expireBatch()
+    })
   }
 
   /**
@@ -485,7 +506,11 @@ export class Lessor implements StoreObserver {
     const done = (): void => {
       this.expirationsInFlight.delete(id)
     }
-    this.member.submit({ type: 'leaseExpire', id, grantedAt, term }, { applied: done, readable: done, failed: done })
+    const applied = (): void => {
+      done()
+      this.continueWithBacklog()
+    }
+    this.member.submit({ type: 'leaseExpire', id, grantedAt, term }, { applied, readable: done, failed: done })
   }
 }
 

@@ -2,7 +2,7 @@ import { Probe } from '../requests/probe.ts'
 import { leaseTimeMax, renewalWindowMs } from './checkpointer.ts'
 import type { Lease } from './leases.ts'
 import type { LessorMember, LessorPorts } from './lessor-ports.ts'
-import { endsPerTick, Lessor, lostLease } from './lessor.ts'
+import { expirationsPerBatch, Lessor, lostLease } from './lessor.ts'
 import type { OperationResult } from '../store.ts'
 
 /** A member's own record of a lease, by which it checks on the leader. */
@@ -81,7 +81,7 @@ export class WatchedLessor extends Lessor {
     const term = this.hasFutureClaim ? Number.MAX_SAFE_INTEGER : view
 
     // The number of expirations per tick is limited, so that clients' writes get through in between.
-    let expirationsLeft = endsPerTick
+    let expirationsLeft = expirationsPerBatch
     for (const [id, watched] of this.watched) {
       if (watched.overdueAt > now) continue
       if (expirationsLeft === 0) return
