@@ -64,7 +64,7 @@ describe('what commands print about one member', () => {
 
     const { code, stdout, stderr } = await runCommandInProcess(['status', '--cluster', '--endpoints', started.url])
 
-    expect(stdout + stderr).toMatch(/ does not respond: it has not published a client URL$/m)
+    expect(stdout + stderr).toMatch(/ was not asked: it has not published a client URL$/m)
     expect(code).toBe(1)
   })
 })

@@ -21,3 +21,6 @@ export const repairRefusal: string = 'the log of this member is being repaired f
 /** The reason with which a restarted member refuses a call if it may have missed a change to the permissions. */
 export const catchUpRefusal: string =
   'the permissions were being changed when this member stopped: it needs a quorum to catch up'
+
+/** In `StatusResponse.errors`, for each peer that refuses this member's connections. Its ID and its reason follow. */
+export const refusedByPeerError: string = 'refused by member '

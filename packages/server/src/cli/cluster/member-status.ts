@@ -11,6 +11,7 @@ import {
   cannotApplyError,
   catchUpRefusal,
   recoveryError,
+  refusedByPeerError,
   repairingError,
   repairRefusal,
   repairWaitError,
@@ -80,9 +81,10 @@ export function titleOfMember(id: bigint, members: readonly Member[]): string {
   return name === '' ? hexadecimal(id) : name
 }
 
-/** The errors about a repair or a recovery list the IDs of peers. This replaces them with names. */
+/** The errors about a repair, a recovery or a refusal have the IDs of peers. This replaces them with names. */
 export function withMemberNames(error: string, members: readonly Member[]): string {
-  if (!error.startsWith(repairWaitError) && !error.startsWith(recoveryError)) return error
+  const namesPeers = [repairWaitError, recoveryError, refusedByPeerError].some((prefix) => error.startsWith(prefix))
+  if (!namesPeers) return error
 
   return error.replaceAll(/\b[0-9a-f]{16}\b/g, (id) => printable(titleOfMember(BigInt(`0x${id}`), members)))
 }

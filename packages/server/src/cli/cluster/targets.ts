@@ -1,6 +1,6 @@
 import { printable } from 'synod/internal/core'
 import { GrpcError } from 'synod/internal/grpc'
-import type { Rpc } from '../../proto/codec.ts'
+import { rpc, type Rpc } from '../../proto/codec.ts'
 import type { Member } from '../../proto/message-types.ts'
 import { networkAddressIn } from '../../config/addresses.ts'
 import { hexadecimal } from '../../base/identity.ts'
@@ -18,20 +18,41 @@ export interface TargetOptions extends ClientOptions {
 export interface Target {
   /**
    * Where to reach the member. A member publishes its client URLs only after it has started and reached a quorum. This
-   * is undefined until then, and also if all those URLs are Unix sockets.
+   * is undefined until then, and also if all those URLs are Unix sockets, unless the member is one of the endpoints.
    */
   readonly address: Endpoint | undefined
   /** The entry in the member list. Undefined for an endpoint that the user has named. */
   readonly member: Member | undefined
+  /** Whether this member has sent the member list. It is then running, even if its `address` cannot be reached. */
+  readonly hasResponded?: boolean
 }
 
 /** Returns the endpoints, or with `--cluster` all members sorted by name. */
 export async function targetsOf(client: Client, options: TargetOptions): Promise<Target[]> {
   if (options.cluster !== true) return client.endpoints.map((address) => ({ address, member: undefined }))
 
-  const { members } = await askKnownMembers(client)
+  const { header, members } = await askKnownMembers(client)
+  const lacksAddresses = members.some(({ clientUrls }) => networkAddressIn(clientUrls) === undefined)
+  const givenEndpoints = lacksAddresses ? await endpointsByMemberId(client) : undefined
+
   const inOrder = members.toSorted((a, b) => (a.name < b.name ? -1 : 1))
-  return inOrder.map((member) => ({ address: networkAddressIn(member.clientUrls), member }))
+  return inOrder.map((member) => ({
+    address: networkAddressIn(member.clientUrls) ?? givenEndpoints?.get(member.id),
+    member,
+    hasResponded: member.id === header.memberId,
+  }))
+}
+
+/** Finds out which member is behind each of `--endpoints`. Endpoints that do not respond are left out. */
+async function endpointsByMemberId(client: Client): Promise<Map<bigint, Endpoint>> {
+  const endpoints = new Map<bigint, Endpoint>()
+  const identify = async (address: Endpoint): Promise<void> => {
+    const result = await askTarget(client, { address, member: undefined }, ...rpc('/etcdserverpb.Cluster/MemberList'))
+    if ('answer' in result) endpoints.set(result.answer.header.memberId, address)
+  }
+
+  await Promise.all(client.endpoints.map(identify))
+  return endpoints
 }
 
 /** Explains a target without an `address`: its member has either no client URL, or only Unix sockets. */

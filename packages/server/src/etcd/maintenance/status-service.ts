@@ -1,8 +1,9 @@
+import { membersOf } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
 import type { ClusterHealth } from 'synod/internal/member'
 import { etcdClusterVersion, etcdVersion, synodVersion } from '../../base/version.ts'
 import { alarmText } from '../../proto/alarm-text.ts'
-import { recoveryError, repairingError, repairWaitError } from '../../proto/status-errors.ts'
+import { recoveryError, refusedByPeerError, repairingError, repairWaitError } from '../../proto/status-errors.ts'
 import { decode } from '../../proto/codec.ts'
 import type { Needs } from '../parts.ts'
 import { noLeader } from '../statuses.ts'
@@ -84,7 +85,7 @@ function numericId(id: string): bigint {
 }
 
 /** The `errors` of the status: everything that an operator should know is wrong with this member. */
-function problemsOf({ member, leader, space }: Parts): string[] {
+function problemsOf({ member, leader, space, traffic }: Parts): string[] {
   const problems: string[] = []
   if (!leader.isPresent) problems.push(noLeader.message)
   if (leader.problem !== undefined) problems.push(leader.problem)
@@ -99,5 +100,11 @@ function problemsOf({ member, leader, space }: Parts): string[] {
   const { repairWaitsFor, recoveryObstacle } = replica
   if (repairWaitsFor !== undefined) problems.push(repairWaitError + repairWaitsFor)
   if (recoveryObstacle !== undefined) problems.push(recoveryError + recoveryObstacle)
+
+  // The connection to a removed member stays for a while, so only the current members are looked up.
+  for (const peer of membersOf(replica.status.membership)) {
+    const refusal = traffic?.get(peer)?.failure?.refusal
+    if (refusal !== undefined) problems.push(`${refusedByPeerError}${peer}: ${refusal.message}`)
+  }
   return problems
 }

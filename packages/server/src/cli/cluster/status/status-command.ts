@@ -37,12 +37,12 @@ export async function status(options: TargetOptions): Promise<number> {
   return reports.every(({ response }) => response !== undefined) ? exitCodes.ok : exitCodes.failed
 }
 
-async function askReport(client: LocalClient, { address, member }: Target): Promise<StatusReport> {
+async function askReport(client: LocalClient, { address, member, hasResponded }: Target): Promise<StatusReport> {
   // A member has an empty name until it has started for the first time.
   const name = member === undefined ? undefined : member.name || hexadecimal(member.id)
 
-  if (address !== undefined) return { name, ...(await askStatus(client, address)) }
-  return { name, url: undefined, response: undefined, error: whyNoAddress(member) }
+  if (address !== undefined) return { name, hasResponded, ...(await askStatus(client, address)) }
+  return { name, hasResponded, url: undefined, response: undefined, error: whyNoAddress(member) }
 }
 
 /** Gets the member list, for the names, from an endpoint that has responded. */

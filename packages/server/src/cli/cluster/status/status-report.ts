@@ -13,6 +13,8 @@ import type { MemberStatus } from '../member-status.ts'
  */
 export interface StatusReport extends MemberStatus {
   readonly name: string | undefined
+  /** Whether the member has sent the member list for `--cluster`, perhaps at another URL. */
+  readonly hasResponded?: boolean | undefined
 }
 
 /** The properties of the cluster's engine, such as its vocabulary, according to the first member that responded. */
@@ -26,22 +28,24 @@ export const noStatusTexts = {
   refuses: 'refuses',
   waiting: 'is running, but cannot check permissions yet',
   untrusted: 'is running, but this command does not trust it',
-  unreachable: 'is running, since its peers hear from it, but cannot be reached from here',
+  unreachable: 'is running, but cannot be reached from here at its client URL',
+  'no address': 'was not asked',
   silent: 'does not respond',
 } as const
 
 /** Classifies a report that has no response. */
 export function whyNoStatus(
-  { url = '', error = '', refuses }: StatusReport,
+  { url, error = '', refuses, hasResponded }: StatusReport,
   reports: readonly StatusReport[],
   members: readonly Member[],
 ): keyof typeof noStatusTexts {
+  if (url === undefined) return 'no address'
   if (isWaitingForQuorum(error)) return 'waiting'
   if (refuses === true) return isUntrusted(error) ? 'untrusted' : 'refuses'
 
   // Nothing came from this URL. Find the member that it belongs to, and see whether the others report hearing from it.
   const isHeard = members.some(({ id, clientUrls }) => clientUrls.includes(url) && isHeardByPeers(id, reports))
-  return isHeard ? 'unreachable' : 'silent'
+  return isHeard || hasResponded === true ? 'unreachable' : 'silent'
 }
 
 /** Names a report's member in the output: by its name, or else by its ID. */
@@ -49,15 +53,19 @@ export function reportLabel({ name, response }: StatusReport): string {
   return name ?? (response === undefined ? '-' : hexadecimal(response.header.memberId))
 }
 
-/** Names the members that do not respond to this command, and those that most of the other members cannot hear. */
+/** Names the members that this command has no sign of life from, and those that most of the other members cannot hear. */
 export function absentMembers(reports: readonly StatusReport[], members: readonly Member[]): string[] {
-  const silent = reports.filter(
-    (report) => report.response === undefined && whyNoStatus(report, reports, members) === 'silent',
-  )
+  const isAbsent = (report: StatusReport): boolean => {
+    if (report.response !== undefined || report.hasResponded === true) return false
+
+    const reason = whyNoStatus(report, reports, members)
+    return reason === 'silent' || reason === 'no address'
+  }
+  const absent = reports.filter(isAbsent)
   const unheard = members.filter(({ id }) => isUnheardByMost(id, reports))
 
   const names = new Set([
-    ...silent.map(({ name, url }) => name ?? url ?? '-'),
+    ...absent.map(({ name, url }) => name ?? url ?? '-'),
     ...unheard.map(({ id }) => titleOfMember(id, members)),
   ])
   return [...names]
