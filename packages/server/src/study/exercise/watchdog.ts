@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
-import { createContext, Script } from 'node:vm'
 import { forbidNondeterminism } from '../nondeterminism.ts'
+import { runWithTimeLimit } from '../time-limit.ts'
 import { Misuse } from './misuse.ts'
 
 /** Ctrl-C stopped a check. */
@@ -70,11 +70,6 @@ export async function watched<Result>(run: (watchdog: Watchdog) => Result): Prom
   }
 }
 
-// Only `node:vm` can stop synchronous code after a timeout. So we put our function into a context as `run`, and execute
-// a script that does nothing but call it.
-const context = createContext({})
-const script = new Script('run()')
-
 /**
  * Runs synchronous code, in which `Math.random` and real timers throw. Resolves with its result, or with undefined if
  * it was stopped after `timeout` ms. Rejects with `Interrupted` after Ctrl-C.
@@ -85,12 +80,9 @@ export async function within<Result>(timeout: number, run: () => Result): Promis
 
   const restore = forbidNondeterminism((what) => new Misuse(what))
   try {
-    context['run'] = run
-    const result = script.runInContext(context, { timeout, breakOnSigint: true }) as Result
-    return { result }
+    return runWithTimeLimit({ timeout, breakOnSigint: true }, run)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    if (code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return undefined
     if (code === 'ERR_SCRIPT_EXECUTION_INTERRUPTED') throw new Interrupted()
     throw error
   } finally {

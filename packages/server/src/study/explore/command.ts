@@ -16,6 +16,7 @@ import { recordPath } from './record-path.ts'
 import { replayExploration } from './replay.ts'
 import { printReport, reportJson, type SearchResult } from './report.ts'
 import { runSearch, startSearch } from './run-search.ts'
+import { withWatchdog, type SearchWatchdog } from './search-watchdog.ts'
 import type { ExploreOptions } from './settings.ts'
 
 // `synod explore` is the model checker: it visits every state that a model of a protocol can reach.
@@ -53,7 +54,11 @@ export async function explore(name: string | undefined, options: ExploreOptions)
 
   if (name.endsWith('.json'))
     throw new UsageError(`${name} is not a module. To replay it, run: synod explore --artefact ${quoted(name)}`)
-  if (isUserProtocol) return withDescription(name, (description) => exploreUserProtocol(name, description, options))
+  if (isUserProtocol) {
+    return withDescription(name, (description) =>
+      withWatchdog((watchdog) => exploreUserProtocol(name, description, options, watchdog)),
+    )
+  }
 
   const model = modelNamed(name)
   if (model !== explorableFlp) return reportResult(await searchModel(model, options), options)
@@ -75,32 +80,37 @@ async function exploreUserProtocol(
   protocolFile: string,
   description: AnyDescription,
   options: ExploreOptions,
+  watchdog: SearchWatchdog,
   skipped: readonly string[] = [],
 ): Promise<number> {
   // Random walks end by themselves. A systematic search gets a limit, unless the user has given one.
   const limitedOptions = options.order === 'random' ? options : { maxStates: userProtocolStatesMax, ...options }
-  const model = describedModel(description, { skipped, inputList: inputListOf(options) })
-  const mainSearch = await searchModel(model, limitedOptions)
+  const model = describedModel(description, { skipped, inputList: inputListOf(options), guard: watchdog.guard })
+  const mainSearch = await searchModel(model, limitedOptions, watchdog)
 
   // A user who has chosen an order or a limit gets exactly that search.
   const hasDefaultLimits = options.order === undefined && options.maxStates === undefined
-  const result = hasDefaultLimits ? await addRandomWalks(mainSearch, options) : mainSearch
+  const result = hasDefaultLimits ? await addRandomWalks(mainSearch, options, watchdog) : mainSearch
 
   const { space, violation } = result
   // `DescribedSpace` is the space of a user's protocol.
   if (violation !== undefined && space instanceof DescribedSpace && space.isFalseAlarm(violation))
-    return exploreUserProtocol(protocolFile, description, options, [...skipped, violation.property])
+    return exploreUserProtocol(protocolFile, description, options, watchdog, [...skipped, violation.property])
 
   return reportResult(result, options, protocolFile)
 }
 
 /** If the search stopped only because of the limit on states, samples longer runs, and adds what they find. */
-async function addRandomWalks(result: SearchResult, { seed = 1 }: ExploreOptions): Promise<SearchResult> {
+async function addRandomWalks(
+  result: SearchResult,
+  { seed = 1 }: ExploreOptions,
+  watchdog: SearchWatchdog,
+): Promise<SearchResult> {
   const { space, report, violation } = result
   const stoppedAtLimit = violation === undefined && !report.complete && !report.interrupted && !report.outOfMemory
   if (!stoppedAtLimit) return result
 
-  const { report: walkReport, interrupted } = await runSearch(walking(space, { ...fallbackWalks, seed }))
+  const { report: walkReport, interrupted } = await runSearch(walking(space, { ...fallbackWalks, seed }), watchdog)
   const knownProperties = new Set(report.findings.map(({ property }) => property))
   const newFindings = walkReport.findings.filter(({ property }) => !knownProperties.has(property))
   const findings = [...report.findings, ...newFindings]
@@ -122,13 +132,17 @@ function checkedOutputPath(
   return artefact
 }
 
-async function searchModel(model: Explorable, options: ExploreOptions): Promise<SearchResult> {
+async function searchModel(
+  model: Explorable,
+  options: ExploreOptions,
+  watchdog?: SearchWatchdog,
+): Promise<SearchResult> {
   const chosen = boundsFromOptions(model, options)
   const artefact = checkedOutputPath(model, options)
   const space = spaceOf(model, chosen)
 
   const began = performance.now()
-  const { report, interrupted } = await runSearch(startSearch(model.name, space, options))
+  const { report, interrupted } = await runSearch(startSearch(model.name, space, options), watchdog)
   const seconds = (performance.now() - began) / 1000
 
   const violation = report.findings.find(({ kind }) => kind === 'always')

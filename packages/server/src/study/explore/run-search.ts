@@ -2,10 +2,11 @@ import { setImmediate } from 'node:timers/promises'
 import { NamesMatter, searching, searchingWithSleepSets, walking } from 'synod/internal/explorer'
 import type { Progress, Searching, SearchReport, Space } from 'synod/internal/explorer'
 import { grouped } from 'synod/internal/simulator'
-import { UsageError } from '../../base/exit.ts'
+import { CommandError, exitCodes, UsageError } from '../../base/exit.ts'
 import { Interruption } from '../../terminal/interruption.ts'
 import { ProgressLine } from '../../terminal/progress-line.ts'
 import { deterministically } from './own-protocol.ts'
+import { BatchStopped, type SearchWatchdog } from './search-watchdog.ts'
 import type { ExploreOptions } from './settings.ts'
 
 // Chooses the search algorithm for `synod explore`, and runs it in batches, so that it can show its progress and be
@@ -43,21 +44,31 @@ function sleepSetsUnsupported(model: string): string {
   )
 }
 
-/** Runs a search until it ends or the user presses Ctrl-C, and shows its progress meanwhile. */
+/**
+ * Runs a search until it ends or the user presses Ctrl-C, and shows its progress meanwhile. A user's protocol needs a
+ * `watchdog`, because its code may never return.
+ */
 export async function runSearch(
   search: Searching,
+  watchdog?: SearchWatchdog,
 ): Promise<{ readonly report: SearchReport; readonly interrupted: boolean }> {
   const began = performance.now()
   let progress: Progress = { states: 0, depth: 0 }
   const line = new ProgressLine(() => progressText(progress, (performance.now() - began) / 1000))
   const interruption = new Interruption()
+  // A handler for signals would have to wait for the end of a batch, whose time limit grows with each repetition.
+  // Without one, a signal ends the process at once.
+  if (watchdog?.isRepetition === true) interruption.release()
+
+  // The search is a generator that yields its progress after each batch of states. Passing false to `next` makes it
+  // stop early, and return its report so far.
+  const runBatch = (): ReturnType<Searching['next']> => search.next(!interruption.happened)
 
   try {
     for (;;) {
-      // The search is a generator that yields its progress after each batch of states. Passing false to `next` makes
-      // it stop early, and return its report so far. `deterministically` makes clocks and random numbers throw
-      // meanwhile, because a protocol that used them would have outcomes that the search never sees.
-      const { done, value } = deterministically(() => search.next(!interruption.happened))
+      // `deterministically` makes clocks and random numbers throw, because a protocol that used them would have
+      // outcomes that the search never sees.
+      const { done, value } = deterministically(() => (watchdog === undefined ? runBatch() : watchdog.limit(runBatch)))
       if (done === true) return { report: value, interrupted: interruption.happened }
       progress = value
 
@@ -65,12 +76,25 @@ export async function runSearch(
       await setImmediate()
     }
   } catch (error) {
+    if (error instanceof BatchStopped && (await hasArrived(interruption))) {
+      const message = `interrupted in ${error.message}, which may contain an endless loop`
+      throw new CommandError(message, exitCodes.interrupted, { cause: error })
+    }
+
     // The search throws `NamesMatter` if --symmetry was given, but the protocol's nodes are not interchangeable.
     throw error instanceof NamesMatter ? new UsageError(error.message, { cause: error }) : error
   } finally {
     interruption.release()
     line.end()
   }
+}
+
+/** Whether a signal has arrived, including one that has waited while the thread was blocked. */
+async function hasArrived(interruption: Interruption): Promise<boolean> {
+  // Node.js polls for signals between two rounds of immediates, but not always before the first.
+  await setImmediate()
+  await setImmediate()
+  return interruption.happened
 }
 
 function progressText({ states, depth }: Progress, seconds: number): string {

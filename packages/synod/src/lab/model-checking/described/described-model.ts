@@ -2,6 +2,7 @@ import { ActorSpace, describeModel, integer, replay, toggle } from '../../../exp
 import type { Explorable, Finding } from '../../../explorer/index.ts'
 import { Draws, invariantsOf, valueText, VirtualSignatures, type AnyDescription } from '../../../simulator/index.ts'
 import { nodeNames } from '../../simulation/node-names.ts'
+import { unguarded, type Guard } from './guard.ts'
 import { choicesMax, HostedProtocol, type HostEnvironment } from './hosted-protocol.ts'
 import { inputsMax, pickInputs, readInputs } from './inputs.ts'
 import { participantsOf, pastOf, type ExploredNode, type Past } from './past.ts'
@@ -27,6 +28,8 @@ interface DescribedOptions {
   readonly skipped?: readonly string[]
   /** The inputs to try, each as `{ methodName: argument }`. By default, they come from the description's generators. */
   readonly inputList?: readonly unknown[] | undefined
+  /** Wraps each call of a handler, an invariant or a coverage goal. */
+  readonly guard?: Guard
 }
 
 /** Returns the model for `synod explore FILE`. */
@@ -68,7 +71,8 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
   /** What the search does not cover, for its report. */
   private readonly omissions: ReadonlySet<string>
 
-  constructor(description: AnyDescription, bounds: DescribedBounds, { skipped = [], inputList }: DescribedOptions) {
+  constructor(description: AnyDescription, bounds: DescribedBounds, options: DescribedOptions) {
+    const { skipped = [], inputList, guard = unguarded } = options
     const { timeouts, crashes, duplicates } = bounds
     const nodes = nodeNames(bounds.nodes)
     // The simulator draws new settings for each run. The search needs a single set, and takes the one of seed 1.
@@ -99,6 +103,7 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
           make: (userEnv) => description.make(userEnv, nodes, settings, signatures.port(self)),
           inputCount: inputs.length,
           lateDisk: bounds.lateDisk,
+          guard,
           // A protocol draws random numbers with `choose(n)`. For a large n, only the two extremes are tried.
           onLargeChoice: () => omissions.add(`results of choose(n) other than 0 and n - 1, for n above ${choicesMax}`),
         }),
@@ -110,7 +115,7 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
       recovers: description.recovers ?? true,
       // What the history records, and which properties are checked: the user's invariants and coverage goals.
       history: pastOf(nodes, description.requests !== undefined),
-      ...propertiesOf(description, skipped),
+      ...propertiesOf(description, skipped, guard),
       // `otherTimeouts` limits the timers that have no limit of their own, which here is all of them.
       bounds: { otherTimeouts: timeouts, crashes, duplicates, inputs },
     })

@@ -3,6 +3,7 @@ import type { NodeId, Protocol, TimerName } from '../../../core/index.ts'
 import { copy } from '../../../explorer/index.ts'
 import { callInput, checkRequestId } from '../../../simulator/index.ts'
 import type { Input, ParticipantEnvironment, Responds } from '../../../simulator/index.ts'
+import type { Guard } from './guard.ts'
 import { checkPlain, NotExplorable, otherFields } from './plain-state.ts'
 
 type UserProtocol = Protocol<unknown, unknown, unknown>
@@ -39,6 +40,7 @@ interface HostParts {
    * Called when a `choose` has more than `choicesMax` alternatives, of which only the first and the last are explored.
    */
   readonly onLargeChoice: () => void
+  readonly guard: Guard
 }
 
 /**
@@ -49,6 +51,7 @@ interface HostParts {
 export class HostedProtocol implements UserProtocol {
   private readonly env: HostEnvironment
   private readonly protocol: UserProtocol
+  private readonly guard: Guard
   /**
    * The current handler's responses to clients. They are held back until the handler has finished. A handler may
    * respond to the very request that it is handling, and the history must show that request first.
@@ -61,7 +64,8 @@ export class HostedProtocol implements UserProtocol {
 
   constructor(env: HostEnvironment, parts: HostParts) {
     this.env = env
-    this.protocol = parts.make(this.userEnvironment(parts))
+    this.guard = parts.guard
+    this.protocol = this.guard('`make`', () => parts.make(this.userEnvironment(parts)))
     checkPlain(this.state, 'state')
   }
 
@@ -150,7 +154,7 @@ export class HostedProtocol implements UserProtocol {
     const fieldsBefore = otherFields(this.protocol)
     try {
       // `notPromise` throws if the user has made the handler async.
-      notPromise(handler(), 'the handler', name)
+      notPromise(this.guardHandler(name, handler), 'the handler', name)
       this.deliverMessagesToSelf()
     } catch (error) {
       if (error instanceof NotExplorable || error instanceof AssertionFailed) throw error
@@ -171,7 +175,11 @@ export class HostedProtocol implements UserProtocol {
     // A message that is handled here may append further ones, which this loop then also visits.
     for (const [count, message] of this.messagesToSelf.entries()) {
       assert(count < ownMessagesMax, 'it sends messages to itself without end')
-      this.protocol.receive(message, this.env.self)
+      this.guardHandler('receive', () => this.protocol.receive(message, this.env.self))
     }
+  }
+
+  private guardHandler(name: string, handler: () => void): unknown {
+    return this.guard(`the handler \`${name}\` of node ${this.env.self}`, handler)
   }
 }

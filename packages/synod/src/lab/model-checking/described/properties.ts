@@ -2,6 +2,7 @@ import { notPromise, violationOf, type Invariant } from '../../../core/index.ts'
 import type { SituationNode, StepProperty, SystemProperty } from '../../../explorer/index.ts'
 import { check } from '../../../history/index.ts'
 import { anomalyText, invariantsOf, type AnyDescription, type ParticipantNode } from '../../../simulator/index.ts'
+import type { Guard } from './guard.ts'
 import { participantsOf, type ExploredNode, type Past } from './past.ts'
 
 /** `isStep` marks an invariant that compares one node before and after an event. */
@@ -21,31 +22,39 @@ type Property = SystemProperty<unknown, unknown, Past>
 export function propertiesOf(
   description: AnyDescription,
   skipped: readonly string[],
+  guard: Guard,
 ): { readonly properties: readonly Property[]; readonly steps: readonly StepProperty<unknown>[] } {
   const { situations: coverageGoals = [], requests, settled } = description
   const invariants: UserInvariant[] = invariantsOf(description).filter(({ name }) => !skipped.includes(name))
 
-  const properties = invariants.filter(({ isStep }) => isStep !== true).map(stateProperty)
+  const properties = invariants
+    .filter(({ isStep }) => isStep !== true)
+    .map((invariant) => stateProperty(invariant, guard))
   if (requests !== undefined) properties.push(...requestProperties(requests))
   // Unless the description says itself when a run is complete (`settled`), the protocol is expected to decide.
   if (settled === undefined) properties.push(someDecision)
 
-  for (const goal of coverageGoals) properties.push(goalProperty(goal))
+  for (const goal of coverageGoals) properties.push(goalProperty(goal, guard))
 
-  const steps = invariants.filter(({ isStep }) => isStep === true).map(stepProperty)
+  const steps = invariants.filter(({ isStep }) => isStep === true).map((invariant) => stepProperty(invariant, guard))
   return { properties, steps }
 }
 
 /** A condition that some run should reach. A description calls these its `situations`. */
 type CoverageGoal = NonNullable<AnyDescription['situations']>[number]
 
-function goalProperty({ name, watch }: CoverageGoal): Property {
+function goalProperty({ name, watch }: CoverageGoal, guard: Guard): Property {
+  const callName = `the coverage goal "${name}"`
   const isReachedIn = (nodes: readonly ExploredNode[]): boolean => {
     const watcher = watch()
     // `notPromise` returns the watcher's result, and throws if the user has made the watcher async by mistake.
     return nodes.some((node) => node.up && notPromise(watcher(node, nodes), 'the coverage goal', name))
   }
-  return { kind: 'sometimes', name, seen: (searchState) => isReachedIn(participantsOf(searchState)) }
+  return {
+    kind: 'sometimes',
+    name,
+    seen: (searchState) => guard(callName, () => isReachedIn(participantsOf(searchState))),
+  }
 }
 
 const someDecision: Property = {
@@ -71,19 +80,24 @@ function requestProperties({ model }: NonNullable<AnyDescription['requests']>): 
   ]
 }
 
-function stateProperty(invariant: UserInvariant): Property {
+function stateProperty(invariant: UserInvariant, guard: Guard): Property {
+  const callName = `the invariant "${invariant.name}"`
   return {
     kind: 'always',
     name: invariant.name,
-    broken: (searchState) => violationIn(invariant, [participantsOf(searchState)]),
+    broken: (searchState) => guard(callName, () => violationIn(invariant, [participantsOf(searchState)])),
   }
 }
 
 /** Converts an invariant that compares one node before and after an event. */
-function stepProperty(invariant: UserInvariant): StepProperty<unknown> {
+function stepProperty(invariant: UserInvariant, guard: Guard): StepProperty<unknown> {
+  const callName = `the invariant "${invariant.name}"`
   // A step has no history, so the node is shown as a cluster of one that has started once and done nothing else.
   const alone = (node: SituationNode<unknown>): ExploredNode[] => [{ ...node, incarnation: 1, decided: [], inputs: [] }]
-  return { name: invariant.name, broken: (before, after) => violationIn(invariant, [alone(before), alone(after)]) }
+  return {
+    name: invariant.name,
+    broken: (before, after) => guard(callName, () => violationIn(invariant, [alone(before), alone(after)])),
+  }
 }
 
 /**
