@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
@@ -114,10 +114,30 @@ const controlSeconds = 300
 
 const program = fileURLToPath(new URL('campaign-process.ts', import.meta.url))
 
+/** The processes of the jobs in progress. */
+const children = new Set<ChildProcess>()
+
+/**
+ * Makes a signal that ends this process also end its jobs. A job may loop, and would then run until its CPU limit
+ * without noticing that its parent has gone.
+ */
+export function endJobsAtSignals(): void {
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.once(signal, () => {
+      for (const child of children) child.kill('SIGKILL')
+      // This listener has been removed, so the signal now has its usual effect.
+      process.kill(process.pid, signal)
+    })
+  }
+}
+
 /** The kernel enforces the limit, so that it also ends a mutant that loops. */
 export async function runInProcess(job: CampaignJob, cpuSeconds: number): Promise<readonly SeedResult[]> {
   const limited = `ulimit -c 0 && ulimit -S -t ${Math.ceil(cpuSeconds)} && exec "$@"`
   const child = spawn('sh', ['-c', limited, 'sh', process.execPath, '-C', '@synod/source', program])
+  children.add(child)
+  child.once('exit', () => children.delete(child))
+
   child.stdin.end(JSON.stringify(job))
   const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
 

@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, describe, expect, test } from 'vitest'
-import { runInProcess, Searcher, type RunJob, type Search } from './campaign-search.ts'
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { endJobsAtSignals, runInProcess, Searcher, type RunJob, type Search } from './campaign-search.ts'
 import { selectSearches, warningForCheck } from './campaign-selection.ts'
 
 // Goal: a bug counts as found only if a campaign fails because of it. A campaign is a series of simulations with
@@ -42,6 +42,24 @@ function searcherWith({
 }): Searcher {
   return new Searcher(firstSeed, budgetSeconds, run)
 }
+
+test('a signal ends the processes of the jobs, and then the runner', async () => {
+  // A real signal would hit the test runner.
+  const listen = vi.spyOn(process, 'once').mockReturnValue(process)
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true)
+  onTestFinished(() => {
+    listen.mockRestore()
+    kill.mockRestore()
+  })
+  endJobsAtSignals()
+  const cpuSeconds = 1
+  const job = runInProcess({ campaign: 'raft', mutations: [], firstSeed: 1 }, cpuSeconds)
+
+  for (const [signal, listener] of listen.mock.calls) if (signal === 'SIGTERM') listener()
+
+  await expect(job).rejects.toThrow('ended with SIGKILL')
+  expect(kill).toHaveBeenCalledWith(process.pid, 'SIGTERM')
+})
 
 describe('a search in a fake campaign', () => {
   test('stops at the first seed that fails', async () => {

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { sideBySide } from '../../side-by-side.ts'
-import { Searcher, type Search, type SearchResult } from './campaign-search.ts'
+import { endJobsAtSignals, Searcher, type Search, type SearchResult } from './campaign-search.ts'
 import { selectSearches, selectShare, warningForCheck } from './campaign-selection.ts'
 import { judgeShares, shareSeconds } from './campaign-share.ts'
 import { runCommand, UsageError } from './command.ts'
@@ -43,6 +43,7 @@ await runCommand(usage, defaults, async ({ seed, seconds: secondsMax, jobs, shar
   const warning = warningForCheck(wanted.check)
   if (warning !== undefined) console.warn(warning)
 
+  endJobsAtSignals()
   const seconds = share ? Math.min(secondsMax, shareSeconds) : secondsMax
   const searcher = new Searcher(seed, seconds)
   const width = Math.max('mutant'.length, ...searches.map(({ name }) => name.length))
