@@ -6,6 +6,7 @@ import { contestChecks } from './check-names.ts'
 import { Contestant, type Reports, type Surroundings } from './contestant.ts'
 import type { ContestedEngine, ContestNode } from './contested-engine.ts'
 import type { DecidedLog } from './decided-log.ts'
+import { compareAfterRestart } from './restart-comparison.ts'
 
 /** What the check needs from its contest. */
 interface Parts<Message, Durable, State, Node extends ContestNode<State>> {
@@ -49,7 +50,7 @@ export class RestartCheck<Message, Durable, State, Node extends ContestNode<Stat
   }
 
   tryRestart(original: Contestant<Message, Durable, Node>): void {
-    const { stream, log, memberships, members, challenger } = this.parts
+    const { engine, stream, log, memberships, members, challenger } = this.parts
     const { id } = original
     const double = this.stoppedDoubleOf(id)
     double.disk.copyFrom(original.disk)
@@ -75,8 +76,10 @@ export class RestartCheck<Message, Durable, State, Node extends ContestNode<Stat
     // The proof that an earlier repair is complete may have been in a segment that is deleted.
     const mayLackProof = original.hasNeededRepair && original.disk.hasDeletedSegments
     const after = double.observer.node.state
+    const mayHaveLostRecords = isDamaged || mayLackProof
+    const recordedDecided = mayHaveLostRecords ? 0 : (this.recordedDecided.get(id) ?? 0)
     const violation =
-      this.compare(original.observer.node, after, isDamaged || mayLackProof) ??
+      compareAfterRestart(engine.view, original.observer.node, { after, mayHaveLostRecords, recordedDecided }) ??
       (isDamaged ? undefined : this.compareRepairs(original, after))
     if (violation !== undefined) this.check.fail(`if ${id} restarts and ${loss}, it ${violation}`)
 
@@ -110,29 +113,6 @@ export class RestartCheck<Message, Durable, State, Node extends ContestNode<Stat
 
     const violation = engine.whyNoSalvage?.(durable, through)
     if (violation !== undefined) this.check.fail(`a salvage of ${id} ${violation}`)
-  }
-
-  private compare({ id, state, durable: before }: Node, after: State, isDamaged: boolean): string | undefined {
-    const { view } = this.parts.engine
-    const wasIntact = view.stage(before) === 'intact'
-    if (view.stage(after) !== 'intact') return wasIntact && !isDamaged ? 'needs a repair' : undefined
-    if (!wasIntact) {
-      // A segment head can show the end of a repair before the record of that end is durable.
-      const isComplete = view.stage(state) === 'intact' && view.lastIndex(after) >= (view.lostThrough(before) ?? 0)
-      return isComplete ? undefined : 'forgets that it is under repair'
-    }
-
-    if (view.term(after) < view.term(before)) return `starts in term ${view.term(after)}, after ${view.term(before)}`
-
-    const recorded = isDamaged ? 0 : (this.recordedDecided.get(id) ?? 0)
-    if (view.decided(after) < recorded) return `has decided ${view.decided(after)}, although it recorded ${recorded}`
-
-    const first = Math.max(view.compacted(before), view.compacted(after)) + 1
-    for (let index = first; index <= view.lastIndex(before); index++) {
-      const entry = view.entry(before, index)
-      if (entry !== undefined && entry !== view.entry(after, index)) return `lacks its durable entry ${index}`
-    }
-    return undefined
   }
 
   /** A repair that goes on after a restart still knows how far the lost log has reached. */
