@@ -77,8 +77,9 @@ export abstract class Replica<Request extends { readonly type: string }> extends
   /** The hash of each file in the data directory, by its path. */
   private fileHashes(): Record<string, string> {
     const entries = readdirSync(this.directory, { recursive: true, withFileTypes: true })
-    // A stop can interrupt a snapshot, and every release removes that incomplete file at its start.
-    const files = entries.filter((entry) => entry.isFile() && entry.name !== 'snapshot-aside')
+    // A stop can interrupt a write or the download of a snapshot. Every release removes those files at its start.
+    const isTemporary = (name: string): boolean => name.endsWith('-aside') || name === 'snapshot-incoming'
+    const files = entries.filter((entry) => entry.isFile() && !isTemporary(entry.name))
     const paths = files.map(({ parentPath, name }) => join(parentPath, name))
     const hashOf = (path: string): string => createHash('sha256').update(readFileSync(path)).digest('hex')
     return Object.fromEntries(paths.map((path) => [relative(this.directory, path), hashOf(path)]))
