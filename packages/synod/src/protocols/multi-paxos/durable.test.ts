@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { digestOf, loseRecords, restore } from './durable.ts'
+import { simpleMembership } from '../../core/index.ts'
+import { checkpointOf, digestOf, loseRecords, restore } from './durable.ts'
 import { initialState } from './state.ts'
 
 // A member that has lost journal records is under repair (`state.repair` is set) until its peers have restored them.
@@ -27,3 +28,25 @@ test.each([
     expect(state.claimed).toBe(0)
   },
 )
+
+test('the first readable checkpoint drops the decided slots of earlier records together with their log', () => {
+  const state = initialState()
+  const { promised } = state
+  const memberships = [{ index: 0, membership: simpleMembership(['a', 'b', 'c']) }]
+
+  // The first checkpoints are lost, but the records of a whole repair are readable.
+  loseRecords(state)
+  const { repair } = state
+  restore(state, {
+    type: 'accepted',
+    promised,
+    decided: 0,
+    accepted: [{ slot: 1, ballot: promised, value: { term: 0 } }],
+  })
+  restore(state, { type: 'repaired', promised, decided: 1, digest: digestOf(state) })
+  // The member has lost its log again later, and written this checkpoint during its next repair.
+  restore(state, { ...checkpointOf(initialState()), memberships, repair })
+
+  // A decided slot without a value would stop the member at every start.
+  expect(state).toMatchObject({ log: [], claimed: 0, repair })
+})

@@ -100,6 +100,8 @@ function foldCheckpoint(state: MultiPaxosState, checkpoint: CheckpointRecord): v
   if (isOldestSegment) {
     state.compacted = last
     state.log = []
+    // If earlier heads are unreadable, the records after them may have claimed slots of the log that is dropped here.
+    state.claimed = Math.min(state.claimed, last)
     state.snapshot = snapshot
     if (repair !== undefined) state.repair = repair
   }
