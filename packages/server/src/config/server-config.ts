@@ -83,6 +83,12 @@ export interface ServerConfig extends CopiedSettings {
   readonly autoCompaction: AutoCompaction | undefined
   /** The number of log entries between snapshots. */
   readonly snapshotEntries: number
+  /**
+   * How many entries before a snapshot stay in the log, for lagging followers. Set only by the simulation.
+   *
+   * @internal
+   */
+  readonly keptEntries?: number
   /** The time between progress notifications on an idle watch, in milliseconds. */
   readonly watchProgressInterval: number
   /** The origins whose web pages may use the JSON gateway. `*` stands for all. */

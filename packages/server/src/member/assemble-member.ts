@@ -91,7 +91,12 @@ export async function assemble(
       changes: { learners: config.maxLearners, patience: requestTimeoutOf(config) },
       // Write only one piece of a snapshot in each tick (a "turn"), so that clients are not held up. A piece
       // holds about 800 revisions, and takes about as long to write as the puts of one tick take to apply.
-      snapshots: { entries: config.snapshotEntries, piecesPerTurn: 1, fetchBytesMax },
+      snapshots: {
+        entries: config.snapshotEntries,
+        piecesPerTurn: 1,
+        fetchBytesMax,
+        ...(config.keptEntries !== undefined && { keepEntries: config.keptEntries }),
+      },
       proposals: { ...pendingLimits(config.engine), patience: requestTimeoutOf(config) },
     },
   })

@@ -82,12 +82,9 @@ export class MemberProgram implements Program {
     this.member = undefined
   }
 
-  /**
-   * The next process starts with `--accept-reverted-majority`. That flag lets a cluster go on after the disks of most
-   * members were replaced with older copies. `restoreName` is the flag's value, if it has one.
-   */
-  acceptRevertedMajority(restoreName?: string): void {
-    this.config = { ...this.config, acceptRevertedMajority: true, restoreName }
+  /** The next process starts with these settings. */
+  reconfigure(settings: Partial<ServerConfig>): void {
+    this.config = { ...this.config, ...settings }
   }
 
   async main(process: Process): Promise<void> {

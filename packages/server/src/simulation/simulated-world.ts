@@ -181,7 +181,12 @@ export class SimulatedWorld implements World {
    * disks of most members were replaced with older copies. `restoreName` is the flag's value, if it has one.
    */
   acceptRevertedMajority(restoreName?: string): void {
-    for (const program of this.programs.values()) program.acceptRevertedMajority(restoreName)
+    this.reconfigure({ acceptRevertedMajority: true, restoreName })
+  }
+
+  /** Gives every member these settings from its next start on. */
+  reconfigure(settings: Partial<ServerConfig>): void {
+    for (const program of this.programs.values()) program.reconfigure(settings)
   }
 
   machine(name: string): Machine {

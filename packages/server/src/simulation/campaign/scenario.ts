@@ -16,6 +16,7 @@ import type { Outage, Plan } from './plan.ts'
 import { Registers, writeBulk, writeBurst } from './registers.ts'
 import { checkRenewals } from './renewals.ts'
 import { checkRestoredVolumes } from './restored-volumes.ts'
+import { checkResumedWatches } from './resumed-watches.ts'
 import { isFailure, Trial, violation } from './trial.ts'
 import { checkManyStreams, watchAt } from './member-watches.ts'
 import { ChangeWatcher } from './watches.ts'
@@ -51,7 +52,7 @@ export function campaignSetup(plan: Plan, counts: Map<string, number>, inForce: 
     ),
     faults: randomFaultsMs > 0 ? [...defaultFaultTypes, ...(plan.extraFaults ?? [])] : [],
     bottlenecks,
-    timeLimit: 420_000,
+    timeLimit: 540_000,
     prepare: async (world) => prepare(new Trial(world, hasUsers, counts, inForce), plan),
     scenario: async (world) => play(new Trial(world, hasUsers, counts, inForce), plan),
   }
@@ -111,6 +112,7 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   await checkLeaseIsKept(trial)
   await checkAcknowledgedChange(trial)
   if (overload !== undefined) await checkOverload(trial, overload)
+  await checkResumedWatches(trial)
   if (restoresVolumes === true) await checkRestoredVolumes(trial)
   await stopMembers(trial)
 }
