@@ -1,3 +1,4 @@
+import { writeContact } from 'synod/internal/member'
 import { expect, test } from 'vitest'
 import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
@@ -50,11 +51,21 @@ test('status lists an endpoint that does not respond, and says why', async () =>
 
 test('a member that advertises only a Unix socket does not make a command fail with a usage error', async () => {
   const { url, replica } = await startedNode()
+  const other = '00000000000000b2'
+  const { voters, contacts } = replica.membership
+  const otherContact = writeContact({ name: 'm2', clientUrls: ['unix:///run/other.sock'] })
+  replica.membership = {
+    ...replica.membership,
+    voters: [...voters, other],
+    contacts: { ...contacts, [other]: otherContact },
+  }
   replica.publish({ name: 'm1', clientUrls: ['unix:///run/synod.sock'] })
 
   for (const command of ['status', 'health', 'hashkv']) {
     const { code, stdout } = await runCommandInProcess(['endpoint', command, '--cluster', '--endpoints', url])
-    expect(stdout).toContain('its client URL unix:///run/synod.sock is a Unix socket')
+    // The first member is asked at the given endpoint instead.
+    expect(stdout).toContain(url)
+    expect(stdout).toContain('its client URL unix:///run/other.sock is a Unix socket')
     expect(code).toBe(1)
   }
 
