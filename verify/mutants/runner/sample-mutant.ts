@@ -9,6 +9,7 @@ export function fileFor(module: string): string {
   // The forwarding of writes spans two folders.
   if (/\/(?:transactions\/(?:forwarding|guests)|client\/portable-writes)\.ts$/.test(module))
     return 'verify/mutants/forwarding.txt'
+  if (module.startsWith('verify/')) return 'verify/mutants/verify.txt'
 
   const [, owner] = /^packages\/(?:synod\/src\/(?:protocols\/)?)?([^/]+)\//.exec(module) ?? []
   return `verify/mutants/${owner}.txt`
