@@ -5,9 +5,11 @@ import { chance, pick } from 'synod/internal/simulator'
 import { rpc } from '../../proto/codec.ts'
 import { faultKinds } from '../faults.ts'
 import { installed } from '../member-log.ts'
+import { watchedPrefix, type WatchContext } from './checked-position.ts'
+import { FailingOverWatch } from './failing-over-watch.ts'
 import { settleMs } from './health.ts'
 import { checkEveryMember } from './links.ts'
-import { ResumingWatch, watchedPrefix, type WatchContext } from './resuming-watch.ts'
+import { ResumingWatch, type Metadata } from './resuming-watch.ts'
 import { isFailure, root, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
@@ -16,7 +18,8 @@ import type { Trial } from './trial.ts'
 // member needs a snapshot only once it is thousands of entries behind.
 //
 // In each _round_, one follower falls behind and then recovers. A round consists of _steps_. In each step a client
-// writes once, some watches read their responses or move to another member, and the history may be compacted.
+// writes once, some watches read their responses or move to another member, and the history may be compacted. Most of
+// the watches use gRPC directly (`ResumingWatch`), and one uses Synod's client (`FailingOverWatch`).
 
 /** A follower that has missed up to 8 entries then gets them from the log. From about 10 on, it needs a snapshot. */
 const frequentSnapshots = { snapshotEntries: 2, keptEntries: 8 }
@@ -24,11 +27,12 @@ const frequentSnapshots = { snapshotEntries: 2, keptEntries: 8 }
 const watchCount = 10
 /** The number of steps after the follower's fault has ended, in which it restarts or catches up. */
 const recoverySteps = 4
-/** Members drop a silent connection within this time. Otherwise TCP would deliver all that the follower has missed. */
+/** A partition lasts this much longer than its steps. In that time, members drop their connections and their leader. */
 const disconnectMs = 4000
 
 const unwatchedKey = Buffer.from('unwatched')
-const keys = [Buffer.from(`${watchedPrefix}a`), Buffer.from(`${watchedPrefix}b`), unwatchedKey]
+const watchedKey = Buffer.from(`${watchedPrefix}a`)
+const keys = [watchedKey, Buffer.from(`${watchedPrefix}b`), unwatchedKey]
 
 /** How a follower falls behind. */
 interface Round {
@@ -36,21 +40,24 @@ interface Round {
   readonly fault: 'partition' | 'slow-network' | 'crash' | 'power-failure'
   /** The number of steps for which the fault lasts. */
   readonly faultSteps: number
+  /**
+   * Whether the steps begin only once the members have dropped their connections. Otherwise the follower still has a
+   * leader at first, so that it accepts Synod's client, and TCP may later deliver all the entries that it has missed.
+   */
+  readonly disconnectsFirst?: boolean
   readonly compacts: boolean
 }
 
-/** Every run has a follower that catches up from a snapshot, one that does so from the log, and one that restarts. */
+/** Every run has followers that catch up from a snapshot, others that do so from the log, and one that restarts. */
 function drawRounds(random: RandomState): Round[] {
+  const restart = pick(random, ['crash', 'power-failure'] as const)
   return [
-    // A compaction ends most of the watches that wait for a snapshot, so one such round has none.
+    // A compaction ends most of the watches that wait for the follower, so some rounds have none.
+    { fault: 'partition', faultSteps: 12, disconnectsFirst: true, compacts: false },
+    { fault: 'partition', faultSteps: 12, disconnectsFirst: true, compacts: chance(random, 0.5) },
     { fault: 'partition', faultSteps: 12, compacts: false },
-    { fault: 'partition', faultSteps: 12, compacts: chance(random, 0.5) },
-    { fault: pick(random, ['partition', 'slow-network']), faultSteps: 4, compacts: true },
-    {
-      fault: pick(random, ['crash', 'power-failure']),
-      faultSteps: pick(random, [4, 12]),
-      compacts: chance(random, 0.5),
-    },
+    { fault: pick(random, ['partition', 'slow-network']), faultSteps: 6, compacts: true },
+    { fault: restart, faultSteps: pick(random, [4, 12]), compacts: chance(random, 0.5) },
   ]
 }
 
@@ -69,14 +76,14 @@ export async function checkResumedWatches(trial: Trial): Promise<void> {
   admin.close()
 
   const random = world.site.draws.for('resumed watches')
-  const context: WatchContext = { trial, metadata, compactedMax: header.revision }
-  const workload = new Workload(context, random, header.revision)
+  const context: WatchContext = { trial, compactedMax: header.revision }
+  const workload = new Workload(context, metadata, random, header.revision)
   for (const round of drawRounds(random)) await workload.play(round)
-  workload.close()
+  await workload.close()
 }
 
 /** Returns the metadata with which root may watch. */
-async function logIn(trial: Trial, admin: Cluster): Promise<WatchContext['metadata']> {
+async function logIn(trial: Trial, admin: Cluster): Promise<Metadata> {
   if (!trial.hasUsers) return {}
 
   const { token } = await admin.ask(...rpc('/etcdserverpb.Auth/Authenticate', root))
@@ -88,21 +95,26 @@ class Workload {
   private readonly context: WatchContext
   private readonly random: RandomState
   private readonly watches: readonly ResumingWatch[]
+  private readonly clientWatch: FailingOverWatch
   /** The revision of the last acknowledged write. */
   private revision: number
 
-  constructor(context: WatchContext, random: RandomState, revision: number) {
+  constructor(context: WatchContext, metadata: Metadata, random: RandomState, revision: number) {
     this.context = context
     this.random = random
     this.revision = revision
-    this.watches = Array.from({ length: watchCount }, () => new ResumingWatch(context, this.anyMember(), revision + 1))
+
+    const openWatch = (): ResumingWatch => new ResumingWatch(context, metadata, this.anyMember(), revision + 1)
+    this.watches = Array.from({ length: watchCount }, openWatch)
+    this.clientWatch = new FailingOverWatch(context, revision + 1)
   }
 
   private anyMember(): string {
     return pick(this.random, this.context.trial.world.members)
   }
 
-  async play({ fault, faultSteps, compacts }: Round): Promise<void> {
+  async play(round: Round): Promise<void> {
+    const { faultSteps, compacts } = round
     const { random, watches } = this
     const { trial } = this.context
     const { world } = trial
@@ -111,17 +123,24 @@ class Workload {
     const follower = pick(random, followers)
     const installsBefore = snapshotsInstalledBy(trial, follower)
 
-    // Each watch begins at the leader, and so gets ahead of the follower before it moves there.
-    const stepCount = faultSteps + recoverySteps
-    // Half of them move in the last steps, and so resume close to the end of a snapshot that the follower gets.
-    const moveSteps = watches.map((_, i) => stepCount - 1 - choose(random, i % 2 === 0 ? stepCount : recoverySteps + 2))
+    // Each watch begins at the leader, and so gets ahead of the follower before it moves there. Half of them move in the
+    // last steps, which is close to the end of a snapshot that the follower gets.
     for (const watch of watches) watch.resumeAt(leader)
+    const stepCount = faultSteps + recoverySteps
+    const drawMoveStep = (amongLast: number): number => stepCount - 1 - choose(random, amongLast)
+    const moveSteps = watches.map((_, i) => drawMoveStep(i % 2 === 0 ? stepCount : recoverySteps + 2))
 
     // The writer knows only the leader, so that it loses no time at the follower.
     const writer = trial.connectAdmin(leader)
-    const endFault = await beginFault(trial, fault, follower)
+    const endFault = await beginFault(trial, round, follower)
+    let stopDriving: (() => void) | undefined
     for (let step = 0; step < stepCount; step++) {
-      if (step === faultSteps) endFault()
+      // Synod's client first sees two writes, and so gets ahead of the follower too.
+      if (step === 2) stopDriving = this.clientWatch.driveTo(follower)
+      if (step === faultSteps) {
+        stopDriving?.()
+        await endFault()
+      }
 
       await this.write(writer)
       if (compacts && chance(random, 0.3)) await this.compact(writer)
@@ -137,9 +156,7 @@ class Workload {
     }
 
     await checkEveryMember(trial)
-    // This write reveals a watch that has stalled while its member caught up.
-    await this.write(writer)
-    await this.checkAllCatchUp()
+    await this.checkAllCatchUp(writer)
     writer.close()
 
     if (snapshotsInstalledBy(trial, follower) > installsBefore) trial.count('snapshots installed under resumed watches')
@@ -162,7 +179,7 @@ class Workload {
   private async compact(writer: Cluster): Promise<void> {
     const { context, random } = this
     const watch = pick(random, this.watches)
-    const revision = Math.min(watch.nextRevision + choose(random, 2), this.revision)
+    const revision = Math.min(watch.position.nextRevision + choose(random, 2), this.revision)
 
     context.compactedMax = Math.max(context.compactedMax, revision)
     // The request fails if the history is already compacted that far.
@@ -170,36 +187,44 @@ class Workload {
     watch.reopen()
   }
 
-  /** All members have caught up, so each watch must reach the last write without moving. */
-  private async checkAllCatchUp(): Promise<void> {
+  /** All members have caught up, so each watch must deliver one more write, without being moved. */
+  private async checkAllCatchUp(writer: Cluster): Promise<void> {
     const { trial } = this.context
-    const deadline = trial.now + settleMs
+    const response = await writer.change(...rpc('/etcdserverpb.KV/Put', { key: watchedKey })).catch(ignoreFailure)
+    if (response === undefined) return
+    this.revision = response.header.revision
 
+    const positions = [...this.watches, this.clientWatch].map(({ position }) => position)
+    const deadline = trial.now + settleMs
     for (;;) {
       for (const watch of this.watches) watch.read()
-      const late = this.watches.find(({ nextRevision }) => nextRevision <= this.revision)
+      const late = positions.find(({ nextRevision }) => nextRevision <= this.revision)
       if (late === undefined) return
 
       if (trial.now > deadline)
-        throw violation("a client's watch makes progress", `${late.position} has not reached ${this.revision}`)
+        throw violation("a client's watch makes progress", `${late.description} has not reached ${this.revision}`)
       await sleep(200)
     }
   }
 
-  close(): void {
+  async close(): Promise<void> {
     for (const watch of this.watches) watch.close()
+    await this.clientWatch.close()
   }
 }
 
 /** Returns the function that ends the fault. */
-async function beginFault({ world }: Trial, fault: Round['fault'], follower: string): Promise<() => void> {
-  if (faultKinds[fault].affects !== 'links') return world.inject(fault, follower)
-
+async function beginFault({ world }: Trial, round: Round, follower: string): Promise<() => Promise<void>> {
+  const { fault, disconnectsFirst = false } = round
   const peers = world.members.filter((name) => name !== follower)
-  const repairs = peers.map((peer) => world.inject(fault, follower, { peer }))
-  if (fault === 'partition') await sleep(disconnectMs)
+  const affectsLinks = faultKinds[fault].affects === 'links'
+  const repairs = affectsLinks
+    ? peers.map((peer) => world.inject(fault, follower, { peer }))
+    : [world.inject(fault, follower)]
+  if (disconnectsFirst) await sleep(disconnectMs)
 
-  return () => {
+  return async () => {
+    if (fault === 'partition' && !disconnectsFirst) await sleep(disconnectMs)
     for (const repair of repairs) repair()
   }
 }
