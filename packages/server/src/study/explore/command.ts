@@ -1,5 +1,5 @@
 import { walking, writeExploration } from 'synod/internal/explorer'
-import type { Chosen, Explorable, Exploration, Finding } from 'synod/internal/explorer'
+import type { Chosen, Explorable, Exploration, Finding, Space } from 'synod/internal/explorer'
 import type { AnyDescription } from 'synod/internal/simulator'
 import { describedModel, DescribedSpace } from 'synod/internal/lab'
 import { explorableFlp } from 'synod/internal/lab/flp'
@@ -139,7 +139,9 @@ async function searchModel(
 ): Promise<SearchResult> {
   const chosen = boundsFromOptions(model, options)
   const artefact = checkedOutputPath(model, options)
-  const space = spaceOf(model, chosen)
+  // Building a space already runs each node's `start`.
+  const buildSpace = (): Space => spaceOf(model, chosen)
+  const space = watchdog === undefined ? buildSpace() : watchdog.limit(buildSpace)
 
   const began = performance.now()
   const { report, interrupted } = await runSearch(startSearch(model.name, space, options), watchdog)

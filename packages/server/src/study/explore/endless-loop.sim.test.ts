@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
@@ -11,13 +11,17 @@ mkdirSync(cache, { recursive: true })
 const folder = mkdtempSync(join(cache, 'endless-loop-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
+/** The loop creates this file if it has run to its end. */
+const loopEnded = join(folder, 'loop-ended')
+
 /** Blocks for longer than the watchdog waits, without using the CPU. If nothing stops it, the search still ends. */
 const longLoop = `
   for (let i = 0; i < 2000; i++) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)
+  process.getBuiltinModule('node:fs').writeFileSync(${JSON.stringify(loopEnded)}, '')
   throw new Error('nothing has stopped the loop')`
 
-/** Explores a protocol of one node, whose timer handler has this code. */
-function exploreWithHandler(name: string, code: string): ReturnType<typeof runCommandInProcess> {
+/** Explores a protocol of one node, in which one handler has the long loop. */
+function exploreWithLoop(name: string, handler: 'start' | 'timeout'): ReturnType<typeof runCommandInProcess> {
   const file = join(folder, `${name}.mjs`)
   writeFileSync(
     file,
@@ -27,7 +31,8 @@ function exploreWithHandler(name: string, code: string): ReturnType<typeof runCo
       restore() {},
       receive() {},
       start() { env.setTimer('round', 10, 20) },
-      timeout() { ${code} },
+      timeout() {},
+      ${handler}() { ${longLoop} },
     })
     export const subject = describeProtocol({ name: '${name}', make })`,
   )
@@ -35,10 +40,11 @@ function exploreWithHandler(name: string, code: string): ReturnType<typeof runCo
 }
 
 test('names a handler that does not return', async () => {
-  const { code, stderr } = await exploreWithHandler('looping', longLoop)
+  const { code, stderr } = await exploreWithLoop('looping', 'start')
 
-  expect(stderr).toContain('the handler `timeout` of node a never returns')
+  expect(stderr).toContain('the handler `start` of node a never returns')
   expect(code).toBe(2)
+  expect(existsSync(loopEnded)).toBe(false)
 })
 
 test('stops at a signal that arrives during the loop', async () => {
@@ -51,7 +57,7 @@ test('stops at a signal that arrives during the loop', async () => {
   const timer = setInterval(signal, 10)
   onTestFinished(() => clearInterval(timer))
 
-  const { code, stderr } = await exploreWithHandler('interrupted', longLoop)
+  const { code, stderr } = await exploreWithLoop('interrupted', 'timeout')
 
   expect(stderr).toContain('interrupted in the handler `timeout` of node a')
   expect(code).toBe(130)
