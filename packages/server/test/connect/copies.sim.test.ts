@@ -26,7 +26,7 @@ test('an older copy halts, is still refused after its restart, and does not lock
 
     const first = await staging.start('c', elsewhere)
     const halt = await Promise.race([first.closed, sleep(5000)])
-    expect(halt).toMatchObject({ code: 'reverted', message: expect.stringContaining('copy for staging') })
+    expect(halt).toMatchObject({ code: 'reverted', message: expect.stringContaining('make-a-copy-for-staging') })
 
     const second = await staging.start('c', elsewhere)
     await expect(second.commands.add('from staging')).rejects.toMatchObject({ name: 'Rejected' })
