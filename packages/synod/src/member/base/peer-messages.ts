@@ -38,7 +38,8 @@ export type PeerMessage<Message> =
    * is still undecided when a later term commits an entry, the follower knows that the batch is lost.
    *
    * The follower numbers its batches, and may send one several times. To recognize such duplicates, the leader
-   * remembers the numbers. It may forget those below `lowest`, the oldest batch that the follower still waits for.
+   * remembers the numbers. It may forget those below `lowest`, which is one less than the oldest batch that the follower
+   * still waits for. Up to release 0.3.0, it is that batch's own number.
    */
   | { readonly type: 'forward'; readonly term: Term; readonly lowest: number; readonly command: Command }
   /** The leader has not proposed the forwarded batch with this sequence number, and never will. */

@@ -42,12 +42,11 @@ export class Admission {
   propose(command: Command): boolean {
     const { origin } = command
     const reservedFor = this.line.size === 0 ? undefined : this.findStarvingMember()
-    const placeInLine = this.line.get(origin)
 
     if (reservedFor !== undefined && reservedFor !== origin) {
       // It is another member's turn. If the origin is already in line, it keeps its place. If not, it does not join the
       // line for this refusal, or the members would go on taking turns after the overload has ended.
-      if (placeInLine !== undefined) placeInLine.expiresAt = this.retryDeadline(origin)
+      this.keepPlace(origin)
       return false
     }
 
@@ -57,8 +56,14 @@ export class Admission {
       return true
     }
 
-    this.recordRefusal(origin, placeInLine)
+    this.recordRefusal(origin)
     return false
+  }
+
+  /** Called for a batch that is refused without asking the engine. It shows that its member is still trying. */
+  keepPlace(id: NodeId): void {
+    const placeInLine = this.line.get(id)
+    if (placeInLine !== undefined) placeInLine.expiresAt = this.retryDeadline(id)
   }
 
   /** Returns the first member that was overtaken too often. On the way, it drops those that have stopped retrying. */
@@ -72,7 +77,8 @@ export class Admission {
   }
 
   /** Adds a member that the engine has just refused to the line, or updates the place that it already has there. */
-  private recordRefusal(id: NodeId, placeInLine: WaitingMember | undefined): void {
+  private recordRefusal(id: NodeId): void {
+    const placeInLine = this.line.get(id)
     let timesOvertaken = placeInLine?.timesOvertaken ?? 0
     const wasOvertaken = placeInLine !== undefined && placeInLine.acceptedAtRefusal < this.acceptedCount
     if (wasOvertaken) timesOvertaken++

@@ -1,6 +1,7 @@
 import type { Command, NodeId, Term } from '../../core/index.ts'
 import type { Admission } from './admission.ts'
 import type { MemberCore } from '../base/member-core.ts'
+import { epochOf } from '../base/sequences.ts'
 
 type Core = Pick<MemberCore, 'status' | 'transmit'>
 
@@ -12,6 +13,10 @@ interface FollowerOutcomes {
   /** The follower no longer waits for any of its batches with a sequence number below this one. */
   lowest: number
   readonly bySequence: Map<number, Outcome>
+  /** The sequence number of the last batch that `Admission` has refused, or 0 if there is none. */
+  lastRefused: number
+  /** The last epoch in which the follower was found to run release 0.3.0 or an earlier one. */
+  earlierReleaseEpoch: number | undefined
 }
 
 /**
@@ -26,6 +31,9 @@ const confirmedBytes = 32 * 1024
  * A follower sends a batch again if it hears nothing, so the same batch may arrive several times. The leader decides
  * only once whether to propose or to refuse it, and remembers that outcome for the rest of its term. A batch is
  * therefore never proposed twice, and never proposed after it was refused.
+ *
+ * The operations of a refused batch come back in a new batch. So that the follower's later batches do not overtake
+ * them, the leader refuses those too, until the follower's `lowest` shows that it has started over.
  */
 export class ForwardedBatches {
   private readonly core: Core
@@ -40,8 +48,8 @@ export class ForwardedBatches {
   }
 
   /**
-   * Handles a batch that a follower wants to have proposed in `term`. `lowest` is the sequence number of the oldest
-   * batch that the follower still waits for. `hasSpace` says whether the disks have room for another entry.
+   * Handles a batch that a follower wants to have proposed in `term`. The follower no longer waits for any batch below
+   * `lowest`. `hasSpace` says whether the disks have room for another entry.
    */
   handle(from: NodeId, term: Term, lowest: number, command: Command, hasSpace: boolean): void {
     const status = this.core.status
@@ -54,8 +62,11 @@ export class ForwardedBatches {
     // Ignore a late duplicate that the follower no longer waits for, and a batch that is not the sender's own.
     if (command.sequence < outcomes.lowest || command.origin !== from) return
 
+    // Only releases up to 0.3.0 send a batch's own number as `lowest`.
+    if (lowest === command.sequence) outcomes.earlierReleaseEpoch = epochOf(command.sequence)
+
     const earlierOutcome = outcomes.bySequence.get(command.sequence)
-    const outcome = earlierOutcome ?? this.tryToPropose(command, hasSpace)
+    const outcome = earlierOutcome ?? this.tryToPropose(command, outcomes, hasSpace)
     outcomes.bySequence.set(command.sequence, outcome)
 
     if (outcome !== 'taken') {
@@ -72,7 +83,12 @@ export class ForwardedBatches {
     if (term !== this.outcomesTerm) this.outcomes.clear()
     this.outcomesTerm = term
 
-    const outcomes = this.outcomes.get(follower) ?? { lowest: 0, bySequence: new Map<number, Outcome>() }
+    const outcomes = this.outcomes.get(follower) ?? {
+      lowest: 0,
+      bySequence: new Map<number, Outcome>(),
+      lastRefused: 0,
+      earlierReleaseEpoch: undefined,
+    }
     this.outcomes.set(follower, outcomes)
 
     // A delayed message may carry an older value of `lowest`.
@@ -83,8 +99,30 @@ export class ForwardedBatches {
     return outcomes
   }
 
-  private tryToPropose(command: Command, hasSpace: boolean): Outcome {
+  private tryToPropose(command: Command, outcomes: FollowerOutcomes, hasSpace: boolean): Outcome {
     if (!hasSpace) return 'no-space'
-    return this.admission.propose(command) ? 'taken' : 'overloaded'
+
+    if (mustWaitBehindRefused(command, outcomes)) {
+      this.admission.keepPlace(command.origin)
+      return 'overloaded'
+    }
+
+    if (this.admission.propose(command)) return 'taken'
+
+    outcomes.lastRefused = command.sequence
+    return 'overloaded'
   }
+}
+
+/** Whether the batch would overtake a refused one, whose operations the follower has yet to send again. */
+function mustWaitBehindRefused(
+  { sequence }: Command,
+  { lowest, lastRefused, earlierReleaseEpoch }: FollowerOutcomes,
+): boolean {
+  // A follower of an earlier release does not start over in one batch, but repeats each refused batch by itself. It
+  // would not keep the order anyway, and further refusals would starve it.
+  if (earlierReleaseEpoch === epochOf(sequence)) return false
+
+  const hasStartedOver = lowest >= lastRefused
+  return !hasStartedOver && sequence > lastRefused
 }

@@ -3,16 +3,19 @@ import { assert, type Milliseconds } from '../../core/index.ts'
 /** In a batch, each operation follows its length as a little-endian 32-bit integer. */
 export const lengthBytes = 4
 
-/**
- * Consecutive operations that become a part of one batch, and are encoded as in that. The two lists have one item for
- * each operation.
- */
-export interface Slice<Context> {
+/** Operations that are encoded as in a batch. The two lists have one item for each operation. */
+export interface Operations<Context> {
   readonly bytes: Uint8Array
   /** For each operation, the value that identifies its waiting caller. */
   readonly contexts: Context[]
   /** For each operation, when it was submitted. */
   readonly arrivals: Milliseconds[]
+}
+
+/** Consecutive operations of a queue, which become a part of one batch. */
+export interface Slice<Context> extends Operations<Context> {
+  /** The queue numbers its operations in the order of their arrival. This is the number of the slice's last one. */
+  readonly lastNumber: number
 }
 
 /** About one batch's worth of operations. They are added at the end of the bucket, and taken from its front. */
@@ -25,6 +28,10 @@ interface Bucket<Context> {
   readonly arrivals: Milliseconds[]
   /** The position, in `contexts` and `arrivals`, of the first operation that is still queued. */
   firstIndex: number
+  /** As in `Slice`. */
+  lastNumber: number
+  /** Whether the bucket is a slice that was put back. */
+  readonly isReturned: boolean
 }
 
 /** A callback that examines a queued operation. `bytesBehind` is the total size of the operations queued after it. */
@@ -69,6 +76,8 @@ export class OperationQueue<Context> {
   private readonly isFull: (bytes: number) => boolean
   /** The buffer of the last bucket that became empty, which the next bucket reuses. */
   private spareBuffer: Uint8Array | undefined
+  /** The number of the operation that was pushed last. */
+  private lastNumber = 0
 
   /** `isFull` says whether a bucket of this size would be too large for one batch. */
   constructor(isFull: (bytes: number) => boolean) {
@@ -79,9 +88,10 @@ export class OperationQueue<Context> {
     return this.buckets.length
   }
 
-  /** Whether some operations were already removed from the first bucket, so that only a remainder is left. */
-  get isFirstBucketCut(): boolean {
-    return (this.buckets[0]?.firstIndex ?? 0) > 0
+  /** False if only a remainder of the first bucket is left, or if it is a slice that was put back. */
+  get isFirstBucketWhole(): boolean {
+    const bucket = this.buckets[0]
+    return bucket?.firstIndex === 0 && !bucket.isReturned
   }
 
   get firstBucketBytes(): number {
@@ -100,8 +110,10 @@ export class OperationQueue<Context> {
 
   /** Appends a copy of the operation. */
   push(operation: Uint8Array, context: Context, now: Milliseconds): void {
+    // A slice that was put back must not grow, because later slices may yet come back, and belong in between.
     let bucket = this.buckets.at(-1)
-    if (bucket === undefined || this.isFull(bucket.end + operation.length)) bucket = this.openBucket()
+    if (bucket === undefined || bucket.isReturned || this.isFull(bucket.end + operation.length))
+      bucket = this.openBucket()
 
     const size = lengthBytes + operation.length
     if (bucket.end + size > bucket.bytes.length) {
@@ -114,6 +126,8 @@ export class OperationQueue<Context> {
     bucket.end += size
     bucket.contexts.push(context)
     bucket.arrivals.push(now)
+    this.lastNumber++
+    bucket.lastNumber = this.lastNumber
     this.count++
     this.bytes += size
   }
@@ -122,21 +136,39 @@ export class OperationQueue<Context> {
     const bytes = this.spareBuffer ?? new Uint8Array(initialBufferBytes)
     this.spareBuffer = undefined
 
-    const bucket = { bytes, start: 0, end: 0, contexts: [], arrivals: [], firstIndex: 0 }
+    const bucket = {
+      bytes,
+      start: 0,
+      end: 0,
+      contexts: [],
+      arrivals: [],
+      firstIndex: 0,
+      lastNumber: 0,
+      isReturned: false,
+    }
     this.buckets.push(bucket)
     return bucket
   }
 
   /**
-   * Returns a slice to the queue, at the place that its arrival time gives it. The queue takes over the slice's buffer,
-   * and may later overwrite it.
+   * Returns a slice to its former place in the queue. The queue takes over the slice's buffer, and may later overwrite
+   * it.
    */
-  putBack({ bytes, contexts, arrivals }: Slice<Context>): void {
+  putBack({ bytes, contexts, arrivals, lastNumber }: Slice<Context>): void {
     if (contexts.length === 0) return
 
-    this.buckets.unshift({ bytes, start: 0, end: bytes.length, contexts, arrivals, firstIndex: 0 })
-    // Several slices may come back one after the other, oldest first. Without sorting, `unshift` would reverse them.
-    this.buckets.sort((a, b) => (a.arrivals[a.firstIndex] ?? 0) - (b.arrivals[b.firstIndex] ?? 0))
+    this.buckets.unshift({
+      bytes,
+      start: 0,
+      end: bytes.length,
+      contexts,
+      arrivals,
+      firstIndex: 0,
+      lastNumber,
+      isReturned: true,
+    })
+    // Slices may come back in any order. Their arrival times cannot restore it, because a burst has only one.
+    this.buckets.sort((a, b) => a.lastNumber - b.lastNumber)
     this.count += contexts.length
     this.bytes += bytes.length
   }
@@ -197,13 +229,16 @@ export class OperationQueue<Context> {
     const sliceCount = nextIndex - firstIndex
     this.removeFromFront(bucket, sliceCount, sliceBytes)
     const taken = bytes.subarray(start, start + sliceBytes)
+    const countLeftInBucket = contexts.length - nextIndex
+    const lastNumber = bucket.lastNumber - countLeftInBucket
 
     // If the slice is the whole bucket, its lists can be handed over without a copy.
-    if (sliceCount === contexts.length) return { bytes: taken, contexts, arrivals }
+    if (sliceCount === contexts.length) return { bytes: taken, contexts, arrivals, lastNumber }
     return {
       bytes: taken,
       contexts: contexts.slice(firstIndex, nextIndex),
       arrivals: arrivals.slice(firstIndex, nextIndex),
+      lastNumber,
     }
   }
 

@@ -199,6 +199,20 @@ export class Pipeline {
     return 2 * Math.max(toQuorum, toLeader)
   }
 
+  /**
+   * Called when the leader's engine has refused one of this member's batches. Widens the spacing to an equal part of
+   * the engine's limit at once. Decisions alone would not lead there: while a refused member pauses, the others see
+   * free capacity, and speed up until they are refused in turn.
+   */
+  batchRefused(receiver: NodeId): void {
+    const { engine, status } = this.core
+    if (engine.undecidedMax === undefined) return
+
+    const equalPart = (utilization * engine.undecidedMax) / burstFactor / status.membership.voters.length
+    const equalSpacing = this.linkTime(receiver) / Math.max(1, equalPart)
+    this.spacing = Math.max(this.spacing, equalSpacing)
+  }
+
   /** Called when one of this member's batches is decided. Adjusts the window and the spacing. */
   batchDecided(receiver: NodeId, departure: Departure, now: Milliseconds): void {
     const linkTime = this.linkTime(receiver)

@@ -1,6 +1,13 @@
 import { Rejected, Slab, type Milliseconds } from '../../core/index.ts'
 import type { MemberCore } from '../base/member-core.ts'
-import { lengthBytes, OperationQueue, writeOperationAt, type Inspector, type Slice } from './operation-queue.ts'
+import {
+  lengthBytes,
+  OperationQueue,
+  writeOperationAt,
+  type Inspector,
+  type Operations,
+  type Slice,
+} from './operation-queue.ts'
 import { Shedding, type DecidedWrite } from './shedding.ts'
 
 type Core<Context> = Pick<
@@ -15,11 +22,13 @@ type Core<Context> = Pick<
  * 2. The host's internal operations, which are all that have no caller: the expiration of a lease, or a leader's run.
  * 3. The operations of clients.
  */
-export interface Draft<Context> extends Slice<Context> {
+export interface Draft<Context> extends Operations<Context> {
   /** Where the internal operations begin, after the preface. */
   readonly internalStart: Position
   /** Where the client operations begin. */
   readonly clientStart: Position
+  /** The `lastNumber` of each section's last slice, by which `putBack` finds the section's place in its queue. */
+  readonly lastNumbers: { readonly internal: number; readonly clients: number }
 }
 
 /** A place between two operations of a batch. */
@@ -182,6 +191,7 @@ export class ProposalQueue<Context> {
       arrivals: onlySlice?.arrivals ?? concatenate(slices.map((slice) => slice.arrivals)),
       internalStart: endOf(preface),
       clientStart: endOf([...preface, ...internal]),
+      lastNumbers: { internal: internal.at(-1)?.lastNumber ?? 0, clients: clients.at(-1)?.lastNumber ?? 0 },
     }
   }
 
@@ -227,6 +237,9 @@ export class ProposalQueue<Context> {
    *
    * - Normally the result is the one slice [A B C].
    * - If B was cancelled, the result is the slices [A] [C] [D E]. The last of them is a whole bucket, so F and G stay.
+   *
+   * Slices that were put back do not count as whole buckets. So a member whose many small batches were refused sends
+   * their operations again in one batch, and needs only one turn at an overloaded leader.
    */
   private takeSlices(
     queue: OperationQueue<Context>,
@@ -259,22 +272,22 @@ export class ProposalQueue<Context> {
       const isBatchFull = slices.length > 0 && queue.firstOperationBytes > bytesLeft
       if (isBatchFull) break
 
-      // A bucket is "cut" while some of its operations have left the queue and others have not. The slice ends early at
-      // an operation that the next iteration then drops or defers.
-      const startsAtBucketStart = !queue.isFirstBucketCut
+      // The slice ends early at an operation that the next iteration then drops or defers.
+      const wasBucketWhole = queue.isFirstBucketWhole
+      const bucketsBefore = queue.bucketCount
       const slice = queue.take(bytesLeft, endsSlice)
-      const endsAtBucketEnd = !queue.isFirstBucketCut
+      const endsAtBucketEnd = queue.bucketCount < bucketsBefore
       slices.push(slice)
       bytesLeft -= slice.bytes.length
 
-      const tookWholeBucket = startsAtBucketStart && endsAtBucketEnd
+      const tookWholeBucket = wasBucketWhole && endsAtBucketEnd
       if (tookWholeBucket) break
     }
     return slices
   }
 
-  /** Returns the host's preface for a new batch as one slice, or no slice if there is none. */
-  private preface(now: Milliseconds): Slice<Context>[] {
+  /** Returns the host's preface for a new batch as a list of one item, or an empty list if there is none. */
+  private preface(now: Milliseconds): Operations<Context>[] {
     const preface = this.core.hooks.preface?.()
     if (preface === undefined) return []
 
@@ -284,15 +297,15 @@ export class ProposalQueue<Context> {
   }
 
   /** Queues the operations of a batch that will never be decided. The preface is left out: each batch gets its own. */
-  putBack({ bytes, contexts, arrivals, internalStart, clientStart }: Draft<Context>): void {
+  putBack({ bytes, contexts, arrivals, internalStart, clientStart, lastNumbers }: Draft<Context>): void {
     // The queues overwrite their buffers, so they get copies. The batch's bytes may still be waiting for the disk.
-    const copySection = (from: Position, to?: Position): Slice<Context> => ({
+    const copySection = (from: Position, to?: Position): Operations<Context> => ({
       bytes: bytes.slice(from.offset, to?.offset),
       contexts: contexts.slice(from.index, to?.index),
       arrivals: arrivals.slice(from.index, to?.index),
     })
-    this.internal.putBack(copySection(internalStart, clientStart))
-    this.clients.putBack(copySection(clientStart))
+    this.internal.putBack({ ...copySection(internalStart, clientStart), lastNumber: lastNumbers.internal })
+    this.clients.putBack({ ...copySection(clientStart), lastNumber: lastNumbers.clients })
   }
 
   /**
@@ -444,7 +457,7 @@ function overloaded(what: string, limit: 'deadline' | 'queue'): Rejected {
 }
 
 /** Returns the position that follows these slices, if a batch begins with them. */
-function endOf(slices: readonly Slice<unknown>[]): Position {
+function endOf(slices: readonly Operations<unknown>[]): Position {
   let index = 0
   let offset = 0
   for (const { contexts, bytes } of slices) {

@@ -1,4 +1,4 @@
-import { crashFaults } from '../../core/index.ts'
+import { crashFaults, type Command } from '../../core/index.ts'
 import { expect, test } from 'vitest'
 import type { MemberCore } from '../base/member-core.ts'
 import { defaultMemberOptions } from '../base/options.ts'
@@ -22,6 +22,7 @@ function followerProposals(parts: object): Proposals<undefined> {
     ports: { clock: { now: () => 0 }, checksum: () => 0 },
     hooks: {},
     applyTime: { total: 0 },
+    syncTimes: { usualOfQuorum: 0 },
     timers: { ensureWithin: () => {} },
     sequences: { take: () => ++sequence },
     transmit: () => {},
@@ -77,4 +78,49 @@ test('an operation that does not fit in a message is rejected', () => {
 
   expect(rejection?.detail).toEqual({ code: 'too-large' })
   expect(proposals.outstanding).toBe(0)
+})
+
+/** A follower that has been given `count` operations, each of which fills a batch. */
+function busyFollower(count: number): {
+  proposals: Proposals<undefined>
+  clock: { time: number }
+  forwards: { sequence: number; lowest: number }[]
+} {
+  const clock = { time: 0 }
+  const forwards: { sequence: number; lowest: number }[] = []
+  const proposals = followerProposals({
+    options: {
+      ...defaultMemberOptions,
+      self: 'b',
+      proposals: { ...defaultMemberOptions.proposals, commandBytes: 100 },
+    },
+    ports: { clock: { now: () => clock.time }, checksum: () => 0 },
+    effects: { appended: 1, durable: 0 },
+    transmit: (_: string, { command, lowest }: { command: Command; lowest: number }) =>
+      forwards.push({ sequence: command.sequence, lowest }),
+  })
+
+  for (let i = 0; i < count; i++) proposals.submit(new Uint8Array(100), undefined)
+  proposals.flush()
+  return { proposals, clock, forwards }
+}
+
+test('after a refusal, a follower starts over only once its later batches are refused too', () => {
+  const { proposals, clock, forwards } = busyFollower(2)
+  forwards.length = 0
+
+  // Batch 2 is lost, and is resent. Its `lowest` must not let the leader forget the refusal of batch 1.
+  proposals.handleRefusal('a', { type: 'refused', term: 1, sequence: 1, reason: 'overloaded' })
+  clock.time = 300
+  proposals.repeat(clock.time)
+  proposals.flush()
+  expect(forwards.splice(0)).toEqual([{ sequence: 2, lowest: 0 }])
+
+  proposals.handleRefusal('a', { type: 'refused', term: 1, sequence: 2, reason: 'overloaded' })
+  clock.time = 400
+  proposals.flush()
+  expect(forwards).toEqual([
+    { sequence: 3, lowest: 2 },
+    { sequence: 4, lowest: 2 },
+  ])
 })

@@ -1,6 +1,7 @@
 import {
   assert,
   isByzantineEngine,
+  present,
   Rejected,
   Unknown,
   type Command,
@@ -86,6 +87,14 @@ interface InFlight<Context> {
   newest: Pending<Context> | undefined
 }
 
+/** The time from the leader's refusal of a batch until all other pending batches are decided or refused too. */
+interface Drain {
+  /** The term of the refusal. A drain ends with that term. */
+  readonly term: Term
+  /** The value of `lowest` that this member was sending with its batches when the refusal arrived. */
+  readonly lowest: number
+}
+
 /**
  * Takes the writes of this member's clients through consensus, and tracks each until it is decided or known to be lost.
  *
@@ -101,6 +110,9 @@ interface InFlight<Context> {
  * A Byzantine cluster has no such guarantee, because a faulty member can keep a signed batch, and any later leader can
  * propose it. There, the engine retries a batch until it is decided. The batch is lost only if a later batch of this
  * member is decided first.
+ *
+ * An overloaded leader may refuse a forwarded batch. It then refuses the later ones too, and this member _drains_: it
+ * sends no new batch until none is pending. By then all refused operations are back in the queue, in their old order.
  *
  * Flow control decides when the next batch may leave. A member normally has at most `limits.undecided` batches in
  * flight, by default two. Writes that arrive meanwhile collect in the queue, and are proposed together after a
@@ -138,6 +150,8 @@ export class Proposals<Context> implements RequestTracker {
    * After a refusal, nothing is proposed before this time. The refusing member may need a moment to learn who leads.
    */
   private pausedUntil: Milliseconds = 0
+  /** The latest drain, until the next batch is proposed. */
+  private drain: Drain | undefined
 
   /** `syncTime` returns how long this member's recent syncs took. */
   constructor(core: Core<Context>, syncTime: () => Milliseconds) {
@@ -198,6 +212,10 @@ export class Proposals<Context> implements RequestTracker {
     const isProposedHere = leading || faultModel.isByzantine
     if (receiver === undefined) return false
 
+    const isDraining = this.drain?.term === term && this.pending.size > 0
+    if (isDraining) return false
+    this.drain = undefined
+
     // Step 1: check that a batch may leave now, and choose its size.
     const inFlight = this.summarizeInFlight(term)
     const now = ports.clock.now()
@@ -220,6 +238,7 @@ export class Proposals<Context> implements RequestTracker {
     const command = this.createCommand(draft.bytes)
     if (isProposedHere && !this.admission.propose(command)) {
       this.queue.putBack(draft)
+      this.pipeline.batchRefused(receiver)
       this.pause()
       return false
     }
@@ -330,11 +349,18 @@ export class Proposals<Context> implements RequestTracker {
   // Forwarding
 
   private forward(pending: Pending<Context>): void {
-    // The oldest batch that is still pending. The leader may forget what it has done with all earlier ones.
-    const lowest = this.pending.keys().next().value ?? pending.command.sequence
-    assert(lowest <= pending.command.sequence, 'batches are pending in the order of their sequence numbers')
+    // The leader may forget what it has done with all batches below `lowest`. During a drain, it must remember its
+    // refusal, or it would take a later batch that is resent now because the link has lost it.
+    const lowest = this.drain?.lowest ?? this.numberBelowPending()
+    assert(lowest < pending.command.sequence, 'batches are pending in the order of their sequence numbers')
 
     this.core.transmit(pending.receiver, { type: 'forward', term: pending.term, lowest, command: pending.command })
+  }
+
+  /** Releases up to 0.3.0 send the oldest pending number itself as `lowest`. The leader recognizes them by that. */
+  private numberBelowPending(): number {
+    const oldest = present(this.pending.keys().next().value, 'a batch is pending')
+    return oldest - 1
   }
 
   /** Resends a batch if its decision is overdue, because the link may have lost the batch or the response. */
@@ -376,6 +402,9 @@ export class Proposals<Context> implements RequestTracker {
     const pending = this.pending.get(sequence)
     if (pending === undefined || pending.term !== term || pending.receiver !== from) return
 
+    const beginsDrain = reason === 'overloaded' && term === this.core.status.term && this.drain?.term !== term
+    if (beginsDrain) this.drain = { term, lowest: this.numberBelowPending() }
+
     this.pending.delete(sequence)
     if (reason === 'no-space') {
       // A member that is repairing its log keeps calling `proposeNothing`. Without a pause, it would send the next
@@ -384,6 +413,7 @@ export class Proposals<Context> implements RequestTracker {
       this.fail(pending, new Rejected('the leader has no space left on its disk', { code: 'no-space' }))
     } else {
       this.requeue(pending)
+      this.pipeline.batchRefused(from)
       this.pause()
     }
   }
