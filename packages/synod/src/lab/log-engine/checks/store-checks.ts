@@ -12,6 +12,7 @@ export const checkNames = {
   // A member is "reverted" if its disk was replaced by an older copy. A "witness" is a peer that saw its later writes.
   reverts: 'a reverted member accepts no witness',
   stores: 'stores agree',
+  writeOrder: "a member's writes keep their order",
   // The responses to membership changes match their effects.
   changes: 'changes are answered truly',
   quorumAfterChange: 'a membership change leaves a working quorum',
@@ -32,12 +33,14 @@ export const checkNames = {
  *
  * - `placement`, because PBFT has no leader priorities;
  * - `leaseExpiry`, because each member counts a lease's time by its own clock, whoever leads;
- * - `changes`, because a member only consents to a change, and its response does not say whether it will happen.
+ * - `changes`, because a member only consents to a change, and its response does not say whether it will happen;
+ * - `writeOrder`, because the primary may skip a member's batch.
  */
 const crashTolerantOnly: ReadonlySet<string> = new Set([
   checkNames.placement,
   checkNames.leaseExpiry,
   checkNames.changes,
+  checkNames.writeOrder,
 ])
 
 /**

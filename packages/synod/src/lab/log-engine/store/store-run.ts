@@ -12,8 +12,9 @@ import { noHoleWithoutDamage, nothingUnwritten, type MayRepair } from '../checks
 import type { HistoryJudge } from '../checks/judge-history.ts'
 import { MembershipChangesCheck } from '../checks/membership-changes-check.ts'
 import type { QuorumAfterChange } from '../checks/quorum-after-change.ts'
-import { ReadCheckedMember } from '../checks/read-checked-member.ts'
+import { CheckedMember } from '../checks/checked-member.ts'
 import { ReadChecks } from '../checks/read-checks.ts'
+import { WriteOrder } from '../checks/write-order.ts'
 import { startHealthChecks } from '../checks/start-health-checks.ts'
 import { checkNames, declareStoreChecks } from '../checks/store-checks.ts'
 import { StoreLiveness } from '../checks/store-liveness.ts'
@@ -94,6 +95,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly reverts: Reverts
   /** Checks that a quorum has confirmed each read before it is served. */
   private readonly readChecks: ReadChecks
+  private readonly writeOrder: WriteOrder
   private readonly liveness: StoreLiveness<Message, Durable>
 
   /**
@@ -147,6 +149,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
     this.stage = stage
     this.readChecks = this.createReadChecks()
+    this.writeOrder = new WriteOrder(stage, tested.engine.faultModel)
     this.judgeHistory = judgeHistory
 
     this.clients = new StoreClients(stage.now, this.settings.valueBytesMax)
@@ -269,10 +272,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       },
     })
 
-    // The production member, extended to report to `readChecks`. With each message (frame) that it handles, it reports
+    // The production member, extended to report to two checks. With each message (frame) that it handles, it reports
     // the number of the event in which that message was sent.
     const frameSent = (): number => this.stage.world.node(id).lastFrameSent
-    const member: StoreMember<Message, Durable> = new ReadCheckedMember(parts, this.readChecks, frameSent)
+    const member: StoreMember<Message, Durable> = new CheckedMember(parts, this.readChecks, this.writeOrder, frameSent)
 
     // Introduce the new process to the parts of the run that follow it.
     const extraObservers = this.extraClients?.began(id, member, machine) ?? []

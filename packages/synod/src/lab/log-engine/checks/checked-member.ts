@@ -1,22 +1,30 @@
 import { MemberWithLeases } from '../../../assembly/index.ts'
 import type { NodeId } from '../../../core/index.ts'
-import type { MemberParts } from '../../../member/index.ts'
+import type { MemberParts, PeerMessage } from '../../../member/index.ts'
 import type { StoreContext } from '../../../store/index.ts'
 import type { ReadChecks } from './read-checks.ts'
+import type { WriteOrder } from './write-order.ts'
 
 /**
  * The production member, extended for simulated runs. It reports its reads, and the frames (network messages) that it
- * receives, to `ReadChecks`, which checks that a quorum confirmed each read before it was served. The member's behavior
- * is unchanged.
+ * receives, to `ReadChecks`, which checks that a quorum confirmed each read before it was served. It also reports its
+ * writes to `WriteOrder`. The member's behavior is unchanged.
  */
-export class ReadCheckedMember<Message, Durable> extends MemberWithLeases<Message, Durable, StoreContext> {
+export class CheckedMember<Message, Durable> extends MemberWithLeases<Message, Durable, StoreContext> {
   private readonly checks: ReadChecks
+  private readonly writeOrder: WriteOrder
   /** Returns when the frame that is being handled was sent, as the number of a simulator event. */
   private readonly frameSent: () => number
 
-  constructor(parts: MemberParts<Message, Durable, StoreContext>, checks: ReadChecks, frameSent: () => number) {
+  constructor(
+    parts: MemberParts<Message, Durable, StoreContext>,
+    checks: ReadChecks,
+    writeOrder: WriteOrder,
+    frameSent: () => number,
+  ) {
     super(parts)
     this.checks = checks
+    this.writeOrder = writeOrder
     this.frameSent = frameSent
     checks.started(parts.options.self)
   }
@@ -41,6 +49,28 @@ export class ReadCheckedMember<Message, Durable> extends MemberWithLeases<Messag
         context.failed(error)
       },
     })
+  }
+
+  override submit(operation: Uint8Array, context: StoreContext): void {
+    const write = this.writeOrder.submitted(this.options.self, this.status.term)
+
+    super.submit(operation, {
+      ...context,
+      applied: (result) => {
+        this.writeOrder.applied(write, this.status.term)
+        context.applied(result)
+      },
+    })
+  }
+
+  protected override dispatch(from: NodeId, message: PeerMessage<Message>): void {
+    if (message.type === 'forward') {
+      // Any other receiver ignores the batch, which is the same as if the network had lost it.
+      const isHandled = this.status.leading && this.status.term === message.term && !this.leadership.isLeaving
+      if (isHandled) this.writeOrder.reachedLeader(message.command)
+    }
+
+    super.dispatch(from, message)
   }
 
   /** Handles a frame from a peer. */
