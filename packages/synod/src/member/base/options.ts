@@ -19,7 +19,7 @@ export interface ProposalLimits {
   readonly operationBytes?: number
   /**
    * Maximum number of this member's batches that may be undecided at once. Operations that arrive meanwhile go into the
-   * next batch. Default: 2.
+   * next batch. A follower may have one more if that is full. Default: 2.
    */
   readonly undecided: number
   /**

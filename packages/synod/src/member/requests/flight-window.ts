@@ -5,6 +5,8 @@ export interface Flight {
   readonly at: Milliseconds
   /** The total size of this member's undecided batches, including this one. */
   readonly bytes: number
+  /** Whether no window could have made this load smaller, because it is the least that a member may always propose. */
+  readonly isMinimal: boolean
   /** The total size of the batches that the state machine had applied by then, from all members. */
   readonly appliedBytes: number
   /** The total time that the state machine had spent on those batches. */
@@ -19,8 +21,17 @@ const congestedDelay: Milliseconds = 250
 const assumedBytesPerMs = 1250
 /** Congestion is considered over once the window has not limited anything for this long. */
 const congestionMemory: Milliseconds = 10_000
-/** If the cluster applies at most this much while a batch is in flight, the batch is "quiet": it met no queue. */
-const quietBytes = 64 * 1024
+/**
+ * If the cluster applies at most this much while a batch is in flight, the batch is "quiet": it met no queue. Even a
+ * link of 1 Mbit/s carries that in 65 ms.
+ */
+const quietBytes = 8 * 1024
+/** Large operations never fit into `quietBytes`, so a minimal flight counts as quiet up to this size. */
+const quietBytesIfMinimal = 64 * 1024
+/** While shedding, a batch should take at most this share of its callers' timeout, to leave time for the queue. */
+const timeoutShare = 0.5
+/** However short that timeout is, the load may add this share to the fixed delay. Otherwise the links would be idle. */
+const loadShareMin = 1 / 3
 /**
  * The window is computed from a blend of two loads: three quarters of this member's own, and one quarter of the whole
  * cluster's. The second part is the same for all members, which makes them converge on equal windows.
@@ -45,6 +56,8 @@ const clusterWeight = 0.25
  * | usual         | twice the larger of those two                                            | 20 ms   |
  * | tolerated     | usual + `toleratedDelay`: a slower batch begins a congestion             | 520 ms  |
  * | allowed       | what the window is sized for: tolerated, or in congestion usual + 250 ms | 270 ms  |
+ *
+ * While the member sheds load, the allowed latency must also fit well within the timeouts that its callers announce.
  */
 export class FlightWindow {
   /** The window, as learned from earlier batches. */
@@ -86,9 +99,15 @@ export class FlightWindow {
     return 2 * Math.max(this.baseLatency, unavoidable)
   }
 
+  /** Returns the latency at which writes with this timeout can still succeed, and the links stay busy. */
+  private latencyWithin(timeout: Milliseconds, unavoidable: Milliseconds): Milliseconds {
+    const fixedDelay = Math.max(this.baseLatency, unavoidable)
+    return Math.max(timeoutShare * timeout, (1 + loadShareMin) * fixedDelay)
+  }
+
   /** Returns the measurements that `landed` needs for a batch that is proposed now. */
-  depart(now: Milliseconds, bytes: number, applyTime: Milliseconds): Flight {
-    return { at: now, bytes, appliedBytes: this.appliedBytes, applyTime }
+  depart(now: Milliseconds, bytes: number, isMinimal: boolean, applyTime: Milliseconds): Flight {
+    return { at: now, bytes, isMinimal, appliedBytes: this.appliedBytes, applyTime }
   }
 
   /** Called with the size of every applied batch, whichever member proposed it. */
@@ -105,7 +124,8 @@ export class FlightWindow {
 
   /**
    * Adjusts the window after one of this member's batches was applied, and was reported to `applied`. `applyTime` is
-   * the state machine's total so far. `isShedding` is true while the member rejects writes because of overload.
+   * the state machine's total so far. While the member rejects writes because of overload, `shedTimeout` is the timeout
+   * of the callers that it could not serve in time, or Infinity if they have announced none. Otherwise it is undefined.
    *
    * The new window is the load in flight, scaled by the ratio of the allowed latency to the measured one. In this
    * example, one member writes alone, with a usual latency of 20 ms, and three batches land in turn:
@@ -121,7 +141,7 @@ export class FlightWindow {
     now: Milliseconds,
     applyTime: Milliseconds,
     unavoidable: Milliseconds,
-    isShedding: boolean,
+    shedTimeout: Milliseconds | undefined,
   ): void {
     // How much the cluster has applied while the batch was in flight, including the batch itself.
     const clusterBytes = this.appliedBytes - flight.appliedBytes
@@ -132,7 +152,7 @@ export class FlightWindow {
     const latency = applying + waiting
 
     // Update the latency without load. Only a quiet batch can raise it, but any batch can lower it.
-    const isQuiet = clusterBytes <= quietBytes
+    const isQuiet = clusterBytes <= (flight.isMinimal ? quietBytesIfMinimal : quietBytes)
     if (isQuiet) this.measureBaseLatency(flight, waiting, now)
     this.baseLatency = Math.min(this.baseLatency, waiting)
 
@@ -143,8 +163,11 @@ export class FlightWindow {
     const latencyFromLoad = isQuiet ? applying : latency
 
     // Decide whether the load made the batch too slow. The limit is stricter during congestion.
+    const isShedding = shedTimeout !== undefined
     const isCongested = this.isCongested(now) || isShedding || latencyFromLoad > usualLatency + toleratedDelay
-    const allowedLatency = usualLatency + (isCongested ? congestedDelay : toleratedDelay)
+    const latencyForLinks = usualLatency + (isCongested ? congestedDelay : toleratedDelay)
+    const latencyForCallers = this.latencyWithin(shedTimeout ?? Infinity, unavoidable - applying)
+    const allowedLatency = Math.min(latencyForLinks, latencyForCallers)
     const isTooSlow = latencyFromLoad > allowedLatency
 
     // Fast batches alone do not end the congestion, because they may be fast only thanks to the small window. It ends

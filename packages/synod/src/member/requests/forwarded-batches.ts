@@ -21,9 +21,9 @@ interface FollowerOutcomes {
 
 /**
  * The leader confirms that it has taken a batch of at least this size, so that the follower does not send it again. A
- * smaller batch is cheap to resend, and is confirmed only if that happens.
+ * smaller batch is cheap to resend even on a narrow link, and is confirmed only if that happens.
  */
-const confirmedBytes = 32 * 1024
+const confirmedBytes = 4 * 1024
 
 /**
  * On the leader, handles the batches that followers forward to it.

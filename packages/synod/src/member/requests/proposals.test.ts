@@ -105,6 +105,12 @@ function busyFollower(count: number): {
   return { proposals, clock, forwards }
 }
 
+test('a follower has one more full batch in flight than a leader', () => {
+  const { forwards } = busyFollower(10)
+
+  expect(forwards).toHaveLength(defaultMemberOptions.proposals.undecided + 1)
+})
+
 test('after a refusal, a follower starts over only once its later batches are refused too', () => {
   const { proposals, clock, forwards } = busyFollower(2)
   forwards.length = 0

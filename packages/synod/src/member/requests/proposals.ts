@@ -82,6 +82,7 @@ interface Pending<Context> {
 /** A summary of the pending batches that are _in flight_, which means that they can be expected to be decided. */
 interface InFlight<Context> {
   batches: number
+  operations: number
   bytes: number
   oldest: Pending<Context> | undefined
   newest: Pending<Context> | undefined
@@ -247,7 +248,8 @@ export class Proposals<Context> implements RequestTracker {
     // Step 3: remember the batch until it is decided, and send it to the leader if that is another member.
     const bytes = inFlight.bytes + draft.bytes.length
     const departure = { at: now, batches: inFlight.batches + 1, bytes, commitIndex: status.decided }
-    const flight = this.window.depart(now, bytes, applyTime.total)
+    const isMinimal = inFlight.operations + countSubmitted({ draft }) <= this.limits.undecided
+    const flight = this.window.depart(now, bytes, isMinimal, applyTime.total)
     const pending = { draft, command, term, receiver, departure, flight, forwardedAt: now, isTaken: false }
     assert(!this.pending.has(command.sequence), 'no batch is proposed twice')
     this.pending.set(command.sequence, pending)
@@ -270,18 +272,20 @@ export class Proposals<Context> implements RequestTracker {
     return this.window.isCongested(now) ? congestedSplit * this.limits.undecided : this.limits.undecided
   }
 
-  /** The latency that this member's own disk and the links explain. */
+  /** The latency that the disks and the links explain. */
   private unavoidableLatency(receiver: NodeId): Milliseconds {
     const phases = this.core.faultModel.isByzantine ? byzantinePhases : 1
-    return phases * (this.syncTime() + roundTripsVia(this.core, receiver))
+    const syncTime = Math.max(this.syncTime(), this.core.syncTimes.usualOfQuorum)
+    return phases * (syncTime + roundTripsVia(this.core, receiver))
   }
 
   /** Batches of earlier terms are left out, except in a Byzantine cluster, where a batch is not bound to a term. */
   private summarizeInFlight(term: Term): InFlight<Context> {
-    const inFlight: InFlight<Context> = { batches: 0, bytes: 0, oldest: undefined, newest: undefined }
+    const inFlight: InFlight<Context> = { batches: 0, operations: 0, bytes: 0, oldest: undefined, newest: undefined }
     for (const pending of this.pending.values()) {
       if (pending.term !== term && !this.core.faultModel.isByzantine) continue
       inFlight.batches++
+      inFlight.operations += countSubmitted(pending)
       inFlight.bytes += pending.command.bytes.length
       inFlight.oldest ??= pending
       inFlight.newest = pending
@@ -312,7 +316,10 @@ export class Proposals<Context> implements RequestTracker {
     // to 50, or fills a batch.
     const isBatchFull = this.queue.exceeds(batchBytes)
     const shouldGrow = !isBatchFull && this.queue.count < countSubmitted(newest)
-    const batchesMax = isBatchFull ? this.batchesPerWindow(now) : this.limits.undecided
+
+    // A follower's batch crosses one more link than the leader's. To keep that link busy too, it takes one more batch.
+    const fullBatchesMax = this.batchesPerWindow(now) + (status.leading ? 0 : 1)
+    const batchesMax = isBatchFull ? fullBatchesMax : this.limits.undecided
     if (!faultModel.isByzantine && batches < batchesMax && !shouldGrow) return true
 
     // The batch would now wait for a decision. If distance or slow disks make that wait long, the pipeline names an
@@ -498,7 +505,7 @@ export class Proposals<Context> implements RequestTracker {
     const unavoidable = this.unavoidableLatency(pending.receiver)
     this.window.measureCost(this.timings.operations, duration)
     shedding.measured(now - pending.departure.at)
-    this.window.landed(pending.flight, now, applyTime.total, unavoidable, shedding.isActive(now))
+    this.window.landed(pending.flight, now, applyTime.total, unavoidable, shedding.timeoutToMeet(now))
   }
 
   /** Called when an entry of `term` is decided. The undecided batches of earlier terms are now lost. */
@@ -607,6 +614,6 @@ function operationBytesOf({ bytes, contexts }: Draft<unknown>): number {
 }
 
 /** The number of operations in a batch that came through `submit`, which is all of them except the preface. */
-function countSubmitted({ draft }: Pending<unknown>): number {
+function countSubmitted({ draft }: Pick<Pending<unknown>, 'draft'>): number {
   return draft === undefined ? 0 : draft.contexts.length - draft.internalStart.index
 }

@@ -55,11 +55,18 @@ export class Shedding {
   private waitMaxByConnection = new WeakMap<object, Milliseconds>()
   /** Learned from the writes that may be overtaken, whatever their connections. */
   private riskyWaits = noRiskyWaits
+  /** The shortest timeout that has made a batch wasted in this period of shedding. */
+  private missedTimeout: Milliseconds = Infinity
   /** How long this member's recent batches took from their proposal to their last response. */
   private latency: Milliseconds = 0
 
   isActive(now: Milliseconds): boolean {
     return now < this.activeUntil
+  }
+
+  /** Undefined unless shedding is active. Infinity if the callers that gave up had not announced their timeouts. */
+  timeoutToMeet(now: Milliseconds): Milliseconds | undefined {
+    return this.isActive(now) ? this.missedTimeout : undefined
   }
 
   /** The wait in the queue at which the deferral of a write ends. */
@@ -117,8 +124,12 @@ export class Shedding {
     if (!this.isActive(now)) {
       this.waitMaxByConnection = new WeakMap()
       this.riskyWaits = noRiskyWaits
+      this.missedTimeout = Infinity
     }
     this.prolong(now)
+
+    const timedOut = abandoned.filter((write) => !leftBeforeDeadline(write))
+    if (areMany(timedOut, sample)) this.learnTimeout(timedOut, now - proposedAt)
 
     // A caller that announces no deadline reveals its timeout only by leaving.
     const leftEarly = abandoned.filter(leftBeforeDeadline)
@@ -127,6 +138,12 @@ export class Shedding {
 
     const ordered = leftEarly.filter(({ caller }) => caller.mayBeOvertaken !== true)
     this.learnWaitLimits(ordered, sample)
+  }
+
+  /** Learns the timeout of these writes, whose deadlines have passed. Their batch took `latency` to be decided. */
+  private learnTimeout(timedOut: readonly DecidedWrite[], latency: Milliseconds): void {
+    const timeouts = timedOut.map(({ caller, waited }) => waited + latency + (caller.timeLeft ?? 0))
+    this.missedTimeout = Math.min(this.missedTimeout, Math.max(...timeouts))
   }
 
   /** Widens the risky waits to include these writes, whose batch took `latency` to be decided. */

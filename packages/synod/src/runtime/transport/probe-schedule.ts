@@ -6,6 +6,11 @@ import type { Probes } from './probes.ts'
 const backlogProbeBytes = 64 * 1024
 /** If the peer is not on the local network, a probe also follows when the last one is this many milliseconds old. */
 const backlogProbeMs = 50
+/**
+ * That also holds on the local network once this many bytes were sent, because its link may be narrow. Data that waits
+ * there without a probe would seem lost, and be sent again.
+ */
+const nearbyProbeBytes = 4 * 1024
 
 /**
  * Decides when an outgoing connection sends a _probe_: an empty frame, which the peer acknowledges at once instead of
@@ -58,7 +63,10 @@ export class ProbeSchedule {
 
   /** Whether a backlog probe must follow bulk data that ends at the offset `end` of the connection's byte stream. */
   isBacklogProbeDue({ last: lastProbe }: Probes, end: number, isPeerDistant: boolean): boolean {
-    if (end - lastProbe.end >= backlogProbeBytes) return true
-    return isPeerDistant && performance.now() - lastProbe.at >= backlogProbeMs
+    const untimedBytes = end - lastProbe.end
+    if (untimedBytes >= backlogProbeBytes) return true
+
+    const mayBeSlow = isPeerDistant || untimedBytes >= nearbyProbeBytes
+    return mayBeSlow && performance.now() - lastProbe.at >= backlogProbeMs
   }
 }
