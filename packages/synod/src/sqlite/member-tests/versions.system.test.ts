@@ -56,14 +56,15 @@ test('a member does not propose a migration that would store other values on eac
   await before.close()
 
   const member = await start('a', 'a', { machine: version2 })
-  await insert(member, range(2, 20))
-
-  expect(member.version).toBe(1)
   for await (const event of member.events({ all: true })) {
     if (event.type !== 'switch-blocked') continue
     expect(event.reason).toContain('migration 2 is refused: the result of fts5_locale()')
     break
   }
+
+  // Each write waits for the one before it, so a switch would have many chances to come between them.
+  for (const n of range(2, 20)) await member.propose(n)
+  expect(member.version).toBe(1)
 })
 
 test('a closed member migrates without `previous`, and after a failed migration the old code starts again', async () => {

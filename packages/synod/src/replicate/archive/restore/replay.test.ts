@@ -165,7 +165,7 @@ test('a replay stops at an entry that throws', async () => {
 
   const replay = replayArchive(await surveyLineage(store, name, {}), undefined, { store, machineFor: () => throwing })
 
-  await expect(replay).rejects.toThrow(/no such function.*\(index 21\)$/)
+  await expect(replay.then(({ point }) => point)).rejects.toThrow(/no such function.*\(index 21\)$/)
 })
 
 test.each([
