@@ -332,7 +332,8 @@ function* replayJournal({ engine, options, ports, state }: StartupParts['core'],
   }
 
   // The extent matters only in the decision about a recovery.
-  if (options.acceptRevertedMajority) state.journalExtent = extentOfJournal(engine, found)
+  const mayRecover = (options.acceptRevertedMajority ?? false) !== false
+  if (mayRecover) state.journalExtent = extentOfJournal(engine, found)
 
   // Holes are logged in a second pass. A hole stays in the journal even after a repair, so only after the last record
   // does the engine know whether anything is still missing. The message names no cause, because damage and an older

@@ -372,7 +372,7 @@ test('an idle cluster that returns to a superseded lineage makes it alive, and t
     await cluster.pass(10_000)
   })
 
-  const [own] = (await readFamily(store.contents, {})).filter(({ parting }) => parting === undefined)
+  const own = (await readFamily(store.contents, {})).find(({ parting }) => parting === undefined)
   expect(own?.supersededBy).toBeUndefined()
   expect(own?.end?.time).toBeGreaterThan(restartedAt)
 })
