@@ -469,7 +469,7 @@ export class Recovery {
         return (
           `this member is damaged rather than reverted: its log had reached index ${finding.lost.index} in term ` +
           `${finding.lost.term}, and no voter has all entries up to there. It refuses a recovery, which would discard ` +
-          `them: save the newest intact data, or restore a backup (${disasterRecovery})`
+          `them: save what is intact on every member, and restore the newest of those or a backup (${disasterRecovery})`
         )
       case 'forked':
         return (

@@ -1,9 +1,14 @@
 import type { Member } from '../../../proto/message-types.ts'
+import { refusedByPeerError } from '../../../proto/status-errors.ts'
 import { lostQuorumAdvice, quorumOf, stalledRepairAdvice } from '../quorum-state.ts'
 import { reportedHealth } from '../reported-health.ts'
 import { faultModelIn, type StatusReport } from './status-report.ts'
 
 // The note below the table of `synod status` that says whether there is a quorum, and how many failures it tolerates.
+
+const refusedNote =
+  'this member has no quorum, because running peers refuse it: ask one of those with --endpoints. After a cluster ID ' +
+  'mismatch, compare --initial-cluster and --initial-cluster-token with theirs'
 
 /** Says whether the cluster has a quorum. Members that were not asked may be running, so the advice is conditional. */
 export function quorumNote(reports: readonly StatusReport[], members: readonly Member[]): string[] {
@@ -24,6 +29,12 @@ export function quorumNote(reports: readonly StatusReport[], members: readonly M
   // If no member has responded, this machine's own connection may be at fault, so the quorum is not declared lost.
   const anyResponded = reports.some(({ response }) => response !== undefined)
   if (!isLost || !anyResponded) return toleranceNote(reports, members)
+
+  // The peers are running, and may well have a quorum, so a disaster recovery would do harm.
+  const isRefused = reports.some(({ response }) =>
+    response?.errors.some((error) => error.startsWith(refusedByPeerError)),
+  )
+  if (isRefused) return [refusedNote]
 
   // The note begins with the `reasons`: one sentence for each voter that is reported as unhealthy.
   const hint = askAllHint(reports, members)
