@@ -38,8 +38,12 @@ export class CalmPhase<Message, Durable, State, Node extends ContestNode<State>>
     const follower = pick(stream, followers)
     // Old messages must not keep the follower from its part.
     arena.network.release(({ to }) => to === follower.id, arena.now)
+    const releasedAt = arena.now
     arena.run()
     if (!leader.isLeading || follower.status.leader !== leader.id) return
+
+    // No timer has fired meanwhile. After a long exchange, the leader's heartbeats are overdue, which is a pause.
+    if (arena.now - releasedAt > electionTimeout / 2) return
 
     const demand = pick(stream, ['besiege', 'serveAtOnce', 'handOver', 'remove'] as const)
     this.check.markInForce()
