@@ -92,3 +92,13 @@ test('a repair that new damage has undone does not keep its old term', () => {
 
   expect(state.repair).toMatchObject({ through: 3, term: undefined })
 })
+
+test('a repair does not end with an empty log if the first head is lost', () => {
+  const state = initialState()
+  loseRecords(state)
+
+  restore(state, { type: 'repaired', ...hardState(1), last: at(0, 0), snapshot: undefined })
+  restore(state, entries({ inTerm: 1, after: at(0, 0), terms: [1, 1] }))
+
+  expect(state.repair).toMatchObject({ through: 2 })
+})

@@ -292,7 +292,8 @@ function restoreRepairing(state: RaftState, recorded: Repair): void {
 function restoreRepaired(state: RaftState, record: Durable & { type: 'repaired' }): void {
   const { repair } = state
   const { last } = record
-  const isComplete = attaches(state, last.index, last.term)
+  // Without the first head, even an empty log is incomplete, because it lacks its membership.
+  const isComplete = !isNothingRestored(state) && attaches(state, last.index, last.term)
   applyRecord(state, record)
   if (!isComplete && repair !== undefined)
     state.repair = { ...withKnownLength(repair, last.index), noted: false, bounded: true, term: undefined }

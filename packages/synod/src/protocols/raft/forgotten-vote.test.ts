@@ -51,6 +51,20 @@ describe('with a silent peer', () => {
     expect(mayAcknowledge(world)).toBe(false)
   })
 
+  test("a restarted leader's report does not combine with its heartbeat from before the crash", () => {
+    const world = withDamagedB('abcde')
+    world.crash('a')
+    world.start('a')
+    world.partition(['a', 'b'])
+
+    // a reports its two entries. It had sent a third one before it was on its own disk, and the others committed that.
+    world.fire('b', 'repair')
+    world.deliver()
+    world.raft('b').receive(heartbeat({ leaderCommit: 3 }), 'a')
+
+    expect(world.state('b').repair).toMatchObject({ hardState: false, told: ['a'] })
+  })
+
   test('the later reports of a busy leader do not move the goal', () => {
     const world = withDamagedB('abcde')
 

@@ -41,6 +41,7 @@ import {
   isRepairing,
   learnLossFromLeader,
   mayAcknowledge,
+  mayBeFormerLeader,
   onAskTerm,
   onTellTerm,
 } from './repair.ts'
@@ -291,6 +292,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
       case 'timeoutNow':
         return this.onTimeoutNow(message.term, from)
       case 'askTerm':
+        if (mayBeFormerLeader(this)) becomeFollower(this, this.state.currentTerm + 1, undefined)
         return onAskTerm(this, from)
       case 'tellTerm':
         this.adoptTerm(message.term)

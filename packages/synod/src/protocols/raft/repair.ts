@@ -107,10 +107,25 @@ export function askTerms({ state, env, options }: RaftContext): void {
 
 // Responding
 
+/**
+ * Whether this member may have led in its term, and no longer does. It must then leave that term before it reports.
+ *
+ * A leader sends entries before they are on its own disk, so after a crash its log may be shorter than it was. Together
+ * with a delayed heartbeat from before the crash, its report would pass for a leader's (`learnLossFromLeader`).
+ */
+export function mayBeFormerLeader({ state, env }: RaftContext): boolean {
+  const isStillInRace = state.role === 'leader' || state.role === 'candidate'
+  return state.votedFor === env.self && state.leader === undefined && !isStillInRace && willReport(state)
+}
+
+function willReport({ repair }: RaftState): boolean {
+  return repair === undefined || isLossKnown(repair)
+}
+
 /** Sends a report, unless this member does not know its own latest term or log length, and might understate them. */
 export function onAskTerm(raft: RaftContext, from: NodeId): void {
   const { state, env } = raft
-  if (state.repair !== undefined && !isLossKnown(state.repair)) return
+  if (!willReport(state)) return
 
   // The report lists the _open_ memberships: the latest committed one and all later ones. It is also a promise. If a
   // former member d is in none of them, the asker does not wait for d's report, and relies on us never to vote for d.
