@@ -5,7 +5,7 @@ import type { PbftState, Request, SingleMessage } from '../../../protocols/pbft/
 import { queueOf } from '../../../protocols/pbft/pipelining.ts'
 import { requestBytesMax, smallResponseBytes } from '../../../protocols/pbft/request-bytes.ts'
 import { requestOf } from '../../../protocols/pbft/requests.ts'
-import { graceIntervals } from '../../../protocols/pbft/slow-links.ts'
+import { distanceIntervals, graceIntervals, transferIntervals } from '../../../protocols/pbft/slow-links.ts'
 import { entryAt } from '../../../protocols/pbft/state.ts'
 import type { Check } from '../../../simulator/index.ts'
 import type { Monitor } from './monitor.ts'
@@ -65,7 +65,12 @@ export class RequestMonitor implements Monitor {
 
   private checkForwarding(): void {
     for (const [origin, { request, age, ageAtPrimary }] of Object.entries(this.pbft.state.waiting)) {
-      if (ageAtPrimary === undefined && age > graceIntervals(this.pbft, request) + forwardingIntervals)
+      // A replica has already sent its own request to everybody, and allows for that transfer before it repeats it.
+      const isOwn = origin === this.pbft.env.self
+      const ownDelay = isOwn ? transferIntervals(this.pbft, request) + distanceIntervals(this.pbft, request) : 0
+      const allowed = Math.max(graceIntervals(this.pbft, request), ownDelay) + forwardingIntervals
+
+      if (ageAtPrimary === undefined && age > allowed)
         this.fail(`has not forwarded the request of ${origin} to the primary within ${age} intervals`)
     }
   }
