@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { at, entries, hardState, head } from '../../../test/fixtures/raft/journal-records.ts'
-import { present } from '../../core/index.ts'
-import { loseRecords, restore } from './durable.ts'
+import { present, simpleMembership } from '../../core/index.ts'
+import { connectLogToSnapshot, loseRecords, restore } from './durable.ts'
 import type { Durable } from './messages.ts'
 import { initialState } from './state.ts'
 
@@ -101,4 +101,17 @@ test('a repair does not end with an empty log if the first head is lost', () => 
   restore(state, entries({ inTerm: 1, after: at(0, 0), terms: [1, 1] }))
 
   expect(state.repair).toMatchObject({ through: 2 })
+})
+
+test("entries that a snapshot has replaced are dropped, although the snapshot's own record is lost", () => {
+  const state = initialState()
+  const snapshot = { ...at(1, 2), membership: simpleMembership(['a']) }
+  restore(state, head({ inTerm: 0, last: at(0, 0) }))
+  restore(state, entries({ inTerm: 1, after: at(0, 0), terms: [1, 1] }))
+  loseRecords(state)
+  restore(state, { type: 'repaired', ...hardState(2), last: at(1, 2), snapshot })
+
+  connectLogToSnapshot(state)
+
+  expect(state).toMatchObject({ compacted: at(1, 2), log: [] })
 })

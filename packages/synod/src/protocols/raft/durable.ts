@@ -398,9 +398,13 @@ function adoptSnapshotMembership({ snapshot, memberships }: RaftState): void {
   memberships[0] = { index: first.index, membership: snapshot.membership }
 }
 
-/** If the log ends before the snapshot, because entries are lost, it begins again after the snapshot. */
+/**
+ * If the log lacks the snapshot's last entry, because records are lost, it begins again after the snapshot. The log may
+ * end earlier, or still have the uncommitted entries that the snapshot has replaced.
+ */
 function skipToSnapshot(state: RaftState): void {
-  if (lastIndex(state) < positionOf(state.snapshot).index) beginAfterSnapshot(state)
+  const { index, term } = positionOf(state.snapshot)
+  if (!attaches(state, index, term)) beginAfterSnapshot(state)
 }
 
 function beginAfterSnapshot(state: RaftState): void {
