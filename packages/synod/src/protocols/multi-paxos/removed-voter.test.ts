@@ -12,7 +12,7 @@ import { simpleMembership, type NodeId } from '../../core/index.ts'
 describe('a removed member', () => {
   /**
    * A member that has decided this many slots. d's removal is in slot 2. In this fixture a new membership takes effect
-   * 8 slots later, so d still votes up to slot 9.
+   * 8 slots later, so d still votes up to slot 9. As the leader, it would propose no-ops up to slot 18.
    */
   function afterRemovalOfD({ decided }: { decided: number }): OneMember {
     const member = new OneMember(['a', 'b', 'c', 'd'])
@@ -28,13 +28,14 @@ describe('a removed member', () => {
     return member.take('tellPromise').flatMap(({ memberships }) => memberships.flatMap(({ members }) => members))
   }
 
-  test('is named in reports for as long as it votes on an undecided slot', () => {
+  test('is named in reports for as long as it votes on an undecided slot, or may lead', () => {
     expect(namedBy(afterRemovalOfD({ decided: 8 }))).toContain('d')
-    expect(namedBy(afterRemovalOfD({ decided: 9 }))).not.toContain('d')
+    expect(namedBy(afterRemovalOfD({ decided: 17 }))).toContain('d')
+    expect(namedBy(afterRemovalOfD({ decided: 18 }))).not.toContain('d')
   })
 
   test('gets no promise from a peer that has omitted it, even after that peer restarts', () => {
-    const member = afterRemovalOfD({ decided: 9 })
+    const member = afterRemovalOfD({ decided: 18 })
     namedBy(member) // The report omits d.
     member.restart()
 

@@ -1,6 +1,6 @@
 import { awaitedPeers, membersOf, type NodeId } from '../../core/index.ts'
 import { highest, skippedRounds, startOfRound } from './ballot.ts'
-import { electorsOf, openElectorates, voteResultOfAll } from './configuration.ts'
+import { electorsOf, noOpsThrough, openElectorates, voteResultOfAll } from './configuration.ts'
 import { digestOf, hardState } from './durable.ts'
 import { lastIndex } from './log.ts'
 import type { Ballot, PlacedMembers, PlacedMembership, Repair, TellPromise } from './messages.ts'
@@ -151,7 +151,8 @@ export function onAskPromise(paxos: MultiPaxosContext, from: NodeId): void {
  * them, so it must hear from them all. Normally they are the members of the latest membership.
  *
  * A new membership takes effect only `alpha` slots after it is decided. Until then, the former voters (the `electors`
- * of the slots in between) may still be candidates, and are returned first, as a list of their own.
+ * of the slots in between) may still be candidates, and are returned first, as a list of their own. One of them may
+ * even go on leading until the change's last no-op, and only it knows which of those the asking member has accepted.
  *
  * A restart cannot make this member accept a former voter again, because a member writes its decisions to the journal
  * during a membership change.
@@ -161,11 +162,13 @@ function possibleCandidates({ state, options }: MultiPaxosContext): PlacedMember
   if (latest === undefined) return []
 
   const current = withoutLeavingVoters(latest)
-  const electors = electorsOf(openElectorates(state, options.alpha))
+  const previous = state.memberships.at(-2)
+  const isChanging = previous !== undefined && state.decided < noOpsThrough(state, options.alpha)
+  const electors = electorsOf([...openElectorates(state, options.alpha), ...(isChanging ? [previous.membership] : [])])
   if (electors.every((id) => current.members.includes(id))) return [current]
 
   // The former voters are labeled with the slot of the previous membership.
-  return [{ index: state.memberships.at(-2)?.index ?? 0, members: electors }, current]
+  return [{ index: previous?.index ?? 0, members: electors }, current]
 }
 
 // The first way: all peers report
