@@ -49,7 +49,7 @@ export const openWithExtensionsCode = `
 
 /**
  * Matches the error of a VACUUM whose schema needs an extension that is not loaded. Such a database can only be copied
- * as it is. A virtual table is no obstacle, because VACUUM copies just its definition and its ordinary tables.
+ * as it is. A virtual table does not cause it, because VACUUM copies just its definition and its ordinary tables.
  */
 export const missingExtension: RegExp = /^(?:no such|unknown) (?:function|collation sequence)/
 

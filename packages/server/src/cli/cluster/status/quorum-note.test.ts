@@ -7,7 +7,14 @@ const members = [1n, 2n, 3n].map((id) => ({ id, name: `m${id}`, clientUrls: [], 
 
 /** Returns the note if only m1 has responded, knows no leader, and reports these errors. */
 function noteWith(errors: readonly string[]): string {
-  const response = { header: { clusterId: 7n, memberId: 1n }, leader: 0n, engine: 'raft', phis: [], conditions: [], errors }
+  const response = {
+    header: { clusterId: 7n, memberId: 1n },
+    leader: 0n,
+    engine: 'raft',
+    phis: [],
+    conditions: [],
+    errors,
+  }
   const report = { name: 'm1', response } as unknown as StatusReport
   return quorumNote([report], members as unknown as Member[]).join('\n')
 }

@@ -31,9 +31,8 @@ export function quorumNote(reports: readonly StatusReport[], members: readonly M
   if (!isLost || !anyResponded) return toleranceNote(reports, members)
 
   // The peers are running, and may well have a quorum, so a disaster recovery would do harm.
-  const isRefused = reports.some(({ response }) =>
-    response?.errors.some((error) => error.startsWith(refusedByPeerError)),
-  )
+  const errors = reports.flatMap(({ response }) => response?.errors ?? [])
+  const isRefused = errors.some((error) => error.startsWith(refusedByPeerError))
   if (isRefused) return [refusedNote]
 
   // The note begins with the `reasons`: one sentence for each voter that is reported as unhealthy.
