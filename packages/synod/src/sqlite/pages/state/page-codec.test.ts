@@ -48,7 +48,8 @@ function decodeAll(part: Uint8Array): void {
 test.each([true, false])('random changes to pages survive the round trip, with deflation set to %s', (mayDeflate) => {
   const random = seeded(testSeed())
 
-  for (let round = 0; round < 100; round++) {
+  // Only a few rounds move a range that an earlier one has replaced.
+  for (let round = 0; round < 600; round++) {
     const before = randomImage(random)
     const after = edited(before, random)
     const page = 1 + choose(random, 2 ** choose(random, 31))
