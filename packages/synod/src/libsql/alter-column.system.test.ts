@@ -36,7 +36,8 @@ async function contentsOf(client: Executor): Promise<unknown> {
 }
 
 test('accepted changes leave the same schema and rows as in libSQL', async () => {
-  const [synod, file] = [await withSchema(open({ data: folder() })), await openFile()]
+  const synod = await withSchema(open({ data: folder() }))
+  const file = await openFile()
   const changes = [
     '`t` ALTER COLUMN "a" TO "a" text NOT NULL',
     "t ALTER COLUMN a TO a INT DEFAULT 'y'",
@@ -57,7 +58,8 @@ test('accepted changes leave the same schema and rows as in libSQL', async () =>
 })
 
 test('what libSQL refuses is refused, and changes nothing', async () => {
-  const [synod, file] = [await withSchema(open({ data: folder() })), await openFile()]
+  const synod = await withSchema(open({ data: folder() }))
+  const file = await openFile()
   const before = await contentsOf(synod)
   const refusals = {
     't ALTER COLUMN a TO b TEXT': 'cannot also rename',

@@ -60,7 +60,8 @@ test.each([
   { member: 'without', loaded: [] },
 ])('a backup by a member $member the extension can be restored, exported and imported', async ({ loaded }) => {
   const data = folder()
-  const [backup, exported] = [join(folder(), 'backup'), join(folder(), 'app.db')]
+  const backup = join(folder(), 'backup')
+  const exported = join(folder(), 'app.db')
   const original = open({ data, extensions })
   await original.executeMultiple(schema)
   await original.close()
@@ -96,7 +97,7 @@ test('SQL can load no extension, and a file that cannot be loaded is refused at 
 
   await expect(client.execute('SELECT load_extension(?)', extensions)).rejects.toThrow('use the option `extensions`')
   expect(() => createClient({ data: folder(), extensions: ['missing.so'] })).toThrow(
-    'missing.so: there is no such file',
+    'missing.so: the file does not exist',
   )
   expect(() => createClient({ data: folder(), extensions: [import.meta.filename] })).toThrow('it is not a library')
 })

@@ -119,9 +119,11 @@ test("a later client's failed `setup` fails only that client", async () => {
 })
 
 test('a symbolic link leads to the same member, even before the directory exists', async () => {
-  const [parent, link] = [folder(), join(folder(), 'link')]
+  const parent = folder()
+  const link = join(folder(), 'link')
   symlinkSync(parent, link)
-  const [direct, linked] = [open({ data: join(parent, 'data') }), open({ data: join(link, 'data') })]
+  const direct = open({ data: join(parent, 'data') })
+  const linked = open({ data: join(link, 'data') })
 
   await createTable(direct)
 

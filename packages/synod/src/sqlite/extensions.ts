@@ -35,7 +35,7 @@ function loadProblem(file: string, cause: unknown): string {
 
   return existsSync(file)
     ? 'it is not a library for this system, or needs one that is missing'
-    : 'there is no such file'
+    : 'the file does not exist'
 }
 
 /** The same function for the code of a thread, which is a string. It needs `DatabaseSync` in its scope. */

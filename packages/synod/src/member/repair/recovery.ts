@@ -193,8 +193,8 @@ export class Recovery {
 
   /**
    * A recorded name allows only one more thing: to finish its own recovery, if a crash has left the record on only some
-   * voters. A quorum then has an entry of that recovery's generation, and whoever has the record is intact. Otherwise
-   * the voters have lost records again, which needs a new name.
+   * voters. A quorum then has an entry of that recovery's generation, and each member with the record is intact.
+   * Otherwise the voters have lost records again, which needs a new name.
    */
   private canFinishRecordedRecovery(): boolean {
     const { status } = this.core

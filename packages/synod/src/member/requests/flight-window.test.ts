@@ -7,7 +7,9 @@ test('a delay that even the smallest load suffers does not keep the window small
   const latency = 800
   const operationBytes = 20_000
   const isMinimal = true
-  const [applyTime, unavoidable, shedTimeout] = [0, 0, undefined]
+  const applyTime = 0
+  const unavoidable = 0
+  const shedTimeout = undefined
 
   let now = 0
   for (let i = 0; i < 3; i++) {

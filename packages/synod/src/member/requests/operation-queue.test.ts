@@ -22,7 +22,9 @@ function takeAll(queue: OperationQueue<string>): string {
 
 test('the operations of one burst return to their places', () => {
   const queue = queueWith('abcd')
-  const [a, b, c] = [takeOne(queue), takeOne(queue), takeOne(queue)]
+  const a = takeOne(queue)
+  const b = takeOne(queue)
+  const c = takeOne(queue)
 
   for (const slice of [b, a, c]) queue.putBack(slice)
 
@@ -31,7 +33,8 @@ test('the operations of one burst return to their places', () => {
 
 test('a new operation stays behind all that are put back', () => {
   const queue = queueWith('ab')
-  const [a, b] = [takeOne(queue), takeOne(queue)]
+  const a = takeOne(queue)
+  const b = takeOne(queue)
 
   queue.putBack(a)
   queue.push(Uint8Array.of(0), 'c', 0)
