@@ -23,6 +23,8 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
   private readonly promises = new Map<string, NodeId>()
   /** The ballots that have won, each as "member round". */
   private readonly winners = new Set<string>()
+  /** The rounds that members under repair have rightly demanded, each as "member round". */
+  private readonly demands = new Set<string>()
   /** For each member's timer, its number of starts when that member last sent a part of a promise. */
   private readonly unfinishedPromises = new Map<ElectionTimer, number>()
   /** The member that is handling a message, as it was when the message arrived. */
@@ -48,7 +50,7 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
     if (message.type === 'prepare' && cause?.type === 'support') return stepTooLarge(message.ballot.round, cause.round)
     if (message.type === 'promise') return this.whyNoPromise(from, message, to, cause) ?? omittedValue(state, message)
     if (message.type === 'accepted' && cause?.type === 'accept') return whyNoAcceptance(state, message, cause)
-    if (message.type === 'refused' && cause === undefined) return whyNoDemand(state)
+    if (message.type === 'refused' && cause === undefined) return this.whyNoDemand(from, message)
     return undefined
   }
 
@@ -57,6 +59,22 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
     if (this.unfinishedPromises.get(timer) === timer.starts)
       return 'supports another ballot, although it is still sending the parts of a promise'
     return timer.allowsForSyncs ? undefined : 'supports a candidate, but leaves it no time to store its ballot'
+  }
+
+  /** A member under repair may demand a round beyond its forgotten promises only on the word of a quorum. */
+  private whyNoDemand({ id, state }: MultiPaxosNode, { promised }: Of<'refused'>): string | undefined {
+    // It repeats its demand, although the members that have reported may no longer be a quorum by then.
+    const demand = `${id} ${promised.round}`
+    if (this.demands.has(demand)) return undefined
+
+    const reporters = Object.fromEntries(Object.keys(state.reports ?? {}).map((peer) => [peer, true]))
+    const hasQuorum = state.memberships.some(
+      ({ membership }) => voteResult({ ...membership, outgoing: [] }, reporters) === 'won',
+    )
+    if (!hasQuorum) return 'bounds its forgotten promises without the reports of a quorum'
+
+    this.demands.add(demand)
+    return undefined
   }
 
   private whyNoPromise(
@@ -163,15 +181,6 @@ function whyNoAcceptance(
 
   const mayHaveForgotten = state.repair?.known === false && !isRecoveryTerm(ballot.round)
   return slots.length > 0 && mayHaveForgotten ? 'accepts values, although it may have forgotten a promise' : undefined
-}
-
-/** A member under repair may demand a round beyond its forgotten promises only on the word of a quorum. */
-function whyNoDemand(state: MultiPaxosState): string | undefined {
-  const reporters = Object.fromEntries(Object.keys(state.reports ?? {}).map((id) => [id, true]))
-  const hasQuorum = state.memberships.some(
-    ({ membership }) => voteResult({ ...membership, outgoing: [] }, reporters) === 'won',
-  )
-  return hasQuorum ? undefined : 'bounds its forgotten promises without the reports of a quorum'
 }
 
 function unstoredAcceptance(

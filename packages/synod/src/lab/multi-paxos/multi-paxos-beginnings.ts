@@ -94,6 +94,16 @@ const dRemoved = [
   gets('a', 'accepted', 'c'),
 ]
 
+/** a and c tell b what they have promised. Only then does c promise the ballot of d, which thereby wins. */
+const dWinsAfterTheReports = [
+  gets('a', 'askPromise', 'b'),
+  gets('c', 'askPromise', 'b'),
+  gets('b', 'tellPromise', 'a'),
+  gets('b', 'tellPromise', 'c'),
+  gets('c', 'prepare', 'd'),
+  gets('d', 'promise', 'c'),
+]
+
 /**
  * b has lost a record, and may have forgotten a promise. To repair that, it asks its peers what they have promised, and
  * asks again whenever its `repair` timer fires. All but d respond. In the end b gives up on d, and instead demands a
@@ -169,15 +179,23 @@ export const beginnings: readonly Beginning[] = [
   },
   // --begin 9
   {
-    what: 'removed candidate: of four servers, d is removed, which only a knows; b has forgotten its promise to d',
-    events: [...aLeads, ...dRemoved, ...dHasPromiseOfB, losesNewest('b', 1)],
+    what: 'removed candidate: of four servers, d is removed, which only a knows; b has forgotten its promise to d, with which d wins',
+    events: [
+      ...aLeads,
+      ...dRemoved,
+      ...dHasPromiseOfB,
+      losesNewest('b', 1),
+      ...dWinsAfterTheReports,
+      // b needs one message of a to end its repair, and responds only to the next one.
+      fires('a', 'heartbeat'),
+    ],
     excluded: [
-      timeouts('election'),
-      timeouts('heartbeat'),
+      ...noElections,
       timeouts('learn'),
-      fires('b', 'lease'),
-      announcements,
-      ...links('a', 'd'),
+      // Each leader proposes nothing more until the new voters have decided the removal, in slot 2. So the search needs
+      // the announcements of that slot, and no later ones.
+      ...[3, 4, 5].map((slot) => announcements.concat(`"decided":${slot},`)),
+      ...links('a', 'c', 'd'),
       ['d is asked'],
     ],
   },

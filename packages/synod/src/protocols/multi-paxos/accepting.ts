@@ -1,5 +1,5 @@
 import { assert, Forked, generationOf, type Index, type NodeId } from '../../core/index.ts'
-import { isLower, isSame, startOfRound } from './ballot.ts'
+import { areRivals, isLower, isSame, startOfRound } from './ballot.ts'
 import { hardState } from './durable.ts'
 import { awaitElection, recognizeLeader } from './following.ts'
 import { decideThrough, isChanging, learnFrom, reportDecided } from './learning.ts'
@@ -77,12 +77,17 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
  */
 function isSecondLeaderOfRound({ state }: MultiPaxosContext, ballot: Ballot): boolean {
   const { promised, leader, log, decidedTerm } = state
-  // A ballot with an empty ID belongs to no candidate.
-  const hasPromisedRival = promised.round === ballot.round && promised.id !== ballot.id && promised.id !== ''
-  if (!hasPromisedRival) return false
 
-  const hasAcceptedFromRival = log.some((accepted) => accepted !== undefined && isSame(accepted.ballot, promised))
-  return leader === promised.id || hasAcceptedFromRival || decidedTerm === ballot.round
+  // This spares a follower the search of its log. `onChosen` ends the following if a rival's value arrives later.
+  const isFollowingSender = leader === ballot.id && isSame(promised, ballot)
+  if (isFollowingSender) return false
+
+  const hasRivalWon = leader === promised.id || decidedTerm === ballot.round
+  if (areRivals(promised, ballot) && hasRivalWon) return true
+
+  // The promise need not name the rival. A member may have learned the rival's values after it promised the sender's
+  // ballot, or have adopted that ballot in a repair.
+  return log.some((accepted) => accepted !== undefined && areRivals(accepted.ballot, ballot))
 }
 
 function isHeartbeat({ proposals }: Accept): boolean {

@@ -45,6 +45,11 @@ export function isSame(a: Ballot, b: Ballot): boolean {
   return a.round === b.round && a.id === b.id
 }
 
+/** Whether two ballots belong to different candidates of one round. A `startOfRound` belongs to no candidate. */
+export function areRivals(a: Ballot, b: Ballot): boolean {
+  return a.round === b.round && a.id !== b.id && a.id !== '' && b.id !== ''
+}
+
 export function isLower(a: Ballot, b: Ballot): boolean {
   return compare(a, b) < 0
 }

@@ -112,12 +112,12 @@ export function voteResultOfAll(
 }
 
 /**
- * Returns the membership to store in a snapshot whose last slot is `index`. If the newest membership is not yet in
- * force in the slot after the snapshot, the old voters are still needed, and the result is joint.
+ * Returns the membership to store in a snapshot whose last slot is `index`. The result is joint unless the
+ * snapshot includes a slot of the new voters. Only that proves that the old ones have handed over (`awaitsHandOver`).
  */
 export function membershipAt(state: MembershipHistory, index: Index, alpha: number): Membership {
   const [newest, previous] = newestTwoUpTo(state, index)
-  const isInForce = index + 1 >= newest.index + alpha
+  const isInForce = index >= newest.index + alpha
   if (isInForce) return withoutOutgoing(newest.membership)
   return membershipDuringChange(previous, newest)
 }
@@ -142,6 +142,20 @@ export function activeMembership(
 
   const membership = membershipDuringChange(previous, newest)
   return { index, membership, settled: !isJoint(membership) }
+}
+
+/**
+ * Whether this is the first slot of new voters, and the old ones have not handed over yet. The leader proposes nothing
+ * there meanwhile. So a member that has decided the slot knows that the old voters may leave, even after a restart.
+ */
+export function awaitsHandOver(
+  state: MembershipHistory & Pick<MultiPaxosState, 'stable'>,
+  slot: Index,
+  alpha: number,
+): boolean {
+  const [newest] = newestTwoUpTo(state, state.decided)
+  const isFirstSlot = slot === newest.index + alpha
+  return isFirstSlot && !activeMembership(state, alpha).settled
 }
 
 /** Returns the membership that applies during the change from `previous` to `newest`. It is joint if voters change. */

@@ -50,23 +50,61 @@ test('after a repair, the member makes no second promise in the round of the bal
   expect(member.take('promise')).toEqual([])
 })
 
-test('the only voter is not repaired by a learner, which may lack values that were chosen', () => {
-  const member = new OneMember(['a'])
-  member.settle()
-  member.paxos.change([{ type: 'addLearner', id: 'b', contact: '' }])
-  member.settle()
-  const { decided: slotsOfLearner, promised } = member.state
-  member.paxos.persistDecided()
-  member.paxos.propose(present(commandOf('x', promised.round).command, 'the value is a command'))
-  member.settle()
+// A cluster's only voter chooses values without its peers, and may even add voters of which they never hear.
+describe('the only voter', () => {
+  const onlyB = { term: 1, membership: simpleMembership(['b']) }
 
-  const unreadableRecords = 1
-  member.restart(unreadableRecords)
-  const memberships = [{ index: slotsOfLearner, members: ['a', 'b'] }]
-  member.receive('b', { type: 'tellPromise', promised, lastIndex: slotsOfLearner, memberships })
+  /** a is the only voter. It has added the learner b in slot `added`, and has lost the record of a later value. */
+  function damagedOnlyVoter(): { member: OneMember; added: number } {
+    const member = new OneMember(['a'])
+    member.settle()
+    member.paxos.change([{ type: 'addLearner', id: 'b', contact: '' }])
+    member.settle()
+    const added = member.state.decided
+    member.paxos.persistDecided()
+    member.paxos.propose(present(commandOf('x', member.state.promised.round).command, 'the value is a command'))
+    member.settle()
 
-  expect(member.state.decided).toBe(slotsOfLearner)
-  expect(member.paxos.status.repairing).toBe(true)
+    const unreadableRecords = 1
+    member.restart(unreadableRecords)
+    return { member, added }
+  }
+
+  test('is not repaired by a peer, which may lack values that were chosen', () => {
+    const { member, added } = damagedOnlyVoter()
+    const memberships = [{ index: added + 1, members: ['a', 'b'] }]
+
+    member.receive('b', { type: 'tellPromise', promised: member.state.promised, lastIndex: added, memberships })
+
+    expect(member.state.decided).toBe(added)
+    expect(member.paxos.status.repairing).toBe(true)
+  })
+
+  test('does not rely on a learner that has received nothing', () => {
+    const { member } = damagedOnlyVoter()
+
+    member.receive('b', { type: 'tellPromise', promised: ballotOf(0, 'b'), lastIndex: 0, memberships: [] })
+
+    expect(member.state.repair).toMatchObject({ told: ['b'], known: false })
+  })
+
+  test('gets no report from a peer that has decided to leave it alone', () => {
+    const member = new OneMember(['a', 'b'])
+    for (const value of [{ term: 1 }, onlyB]) learnNextSlot(member, ballotOf(1, 'b'), value)
+
+    member.receive('b', { type: 'askPromise' })
+
+    expect(member.take('tellPromise')).toEqual([])
+  })
+
+  test('gets no report from a peer that has only accepted that change', () => {
+    const member = new OneMember(['a', 'b'])
+    member.accept('b', 1, { 2: onlyB })
+
+    member.receive('b', { type: 'askPromise' })
+
+    expect(member.take('tellPromise')).toEqual([])
+  })
 })
 
 describe('with a silent peer', () => {
@@ -110,6 +148,14 @@ describe('with a silent peer', () => {
     const member = afterQuorum()
 
     learnNextSlot(member, ballotOf(demanded + 1, 'b'), commandOf('x', demanded + 1))
+
+    expect(member.paxos.status.repairing).toBe(false)
+  })
+
+  test('a value from the demanded round ends the repair, because the demand does not depose its leader', () => {
+    const member = afterQuorum()
+
+    learnNextSlot(member, ballotOf(demanded, 'b'), commandOf('x', demanded))
 
     expect(member.paxos.status.repairing).toBe(false)
   })

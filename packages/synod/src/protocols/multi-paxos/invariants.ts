@@ -338,12 +338,17 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
     const ledBallots = new Map<NodeId, Ballot>()
     // Each member's latest promise, and the last slot that this promise omits.
     const omitted = new Map<NodeId, { readonly ballot: Ballot; readonly through: Index }>()
-    return ({ id, state, alpha }, nodes) => {
+    return ({ id, state, durable, alpha }, nodes) => {
+      const lastPromise = omitted.get(id)
+
+      // A promise leaves only once it is durable. If a crash has erased it, a sole voter may make the same one again
+      // as it starts, with fewer decided slots.
+      const isMadeAgain = isLower(durable.promised, state.promised) && state.decided < (lastPromise?.through ?? 0)
+
       // Note each new promise. The model checker shows each state without its history, so on the first sight of a node,
       // it is unknown what the node had decided when it promised. Assume that the promise omits nothing.
-      const lastPromise = omitted.get(id)
       if (lastPromise === undefined) omitted.set(id, { ballot: state.promised, through: 0 })
-      else if (!isSame(lastPromise.ballot, state.promised))
+      else if (!isSame(lastPromise.ballot, state.promised) || isMadeAgain)
         omitted.set(id, { ballot: state.promised, through: state.decided })
 
       // Check each leader once per ballot.

@@ -1,5 +1,5 @@
 import { assert, Forked, isInTransit, present, type Index, type NodeId } from '../../core/index.ts'
-import { highest, isLower, isSame } from './ballot.ts'
+import { areRivals, highest, isLower, isSame } from './ballot.ts'
 import { activeMembership, electorsOf, noOpsThrough, openElectorates } from './configuration.ts'
 import { hardState } from './durable.ts'
 import { awaitElection, becomeFollower, promise } from './following.ts'
@@ -255,6 +255,11 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
   const isDeposed = state.role === 'leader' && last >= state.nextSlot
   if (isDeposed || mustRaisePromise) becomeFollower(paxos, undefined)
   if (mustRaisePromise) promise(paxos, highestBallot)
+
+  // If the leader's round has had another winner, stop following. `onAccept` then refuses the leader's next message.
+  const isFollowing = state.role === 'follower' && state.leader !== undefined
+  const hasValueOfRival = values.some(({ ballot }) => areRivals(ballot, state.promised))
+  if (isFollowing && hasValueOfRival) becomeFollower(paxos, undefined)
 
   // Store each value, unless the slot already has one from the same ballot or a higher one. That must then be the same
   // value, because once a value is chosen, no higher ballot proposes another.

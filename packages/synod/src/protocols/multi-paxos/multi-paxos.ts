@@ -249,7 +249,11 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
 
   setRecovery(stage: RecoveryStage | undefined): void {
     this.state.recovery = stage
-    if (stage !== undefined) this.state.mayHaveForked = true
+    if (stage !== undefined) {
+      this.state.expectsRestore = true
+      this.state.mayHaveForked = true
+    }
+
     // During a recovery, which follows a loss of records on most members, elections have different rules. So a canvass
     // (the poll before an election) is abandoned when the stage changes: its support was given under the old rules.
     if (this.state.role === 'canvasser') becomeFollower(this, undefined)

@@ -3,6 +3,7 @@ import {
   committedIndex,
   isDistant,
   isInTransit,
+  isRecoveryTerm,
   membersOf,
   present,
   rememberCommit,
@@ -12,14 +13,14 @@ import {
   type NodeId,
 } from '../../core/index.ts'
 import { isLower, isSame } from './ballot.ts'
-import { electorateAt, noOpsThrough } from './configuration.ts'
+import { awaitsHandOver, electorateAt, noOpsThrough } from './configuration.ts'
 import { hardState } from './durable.ts'
 import { decideNext, isChanging, reportDecided } from './learning.ts'
 import { acceptedAt, chosenAt, lastIndex, splitIntoBatches, valueBytes } from './log.ts'
 import type { Accept, AcceptedSlots, Proposal, Value } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 import { prepareRest, promisers } from './promises.ts'
-import { endOfOldHistory, mayFollowRestore } from './recovery.ts'
+import { endOfOldHistory, mayFollowRestore, mustStoreBeforeSending } from './recovery.ts'
 import type { Progress } from './state.ts'
 
 // The leader's side of phase 2. The leader proposes values, sends those again that seem lost, counts the acceptances,
@@ -123,10 +124,18 @@ export function isActive({ recentActive, wasActive }: Progress): boolean {
   return recentActive || wasActive
 }
 
-/** Whether a value may be proposed for a slot: its electorate is known, and a quorum of it has promised. */
+/**
+ * Whether a value may be proposed for a slot: its electorate is known, has taken over from the previous one, and a quorum
+ * of it has promised.
+ */
 function mayPropose(paxos: MultiPaxosContext, slot: Index): boolean {
   const { state, options } = paxos
   if (slot > state.decided + options.alpha) return false
+
+  // The winner of a recovery cannot wait: voters under repair report no decisions until its term has started.
+  const isRecovering = isRecoveryTerm(state.promised.round) && state.decidedTerm < state.promised.round
+  if (!isRecovering && awaitsHandOver(state, slot, options.alpha)) return false
+
   return voteResult(electorateAt(state, slot, options.alpha), promisers(paxos)) === 'won'
 }
 
@@ -197,12 +206,18 @@ function takeRequiredValue(
 /** Returns the no-op that starts this leader's term. It makes all later commands of earlier terms void. */
 function startTerm(paxos: MultiPaxosContext, slot: Index): Value {
   paxos.state.termStart = slot
-  return { ...noOpFor(paxos, slot), term: paxos.state.promised.round }
+  return noOpFor(paxos, slot)
 }
 
-/** A no-op. In slot 1 it carries the initial membership, which members that join with an empty disk must learn. */
+/**
+ * A no-op. In slot 1 it carries the initial membership, which members that join with an empty disk must learn.
+ *
+ * It has the leader's term once that has started. Gaps are left at that point only after a restore, and each of them
+ * must end the old history, because the next leader may find this no-op without the first one.
+ */
 function noOpFor({ state }: MultiPaxosContext, slot: Index): Value {
-  return slot === 1 ? { term: 0, membership: state.activeMembership.membership } : { term: 0 }
+  const term = state.termStart === 0 ? 0 : state.promised.round
+  return slot === 1 ? { term, membership: state.activeMembership.membership } : { term }
 }
 
 /** Proposes a new value in the next slot. */
@@ -214,8 +229,8 @@ export function proposeNew(paxos: MultiPaxosContext, value: Value): Index {
 }
 
 /**
- * Phase 2a, pipelined. Values are sent to the other members before they are on the leader's disk. The leader counts
- * itself through an acknowledgement to itself, which waits for the disk.
+ * Phase 2a, pipelined. Values are sent to the other members before they are on the leader's disk, except just after a
+ * recovery. The leader counts itself through an acknowledgement to itself, which waits for the disk.
  */
 function propose(paxos: MultiPaxosContext, proposals: readonly Proposal[]): void {
   const { state, env, options } = paxos
@@ -231,8 +246,14 @@ function propose(paxos: MultiPaxosContext, proposals: readonly Proposal[]): void
     state.uncommittedBytes += bytes
   }
 
-  for (const batch of splitIntoBatches(proposals, options.maxMessageBytes)) {
-    for (const follower of followers(paxos)) sendAccept(paxos, follower, batch)
+  const batches = splitIntoBatches(proposals, options.maxMessageBytes)
+  const recipients = followers(paxos)
+  const lateRecipients = recipients.filter((id) => mustStoreBeforeSending(state, id))
+
+  for (const batch of batches) {
+    for (const follower of recipients) {
+      if (!lateRecipients.includes(follower)) sendAccept(paxos, follower, batch)
+    }
 
     const ballot = state.promised
     const accepted = batch.map(({ slot, value }) => ({ slot, ballot, value }))
@@ -240,6 +261,11 @@ function propose(paxos: MultiPaxosContext, proposals: readonly Proposal[]): void
     record(paxos, { type: 'accepted', ...hardState(state), accepted })
     const slots = batch.map(({ slot }) => slot)
     env.send(env.self, { type: 'accepted', ballot, slots, decided: state.decided, round: state.round })
+  }
+
+  // These messages wait for all the records above.
+  for (const follower of lateRecipients) {
+    for (const batch of batches) sendAccept(paxos, follower, batch)
   }
 }
 
@@ -255,7 +281,12 @@ export function sendAccept(
 ): void {
   const { state, env } = paxos
   const { promised: ballot, decided, stable, round } = state
-  env.sendAhead(to, { type: 'accept', ballot, proposals, decided, stable, round }, deferrable)
+  const message: Accept = { type: 'accept', ballot, proposals, decided, stable, round }
+
+  const waitsForDisk = proposals.length > 0 && mustStoreBeforeSending(state, to)
+  if (waitsForDisk) env.send(to, message)
+  else env.sendAhead(to, message, deferrable)
+
   progressOf(paxos, to).toldDecided = decided
 }
 
@@ -431,12 +462,13 @@ export function onAccepted(paxos: MultiPaxosContext, message: AcceptedSlots, fro
 
 /** Decides the chosen slots in the order of the log, although they may have been chosen in any order. */
 function decideChosen(paxos: MultiPaxosContext): void {
-  const { state } = paxos
+  const { state, options } = paxos
   const before = state.decided
+  const wasWaiting = awaitsHandOver(state, state.nextSlot, options.alpha)
   while (state.open[state.decided + 1]?.chosen === true) decideNext(paxos)
   state.stable = Math.max(state.stable, stableIndex(paxos))
 
-  if (state.decided === before) return
+  if (state.decided === before && !wasWaiting) return
   assert(state.decided <= lastIndex(state), 'nothing is decided that was not accepted')
   proposeRequiredValues(paxos)
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { membersOf, simpleMembership } from '../../core/index.ts'
+import { membersOf, recoveryTermAfter, simpleMembership } from '../../core/index.ts'
 import { OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 
 // Rare orders of events during a membership change. A new membership takes effect `alpha` slots after the slot that
@@ -66,6 +66,49 @@ test('during a membership change, a follower reports a decision only once it is 
   expect(member.take('accepted')).toMatchObject([{ decided: 3 }])
   // `claimed` is the last decided slot according to the journal.
   expect(member.state).toMatchObject({ decided: 3, claimed: 3 })
+})
+
+// A restart forgets `stable`, and a snapshot replaces the slot of the change. So a snapshot may omit the old voters only
+// if its last slot proves that they have handed over.
+test("a snapshot of the old voters' last slot still names them", () => {
+  const member = new OneMember(['a', 'b', 'c'], { alpha: 2 })
+  member.accept('b', 1, { 1: noOpOfNewLeader, 2: removalOfC, 3: fillingNoOp }, 3)
+  member.paxos.compact(member.paxos.snapshotAt(3), 3)
+
+  member.restart()
+
+  expect(member.paxos.status.membership).toMatchObject({ voters: ['a', 'b'], outgoing: ['a', 'b', 'c'] })
+})
+
+test("the new voters' first slot waits until a quorum of them has decided the earlier ones", () => {
+  const member = new OneMember(['a', 'b', 'c'], { alpha: 2 })
+  member.campaign()
+  member.promise('b')
+  member.accepted('b', [1])
+  member.paxos.change([{ type: 'remove', id: 'c' }])
+  member.settle()
+
+  member.accepted('b', [2])
+  member.accepted('b', [3])
+  expect(Object.keys(member.proposed())).toEqual(['1', '2', '3'])
+
+  member.receive('b', { type: 'accepted', ballot: member.state.promised, slots: [], decided: 3, round: 1 })
+  expect(Object.keys(member.proposed())).toEqual(['4', '5'])
+})
+
+test('the winner of a recovery does not wait for the decisions of voters under repair', () => {
+  const member = new OneMember(['a', 'b', 'c'], { alpha: 1 })
+  member.paxos.setRecovery('due')
+  member.campaign('b')
+  const { promised } = member.state
+  member.receive('c', { type: 'support', round: recoveryTermAfter(0), granted: true, promised, decided: 0 })
+  member.promise('b', { 1: { round: 1, id: 'b', value: noOpOfNewLeader }, 2: { round: 1, id: 'b', value: removalOfC } })
+  member.promise('c')
+
+  member.accepted('b', [1])
+  member.accepted('b', [2])
+
+  expect(member.proposed()[3]).toEqual({ term: recoveryTermAfter(0) })
 })
 
 // A member that has lost journal records is under repair. It has its decisions only in memory, so they must not count

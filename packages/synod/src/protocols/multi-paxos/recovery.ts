@@ -65,11 +65,25 @@ export function electionResult(
 }
 
 /**
- * Whether the election that this member has just won may follow a loss of chosen values. That includes an ordinary one
- * with the operator's permission, because copies that were made close together may not look like a restore.
+ * Whether the election that this member has just won may follow a loss of chosen values. That includes every ordinary
+ * one in a process that has had the operator's permission, because copies that were made close together may not look
+ * like a restore.
  */
-export function mayFollowRestore({ promised, recovery }: MultiPaxosState): boolean {
-  return isRecoveryTerm(promised.round) || recovery !== undefined
+export function mayFollowRestore({ promised, expectsRestore }: MultiPaxosState): boolean {
+  return isRecoveryTerm(promised.round) || expectsRestore === true
+}
+
+/**
+ * Whether the winner of such an election must store its proposals before it sends them to this follower. Until the
+ * follower has decided the start of the term, it may be under repair, with a gap in its log. If a crash then erased the
+ * winner's copy of a value, the follower would know of a slot that no complete log reaches. It would take that for
+ * damage, and refuse to repeat the recovery.
+ */
+export function mustStoreBeforeSending(state: MultiPaxosState, follower: NodeId): boolean {
+  if (state.stopsAtLostSlot !== true) return false
+
+  const decidedByFollower = state.progress[follower]?.decided ?? 0
+  return state.termStart === 0 || decidedByFollower < state.termStart
 }
 
 /**

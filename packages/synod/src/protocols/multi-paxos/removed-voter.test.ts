@@ -34,6 +34,21 @@ describe('a removed member', () => {
     expect(namedBy(afterRemovalOfD({ decided: 18 }))).not.toContain('d')
   })
 
+  test('is awaited by a repair while a peer does not know of the removal', () => {
+    const member = new OneMember(['a', 'b', 'c', 'd'])
+    member.prepare('d', 2)
+    const unreadableRecords = 1
+    member.restart(unreadableRecords)
+    const report = { type: 'tellPromise', promised: ballotOf(1, 'b'), lastIndex: 2 } as const
+    const before = { index: 0, members: ['a', 'b', 'c', 'd'] }
+    const after = { index: 2, members: ['a', 'b', 'c'] }
+
+    member.receive('b', { ...report, memberships: [before, after] })
+    member.receive('c', { ...report, memberships: [before] })
+
+    expect(member.state.repair?.awaiting).toEqual(['d'])
+  })
+
   test('gets no promise from a peer that has omitted it, even after that peer restarts', () => {
     const member = afterRemovalOfD({ decided: 18 })
     namedBy(member) // The report omits d.
@@ -57,6 +72,41 @@ describe('a second leader of a round', () => {
 
     expect(member.take('refused')).toMatchObject([{ to: 'c', promised: { round: 6 } }])
     expect(member.state.promised).toEqual(ballotOf(5, 'b'))
+  })
+
+  test('is refused by a member that has promised it, but has since learned a value of its rival', () => {
+    const member = new OneMember()
+    member.prepare('c', 5)
+    learnNextSlot(member, ballotOf(5, 'b'), { term: 5 })
+
+    member.accept('c', 5, {})
+
+    expect(member.take('refused')).toMatchObject([{ to: 'c', promised: { round: 6 } }])
+  })
+
+  test('is refused by a member that has adopted its ballot in a repair', () => {
+    const member = new OneMember()
+    member.accept('b', 5, { 1: { term: 5 } })
+    member.accept('b', 5, { 2: { term: 5 } })
+    const unreadableRecords = 1
+    member.restart(unreadableRecords)
+    const memberships = [{ index: 0, members: ['a', 'b', 'c'] }]
+    for (const peer of ['b', 'c'])
+      member.receive(peer, { type: 'tellPromise', promised: ballotOf(5, peer), lastIndex: 2, memberships })
+
+    member.accept('c', 5, {})
+
+    expect(member.take('refused')).toMatchObject([{ to: 'c', promised: { round: 6 } }])
+  })
+
+  test('loses a follower that learns a value of its rival', () => {
+    const member = new OneMember()
+    member.accept('c', 5, {})
+    learnNextSlot(member, ballotOf(5, 'b'), { term: 5 })
+
+    member.accept('c', 5, {})
+
+    expect(member.take('refused')).toMatchObject([{ to: 'c', promised: { round: 6 } }])
   })
 
   test('is followed if its rival is not known to have won', () => {

@@ -1,4 +1,4 @@
-import { awaitedPeers, membersOf, type NodeId } from '../../core/index.ts'
+import { awaitedPeers, isOnlyVoter, mayHaveUnknownPeers, membersOf, type NodeId } from '../../core/index.ts'
 import { highest, skippedRounds, startOfRound } from './ballot.ts'
 import { electorsOf, noOpsThrough, openElectorates, voteResultOfAll } from './configuration.ts'
 import { digestOf, hardState } from './durable.ts'
@@ -62,7 +62,8 @@ export function repairWaitsFor({ repair, leader }: MultiPaxosState): string | un
   if (!repair.known) {
     const otherWay =
       repair.round === undefined ? 'from a quorum of the other voters' : 'a new leader that the others elect'
-    return `a response from ${repair.awaiting.join(', ')}, or ${otherWay}`
+    const peers = repair.awaiting.length === 0 ? 'a peer that knows the current members' : repair.awaiting.join(', ')
+    return `a response from ${peers}, or ${otherWay}`
   }
   if (leader === undefined) return 'a leader, which the other voters must elect'
   return `the entries up to index ${repair.through} from the leader, ${leader}`
@@ -138,12 +139,24 @@ export function askAgainIfUnheard({ state, env }: MultiPaxosContext, leader: Nod
 /** A member that does not know its own latest promise does not respond, because that may be the one in question. */
 export function onAskPromise(paxos: MultiPaxosContext, from: NodeId): void {
   const { state, env } = paxos
-  if (!mayAccept(paxos)) return
+  if (!mayAccept(paxos) || mayHaveGoneOnAlone(state, from)) return
 
   const memberships = possibleCandidates(paxos)
   // The last slot that this member knows to be in use: accepted, decided, proposed by it, or found by its own repair.
   const last = Math.max(lastIndex(state), state.decided, state.nextSlot - 1, state.repair?.through ?? 0)
   env.send(from, { type: 'tellPromise', promised: state.promised, lastIndex: last, memberships })
+}
+
+/**
+ * Whether the asking member is the only voter of the latest membership, or of one that may have been chosen since. It
+ * may then have chosen anything without this member, whose report would understate what it has lost.
+ */
+function mayHaveGoneOnAlone(state: MultiPaxosState, asking: NodeId): boolean {
+  const undecided = state.log.slice(state.decided - state.compacted)
+  const accepted = undecided.map((slot) => slot?.value.membership)
+  const latest = state.memberships.at(-1)?.membership
+
+  return [latest, ...accepted].some((membership) => isOnlyVoter(asking, membership))
 }
 
 /**
@@ -191,7 +204,7 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
 
   // Each report may raise the two bounds, `promised` and `through`. After the last report they are final, and no
   // forgotten promise is above `round`.
-  const known = awaiting.length === 0
+  const known = awaiting.length === 0 && !mayHaveUnknownPeers(env.self, state.memberships.at(-1), reports)
   const promised = highest(state.promised, message.promised)
   const through = Math.max(repair.through, message.lastIndex)
   const round = known ? promised.round : repair.round
@@ -263,7 +276,11 @@ export function endRepairIfComplete(paxos: MultiPaxosContext): void {
   // The second way: this member has decided a value that was first proposed after `repair.round` (`decidedTerm` is the
   // highest such round). The leader that proposed it was elected by a quorum without this member. That quorum reported
   // every value that this member had helped to choose, and now refuses all earlier ballots.
-  const hasLaterLeader = state.decidedTerm > (repair.round ?? Infinity)
+  //
+  // A round that this member has demanded is itself beyond every forgotten promise. It must count, because the demand
+  // does not depose a leader that happens to have won that very round.
+  const isDemandedRound = !repair.known && state.decidedTerm === repair.round
+  const hasLaterLeader = isDemandedRound || state.decidedTerm > (repair.round ?? Infinity)
 
   // Likewise, a leader that was elected in or after a recovery election has learned every value that is left.
   const hasRecovered = state.decidedTerm >= (promisedRecoveryRound(state) ?? Infinity)

@@ -131,6 +131,13 @@ export interface MultiPaxosState {
   /** Set if the operator allows a special election after most members have lost records. See recovery.ts. */
   recovery?: RecoveryStage | undefined
   /**
+   * Set once `recovery` has been set in this process. The host clears `recovery` whenever there is a leader, but that
+   * leader may fail before it has ended the old history.
+   *
+   * @internal
+   */
+  expectsRestore?: true | undefined
+  /**
    * Set when the operator expects reverted disks, until the last decided value has been compared with a peer's. A
    * reverted majority may have chosen other values, and a follower would otherwise just append to its own.
    */
@@ -205,7 +212,10 @@ export interface MultiPaxosState {
    * The slot of the no-op that starts the leader's ballot, after all slots found in phase 1. 0 until it is proposed.
    */
   termStart: Index
-  /** Set if volumes may have been restored. The leader then starts its term earlier, in the first lost slot. */
+  /**
+   * Set if volumes may have been restored. The leader then starts its term earlier, in the first lost slot, and at first
+   * stores its proposals before it sends them.
+   */
   stopsAtLostSlot?: true | undefined
   /** The newest slot for which a membership is proposed. */
   changedAt: Index

@@ -58,7 +58,8 @@ export class MultiPaxosStatus implements EngineStatus {
 
   /**
    * The decided slots are certain, and so are the values after them that one ballot has proposed. A value of another
-   * ballot proves nothing about the slots before it, where its leader may have replaced what this member has.
+   * ballot proves nothing about the slots before it, where its leader may have replaced what this member has. Nor do
+   * the values of a ballot count once a later term is decided before them, because that term's leader has replaced them.
    *
    * @internal
    */
@@ -67,6 +68,8 @@ export class MultiPaxosStatus implements EngineStatus {
     const round = acceptedAt(state, state.decided + 1)?.ballot.round
 
     let end = { index: state.decided, term: state.decidedTerm }
+    if (round === undefined || round < state.decidedTerm) return end
+
     for (;;) {
       const next = acceptedAt(state, end.index + 1)
       if (next === undefined || next.ballot.round !== round) return end

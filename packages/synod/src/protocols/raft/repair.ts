@@ -1,4 +1,4 @@
-import { awaitedPeers, type NodeId } from '../../core/index.ts'
+import { awaitedPeers, isOnlyVoter, mayHaveUnknownPeers, type NodeId } from '../../core/index.ts'
 import { lastIndex, lastPosition, openMemberships, placedMembers, termAt } from './log.ts'
 import type { AppendEntries, InstallSnapshot, PlacedMembers, Repair, TellTerm } from './messages.ts'
 import { hardState, record, type RaftContext } from './raft-context.ts'
@@ -126,6 +126,8 @@ function willReport({ repair }: RaftState): boolean {
 export function onAskTerm(raft: RaftContext, from: NodeId): void {
   const { state, env } = raft
   if (!willReport(state)) return
+  // An only voter may have committed anything without us, so our report would understate what it has lost.
+  if (isOnlyVoter(from, state.memberships.at(-1)?.membership)) return
 
   // The report lists the _open_ memberships: the latest committed one and all later ones. It is also a promise. If a
   // former member d is in none of them, the asker does not wait for d's report, and relies on us never to vote for d.
@@ -175,7 +177,7 @@ export function onTellTerm(raft: RaftContext, message: TellTerm, from: NodeId): 
 
   const awaiting = awaitedPeers(env.self, repair.known, reports)
   state.repair = { ...repair, awaiting, told: Object.keys(reports).toSorted() }
-  if (awaiting.length > 0) return
+  if (awaiting.length > 0 || mayHaveUnknownPeers(env.self, state.memberships.at(-1), reports)) return
 
   const longestLog = Math.max(...Object.values(reports).map((report) => report.lastIndex))
   recordExtentOfLoss(raft, state.repair, longestLog)

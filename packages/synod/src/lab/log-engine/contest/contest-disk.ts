@@ -53,7 +53,11 @@ export class ContestDisk<Durable> {
 
   /** Deletes the segments that a log compacted up to `compacted` does not need. */
   cut(compacted: Index): void {
-    const firstNeeded = this.items.findLastIndex(({ headAt }) => headAt !== undefined && headAt <= compacted)
+    // As in the real journal, a segment whose head is unreadable never becomes the first one.
+    const canBeFirst = ({ headAt, isUnreadable }: Item<Durable>): boolean =>
+      headAt !== undefined && headAt <= compacted && isUnreadable !== true
+
+    const firstNeeded = this.items.findLastIndex(canBeFirst)
     if (firstNeeded <= 0) return
 
     this.items = this.items.slice(firstNeeded)

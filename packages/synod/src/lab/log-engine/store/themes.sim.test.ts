@@ -20,7 +20,7 @@ test.each([
 })
 
 test('the members exchange large values, although the plan lists only short ones', () => {
-  const plan = themedPlan(multiPaxos, 216)
+  const plan = themedPlan(multiPaxos, 226)
   let largestFrame = 0
   const sent = ({ bytes }: { readonly bytes: Uint8Array }): void => {
     largestFrame = Math.max(largestFrame, bytes.length)

@@ -84,7 +84,9 @@ export class Clients {
     arena.context.log?.(id, `makes request ${sequence}: ${payload}`)
     replica.awaitedRequest = sequence
     if (content === 'operations') replica.inFlight.push(sequence)
-    if (isPipelined) {
+
+    // The forger may give one of a faulty member's numbers to another request, which would look like a skip here.
+    if (isPipelined && !replica.isFaulty) {
       const flaw = flawInPipelining(replica, arena.now, arena.conditions.options.statusInterval)
       expectNoFlaw(arena.checks.progress, flaw, () => `${id} pipelines request ${sequence}`)
     }

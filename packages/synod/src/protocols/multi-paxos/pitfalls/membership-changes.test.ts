@@ -22,22 +22,25 @@ describe('pitfall C8: snapshots carry their membership', () => {
     { index: 10, membership: after },
   ]
 
-  test.each([10, 11, 12])('a snapshot at slot %i, before the change takes effect, has both sets of voters', (index) => {
-    const membership = membershipAt({ memberships, decided: index }, index, alpha)
-    expect(membership).toMatchObject({ voters: after.voters, outgoing: before.voters })
+  test.each([10, 11, 12, 13])(
+    'a snapshot at slot %i, before the change takes effect, has both sets of voters',
+    (index) => {
+      const membership = membershipAt({ memberships, decided: index }, index, alpha)
+      expect(membership).toMatchObject({ voters: after.voters, outgoing: before.voters })
 
-    // For every later slot, a member that has only the snapshot must require the voters that the full log names.
-    const installed = { memberships: [{ index, membership }], decided: index }
-    for (let slot = index + 1; slot < 20; slot++) {
-      const { voters, outgoing } = electorateAt(installed, slot, alpha)
-      const needed = electorateAt({ memberships, decided: index }, slot, alpha).voters
-      expect([voters, outgoing]).toContainEqual(needed)
-    }
-  })
+      // For every later slot, a member that has only the snapshot must require the voters that the full log names.
+      const installed = { memberships: [{ index, membership }], decided: index }
+      for (let slot = index + 1; slot < 20; slot++) {
+        const { voters, outgoing } = electorateAt(installed, slot, alpha)
+        const needed = electorateAt({ memberships, decided: index }, slot, alpha).voters
+        expect([voters, outgoing]).toContainEqual(needed)
+      }
+    },
+  )
 
   test.each([
     { index: 9, expected: before },
-    { index: 13, expected: after }, // The last slot of the old voters, so no later slot needs them.
+    { index: 14, expected: after }, // The first slot of the new voters.
     { index: 20, expected: after },
   ])('a snapshot at slot $index has only one set of voters', ({ index, expected }) => {
     expect(membershipAt({ memberships, decided: index }, index, alpha)).toEqual(expected)
