@@ -6,6 +6,7 @@ import type { Finding } from './campaign.ts'
 import type { Interruption } from '../../terminal/interruption.ts'
 import type { ProgressLine } from '../../terminal/progress-line.ts'
 import type { Protocol } from './protocols.ts'
+import { planSizeText } from './plan-size.ts'
 import type { Result, ShrunkRun } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 import type { Thread } from './thread.ts'
@@ -112,14 +113,14 @@ async function shrinkInThread(
   interruption.endBy(() => void Atomics.store(stopFlag, 0, 1))
 
   // The progress line calls this function whenever it is redrawn, and so shows the latest text.
-  let progressText = `shrinking: ${counted(sizeOf(plan), 'event')}`
+  let progressText = `shrinking: ${planSizeText(plan)}`
   progress.setText(() => progressText)
 
   try {
     // `eventsMax` counts the simulator's steps, and not the plan's faults and requests.
     const task = { plan, invariant, eventsMax: simulatorStepsMax, stopFlag }
-    const smallest = await thread?.shrink(task, (planSize, runs) => {
-      progressText = `shrinking: ${counted(planSize, 'event')} after ${counted(runs, 'run')}`
+    const smallest = await thread?.shrink(task, (sizeText, runs) => {
+      progressText = `shrinking: ${sizeText} after ${counted(runs, 'run')}`
     })
     return smallest === undefined ? { whyNot: 'it did not fail again, so it is not deterministic' } : { smallest }
   } catch (error) {

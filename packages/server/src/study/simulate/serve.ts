@@ -1,8 +1,9 @@
 import { parentPort } from 'node:worker_threads'
-import { sizeOf, type Plan } from 'synod/internal/simulator'
+import type { Plan } from 'synod/internal/simulator'
 import type { Protocol } from './protocols.ts'
 import type { TimelineEntry } from './timeline-recording.ts'
 import { planOf } from './files/scenario.ts'
+import { planSizeText } from './plan-size.ts'
 import type { Reply, Result, ShrunkRun, Task, ThreadData } from './tasks.ts'
 
 /** The main function of a worker thread of `synod simulate`. It executes the parent thread's tasks, one at a time. */
@@ -75,7 +76,7 @@ export function shrinkRun(
     enough: () => eventsSimulated > eventsMax || Atomics.load(stopFlag, 0) !== 0,
     // Tell the parent thread about each smaller plan.
     progress: (plan, runs) => {
-      parentPort?.postMessage({ type: 'smaller', planSize: sizeOf(plan), runs } satisfies Reply, [])
+      parentPort?.postMessage({ type: 'smaller', sizeText: planSizeText(plan), runs } satisfies Reply, [])
     },
   })
   if (shrunk === undefined) return undefined

@@ -75,8 +75,8 @@ export interface ShrunkRun {
   readonly stoppedEarly: boolean
 }
 
-/** A thread's replies. `smaller` reports progress during shrinking, with the faults and requests left. */
+/** A thread's replies. `smaller` reports progress during shrinking, with the size of what is left. */
 export type Reply =
   | { readonly type: 'ran'; readonly result: Result }
-  | { readonly type: 'smaller'; readonly planSize: number; readonly runs: number }
+  | { readonly type: 'smaller'; readonly sizeText: string; readonly runs: number }
   | { readonly type: 'shrunk'; readonly small: ShrunkRun | undefined }

@@ -17,19 +17,19 @@ export class Thread extends TaskThread<Task, Reply> {
   }
 
   /**
-   * Removes events from a failing plan. For each smaller plan that still fails, calls `onSmaller` with its number of
-   * events, and the number of runs so far. Resolves to undefined if the plan did not fail again. Rejects with
+   * Removes events from a failing plan. For each smaller plan that still fails, calls `onSmaller` with its size in
+   * words, and the number of runs so far. Resolves to undefined if the plan did not fail again. Rejects with
    * `ThreadDied`.
    */
   async shrink(
     task: Omit<Extract<Task, { type: 'shrink' }>, 'type'>,
-    onSmaller: (planSize: number, runs: number) => void,
+    onSmaller: (sizeText: string, runs: number) => void,
   ): Promise<ShrunkRun | undefined> {
     // Returns true for a progress report, after which `ask` keeps waiting for the final reply.
     const handleProgress = (message: Reply): boolean => {
       if (message.type !== 'smaller') return false
 
-      onSmaller(message.planSize, message.runs)
+      onSmaller(message.sizeText, message.runs)
       return true
     }
 

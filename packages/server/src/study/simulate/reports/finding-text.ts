@@ -1,7 +1,7 @@
-import { counted, grouped } from 'synod/internal/simulator'
-import { sizeOf } from 'synod/internal/simulator'
+import { counted, grouped, sizeOf } from 'synod/internal/simulator'
 import { invocation, quoted } from '../../../base/shell.ts'
 import type { NotWritten, ReplayFile, SavedFailure } from '../finding.ts'
+import { contestsLeftText } from '../plan-size.ts'
 import type { Protocol } from '../protocols.ts'
 import { headingText } from '../run-heading.ts'
 import { eventsText, violationText } from '../timeline.ts'
@@ -36,11 +36,13 @@ export function savedFailureText(saved: SavedFailure, protocol: Protocol): strin
   return `${shrinkingText(saved)}\n${run}\n\n${placeText(place)}\n`
 }
 
-function shrinkingText({ shrunk, unshrunk }: SavedFailure): string {
+function shrinkingText({ plan, shrunk, unshrunk }: SavedFailure): string {
   if (shrunk === undefined) return `Not shrunk, because ${unshrunk}.`
 
   const { from, to, runs, seconds, stoppedBy } = shrunk
-  const text = `Shrunk from ${counted(from, 'event')} to ${grouped(to)}, in ${counted(runs, 'run')} and ${grouped(seconds, 1)} s.`
+  const contestsLeft = contestsLeftText(plan)
+  const change = contestsLeft === undefined ? `from ${counted(from, 'event')} to ${grouped(to)}` : `to ${contestsLeft}`
+  const text = `Shrunk ${change}, in ${counted(runs, 'run')} and ${grouped(seconds, 1)} s.`
   if (stoppedBy === undefined) return text
 
   const reason = stoppedBy === 'time limit' ? 'reached its work limit' : 'was interrupted'

@@ -71,3 +71,16 @@ test.each([
 
   expect(savedFailureText(saved, protocol)).toMatch(text)
 })
+
+test('a run that was shrunk to a contest says so, and counts no events', () => {
+  const saved: SavedFailure = {
+    plan: { ...plan, contests: { first: 737, count: 1 } },
+    trace: '',
+    violation: { invariant: 'safety', message: 'it broke', at: 0, event: 0 },
+    shrunk: { from: 9, to: 0, runs: 3, seconds: 57 },
+    unshrunk: undefined,
+    place: { file: 'kept.json', bytes: 1, needsModule: false },
+  }
+
+  expect(savedFailureText(saved, protocol)).toMatch(/^Shrunk to 1 contest, in 3 runs and 57.0 s\.\n {2}contest 737 /)
+})
