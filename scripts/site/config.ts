@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { defineConfig, type DefaultTheme, type UserConfig } from 'vitepress'
 import { anchorOf } from '../links.ts'
 import { sidebarOf } from './pages.ts'
+import { labelTableCells, tableStyles } from './tables.ts'
 
 /**
  * Ranks guides above reference entries, whose many short headings would otherwise match best, and the top of a guide
@@ -28,8 +29,7 @@ function indexTerms(text: string): string[] {
 const styles = [
   // Without a frame, the buttons in a screenshot look like part of the page.
   '.vp-doc img[src$=png] { border: 1px solid var(--vp-c-divider); border-radius: 8px }',
-  // With the default padding, a table of three columns does not fit on a phone.
-  '@media (max-width: 480px) { .vp-doc table :is(th, td) { padding: 6px } }',
+  tableStyles,
 ]
 
 /** The VitePress configuration for the pages in the folder `input`. */
@@ -59,6 +59,7 @@ export function siteConfig(input: string): UserConfig<DefaultTheme.Config> {
         markdown.core.ruler.before('block', 'warnings', (state) => {
           state.src = state.src.replaceAll(/^> \*\*Warning:\*\*/gm, '> [!WARNING]\n>')
         })
+        markdown.core.ruler.push('table-headings', ({ tokens }) => labelTableCells(tokens))
         // The playground is a page of its own, which the site's router must not handle.
         markdown.core.ruler.push('playground-links', ({ tokens }) => {
           for (const token of tokens.flatMap(({ children }) => children ?? []))
