@@ -1,5 +1,6 @@
 import { defineConfig, type OxlintOverride } from 'oxlint'
 import { deterministicModules, platformModules, modules, serverModules } from './scripts/modules.ts'
+import { replicateDepthMax, replicateLayers } from './scripts/modules.ts'
 
 // Everything except relative paths and `node:…`; the linter's regular expressions have no look-ahead.
 const allButNode = '^([@a-mo-z]|n([^o]|o[^d]|od[^e]|ode[^:]))'
@@ -12,11 +13,18 @@ const notShipped = {
   message: 'Source code imports nothing from outside its src folder, and no test.',
 }
 
-/** The imports of a module: the allowed modules by relative path, those of Node.js only in platform modules, no packages. */
-function importRules(module: string, allowed: readonly string[]): OxlintOverride {
+interface ForbiddenImport {
+  readonly regex: string
+  readonly message: string
+}
+
+/** A module may import the allowed modules by relative path, those of Node.js only if it is a platform module, and no packages. */
+function forbiddenImports(module: string): ForbiddenImport[] {
+  const allowed = modules[module] ?? []
   const forbidden = Object.keys(modules).filter((other) => other !== module && !allowed.includes(other))
   const outside = platformModules.includes(module) ? allButNode : '^[@a-z]'
-  const patterns = [
+
+  return [
     notShipped,
     {
       regex: `^(\\.\\./)+(${forbidden.join('|')})/`,
@@ -27,11 +35,38 @@ function importRules(module: string, allowed: readonly string[]): OxlintOverride
       message: `The module '${module}' imports nothing from outside the package (scripts/modules.ts).`,
     },
   ]
+}
+
+/** Restricts the imports of the library's source files that match `glob`. */
+function importRules(glob: string, patterns: ForbiddenImport[]): OxlintOverride {
   return {
-    files: [`packages/synod/src/${module}/**/*.ts`],
+    files: [`packages/synod/src/${glob}`],
     excludeFiles: ['**/*.test.ts'],
     rules: { 'no-restricted-imports': ['error', { patterns }] },
   }
+}
+
+/**
+ * Keeps a layer of `replicate` from importing a higher one. Each depth of a folder has its own rule, because
+ * `../options.ts` is a layer when it is seen from `archive/`, but not from `archive/restore/`.
+ */
+function replicateLayerRules(layer: string, position: number): OxlintOverride[] {
+  const higherLayers = replicateLayers.slice(position + 1)
+  if (higherLayers.length === 0) return []
+
+  const message = `'${layer}' may import only the layers before it in replicateLayers (scripts/modules.ts).`
+  const rulesFor = (glob: string, pathToModule: string): OxlintOverride => {
+    const regex = `^${pathToModule}(${higherLayers.join('|')})`.replaceAll('.', '\\.')
+
+    // These patterns replace those of the whole module, so they must include them.
+    return importRules(`replicate/${glob}`, [...forbiddenImports('replicate'), { regex, message }])
+  }
+
+  const isFolder = layer.endsWith('/')
+  if (!isFolder) return [rulesFor(layer, './')]
+
+  const depths = Array.from({ length: replicateDepthMax }, (_, index) => index + 1)
+  return depths.map((depth) => rulesFor(`${layer}${'*/'.repeat(depth - 1)}*.ts`, '../'.repeat(depth)))
 }
 
 // ECMAScript leaves the results of these to the implementation: two engines may differ in the last bit.
@@ -146,8 +181,14 @@ export default defineConfig({
   plugins: ['typescript', 'unicorn', 'oxc', 'import', 'promise', 'node', 'vitest'],
   categories: { correctness: 'error', suspicious: 'error', perf: 'error' },
   options: { typeAware: true },
-  // The types that the rules need in these two folders exist only after `npm run libraries`.
-  ignorePatterns: ['**/testdata/**', 'verify/libraries/manual/**', 'verify/libraries/scenarios/**'],
+  // The types that the rules need in these folders exist only after `npm run libraries` and `npm run url`.
+  ignorePatterns: [
+    '**/testdata/**',
+    'verify/libraries/manual/**',
+    'verify/libraries/scenarios/**',
+    'verify/url/manual/**',
+    'verify/url/packages/**',
+  ],
   rules: {
     'typescript/no-floating-promises': 'error',
     'typescript/no-misused-promises': 'error',
@@ -183,7 +224,8 @@ export default defineConfig({
     'vitest/expect-expect': ['error', { assertFunctionNames: ['expect', 'expect*', 'assert*', 'fc.assert'] }],
   },
   overrides: [
-    ...Object.entries(modules).map(([module, allowed]) => importRules(module, allowed)),
+    ...Object.keys(modules).map((module) => importRules(`${module}/**/*.ts`, forbiddenImports(module))),
+    ...replicateLayers.flatMap(replicateLayerRules),
     deterministic,
     ...outsiders,
     ...Object.entries(serverModules).map(([module, allowed]) => serverImportRules(module, allowed)),

@@ -51,6 +51,12 @@ test.each([
   expect(deadLinksIn('docs/a.md', `[text](${link})`)).toEqual([`docs/a.md: ${problem}`])
 })
 
+test('a page that the README of a package names is checked too', () => {
+  expect(deadLinksIn('packages/a/README.md', 'See `docs/b.md` and `docs/c.md`.')).toEqual([
+    'packages/a/README.md: docs/c.md does not exist',
+  ])
+})
+
 test('a page that source code names is checked too', () => {
   expect(deadLinksIn('src/a.ts', "'see docs/b.md#part, docs/b.md#gone and docs/c.md'")).toEqual([
     'src/a.ts: docs/b.md has no heading #gone',

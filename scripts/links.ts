@@ -9,7 +9,8 @@ interface Link {
 
 /**
  * Finds links to a file or a heading that does not exist: those in Markdown pages, and the paths under `docs/` that
- * comments and error messages name. `exists` is asked about paths that are not among `files`, such as folders and images.
+ * comments, error messages and the packages' READMEs name. `exists` is asked about paths that are not among `files`,
+ * such as folders and images.
  */
 export function deadLinks(files: readonly SourceFile[], exists: (path: string) => boolean): string[] {
   const pages = new Map(files.filter(isPage).map((page) => [page.path, anchorsOf(page.text)]))
@@ -44,12 +45,22 @@ function isPage({ path }: SourceFile): boolean {
 }
 
 function linksOf(file: SourceFile): Link[] {
-  if (isProgram(file)) {
-    const mentions = file.text.matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)
-    return Array.from(mentions, ([, path = '', anchor]) => ({ path, anchor }))
-  }
-  if (!isPage(file)) return []
+  if (isProgram(file)) return mentionedPagesOf(file)
+  if (isPackageReadme(file)) return [...markdownLinksOf(file), ...mentionedPagesOf(file)]
+  return isPage(file) ? markdownLinksOf(file) : []
+}
 
+/** A registry cannot follow a relative link, so such a page names the manual's pages by their paths. */
+function isPackageReadme({ path }: SourceFile): boolean {
+  return /^packages\/[^/]+\/README\.md$/.test(path)
+}
+
+function mentionedPagesOf({ text }: SourceFile): Link[] {
+  const mentions = text.matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)
+  return Array.from(mentions, ([, path = '', anchor]) => ({ path, anchor }))
+}
+
+function markdownLinksOf(file: SourceFile): Link[] {
   const links = withoutCodeBlocks(file.text).matchAll(/\]\((?![a-z]+:)([^)\s#]*)(?:#([^)\s]*))?\)/g)
   return Array.from(links, ([, path = '', anchor]) => ({
     path: path === '' ? file.path : join(dirname(file.path), path),

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { modules, platformModules, serverModules } from './modules.ts'
+import { modules, platformModules, replicateDepthMax, replicateLayers, serverModules } from './modules.ts'
 import { differingModules, filesOf, type ModuleConfig } from './tidy.ts'
 
 // The tables in modules.ts say which folder may import which. They must match the project, and allow no cycle.
@@ -38,4 +38,24 @@ test('a folder of the server may import only folders that the table lists before
   })
 
   expect(upward).toEqual([])
+})
+
+test('no source file of replicate escapes the order of its layers', () => {
+  const paths = files.flatMap(({ path }) => /^packages\/synod\/src\/replicate\/(.+\.ts)$/.exec(path)?.slice(1) ?? [])
+  const sources = paths.filter((path) => !path.endsWith('.test.ts'))
+
+  const layers = new Set(sources.map((path) => path.replace(/\/.*/, '/')))
+  const tooDeep = sources.filter((path) => path.split('/').length - 1 > replicateDepthMax)
+
+  expect([...layers].toSorted()).toEqual(replicateLayers.toSorted())
+  expect(tooDeep).toEqual([])
+})
+
+test("replicate's README lists its layers in the order that the linter checks", () => {
+  const readme = files.find(({ path }) => path === 'packages/synod/src/replicate/README.md')
+  const [, section = ''] = readme?.text.split('\n## Files\n') ?? []
+
+  const listed = Array.from(section.matchAll(/^\| \[([^\]]+)\]/gm), ([, layer]) => layer)
+
+  expect(listed).toEqual(replicateLayers)
 })

@@ -113,8 +113,46 @@ export const platformModules: readonly string[] = [
 ]
 
 /**
- * The same for the folders of the server, from the lowest layer to the highest. Tests may import any of them, and so
- * may main.ts, the only file beside the folders.
+ * The folders and files of the module `replicate`, from the lowest layer to the highest. Each may import only those
+ * before it. Tests may import any of them.
+ */
+export const replicateLayers: readonly string[] = [
+  'base/',
+  'ambient/',
+  'upgrade/',
+  'byzantine/',
+  'agreement/',
+  'transitions.ts',
+  'streams/',
+  'execution/',
+  'leader/',
+  'calls/',
+  'archive/',
+  'replica-parts.ts',
+  'joining/',
+  'wiring/',
+  'replica.ts',
+  'monitoring/',
+  'operations/',
+  'clients/',
+  'options.ts',
+  'setup/',
+  'backup/',
+  'replicated.ts',
+  'transactions/',
+  'admin/',
+  'startup/',
+  'start.ts',
+  'replicate.ts',
+  'index.ts',
+]
+
+/** How deep the folders of `replicate` may be nested, as in `archive/stores/s3`. The linter has a rule for each depth. */
+export const replicateDepthMax = 3
+
+/**
+ * Like `modules`, for the folders of the server, from the lowest layer to the highest. Tests may import any of them,
+ * and so may main.ts, the only file beside the folders.
  */
 export const serverModules: Readonly<Record<string, readonly string[]>> = {
   base: [],

@@ -12,6 +12,8 @@ const files = filesOf(root)
 /** The files behind one entry of `exports` in a package.json: the source, and what is built from it. */
 interface Target {
   readonly '@synod/source': string
+  /** Only a bundle needs this, because its declarations are not beside it. */
+  readonly types?: string
   readonly default: string
 }
 
@@ -74,6 +76,14 @@ describe('the published packages', () => {
     expect(specifiers.filter((specifier) => !readme.includes(specifier))).toEqual([])
   })
 
+  // A registry shows the README without the repository around it.
+  test.each(published)('%s has no relative link in its README, and packs no other page', (folder) => {
+    const readme = readFileSync(join(root, folder, 'README.md'), 'utf8')
+
+    expect(readme.match(/\]\((?!https:|#).*?\)/g)).toBeNull()
+    expect(manifest(folder).files).toContain('!src/**/*.md')
+  })
+
   test('appear in examples and pages without legacy or internal names', () => {
     const legacy = legacyExports()
     const imported = files
@@ -116,8 +126,9 @@ describe('the root package', () => {
 
   /** Converts a path in the manifest of `folder` to the path from the root. */
   const pathFromRoot = (folder: string, path: string): string => path.replace('./', `./${folder}/`)
-  const targetFromRoot = (folder: string, { '@synod/source': source, default: built }: Target): Target => ({
+  const targetFromRoot = (folder: string, { '@synod/source': source, types, default: built }: Target): Target => ({
     '@synod/source': pathFromRoot(folder, source),
+    ...(types !== undefined && { types: pathFromRoot(folder, types) }),
     default: pathFromRoot(folder, built),
   })
 

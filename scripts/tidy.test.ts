@@ -27,6 +27,9 @@ describe('the files of this project', () => {
   })
 })
 
-test.each(['package-lock.json', 'verify/libraries/package-lock.json'])('%s names no registry', (lockfile) => {
-  expect(registryAddresses(readFileSync(join(root, lockfile), 'utf8'))).toEqual([])
-})
+test.each(['package-lock.json', 'verify/libraries/package-lock.json', 'verify/url/package-lock.json'])(
+  '%s names no registry',
+  (lockfile) => {
+    expect(registryAddresses(readFileSync(join(root, lockfile), 'utf8'))).toEqual([])
+  },
+)

@@ -46,7 +46,7 @@ jobs:
           fetch-depth: 0
       - name: Let the container's user own the clone
         run: chown -R "$(id -u)" . "$HOME"
-      - if: matrix.job == 'clients'
+      - if: matrix.job == 'clients' || matrix.job == 'url'
         uses: actions/setup-go@v5
         with:
           go-version-file: packages/server/interop/go/go.mod

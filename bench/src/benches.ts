@@ -64,6 +64,10 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'transactions and inserts through synod/libsql against declared commands, and the time of a migration',
     run: async (options) => (await import('./libsql/beside-commands.ts')).main(options),
   },
+  'first-query': {
+    about: 'CPU time to import the installed synod/libsql and run one query, against @libsql/client',
+    run: async (options) => (await import('./libsql/first-query.ts')).main(options),
+  },
   'large-writes': {
     about: 'an UPDATE and a CREATE INDEX on a million rows through synod/libsql, against a local file',
     run: async (options) => (await import('./libsql/large-writes.ts')).main(options),
@@ -75,6 +79,10 @@ const benches: Readonly<Record<string, Bench>> = {
   postgres: {
     about: 'synod/libsql against PostgreSQL with a synchronous standby: reads, inserts and transactions in Drizzle',
     run: async (options) => (await import('./libsql/beside-postgres.ts')).main(options),
+  },
+  url: {
+    about: 'synod/libsql at a URL: CPU time for a read against a bare HTTP server, and writes against PostgreSQL',
+    run: async (options) => (await import('./url/main.ts')).main(options),
   },
   archive: {
     about: 'throughput with an archive, the writes that a total loss costs, and the memory and time of a restore',

@@ -23,3 +23,9 @@ export function threadCpuUs(): number {
   const { user, system } = process.threadCpuUsage()
   return user + system
 }
+
+/** The CPU time that all threads of this process have used, in microseconds. */
+export function processCpuUs(): number {
+  const { user, system } = process.cpuUsage()
+  return user + system
+}

@@ -1,16 +1,18 @@
 import { etcdMetricGroups } from '../../packages/server/src/observe/metrics/etcd-metrics.ts'
 import { synodMetricGroups } from '../../packages/server/src/observe/metrics/synod-metrics.ts'
+import { urlMetrics } from '../../packages/synod/src/libsql/hrana/metrics.ts'
 import { replicateMetrics } from '../../packages/synod/src/replicate/monitoring/metrics.ts'
 import { blocks, fromHelp, list } from './markdown.ts'
+
+function listOf(metrics: readonly Readonly<Record<'name' | 'type' | 'help', string>>[]): string {
+  return list(metrics.map(({ name, type, help }) => `\`${name}\` (${type}): ${fromHelp(help)}`))
+}
 
 export function metricsPage(): string {
   const headings = Object.keys({ ...etcdMetricGroups, ...synodMetricGroups })
   const sections = headings.map((heading) => {
     const metrics = [etcdMetricGroups, synodMetricGroups].flatMap((groups) => groups[heading] ?? [])
-    return blocks(
-      `## ${heading}`,
-      list(metrics.map(({ name, type, help }) => `\`${name}\` (${type}): ${fromHelp(help)}`)),
-    )
+    return blocks(`## ${heading}`, listOf(metrics))
   })
   return blocks(
     '# Metrics',
@@ -24,6 +26,8 @@ export function metricsPage(): string {
     'The `process_*` and `nodejs_*` metrics come from [prom-client](https://github.com/siimon/prom-client), and are collected from the first request for `/metrics` onward. A member runs in one thread, so event loop lag (`nodejs_eventloop_lag_p99_seconds`) delays every call.',
     '## `replicate()`',
     'A member of `replicate()` has only the following metrics, which [`prometheusMetrics()`](../replicate/monitoring.md#export-metrics) returns.',
-    list(replicateMetrics.map(({ name, type, help }) => `\`${name}\` (${type}): ${fromHelp(help)}`)),
+    listOf(replicateMetrics),
+    'A member that [serves a URL](../replicate/url.md) has these too:',
+    listOf(urlMetrics),
   )
 }

@@ -35,6 +35,8 @@ function buildArchive(): void {
 
 function buildPackages(): void {
   run('npx', 'tsc', '-b', 'packages/synod/src/api', 'packages/server/src')
+  run('npm', 'run', 'build:libsql')
+
   const workspaces = ['synod', 'client', 'server'].map((name) => `--workspace=packages/${name}`)
   run('npm', 'pack', '--loglevel=error', ...workspaces, '--pack-destination', releaseFolder)
 }

@@ -5,6 +5,7 @@ import { formatTargets } from './targets/formats.ts'
 import { frames } from './targets/frames.ts'
 import { historyTargets } from './targets/histories.ts'
 import { hpack } from './targets/hpack.ts'
+import { hranaTargets } from './targets/hrana.ts'
 import { http2 } from './targets/http2.ts'
 import { journalRecovery } from './targets/journal-recovery.ts'
 import { jwt } from './targets/jwt.ts'
@@ -21,6 +22,7 @@ export const targets: Targets = {
   ...protobufTargets,
   ...etcdFileTargets,
   ...historyTargets,
+  ...hranaTargets,
   ...userFileTargets,
   'journal-recovery': journalRecovery,
   frames,

@@ -109,7 +109,7 @@ await check('the tarballs pass publint and attw', async (project) => {
   for (const tarball of tarballs()) {
     project.run('publint', tarball, '--strict')
     if (/^synod-\d/.test(basename(tarball))) await assertTypesResolve(tarball, { entrypoints: [...entryPoints] })
-    if (basename(tarball).startsWith('synod-client')) await assertTypesResolve(tarball)
+    else await assertTypesResolve(tarball)
   }
 })
 

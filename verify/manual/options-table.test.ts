@@ -24,10 +24,11 @@ function fieldsOf(name: string, file: string): string[] {
   return namesIn(declaration[0], /^ {2}readonly (\w+)/gm)
 }
 
-/** Replaces `clients` and `archive` with their fields, which have rows of their own. */
+/** Replaces `clients`, `http` and `archive` with their fields, which have rows of their own. */
 function withNestedFields(options: readonly string[]): Set<string> {
   const nested: Record<string, string[]> = {
     clients: fieldsOf('ClientsOptions', 'replicate/clients/options.ts'),
+    http: fieldsOf('HttpOptions', 'libsql/http-options.ts'),
     archive: [
       ...fieldsOf('ArchiveOptions', 'replicate/archive/options.ts'),
       ...fieldsOf('S3Options', 'replicate/archive/stores/s3/settings.ts'),

@@ -9,16 +9,14 @@ import type { Timing } from '../replicate/timed-calls.ts'
 import type { CallerSettings, Methods } from './caller-process.ts'
 import { placeMembers } from './placements.ts'
 import { remoteCall } from './remote-methods.ts'
-import type { WorkloadName } from './workloads.ts'
+import type { Access, WorkloadName } from './workloads.ts'
 
-export interface Load {
+export interface Load extends Access {
   readonly workload: WorkloadName
   readonly callers: number
   /** The members in which the callers run. With `all`, they are divided evenly. */
   readonly on: 'leader' | 'follower' | 'all'
   readonly pauseMs?: number
-  /** The number of connections to PostgreSQL that each process may open. */
-  readonly poolSize?: number
 }
 
 export interface Measurement extends Timing {
@@ -31,7 +29,7 @@ export const processCount = 3
 const callerProgram = join(import.meta.dirname, 'caller-process.ts')
 const call = remoteCall<Methods>()
 
-/** The application's processes: three Synod members, or three processes that call PostgreSQL. */
+/** The application's processes: three Synod members, or the processes that call PostgreSQL or a URL. */
 export class Application implements AsyncDisposable {
   private readonly processes: readonly Subprocess[]
   /** The writes that callers have seen succeed. */
@@ -45,6 +43,22 @@ export class Application implements AsyncDisposable {
   ): Promise<Application> {
     const placements = await placeMembers(mkdtempSync(join(folder, `${kind}-`)))
     return new Application(await Promise.all(placements.map(async (placement) => fork({ kind, placement, library }))))
+  }
+
+  /** Starts members that serve HTTP on these ports of loopback. */
+  static async servingUrls(folder: string, ports: readonly number[], token: string): Promise<Application> {
+    const placements = await placeMembers(mkdtempSync(join(folder, 'url-')))
+
+    const starting = placements.map(async (place, index) => {
+      const placement = { ...place, http: { listen: `127.0.0.1:${ports[index]}`, token } }
+      return fork({ kind: 'client', placement, library: 'synod/libsql' })
+    })
+    return new Application(await Promise.all(starting))
+  }
+
+  /** Starts one process of callers. It checks the data through `port`. */
+  static async onUrl(port: number, token: string): Promise<Application> {
+    return new Application([await fork({ kind: 'url', port, token })])
   }
 
   static async onPostgres(url: string, poolSizes: readonly number[]): Promise<Application> {
@@ -74,7 +88,7 @@ export class Application implements AsyncDisposable {
 
     const calls = total(timings.map((timing) => timing.calls))
     if (load.workload === 'insert' || load.workload === 'bare-insert') this.acknowledged.events += calls
-    if (load.workload === 'deposit' || load.workload === 'hot-deposit') this.acknowledged.deposits += calls
+    if (['deposit', 'hot-deposit', 'batch'].includes(load.workload)) this.acknowledged.deposits += calls
 
     // Members finish at different times, so the sum of their rates would be too high.
     const longestSeconds = Math.max(...timings.map((timing) => timing.calls / timing.perSecond))
@@ -91,6 +105,17 @@ export class Application implements AsyncDisposable {
     const took = await call(leader, 'timeMigration', tables)
     await this.catchUp()
     return took
+  }
+
+  /** The leader's position in the order in which the members were placed. */
+  async leaderIndex(): Promise<number> {
+    const { leader } = await this.findRoles()
+    return this.processes.indexOf(leader)
+  }
+
+  /** The CPU time that all threads of all processes have used, in microseconds. */
+  async processCpuUs(): Promise<number> {
+    return total(await Promise.all(this.processes.map(async (member) => call(member, 'processCpuUs'))))
   }
 
   /** Throws unless every process sees exactly the acknowledged writes, and no update of a balance was lost. */

@@ -8,7 +8,7 @@ import { readOptions, runProgram, WrongOption } from '../options.ts'
 import { formatMedian, ratioWithRange } from '../rounds.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 import { Application, processCount, type Load } from './application.ts'
-import { startPostgres } from './postgres-cluster.ts'
+import { poolSizes, startPostgres } from './postgres-cluster.ts'
 import { measureRow, scheduleOf, scheduleOptions, scheduleUsage, warmUp, type Schedule, type Side } from './schedule.ts'
 import type { WorkloadName } from './workloads.ts'
 
@@ -49,12 +49,6 @@ const rows: readonly Row[] = [
   }),
 ]
 const rowNames = rows.map(({ name }) => name)
-
-/**
- * The driver's default, and one connection for each caller. Many connections share their syncs, but they also compete
- * for the cores and for a hot row. So both sizes are measured, and the faster one counts.
- */
-const poolSizes = [10, 64]
 
 const synodColumns = ['Synod, on the leader', 'Ratio (range)', 'Synod, on a follower', 'Ratio (range)']
 const spreadColumns = ['Synod, on all members', 'Ratio (range)']

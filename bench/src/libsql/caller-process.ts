@@ -1,14 +1,15 @@
-import { startProfile, threadCpuUs } from '../cpu-profile.ts'
+import { processCpuUs, startProfile, threadCpuUs } from '../cpu-profile.ts'
 import type { Placement } from '../replicate/services.ts'
 import { timeCalls, type Callers, type CountedTiming } from '../replicate/timed-calls.ts'
 import { serveMethods } from './remote-methods.ts'
-import type { Database, WorkloadName } from './workloads.ts'
+import type { Access, Database, WorkloadName } from './workloads.ts'
 
-// The application's process: a Synod member with its callers, or the callers of PostgreSQL.
+// The application's process: a Synod member with its callers, or the callers of PostgreSQL or of a URL.
 
 export type CallerSettings =
   | { readonly kind: 'client' | 'commands'; readonly placement: Placement; readonly library: string }
   | { readonly kind: 'postgres'; readonly url: string; readonly poolSizes: readonly number[] }
+  | { readonly kind: 'url'; readonly port: number; readonly token: string }
 
 export type Methods = typeof methods
 
@@ -21,6 +22,8 @@ async function open(settings: CallerSettings): Promise<Database> {
       return (await import('./commands-database.ts')).openCommands(settings.placement)
     case 'postgres':
       return (await import('./postgres-database.ts')).openPostgres(settings.url, settings.poolSizes)
+    case 'url':
+      return (await import('../url/url-database.ts')).openUrl(settings.port, settings.token)
   }
 }
 
@@ -33,6 +36,7 @@ let stopProfile: (() => Promise<void>) | undefined
 const methods = {
   leads: async () => database.leads(),
   totals: async () => database.totals(),
+  processCpuUs: async () => processCpuUs(),
 
   /** Returns the CPU time of the main thread, once it has applied every acknowledged write. */
   async catchUp(): Promise<number> {
@@ -40,8 +44,8 @@ const methods = {
     return threadCpuUs()
   },
 
-  async load(load: Callers & { workload: WorkloadName; poolSize?: number }): Promise<CountedTiming> {
-    const call = database.workloads(load.poolSize)[load.workload]
+  async load(load: Callers & Access & { workload: WorkloadName }): Promise<CountedTiming> {
+    const call = database.workloads(load)[load.workload]
     if (call === undefined) throw new Error(`${settings.kind} has no workload ${load.workload}`)
     return timeCalls(load, call)
   },

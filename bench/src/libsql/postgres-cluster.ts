@@ -17,6 +17,12 @@ export interface PostgresCluster extends AsyncDisposable {
 /** Starts one of PostgreSQL's programs. */
 type Launch = (program: string, ...args: string[]) => Subprocess
 
+/**
+ * The driver's default, and one connection for each caller. Many connections share their syncs, but they also compete
+ * for the cores and for a hot row. So both sizes are measured, and the faster one counts.
+ */
+export const poolSizes = [10, 64]
+
 const standbys = ['standby1', 'standby2']
 
 /** Everything else has the default of `initdb`. The standbys copy these settings. */

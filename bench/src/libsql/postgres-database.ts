@@ -34,7 +34,7 @@ export async function openPostgres(url: string, poolSizes: readonly number[]): P
 
   return {
     leads: () => true,
-    workloads(poolSize = 0) {
+    workloads({ poolSize = 0 }) {
       const workloads = workloadsByPoolSize.get(poolSize)
       if (workloads === undefined) throw new Error(`there is no pool of ${poolSize} connections`)
       return workloads
@@ -47,10 +47,17 @@ export async function openPostgres(url: string, poolSizes: readonly number[]): P
 
 /** Drizzle's two dialects have the same methods for these queries, but no common type. */
 function ormOn(pool: Pool): Orm {
+  const db = drizzle({ client: pool }) as unknown as Orm['db']
+
   return {
-    db: drizzle({ client: pool }) as unknown as Orm['db'],
+    db,
     tables: postgresTables as unknown as Tables,
     // At the default level, READ COMMITTED, two deposits could otherwise read the same balance.
     forUpdate: <Query>(select: Query) => (select as PgSelect).for('update') as Query,
+    // Drizzle has no batches for PostgreSQL.
+    batch: async (build) =>
+      db.transaction(async (tx) => {
+        for (const query of build(tx)) await query
+      }),
   }
 }

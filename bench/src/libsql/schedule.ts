@@ -21,7 +21,7 @@ export interface Side {
   readonly load: Load
 }
 
-const profileSeconds = 3
+export const profileSeconds = 3
 
 export function scheduleUsage(rowNames: readonly string[]): string {
   return `  --rows NAMES     some of these, with commas between them (default: all):

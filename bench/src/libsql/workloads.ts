@@ -1,4 +1,4 @@
-import { count, eq, sum } from 'drizzle-orm'
+import { count, eq, sql, sum } from 'drizzle-orm'
 import { integer, sqliteTable, text, type BaseSQLiteDatabase } from 'drizzle-orm/sqlite-core'
 import { rowOf } from '../replicate/sqlite-table.ts'
 
@@ -48,8 +48,9 @@ export function schemaScript(generatedKey: string): string {
  * - `insert` adds an event through Drizzle, and `bare-insert` does so with an SQL text.
  * - `hot-deposit` is a transaction that reads the first account, increments its balance, and inserts a deposit.
  * - `deposit` does the same with a random account.
+ * - `batch` increments a random account's balance and inserts a deposit, atomically, without reading.
  */
-export type WorkloadName = 'read' | 'range-read' | 'insert' | 'bare-insert' | 'hot-deposit' | 'deposit'
+export type WorkloadName = 'read' | 'range-read' | 'insert' | 'bare-insert' | 'hot-deposit' | 'deposit' | 'batch'
 
 export type Workloads = Partial<Record<WorkloadName, () => Promise<unknown>>>
 
@@ -60,12 +61,21 @@ export interface Totals {
   readonly balance: number
 }
 
+/** How callers reach a database in other processes. */
+export interface Access {
+  /** The number of connections to PostgreSQL that each process may open. */
+  readonly poolSize?: number
+  /** The HTTP ports of the members that get the requests, in turn. */
+  readonly ports?: readonly number[]
+  /** What sends Drizzle's queries to those ports: `@libsql/client`, or the benchmark's own minimal driver. */
+  readonly driver?: 'libsql' | 'minimal'
+}
+
 /** A database as one process sees it. */
 export interface Database {
   /** Whether this process is the leader. For PostgreSQL, it is true, so the first process counts as the leader. */
   leads(): boolean
-  /** `poolSize` matters only for PostgreSQL. */
-  workloads(poolSize: number | undefined): Workloads
+  workloads(access: Access): Workloads
   /** Waits until this member has applied every acknowledged write. */
   catchUp(): Promise<unknown>
   totals(): Promise<Totals>
@@ -79,10 +89,12 @@ export interface Orm {
   readonly tables: Tables
   /** Makes a `SELECT` in a transaction lock its rows, if the database needs that to prevent lost updates. */
   readonly forUpdate: <Query>(select: Query) => Query
+  /** Runs the queries that `build` returns, atomically. Only the workload `batch` needs it. */
+  readonly batch?: (build: (db: Orm['db']) => readonly PromiseLike<unknown>[]) => Promise<unknown>
 }
 
 /** The application's code, which is the same for Synod and for PostgreSQL. */
-export function drizzleWorkloads({ db, tables, forUpdate }: Orm): Workloads {
+export function drizzleWorkloads({ db, tables, forUpdate, batch }: Orm): Workloads {
   const { accounts, deposits, events, invoices } = tables
 
   async function read(id: number): Promise<void> {
@@ -106,7 +118,18 @@ export function drizzleWorkloads({ db, tables, forUpdate }: Orm): Workloads {
     })
   }
 
+  function blindDeposit(builder: Orm['db']): PromiseLike<unknown>[] {
+    const id = randomAccount()
+    const incremented = sql`${accounts.balance} + 1`
+
+    return [
+      builder.update(accounts).set({ balance: incremented }).where(eq(accounts.id, id)),
+      builder.insert(deposits).values({ account: id, balance: 0 }),
+    ]
+  }
+
   return {
+    ...(batch === undefined ? {} : { batch: async () => batch(blindDeposit) }),
     read: async () => read(randomAccount()),
     'range-read': async () => readInvoices(randomAccount()),
     insert: async () => db.insert(events).values({ body: eventBody }),
@@ -122,6 +145,6 @@ export async function readTotals({ db, tables: { accounts, deposits, events } }:
   return { events: Number(eventRows?.total), deposits: Number(depositRows?.total), balance: Number(balances?.total) }
 }
 
-function randomAccount(): number {
+export function randomAccount(): number {
   return 1 + Math.floor(Math.random() * accountCount)
 }

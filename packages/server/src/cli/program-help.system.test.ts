@@ -97,6 +97,15 @@ describe('help', () => {
     }
   })
 
+  test.each(['replicate', 'replicate status'])(
+    'the page of %s names both interfaces of the library',
+    async (command) => {
+      const page = await helpOf(command)
+
+      expect(page).toMatch(/synod\/libsql\s+or\s+replicate\(\)/)
+    },
+  )
+
   test('the page of get names the exit code for a key that does not exist', async () => {
     expect((await runCommandInProcess(['get', '--help'])).stdout).toContain('Exits with 4 if the key does not exist')
   })

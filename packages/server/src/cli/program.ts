@@ -9,6 +9,7 @@ import type { Shell } from './completion.ts'
 import { addKubernetes } from './kubernetes/kubernetes-program.ts'
 import { addKvCommands } from './kv/kv-program.ts'
 import { addLeaseCommands } from './lease/lease-program.ts'
+import { protectSqlComment } from './replicate/data-program.ts'
 import { printableLines, printError, printLine } from '../terminal/output.ts'
 import { addEtcd, withEtcdCommand } from './start/etcd-program.ts'
 import { applyDefaultDataDir } from '../config/default-data-dir.ts'
@@ -45,7 +46,7 @@ export async function run(processArgv: readonly string[], environment: Environme
     // Check the SYNOD_* variables against the settings that the commands declare.
     checkEnvironment(environment, program)
     if (argv[2] === 'start') refuseSecretVariables(environment)
-    await program.parseAsync(expandBooleanFlags(argv, program))
+    await program.parseAsync(expandBooleanFlags(protectSqlComment(argv), program))
     return exitCode
   } catch (error) {
     // commander has printed the error already.

@@ -15,6 +15,15 @@ export const defaultDataDirVariable = 'SYNOD_DEFAULT_DATA_DIR'
  */
 export const secretVariables: readonly string[] = ['SYNOD_SECRET', 'SYNOD_CLIENT_SECRET']
 
+/** The variables with the secrets and tokens of `synod replicate serve`. Each has a flag that names a file instead. */
+export const serveSecretVariables: readonly string[] = [
+  'SYNOD_SECRET',
+  'SYNOD_HTTP_TOKEN',
+  'SYNOD_HTTP_READ_ONLY_TOKEN',
+]
+
+const allSecretVariables = [...secretVariables, ...serveSecretVariables]
+
 type Environment = Readonly<Record<string, string | undefined>>
 
 /**
@@ -41,7 +50,11 @@ export function checkEnvironment(environment: Environment, root: Command): void 
  * start.
  */
 function refuseUnknownVariables(environment: Environment, options: readonly Option[]): void {
-  const known = new Set([...options.flatMap(({ envVar }) => envVar ?? []), defaultDataDirVariable, ...secretVariables])
+  const known = new Set([
+    ...options.flatMap(({ envVar }) => envVar ?? []),
+    defaultDataDirVariable,
+    ...allSecretVariables,
+  ])
   for (const [name, value = ''] of Object.entries(environment)) {
     if (!name.startsWith(variablePrefix) || known.has(name) || isServiceLink(name, value)) continue
 
@@ -56,7 +69,9 @@ function refuseUnknownVariables(environment: Environment, options: readonly Opti
 
 /** The server has no secret. Ignoring one would let the operator believe that its connections are secured. */
 export function refuseSecretVariables(environment: Environment): void {
-  const name = [...secretVariables, 'SYNOD_SECRET_FILE'].find((variable) => environment[variable] !== undefined)
+  const name = [...allSecretVariables, 'SYNOD_SECRET_FILE', 'SYNOD_HTTP_TOKEN_FILE'].find(
+    (variable) => environment[variable] !== undefined,
+  )
   if (name !== undefined)
     throw new UsageError(
       `${name} is only for \`synod replicate\`, and does not secure a server: unset it, and use certificates`,

@@ -55,13 +55,10 @@ export async function openMember(
   // to get its signing `keys`, to `assemble` it, and to `check` the settings against the stored membership.
   const running = await launchMember({
     directory: config.directory,
-    listen: { ...config.peerAddress, host: listenHost(config.peerAddress, config) },
-    alsoListen: config.otherPeerAddresses.map((at) => ({ port: at.port, host: listenHost(at, config) })),
-    // The peers' addresses, as the configuration gives them.
-    given: addressBookOf(config),
-    advertisedUrls: advertisedPeerUrls(config),
+    ...peerAddressesOf(config),
     electionTimeout: config.electionTimeout,
     tls,
+    certificateSetting: '--peer-cert-file',
     log,
     onHalt: (halt) => {
       startup.hasHalted = true
@@ -161,4 +158,14 @@ function metersOf(
   disk: MemberMeters['disk'],
 ): MemberMeters {
   return { counters: member.counters, pending: () => member.proposals.outstanding, store: applyMeters, disk }
+}
+
+/** The addresses of this member and its peers, as the configuration gives them. */
+function peerAddressesOf(config: ServerConfig) {
+  return {
+    listen: { ...config.peerAddress, host: listenHost(config.peerAddress, config) },
+    alsoListen: config.otherPeerAddresses.map((at) => ({ port: at.port, host: listenHost(at, config) })),
+    given: addressBookOf(config),
+    advertisedUrls: advertisedPeerUrls(config),
+  }
 }

@@ -4,10 +4,10 @@ import { isPlainObject, messageOf, oneOf } from '../core/index.ts'
 import type { Advice, Logger, Rule, Rules } from '../core/index.ts'
 import { checkClients } from '../replicate/clients/options.ts'
 import type { ReplicateOptions } from '../replicate/options.ts'
-import { checkOptions as checkReplicateOptions } from '../replicate/startup/check-options.ts'
-import { checkDataPath } from '../replicate/startup/data-path.ts'
-import { readJoin } from '../replicate/startup/join-option.ts'
-import { loneMember } from '../replicate/startup/lone-member.ts'
+import { checkOptions as checkReplicateOptions } from '../replicate/setup/check-options.ts'
+import { checkDataPath } from '../replicate/setup/data-path.ts'
+import { readJoin } from '../replicate/setup/join-option.ts'
+import { loneMember } from '../replicate/setup/lone-member.ts'
 import type { TimeLimits } from '../replicate/transactions/scheduler.ts'
 import { standardErrorLogger } from '../runtime/index.ts'
 import { openWithExtensions, type Extensions } from '../sqlite/extensions.ts'
@@ -16,6 +16,7 @@ import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
 import type { StatementOptions } from '../sqlite/pages/page-storage.ts'
 import type { Client as SqlClient, IntMode } from './client/client-interface.ts'
 import { pathInFileUrl } from './file-url.ts'
+import { checkHttp, type HttpOptions, type HttpSettings } from './http-options.ts'
 import { libsqlMachine } from './machine.ts'
 import { loadedReplayCode } from './replay-code.ts'
 
@@ -65,6 +66,8 @@ export interface Config extends Undefinable<SharedOptions> {
    * that still replays statements does not use them.
    */
   readonly extensions?: readonly string[] | undefined
+  /** Lets other programs use the database at a URL, with the clients that libSQL has. The port keeps the process alive. */
+  readonly http?: HttpOptions | undefined
   /** Receives the log messages. By default, warnings and errors are written to standard error. */
   readonly log?: Logger | undefined
   /** The type in which integers are returned. Default: `number`. */
@@ -115,6 +118,7 @@ type Undefinable<Options> = { readonly [Name in keyof Options]: Options[Name] | 
 export interface Settings extends ClientSettings, Pick<Config, 'signal'> {
   readonly optionTexts: OptionTexts
   readonly extensions: Extensions
+  readonly http: HttpSettings | undefined
   readonly member: MemberConfig & { readonly log: Logger }
   /** The absolute path of the file in `url`. Undefined if there is none, or if the member joins a cluster. */
   readonly importedFile: string | undefined
@@ -167,6 +171,7 @@ const rules = {
     expected: 'a list of paths',
     accepts: (value: unknown) => Array.isArray(value) && value.every((path) => typeof path === 'string' && path !== ''),
   },
+  http: anyValue,
   setup: aFunction,
   reads: oneOf('linearizable', 'local'),
   transactionTimeLimit: aTimeLimit,
@@ -221,11 +226,12 @@ export function readConfig(config: Config): Settings {
   const file = url === undefined ? undefined : pathInFileUrl(url)
   const extensions = checkedExtensions(config.extensions ?? [])
   const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit, extensions })
+  const http = config.http === undefined ? undefined : checkHttp(config.http, member)
   const importedFile = readJoin(config.join) === true ? undefined : file
 
   const optionTexts = optionTextsOf({ ...given, url: file, extensions, reads, statementTimeLimit, switchToPages })
   const own = { setup, signal, intMode, setupTimeLimit }
-  return { ...own, member, optionTexts, importedFile, extensions, reads, transactionTimeLimits, switchToPages }
+  return { ...own, member, http, optionTexts, importedFile, extensions, reads, transactionTimeLimits, switchToPages }
 }
 
 /** Returns absolute paths, because the process may change its working directory. Throws if one cannot be loaded. */

@@ -4,7 +4,7 @@ import { startInterval, withResolvers } from '../platform/index.ts'
 import { defaultTimeout } from '../replicate/execution/abandonment.ts'
 import type { Replicated } from '../replicate/index.ts'
 import { replicaOf } from '../replicate/replicated.ts'
-import { throwWithCode } from '../replicate/start.ts'
+import { throwWithCode } from '../replicate/startup/start-errors.ts'
 import { Transactions } from '../replicate/transactions/transactions.ts'
 import { guardedLogger } from '../runtime/index.ts'
 import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
@@ -21,6 +21,7 @@ import { runSetup } from './setup.ts'
 import type { SqlSource } from './source.ts'
 import { startDatabase } from './start-database.ts'
 import { Upkeep } from './upkeep.ts'
+import { UrlService } from './url-service.ts'
 
 /** How often the calls that wait for the start or for a setup are checked for their timeout, in milliseconds. */
 const checkPeriod = 100
@@ -48,6 +49,8 @@ export class Incarnation implements Claimant {
   private readonly log: Logger
   /** One for each client that is open. */
   private readonly gates = new Set<Gate>()
+  /** Undefined without the option `http`. Its gate is no client's, and so does not keep the member running. */
+  private readonly url: UrlService | undefined
   /** For all the code that `setup` calls, this holds clients that bypass the gates, and replace the usual ones. */
   private readonly setupClients = new AsyncLocalStorage<SetupClients>()
   /** Clients with the same options have the same function, which runs only once. */
@@ -67,6 +70,7 @@ export class Incarnation implements Claimant {
     this.settings = settings
     this.optionTexts = settings.optionTexts
     this.log = guardedLogger(settings.member.log)
+    this.url = settings.http && new UrlService(settings.http, this.log)
 
     this.starting = this.pendingCalls.track(this.start())
     this.closed = this.runUntilStopped(this.starting)
@@ -89,8 +93,9 @@ export class Incarnation implements Claimant {
     })
     this.newestOpening = pendingCalls.track(opening)
 
+    const urlMetrics = (): string => this.url?.metrics() ?? ''
     const member = this.starting.then(({ replicated }) =>
-      clientMember({ replicated, pendingCalls, servesCalls: () => gate.isOpen }),
+      clientMember({ replicated, pendingCalls, servesCalls: () => gate.isOpen, urlMetrics }),
     )
     // The program need not await `member`, and `reportFailedStart` logs the error.
     member.catch(() => undefined)
@@ -125,6 +130,9 @@ export class Incarnation implements Claimant {
     this.isStopping = true
     for (const gate of this.gates) gate.shut(error)
 
+    // The URL's transactions may still end, but nothing must get past a setup that has not finished.
+    if (this.url?.gate.isOpen === false) this.url.shut()
+
     this.startCanceler.abort(error)
     this.stopRequest.resolve()
   }
@@ -134,6 +142,8 @@ export class Incarnation implements Claimant {
     await claimDirectory(member.data, this).catch(throwWithCode)
 
     const replicated = await this.launch().catch(throwWithCode)
+    this.url?.started(replicated)
+
     return {
       replicated,
       transactions: new Transactions<SqlState, SqlChange>(replicated, {
@@ -156,7 +166,9 @@ export class Incarnation implements Claimant {
     }, checkPeriod)
 
     try {
-      return await startDatabase(this.settings, this.log, { signal: this.startCanceler.signal, onWait })
+      const { signal } = this.startCanceler
+      const tunnelUser = await this.url?.listen({ log: this.log, signal, onWait })
+      return await startDatabase(this.settings, this.log, { signal, onWait, tunnelUser })
     } finally {
       clearInterval(check)
     }
@@ -170,18 +182,29 @@ export class Incarnation implements Claimant {
   private async runUntilStopped(starting: Promise<Running>): Promise<void> {
     try {
       const running = await starting.catch((error: unknown) => this.stop(error))
-      if (running === undefined) return
+      if (running === undefined) return await this.url?.stop()
 
-      void running.replicated.closed.then((halt) => halt && this.stop(haltError(halt)))
+      void running.replicated.closed.then((halt) => halt && this.halted(halt))
       const maintenance = this.startMaintenance(running)
 
       await this.stopRequest.promise
       clearInterval(maintenance)
-      await this.pendingCalls.track(closeMember(running))
+      await this.pendingCalls.track(this.closeMember(running))
     } finally {
       this.pendingCalls.close()
       releaseDirectory(this)
     }
+  }
+
+  private halted(halt: Halt): void {
+    this.url?.shut()
+    this.stop(haltError(halt))
+  }
+
+  private async closeMember({ replicated, transactions }: Running): Promise<void> {
+    if (this.url !== undefined) await this.url.stop()
+    await transactions.drain()
+    await replicated.close()
   }
 
   /** Starts what the member does by itself whenever it is ready, and has finished `setup`. */
@@ -207,11 +230,12 @@ export class Incarnation implements Claimant {
     const { setup, setupTimeLimit: timeLimit, intMode } = settings
     const { transactions } = running
     if (gate.isShut) return
-    if (setup === undefined || this.begunSetups.has(setup)) return gate.open(transactions)
+    if (setup === undefined || this.begunSetups.has(setup)) return this.open([gate], running)
 
     this.begunSetups.add(setup)
     const openGates = [...this.gates].filter(({ isOpen }) => isOpen)
-    const draining = holdCalls(openGates, transactions)
+    const heldGates = this.allGates.filter(({ isOpen }) => isOpen)
+    const draining = holdCalls(heldGates, () => this.open(openGates, running))
     const quorumCheck = startInterval(() => this.checkQuorum(running), checkPeriod)
 
     try {
@@ -222,13 +246,13 @@ export class Incarnation implements Claimant {
 
       // A setup that never ends must not outlast the member.
       await Promise.race([finished, this.stopRequest.promise])
-      for (const held of [...openGates, gate]) held.open(transactions)
+      this.open([...openGates, gate], running)
     } catch (cause) {
       const error = setupError(cause)
       if (!this.isStopping) this.log.error(error.message, { error: cause })
 
       // Clients that were already in use go on, as they would if another member's setup had failed.
-      for (const held of openGates) held.open(transactions)
+      this.open(openGates, running)
       const hasOtherUsers = openGates.some(({ isOpen }) => isOpen)
       if (hasOtherUsers) this.dropClient(gate, error)
       else this.stop(error)
@@ -238,6 +262,16 @@ export class Incarnation implements Claimant {
       // On some runtimes, a storage slows down every promise in the process until it is disabled.
       this.setupClients.disable()
     }
+  }
+
+  /** Opens these clients' gates. The URL is served whenever a client is. */
+  private open(gates: readonly Gate[], { transactions }: Running): void {
+    for (const gate of gates) gate.open(transactions)
+    if (gates.some(({ isOpen }) => isOpen)) this.url?.gate.open(transactions.remote)
+  }
+
+  private get allGates(): Gate[] {
+    return this.url === undefined ? [...this.gates] : [...this.gates, this.url.gate]
   }
 
   private async callSetup(setup: Setup, exclusiveSource: SqlSource, ownIntMode: IntMode): Promise<void> {
@@ -263,7 +297,7 @@ export class Incarnation implements Claimant {
   }
 
   private checkQuorum({ replicated }: Running): void {
-    if (replicated.ready) return this.gates.forEach((gate) => gate.quorumSeen())
+    if (replicated.ready) return this.allGates.forEach((gate) => gate.quorumSeen())
 
     const { problem = 'it is not ready' } = replicaOf(replicated).events
     this.countWait(`this member had run \`setup\`: ${problem}`)
@@ -273,7 +307,7 @@ export class Incarnation implements Claimant {
   private countWait(awaited: string): void {
     const { timeout = defaultTimeout() } = this.settings.member
     const createError = (): Rejected => new Rejected(`the call timed out before ${awaited}`, { code: 'no-leader' })
-    for (const gate of this.gates) gate.quorumMissed(checkPeriod, timeout, createError)
+    for (const gate of this.allGates) gate.quorumMissed(checkPeriod, timeout, createError)
   }
 }
 
@@ -281,20 +315,14 @@ export class Incarnation implements Claimant {
  * Holds back the calls of earlier clients, so that a setup can have the member for itself. An open transaction must end
  * first, and may be waiting for such a call. So the returned interval lets them through now and then.
  */
-function holdCalls(gates: readonly Gate[], source: SqlSource): ReturnType<typeof startInterval> {
-  for (const gate of gates) gate.hold()
+function holdCalls(gates: readonly Gate[], open: () => void): ReturnType<typeof startInterval> {
+  const hold = (): void => gates.forEach((gate) => gate.hold())
+  hold()
 
   return startInterval(() => {
-    for (const gate of gates) {
-      gate.open(source)
-      gate.hold()
-    }
+    open()
+    hold()
   }, holdPeriod)
-}
-
-async function closeMember({ replicated, transactions }: Running): Promise<void> {
-  await transactions.drain()
-  await replicated.close()
 }
 
 function setupError(cause: unknown): Error {

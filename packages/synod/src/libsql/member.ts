@@ -1,5 +1,5 @@
 import type { Replicated } from '../replicate/index.ts'
-import type { ClusterEvent } from '../replicate/streams/event-types.ts'
+import type { ClusterEvent } from '../replicate/base/event-types.ts'
 import type { PendingCalls } from './pending-calls.ts'
 
 type AnyReplicated = Replicated<unknown, never, unknown>
@@ -28,9 +28,11 @@ interface MemberParts {
   readonly pendingCalls: PendingCalls
   /** Whether the client passes calls on to the member. */
   readonly servesCalls: () => boolean
+  /** Returns the metrics of the option `http`, or an empty text. */
+  readonly urlMetrics: () => string
 }
 
-export function clientMember({ replicated, pendingCalls, servesCalls }: MemberParts): ClientMember {
+export function clientMember({ replicated, pendingCalls, servesCalls, urlMetrics }: MemberParts): ClientMember {
   const events = (options: Parameters<AnyReplicated['events']>[0]): AsyncIterableIterator<ClusterEvent> => {
     const stream = replicated.events(options)
     const next = stream.next.bind(stream)
@@ -50,7 +52,7 @@ export function clientMember({ replicated, pendingCalls, servesCalls }: MemberPa
     closed: replicated.closed,
     events: events as ClientMember['events'],
     metrics: () => replicated.metrics(),
-    prometheusMetrics: () => replicated.prometheusMetrics(),
+    prometheusMetrics: () => replicated.prometheusMetrics() + urlMetrics(),
     backup: (file, options) => pendingCalls.track(replicated.backup(file, options)),
     addMember: (name, address, options) => replicated.addMember(name, address, options),
     promoteMember: (name) => pendingCalls.track(replicated.promoteMember(name)),

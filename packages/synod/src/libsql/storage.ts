@@ -43,6 +43,7 @@ export class LibsqlStorage
 {
   readonly state: SqlState = {
     query: (sql, values, context) => this.current.state.query(sql, values, context),
+    describe: (sql, context) => this.pages?.state.describe?.(sql, context),
     viewIfSlow: (statements, context) => this.pages?.state.viewIfSlow?.(statements, context),
     beginRead: (context) => this.pages?.state.beginRead?.(context),
     assess: (statements, context) => this.pages?.state.assess?.(statements, context) ?? 'short',

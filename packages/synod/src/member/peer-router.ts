@@ -4,7 +4,7 @@ import type { Watermarks } from './disk/watermarks.ts'
 import type { Health } from './health/health.ts'
 import type { Leadership } from './leadership/leadership.ts'
 import type { LearnerCheck } from './repair/learner-check.ts'
-import { manualPagesOf } from './base/manual-pages.ts'
+import { manualOf } from './base/manual.ts'
 import type { MemberCore } from './base/member-core.ts'
 import type { MembershipManager } from './membership/membership-manager.ts'
 import type { PeerMessage } from './base/peer-messages.ts'
@@ -156,7 +156,7 @@ export class PeerRouter<Message> {
   }
 
   private haltAsForked(peer: NodeId, cause: Forked): void {
-    const { disasterRecovery } = manualPagesOf(this.core.options)
+    const { disasterRecovery } = manualOf(this.core.options)
     const message =
       `this member has committed other entries than member ${peer}, as happens if the others were restored from ` +
       'older copies and went on without it. Keep its directory, which may have writes that they lack. To keep their ' +

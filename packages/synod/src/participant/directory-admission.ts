@@ -69,6 +69,7 @@ export class DirectoryAdmission implements Admission {
     this.directory = new Directory(ports.disk, ports.checksum)
     this.knownDisks = new KnownDisks(this.directory, {
       ...identity,
+      peersSetting: '`members`',
       log: ports.log,
       clock: ports.clock,
       membership: simpleMembership(Object.keys(contacts), contacts),

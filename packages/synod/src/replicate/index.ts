@@ -9,7 +9,7 @@ export { loadReplicate, replicate } from './replicate.ts'
 export { Replicated } from './replicated.ts'
 export { Calls } from './calls/calls.ts'
 export { Dispatcher } from './clients/calling/dispatcher.ts'
-export { readValue } from './clients/messages.ts'
+export { readValue } from './base/message-values.ts'
 export { backupFromDirectory, restoreFromBackup } from './backup/offline.ts'
 
 // For the mock members in the server's tests.

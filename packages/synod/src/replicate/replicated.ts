@@ -3,8 +3,8 @@ import type { Halt, MembershipChange, NodeId } from '../core/index.ts'
 import { handlersOf, type AnswerOf, type MachineApi, type ReadContext } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
 import { abortable, abortedBefore } from './base/abort.ts'
-import { changeTimers, failedTimers, type FailedTimer } from './admin/failed-timers.ts'
-import { transferLeadership } from './admin/leadership-transfer.ts'
+import { changeTimers, failedTimers, type FailedTimer } from './operations/failed-timers.ts'
+import { transferLeadership } from './operations/leadership-transfer.ts'
 import { backUpReplica, type WriteBackup } from './backup/live-backup.ts'
 import {
   checkCall,
@@ -13,7 +13,7 @@ import {
   type CommandOptions,
   type ReadOptions,
 } from './calls/call-options.ts'
-import type { ClusterEvent, ReplicatedEvent } from './streams/event-types.ts'
+import type { ClusterEvent, ReplicatedEvent } from './base/event-types.ts'
 import { Calls, type Commands, type Queries } from './calls/calls.ts'
 import { metricsText, type ProcessFigures } from './monitoring/metrics.ts'
 import { checkName, joiningMember, nameOf, type JoiningMember } from './base/names.ts'

@@ -3,12 +3,11 @@ import { join as joinPath } from 'node:path'
 import { messageOf, type Halt } from '../core/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 import { volumeOf, type Volume } from '../runtime/index.ts'
-import { HaltedAtStart, StartFailed } from '../runtime/index.ts'
 import type { LaunchedMember, SigningKeys } from '../runtime/index.ts'
 import type { Addresses } from '../runtime/member-addresses.ts'
 import { isSecret } from '../runtime/tls/secrets.ts'
 import { adminHandlers } from './admin/handlers.ts'
-import { flushBeforeExit } from './archive/in-process.ts'
+import { flushBeforeExit } from './startup/archive-in-process.ts'
 import { queuedBackups } from './backup/queued-backups.ts'
 import { ClientListener } from './clients/serving/listener.ts'
 import { createService } from './clients/serving/service.ts'
@@ -16,17 +15,18 @@ import { Witness } from './clients/vouched/witness.ts'
 import { refuseFrozenTimers } from './startup/fake-timers.ts'
 import type { JoiningMember } from './base/names.ts'
 import { adviseOnReplacement } from './joining/replacement-advice.ts'
-import { watchListedPeers } from './joining/peer-watch.ts'
+import { watchListedPeers } from './startup/peer-watch.ts'
 import type { ReplicateOptions } from './options.ts'
 import { checkOwnCertificate, expiryOf } from './startup/own-certificate.ts'
 import type { Replica } from './replica.ts'
 import type { HostCounters } from './monitoring/replicated-metrics.ts'
 import { Replicated } from './replicated.ts'
-import { joiningMemberWithKey } from './startup/signing.ts'
+import { joiningMemberWithKey } from './setup/signing.ts'
 import { launchReplica, startWaits, type LaunchSettings } from './startup/launch-replica.ts'
-import { isLone } from './startup/lone-member.ts'
-import { parseOptions, type ParsedOptions } from './startup/parsed-options.ts'
+import { isLone } from './setup/lone-member.ts'
+import { parseOptions, type ParsedOptions } from './setup/parsed-options.ts'
 import { prepareDirectory } from './startup/prepare-directory.ts'
+import { throwWithCode } from './startup/start-errors.ts'
 import { supervise } from './startup/supervise.ts'
 
 /**
@@ -137,13 +137,6 @@ function startFailureHandler({ join, log }: ParsedOptions): (error: unknown) => 
     if (join === 'auto') adviseOnReplacement(messageOf(error), log)
     throwWithCode(error)
   }
-}
-
-/** Rethrows an error of the startup. Callers look at `error.code`, so an error code that is nested is copied there. */
-export function throwWithCode(error: unknown): never {
-  if (error instanceof HaltedAtStart) throw Object.assign(error, { code: error.halt.code })
-  if (error instanceof StartFailed) throw Object.assign(error, { code: error.detail.code })
-  throw error
 }
 
 async function closeOnAbort(member: { close(): Promise<void> }, signal: AbortSignal | undefined): Promise<void> {

@@ -21,6 +21,9 @@ import {
  */
 export class GuardedHost implements Host {
   private member: Host | undefined
+  private isStopping: ((peer: NodeId) => boolean) | undefined
+  /** The peers that were stopping when they disconnected, and have not been reached since. */
+  private readonly stoppedPeers = new Set<NodeId>()
   private isInsideCall = false
   private closed = false
   private readonly onHalt: (reason: Halt) => void
@@ -38,6 +41,16 @@ export class GuardedHost implements Host {
    */
   bind(member: Host): void {
     this.member = member
+  }
+
+  /** @internal Sets the function that says whether a connected peer has reported that it is stopping. */
+  watchStops(isStopping: (peer: NodeId) => boolean): void {
+    this.isStopping = isStopping
+  }
+
+  /** @internal Whether the peer has said that it stops, so that a failed connection to it is no surprise. */
+  hasStopped(peer: NodeId): boolean {
+    return this.stoppedPeers.has(peer) || this.isStopping?.(peer) === true
   }
 
   /** Drops all further calls, without reporting a halt. */
@@ -122,10 +135,13 @@ export class GuardedHost implements Host {
   }
 
   connected(to: NodeId): void {
+    this.stoppedPeers.delete(to)
     this.enter(() => this.boundMember().connected(to))
   }
 
   disconnected(from: NodeId): void {
+    // The member forgets the peer's report now.
+    if (this.hasStopped(from)) this.stoppedPeers.add(from)
     this.enter(() => this.boundMember().disconnected?.(from))
   }
 

@@ -147,7 +147,8 @@ async function openMember<Assembled extends WithMember>(
     options.check?.(identity, member.status.membership)
     return storedIdentity
   })
-  return { host: member, identity: transportIdentity }
+  const isStopping = (peer: NodeId): boolean => member.health.peers.reportOf(peer)?.condition === 'stopping'
+  return { host: member, identity: transportIdentity, isStopping }
 }
 
 /**

@@ -63,7 +63,7 @@ function requireLoopback(addresses: readonly Address[], secret: SecretUse): void
 }
 
 /** Parses a URL that was built from the option named `option`. The error quotes the value as the user wrote it. */
-function addressOf(option: string, url: string): Address {
+export function addressOf(option: string, url: string): Address {
   const address = addressIn(url)
   if (address === undefined || address.port === 0)
     throw new TypeError(`${option}: ${url.replace(/^https?:\/\//, '')} is not host:port`)

@@ -7,7 +7,7 @@ import { NodeClock } from './node-clock.ts'
 import { type DiskCounters, MeteredDisk } from './disk/metered-disk.ts'
 import { NodePorts } from './node-ports.ts'
 import type { StartWaits } from './start-waits.ts'
-import type { AnswerInquiry, Identity } from './transport/context.ts'
+import type { TunnelUser, AnswerInquiry, Identity } from './transport/context.ts'
 import type { TransportLimits } from './transport/limits.ts'
 import type { AddressBook } from './transport/peer.ts'
 import type { PeerSecurity } from './transport/tls-settings.ts'
@@ -25,6 +25,12 @@ export interface OpeningMember {
   readonly host: Host
   /** The IDs of the member, its cluster and its disk. Resolves once the data directory has been read. */
   readonly identity: Promise<Identity>
+  /**
+   * Whether a connected peer has reported that it is stopping.
+   *
+   * @internal
+   */
+  readonly isStopping?: (peer: NodeId) => boolean
 }
 
 export interface StartMemberOptions {
@@ -54,8 +60,20 @@ export interface StartMemberOptions {
    * @internal
    */
   readonly answerInquiry?: AnswerInquiry | undefined
+  /**
+   * Without this, the tunnels that peers open are refused.
+   *
+   * @internal
+   */
+  readonly tunnelUser?: TunnelUser | undefined
   /** Required if this member listens with TLS, or connects to a peer with TLS. */
   readonly tls?: PeerSecurity | undefined
+  /**
+   * The setting that an error names if this member lacks a certificate. Default: the library's options.
+   *
+   * @internal
+   */
+  readonly certificateSetting?: string
   readonly log: Logger
   /**
    * Makes the start wait for a directory or an address that is not available yet.
@@ -205,8 +223,9 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
   try {
     // If the member halts, the step in progress may never finish, so each step is raced against the halt.
     const open = async (): Promise<OpeningMember> => options.open(ports, enter)
-    const { host, identity } = await Promise.race([haltAtStart.promise, open()])
+    const { host, identity, isStopping } = await Promise.race([haltAtStart.promise, open()])
     guard.bind(host)
+    if (isStopping !== undefined) guard.watchStops(isStopping)
 
     // Talk to peers only after the directory has been read. An earlier response could contradict what is on the disk.
     const self = await Promise.race([haltAtStart.promise, identity])

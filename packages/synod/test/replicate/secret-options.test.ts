@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { readConfig } from '../../src/libsql/config.ts'
 import { connect } from '../../src/replicate/clients/connect.ts'
-import { parseOptions } from '../../src/replicate/startup/parsed-options.ts'
+import { parseOptions } from '../../src/replicate/setup/parsed-options.ts'
 
 const secret = 'm'.repeat(32)
 const clientSecret = 'c'.repeat(32)

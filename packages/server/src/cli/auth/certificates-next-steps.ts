@@ -53,7 +53,7 @@ function printMemberSteps(
     '\nFor Byzantine fault tolerance (docs/operate/pbft.md), add these flags. `member add` also needs the last one:\n\n' +
       `  --engine pbft --signing-key-file ${quoted(join(memberFolder, 'signing.key'))} --signers-file ${quoted(join(memberFolder, 'signers'))}`,
   )
-  printLine('\nWith replicate(), pass the paths of peer.crt, peer.key and ca.crt as the option `tlsFiles`.')
+  printLine('\nWith synod/libsql or replicate(), pass the paths of peer.crt, peer.key and ca.crt as `tlsFiles`.')
 }
 
 function printClientExample(clientFolder: string): void {

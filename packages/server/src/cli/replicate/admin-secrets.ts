@@ -27,7 +27,7 @@ export function secretsOf(
   if (secretFile !== undefined) {
     if (hasCertificates)
       throw new UsageError('--secret-file replaces --cacert, --cert and --key: pass one or the other')
-    return parseSecrets(readSecretFile(secretFile), '--secret-file')
+    return parseSecrets(readSecretFile(secretFile, '--secret-file'), '--secret-file')
   }
   if (hasCertificates) return undefined
 
@@ -40,16 +40,16 @@ export function secretsOf(
   return undefined
 }
 
-function readSecretFile(path: string): string {
+export function readSecretFile(path: string, flag: string): string {
   try {
-    return readText(path, '--secret-file')
+    return readText(path, flag)
   } catch (error) {
     // Leave out the path, in case the secret itself was passed in its place.
     throw new UsageError(messageOf(error).replace(`, open '${path}'`, '').replace(` '${path}'`, ''))
   }
 }
 
-function parseSecrets(text: string | undefined, source: string): readonly string[] | undefined {
+export function parseSecrets(text: string | undefined, source: string): readonly string[] | undefined {
   try {
     return secretsIn({ secret: text }, source)
   } catch (error) {

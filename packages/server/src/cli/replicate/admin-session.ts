@@ -18,7 +18,7 @@ export interface AdminOptions extends ClientTlsOptions, SecretOptions {
 }
 
 const adviceIfNoneResponds =
-  '--endpoints must name the `clients` address of a running member of replicate(). ' +
+  '--endpoints must name the `clients` address of a running member of synod/libsql or replicate(). ' +
   'If it has a `secret`, pass that in --secret-file or SYNOD_SECRET. ' +
   "If it has certificates, pass a member's ca.crt, peer.crt and peer.key as --cacert, --cert and --key."
 

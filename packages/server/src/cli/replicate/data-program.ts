@@ -95,6 +95,17 @@ function flagsOnly(settings: readonly Setting[]): Setting[] {
   return settings.map((setting) => ({ ...setting, environment: false }))
 }
 
+/** SQL that begins with a comment. A flag has no white space in its name, and no line break in its value. */
+const commentedSql = /^--([^=]*\s|.*\n)/
+
+/** Puts a space before the SQL of `synod replicate sql` if it begins with a comment, which would be taken for a flag. */
+export function protectSqlComment(argv: readonly string[]): readonly string[] {
+  const isSqlCommand = argv[2] === 'replicate' && argv[3] === 'sql'
+  if (!isSqlCommand) return argv
+
+  return argv.map((word) => (commentedSql.test(word) ? ` ${word}` : word))
+}
+
 /** Adds the commands that read, change and move a cluster's data. `common` are the flags for reaching a member. */
 export function addDataCommands(group: Command, common: readonly Setting[], done: Done): void {
   const withOptionalEndpoints = common.map((setting) => ({ ...setting, required: false }))

@@ -35,7 +35,8 @@ test('an archive command reaches S3 with the keys and the endpoint of a module',
 })
 
 test.each([
-  { source: 'export const other = {}', problem: 'must export an object with the field `archive`' },
+  { source: 'export const other = {}', problem: 'must export an object, as `options` or as its default' },
+  { source: 'export const options = {}', problem: 'must export an object with the field `archive`' },
   { source: "export default { archive: { url: 's3://bucket/shop', regoin: 'eu' } }", problem: 'regoin' },
 ])('a wrong module is a usage error: $problem', async ({ source, problem }) => {
   const listed = await runCommandInProcess([...list, await moduleWith(source)])

@@ -2,12 +2,19 @@ import { checkArchiveOptions, type ArchiveOptions } from 'synod/internal/replica
 import { messageOf, UsageError } from '../../base/exit.ts'
 import { moduleOf } from '../../study/simulate/protocol-file.ts'
 
-/** Loads the option `archive` for `--options FILE`, from the module's export `options`, or from its default export. */
-export async function loadArchiveOptions(file: string): Promise<ArchiveOptions> {
+/** Loads the members' options for `--options FILE`, from the module's export `options`, or from its default export. */
+export async function loadOptions(file: string): Promise<Readonly<Record<string, unknown>>> {
   const exported = await moduleOf(file)
-  const options = (exported['options'] ?? exported['default']) as { readonly archive?: ArchiveOptions } | undefined
+  const options = exported['options'] ?? exported['default']
 
-  const archive = options?.archive
+  if (typeof options !== 'object' || options === null)
+    throw new UsageError(`--options: ${file} must export an object, as \`options\` or as its default`)
+  return options as Readonly<Record<string, unknown>>
+}
+
+/** Like `loadOptions`, for the commands that need only the option `archive`. */
+export async function loadArchiveOptions(file: string): Promise<ArchiveOptions> {
+  const { archive } = (await loadOptions(file)) as { readonly archive?: ArchiveOptions }
   if (archive === undefined)
     throw new UsageError(
       `--options: ${file} must export an object with the field \`archive\`, as \`options\` or as its default`,

@@ -5,6 +5,7 @@ import type { AdminOptions } from './admin-session.ts'
 import { addArchiveCommands } from './archive-program.ts'
 import { addDataCommands } from './data-program.ts'
 import type * as Commands from './replicate-commands.ts'
+import { addServeCommand } from './serve-program.ts'
 import type * as TimerCommands from './timer-commands.ts'
 
 // The commands' code is loaded only when one of them runs.
@@ -16,7 +17,8 @@ const commonSettings: readonly Setting[] = [
     flag: '--endpoints',
     argument: 'addresses',
     required: true,
-    description: 'Comma-separated client addresses of members, from the option `clients` of replicate()',
+    description:
+      'Comma-separated client addresses of members, from the option `clients` of synod/libsql or replicate()',
   },
   {
     flag: '--dial-timeout',
@@ -49,12 +51,13 @@ const memberAddSettings: readonly Setting[] = [
 const pbftHelp = 'With PBFT, the request goes to every endpoint, and a quorum of the members\nmust receive it.'
 const unknownTimerHelp = 'The exit code is 1 if a name is not found. The other timers are still changed.'
 
-/** Adds the commands for the cluster of a program that calls `replicate()`. Each passes its exit code to `done`. */
+/** Adds the commands for a cluster of `synod/libsql` or `replicate()`. Each passes its exit code to `done`. */
 export function addReplicateCommands(program: Command, done: Done): void {
   const group = program
     .command('replicate')
-    .description('Operate the cluster of a program that uses replicate().')
+    .description('Operate the cluster of a program that uses synod/libsql or replicate().')
     .exitOverride()
+  addServeCommand(group, done)
   addClusterCommands(group, done)
   addDataCommands(group, commonSettings, done)
   addArchiveCommands(group, commonSettings, done)
@@ -140,7 +143,7 @@ function addTimerCommands(group: Command, done: Done): void {
   addSubcommand(group, {
     name: 'timers',
     description: 'List the timers that have failed, or wait for a missing command.',
-    help: 'It shows the oldest 1,000 of each kind.',
+    help: 'It shows the oldest 1,000 of each kind. Only replicate() has timers.',
   }).action(async (options: AdminOptions) => done(await (await loadTimerCommands()).list(options)))
 
   addSubcommand(group, {

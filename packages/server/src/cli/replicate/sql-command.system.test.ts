@@ -185,7 +185,19 @@ test('without leader execution, only queries work', async () => {
   expect(await idsAt(cluster)).toEqual([1, 2, 3])
 })
 
+test('SQL may begin with a comment, which is not taken for a flag', async () => {
+  const cluster = await sqlCluster('libsql')
+
+  const write = await cluster.run('sql', '-- Tidy up.\nDELETE FROM notes WHERE id > 1', '--write')
+  const query = await cluster.run('sql', '--limit=0\nSELECT id FROM notes', '--json')
+
+  expect(write).toMatchObject({ code: 0, stdout: '2 rows changed\n' })
+  expect(rowsOf(query)).toEqual([[1]])
+})
+
 test.for([
+  [['--wirte', 'DELETE FROM notes'], "unknown option '--wirte'"],
+  [['--database=no such.db', 'SELECT 1'], 'no such.db does not exist'],
   [['--dry-run', 'DELETE FROM notes'], '--dry-run needs --write'],
   [['--write', '--limit=1', 'DELETE FROM notes'], '--limit is for queries'],
   [['--write', '--database=x.db', 'DELETE FROM notes'], '--database is for queries'],

@@ -19,6 +19,22 @@ export function exitNow(code: number): void {
 }
 
 /**
+ * Makes sure that the process ends when it exits. Node.js would first wait for its worker threads, and nothing can
+ * interrupt one that runs a statement of SQLite. Call this before the first of them starts.
+ */
+export function neverWaitForWorkers(): void {
+  let running = 0
+  process.on('worker', (worker) => {
+    running++
+    worker.once('exit', () => running--)
+  })
+
+  process.once('exit', (code) => {
+    if (running > 0 && process.platform === 'linux') exitWithoutWaitingForThreads(code)
+  })
+}
+
+/**
  * `execve` replaces this process with a new program, which ends all of its threads. The new program does nothing but
  * exit with `code`. Where `execve` is not supported, SIGKILL has to do, and the exit code is lost.
  */

@@ -26,11 +26,13 @@ import {
   failureOf,
   firstFailureOf,
   foreignKeysResult,
+  needsWriteLock,
   nestedBegin,
   outcomeOf,
   readResultOf,
   throwFailure,
   unlessFatal,
+  untilFailure,
 } from './outcomes.ts'
 import { portableOf } from './portable-writes.ts'
 import { ReadTransaction } from './read-transaction.ts'
@@ -50,6 +52,16 @@ export const originMessage = 'the transaction began here'
 /** Thrown to undo a transaction that a script rolls back. */
 const scriptRollback = new Error('the script has rolled back its transaction')
 
+/** Thrown to undo a batch. The last outcome is its failure. */
+class FailedBatch extends Error {
+  readonly outcomes: SqlOutcome[]
+
+  constructor(outcomes: SqlOutcome[]) {
+    super('a statement of the batch has failed')
+    this.outcomes = outcomes
+  }
+}
+
 /**
  * Turns a client's calls into reads, writes and transactions of the database, in their order. Its
  * errors are those of the layers below.
@@ -59,11 +71,11 @@ export class Connection {
   readonly #intMode: IntMode
   readonly #order = new CallOrder()
 
-  readonly #session = new SqlSession()
+  readonly #session: SqlSession
   /** Whether a call may have created a temporary object, even if it has not run yet. */
   #mayHaveTemporaryObjects = false
   /** The value of `PRAGMA foreign_keys`. */
-  #hasForeignKeys = true
+  #hasForeignKeys: boolean
   /** Statements with the same key run on the same session, with the same value of that pragma. */
   #groupKey = {}
   #sqlTransaction: SqlTransaction | undefined
@@ -77,9 +89,22 @@ export class Connection {
   #readTransactions: LibsqlTransaction[] = []
   #isClosed = false
 
-  constructor(source: SqlSource, intMode: IntMode) {
+  /** The last two arguments let it continue where another connection has left off. */
+  constructor(source: SqlSource, intMode: IntMode, session: SqlSession = new SqlSession(), hasForeignKeys = true) {
     this.#source = source
     this.#intMode = intMode
+    this.#session = session
+    this.#hasForeignKeys = hasForeignKeys
+  }
+
+  get hasForeignKeys(): boolean {
+    return this.#hasForeignKeys
+  }
+
+  /** The state of the transaction that SQL has begun. An aborted one lasts until SQL ends it. */
+  get transactionState(): 'none' | 'open' | 'aborted' {
+    if (this.#sqlTransaction === undefined) return 'none'
+    return this.#sqlTransaction.transaction.closed ? 'aborted' : 'open'
   }
 
   execute(statement: Statement): Promise<SqlOutcome> {
@@ -105,6 +130,31 @@ export class Connection {
     return this.#enter(async () => {
       this.#refuseNesting()
       return statements.every(isRead) ? this.#readBatch(statements) : this.#writeBatch(statements, this.#hasForeignKeys)
+    })
+  }
+
+  /** Like `batch`, but returns the outcomes up to the first failure. If there is one, nothing was applied. */
+  outcomesOfBatch(statements: readonly Statement[]): Promise<SqlOutcome[]> {
+    return this.#enter(async () => {
+      this.#refuseNesting()
+
+      const write = (): Promise<SqlOutcome[]> => this.#writeUnlessFailing(statements)
+      return statements.every(isRead) ? orAsTransaction(this.#query(statements, this.#context()), write) : write()
+    })
+  }
+
+  /** Returns the columns of a query or a write, without running it. */
+  describe(sql: string): Promise<SqlOutcome> {
+    return this.#enter(async () => {
+      const context = this.#context()
+      const describeIn = (change: SqlChange): Eventual<SqlOutcome | undefined> => change.describe?.(sql, context)
+
+      // A read transaction has changed nothing, and so leaves this to the member's state.
+      const inTransaction = await this.#sqlTransaction?.transaction.perform(describeIn)
+      if (inTransaction !== undefined) return inTransaction
+
+      const reading = this.#source.read((state) => state.describe?.(sql, context))
+      return present(await orAsTransaction(reading, () => this.#source.write(describeIn)), 'the storage has pages')
     })
   }
 
@@ -155,6 +205,8 @@ export class Connection {
     if (view === undefined) return undefined
 
     const beginOrdinary = async (): Promise<OpenTransaction<SqlChange>> => {
+      if (this.#session.isReadOnly) throw statementErrorOf(needsWriteLock)
+
       const open = await this.#waitForLock(origin)
       this.#latestTransaction = transaction
       return open
@@ -274,7 +326,7 @@ export class Connection {
   async #query(statements: readonly Statement[], context: SqlContext): Promise<SqlOutcome[]> {
     const views = new Set<SqlView | undefined>()
     const runAll = (query: SqlView['query']): Eventual<SqlOutcome[]> =>
-      inSequence(statements, ({ sql, values }) => query(sql, values), isFailure)
+      untilFailure(statements, ({ sql, values }) => query(sql, values), context)
 
     const select = (state: SqlState): SqlView | SqlOutcome[] =>
       noted(views, state.viewIfSlow?.(statements, context)) ??
@@ -303,6 +355,26 @@ export class Connection {
       )
     const plan = this.#planOf(statements, context, (outcomes) => outcomes.map(resultAt))
     return this.#source.write(work, { needsLock: this.#needsLock(statements), plan })
+  }
+
+  async #writeUnlessFailing(statements: readonly Statement[]): Promise<SqlOutcome[]> {
+    const context = this.#context()
+
+    const work = (change: SqlChange): Eventual<SqlOutcome[]> => {
+      const running = untilFailure(statements, (statement) => outcomeOf(change, statement, context), context)
+      return andThen(running, (outcomes) => {
+        if (outcomes.at(-1)?.type === 'failure') throw new FailedBatch(outcomes)
+        return outcomes
+      })
+    }
+
+    try {
+      const plan = this.#planOf(statements, context, (outcomes) => outcomes)
+      return await this.#source.write(work, { needsLock: this.#needsLock(statements), plan })
+    } catch (error) {
+      if (error instanceof FailedBatch) return error.outcomes
+      throw error
+    }
   }
 
   async #open(origin: Error): Promise<OpenTransaction<SqlChange>> {
@@ -337,7 +409,9 @@ export class Connection {
 
     try {
       const context = this.#context()
-      const transaction = new LibsqlTransaction(await this.#open(origin), this.#intMode, context)
+      const onlyReads = this.#session.isReadOnly || (control.type === 'begin' && control.isReadOnly)
+      const reading = onlyReads ? await this.#beginRead(origin, context) : undefined
+      const transaction = reading ?? new LibsqlTransaction(await this.#open(origin), this.#intMode, context)
       this.#sqlTransaction = { transaction, extent }
 
       const outcome = control.type === 'savepoint' ? transaction.run(statement) : emptyResult
@@ -419,7 +493,7 @@ export class Connection {
       if (type === 'autocommit') return unlessFatal(failure)
 
       if (failure !== undefined) throw new SqlError(failure)
-      if (type === 'rollback') throw scriptRollback
+      if (type === 'rollback' || type === 'unfinished') throw scriptRollback
       return undefined
     }
     const work = (change: SqlChange): Eventual<SqlFailure | undefined> =>
@@ -439,10 +513,6 @@ export class Connection {
 
 function isRead(statement: Statement): boolean {
   return statement.control === undefined && isReadOnly(statement.sql)
-}
-
-function isFailure({ type }: SqlOutcome): boolean {
-  return type === 'failure'
 }
 
 function onlyOf(outcomes: readonly SqlOutcome[]): SqlOutcome {

@@ -7,7 +7,8 @@
 import { firstWordOf, leadingTokensOf, withoutByteOrderMark } from '../../sqlite/statements/sql-tokens.ts'
 
 export type Control =
-  | { readonly type: 'begin' | 'commit' | 'rollback' }
+  | { readonly type: 'begin'; readonly isReadOnly: boolean }
+  | { readonly type: 'commit' | 'rollback' }
   /** `name` is in upper case, and without quotes. */
   | { readonly type: 'savepoint' | 'release' | 'rollback-to'; readonly name: string }
   | { readonly type: 'get-foreign-keys' }
@@ -44,7 +45,9 @@ export function controlOf(sql: string): Control | undefined {
   if (hasSecondStatement) return undefined
 
   const text = tokens.join(' ')
-  if (begin.test(text)) return { type: 'begin' }
+
+  // libSQL's clients write BEGIN TRANSACTION READONLY, in which SQLite would take the last word for a name.
+  if (begin.test(text)) return { type: 'begin', isReadOnly: tokens.includes('READONLY') }
   if (commit.test(text)) return { type: 'commit' }
   if (rollback.test(text)) return { type: 'rollback' }
 

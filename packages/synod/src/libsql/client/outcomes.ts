@@ -14,6 +14,7 @@ import {
   type SqlResult,
   type SqlStatement,
 } from '../../sqlite/interactive/contract.ts'
+import { bytesOfRow, ResultTooLarge } from '../../sqlite/interactive/result-size.ts'
 import type { IntMode, ResultSet } from './client-interface.ts'
 import { batchErrorOf, statementErrorOf } from './errors.ts'
 import { resultCodes } from './result-codes.ts'
@@ -34,6 +35,13 @@ export function failureOf(message: string): SqlFailure {
 }
 
 export const nestedBegin: SqlFailure = failureOf('cannot start a transaction within a transaction')
+
+export const needsWriteLock: SqlFailure = {
+  ...failureOf(
+    'the transaction was rolled back, because a statement needs the write lock, and its connection may only read',
+  ),
+  code: resultCodes.readOnly,
+}
 
 const endInBatch = failureOf(
   'a batch is one transaction, so it cannot contain COMMIT or ROLLBACK: remove that statement',
@@ -77,6 +85,28 @@ export function firstFailureOf(
 
   const failures = inSequence(statements, failureOfOne, (failure) => failure !== undefined)
   return andThen(failures, (all) => all.at(-1))
+}
+
+/** Runs statements up to the first that fails. One also fails if the results so far exceed the session's limit. */
+export function untilFailure(
+  statements: readonly Statement[],
+  run: (statement: Statement) => Eventual<SqlOutcome>,
+  { session: { resultBytesMax } }: SqlContext,
+): Eventual<SqlOutcome[]> {
+  let bytes = 0
+  const checkSize = (outcome: SqlOutcome): SqlOutcome => {
+    if (outcome.type === 'failure') return outcome
+
+    bytes += bytesOfRow(outcome.columns) + bytesOfRow(outcome.columnTypes)
+    for (const row of outcome.rows) bytes += bytesOfRow(row)
+    if (bytes <= resultBytesMax) return outcome
+    return { ...failureOf(new ResultTooLarge(resultBytesMax).message), code: resultCodes.tooBig }
+  }
+
+  // The storage has already checked each result by itself.
+  const needsCheck = resultBytesMax < Infinity && statements.length > 1
+  const runOne = needsCheck ? (statement: Statement): Eventual<SqlOutcome> => andThen(run(statement), checkSize) : run
+  return inSequence(statements, runOne, ({ type }) => type === 'failure')
 }
 
 /**

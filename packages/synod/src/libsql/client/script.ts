@@ -17,10 +17,11 @@ export function splitScript(script: string): Statement[] {
 export interface ScriptPart {
   /**
    * - `autocommit`: ordinary statements outside a transaction. If one fails, the earlier ones remain.
-   * - `commit`, `rollback`: a transaction, by the way it ends. One that the script leaves open is rolled back.
+   * - `commit`, `rollback`: a transaction, by the way it ends.
+   * - `unfinished`: a transaction that the script does not end. It is rolled back.
    * - `alone`: one statement for the connection itself, or one that cannot run in a transaction.
    */
-  readonly type: 'autocommit' | 'commit' | 'rollback' | 'alone'
+  readonly type: 'autocommit' | 'commit' | 'rollback' | 'unfinished' | 'alone'
   /** The statements to run, which exclude a transaction's `BEGIN`, `COMMIT` and `ROLLBACK`. */
   readonly statements: readonly Statement[]
   /** The index in the script of the first statement after this part. */
@@ -58,5 +59,5 @@ export function partAt(script: readonly Statement[], start: number, maxAutocommi
     const ending = extent.follow(script[index]?.control)
     if (ending !== undefined) return { type: ending, statements: script.slice(first, index), end: index + 1 }
   }
-  return { type: 'rollback', statements: script.slice(first), end: script.length }
+  return { type: 'unfinished', statements: script.slice(first), end: script.length }
 }

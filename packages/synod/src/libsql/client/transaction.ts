@@ -100,6 +100,11 @@ export class LibsqlTransaction implements Transaction {
     return this.#open.perform((change) => andThen(outcomeOf(change, statement, this.#context), unlessFatal))
   }
 
+  /** Submits a step that changes nothing. Errors are those of the layers below. */
+  perform<Result>(step: (change: SqlChange) => Eventual<Result>): Promise<Result> {
+    return this.#open.perform(step)
+  }
+
   /** Submits the commit or the rollback at once. Errors are those of the layers below. */
   async end(ending: 'commit' | 'rollback'): Promise<SqlOutcome> {
     if (this.#isEnded) throw transactionClosedError()

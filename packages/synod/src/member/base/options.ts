@@ -1,5 +1,5 @@
 import type { Membership, Milliseconds, NodeId } from '../../core/index.ts'
-import type { ManualPages } from './manual-pages.ts'
+import type { Manual } from './manual.ts'
 
 /**
  * Limits and timeouts for what a member proposes. An operation is one client's request. The member groups operations
@@ -130,11 +130,11 @@ export interface MemberOptions {
    */
   readonly lostDiskAdvice?: string
   /**
-   * Default: those of the server.
+   * The pages and settings that errors name. Default: those of the server.
    *
    * @internal
    */
-  readonly manualPages?: ManualPages
+  readonly manual?: Manual
   /**
    * The peer URLs in the settings: this member's `own`, and those that are `configured` for each member's name.
    *

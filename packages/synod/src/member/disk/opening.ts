@@ -23,7 +23,7 @@ import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
 import { runOpening, writeIdentityFiles } from './directory.ts'
 import type { Directory, Identity, Openings, Peers, Removed } from './directory.ts'
 import { extentOfJournal } from './journal-extent.ts'
-import { manualPagesOf } from '../base/manual-pages.ts'
+import { manualOf } from '../base/manual.ts'
 import { removeIfPresent, waitFor, waitOrThrow, type Task } from '../base/task.ts'
 import { checkJournalOwner, expectedPosition, historyBefore, lastEpoch } from './watermark-file.ts'
 import type { StoredWatermarks } from './watermark-file.ts'
@@ -178,20 +178,18 @@ function engineMismatch({ protocol }: Identity, codec: StartupParts['codec']): H
   return { code: 'incompatible', message }
 }
 
-function identityMismatch(identity: Identity, { cluster, self }: MemberOptions): Halt | undefined {
+function identityMismatch(identity: Identity, options: MemberOptions): Halt | undefined {
+  const { cluster, self } = options
   let message: string
   if (identity.cluster !== cluster) {
-    message = `this directory belongs to cluster ${identity.cluster}, but the flags describe cluster ${cluster}`
+    message = `this directory belongs to cluster ${identity.cluster}, but the settings describe cluster ${cluster}`
   } else if (identity.self !== self) {
-    message = `this directory belongs to member ${identity.self}, but the flags describe member ${self}`
+    message = `this directory belongs to member ${identity.self}, but the settings describe member ${self}`
   } else {
     return undefined
   }
 
-  return {
-    code: 'incompatible',
-    message: `${message}: check --data-dir, --name, --initial-cluster and --initial-cluster-token`,
-  }
+  return { code: 'incompatible', message: `${message}: check ${manualOf(options).identitySettings}` }
 }
 
 /**
@@ -463,5 +461,5 @@ function* countStartup({ directory, journal }: StartupParts, usedEpoch: number):
 }
 
 function rescueAdvice({ options }: StartupParts['core']): string {
-  return `restore a backup, or save the data that is left (${manualPagesOf(options).haltedMember})`
+  return `restore a backup, or save the data that is left (${manualOf(options).haltedMember})`
 }

@@ -1,5 +1,6 @@
 import { noWatermark } from '../../core/index.ts'
 import type { Command, DiskError, Hello, Index, Milliseconds, NodeId, Refusal, Watermark } from '../../core/index.ts'
+import { manualOf } from '../base/manual.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import { acceptsRecovery } from '../repair/named-restore.ts'
 import { believes } from '../membership/witnesses.ts'
@@ -250,9 +251,11 @@ export class Watermarks {
     const repair = `${restart}. Its peers can repair it only if a quorum of them is intact`
     // Not every engine can recover after a majority was reverted.
     if (engine.setRecovery === undefined) return repair
+
+    const { restoreSetting } = manualOf(this.core.options)
     return (
-      `${repair}. If most volumes were restored, start every voter with --accept-reverted-majority=NAME ` +
-      '(acceptRevertedMajority in replicate()) and a new NAME, which loses the writes since the newest copy'
+      `${repair}. If most volumes were restored, start every voter with ${restoreSetting} ` +
+      'and a new NAME, which loses the writes since the newest copy'
     )
   }
 

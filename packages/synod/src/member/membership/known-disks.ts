@@ -19,6 +19,8 @@ export interface KnownDisksDependencies {
   readonly cluster: string
   /** The engine that runs here. */
   readonly protocol: string
+  /** The setting with the peers' addresses, which a refusal names. */
+  readonly peersSetting?: string
   readonly log: Logger
   readonly clock: Pick<Clock, 'now'>
   /** This member's own disk ID. Undefined for a participant of a chain, whose peers keep no watermarks. */
@@ -120,7 +122,7 @@ export class KnownDisks {
 
   /** Returns a refusal unless this member is ready, and the handshake is meant for it, its cluster and its engine. */
   private checkCluster(hello: Hello): Refusal | undefined {
-    const { self, cluster, protocol } = this.dependencies
+    const { self, cluster, protocol, peersSetting = 'the settings' } = this.dependencies
     if (!this.isRestored) return { code: 'busy', message: `member ${self} is still starting` }
 
     const engineProblem =
@@ -141,7 +143,7 @@ export class KnownDisks {
         code: 'wrong-address',
         message:
           `a connection for member ${hello.to} reached member ${self}: ` +
-          'check the peer addresses in --initial-cluster (members in replicate())',
+          `check the peer addresses in ${peersSetting}`,
       }
     }
     return undefined

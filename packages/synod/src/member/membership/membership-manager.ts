@@ -1,6 +1,7 @@
 import { membersOf, type MembershipChange, type NodeId, type Refusal } from '../../core/index.ts'
 import type { Directory } from '../disk/directory.ts'
 import type { Health } from '../health/health.ts'
+import { manualOf } from '../base/manual.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import { AutomaticPromotion } from './automatic-promotion.ts'
 import { Consents } from './consents.ts'
@@ -59,6 +60,7 @@ export class MembershipManager {
       self,
       cluster,
       protocol,
+      peersSetting: manualOf(core.options).peersSetting,
       log: core.ports.log,
       clock: core.ports.clock,
       get ownDisk() {

@@ -1,6 +1,6 @@
 import { generationOf, isLaterPosition, membersOf, voteResult } from '../../core/index.ts'
 import type { Electorate, Index, LogPosition, Milliseconds, NodeId, RecoveryStage, Term } from '../../core/index.ts'
-import { manualPagesOf } from '../base/manual-pages.ts'
+import { manualOf } from '../base/manual.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import type { SelfDescription } from '../membership/self-description.ts'
 import { NamedRestore } from './named-restore.ts'
@@ -451,7 +451,7 @@ export class Recovery {
   }
 
   private describe(finding: Finding): string | undefined {
-    const { disasterRecovery } = manualPagesOf(this.core.options)
+    const { disasterRecovery } = manualOf(this.core.options)
 
     switch (finding.type) {
       case 'incomplete':
@@ -489,7 +489,7 @@ export class Recovery {
     const list = voters.join(', ')
     const ifVoterIsGone =
       'If one of them is gone for good, recover from the member with the newest copy instead, without this setting ' +
-      `(${manualPagesOf(this.core.options).disasterRecovery})`
+      `(${manualOf(this.core.options).disasterRecovery})`
 
     if (restore !== undefined && this.mustAbstain()) {
       return (
@@ -513,7 +513,7 @@ export class Recovery {
     return (
       `there is no leader, and these voters are down or do not accept a recovery: ${list}. ${wait}. After a restore, ` +
       'that loses the writes that only they have: to wait without limit, start every voter with ' +
-      '--accept-reverted-majority=NAME and a new NAME (acceptRevertedMajority in replicate())'
+      `${manualOf(this.core.options).restoreSetting} and a new NAME`
     )
   }
 }

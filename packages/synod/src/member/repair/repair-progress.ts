@@ -1,6 +1,6 @@
 import type { Milliseconds } from '../../core/index.ts'
 import type { Health } from '../health/health.ts'
-import { manualPagesOf } from '../base/manual-pages.ts'
+import { manualOf } from '../base/manual.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import { acceptsRecovery } from './named-restore.ts'
 import type { Proposals } from '../requests/proposals.ts'
@@ -91,13 +91,12 @@ export class RepairProgress {
     if (intactBeyondQuorum >= 0) return undefined
 
     const cause = 'the operator, because too many voters have lost records to repair each other'
-    const { disasterRecovery, restoredVolumes } = manualPagesOf(this.core.options)
+    const { disasterRecovery, restoredVolumes, restoreSetting } = manualOf(this.core.options)
     const engineCanRecover = engine.setRecovery !== undefined
     if (!engineCanRecover) return `${cause}: recover from one of them (${disasterRecovery})`
     return (
-      `${cause}. If their volumes were restored, start every voter with --accept-reverted-majority=NAME ` +
-      "(acceptRevertedMajority in replicate()), where NAME was never used before, such as today's date. The cluster " +
-      'then continues from the best log that is left, and ' +
+      `${cause}. If their volumes were restored, start every voter with ${restoreSetting}, where NAME was never ` +
+      "used before, such as today's date. The cluster then continues from the best log that is left, and " +
       `loses any later writes, even acknowledged ones (${restoredVolumes})`
     )
   }

@@ -4,7 +4,6 @@
  *
  * @module
  */
-import type { DatabaseSync } from 'node:sqlite'
 import { assert } from '../../core/index.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
 import { nodeSqlite } from '../../sqlite/node-sqlite.ts'
@@ -44,7 +43,7 @@ class SimulatedThread implements SqlThread {
 
   connect(path: string, options: object): Database {
     this.checkIdle()
-    return new ThreadDatabase(new (nodeSqlite().DatabaseSync)(path, options), this)
+    return new ThreadDatabase(path, options, this)
   }
 
   /** A real thread can take no request while a statement runs. */
@@ -83,8 +82,8 @@ class SimulatedThread implements SqlThread {
 class ThreadDatabase extends LocalDatabase {
   private readonly thread: SimulatedThread
 
-  constructor(db: DatabaseSync, thread: SimulatedThread) {
-    super(db)
+  constructor(path: string, options: object, thread: SimulatedThread) {
+    super(new (nodeSqlite().DatabaseSync)(path, options))
     this.thread = thread
   }
 
@@ -109,7 +108,7 @@ class ThreadDatabase extends LocalDatabase {
     const native = super.prepare(sql)
     return {
       ...native,
-      all: async (parameters) => thread.run(sql, () => native.all(parameters)),
+      all: async (parameters, bytesMax) => thread.run(sql, () => native.all(parameters, bytesMax)),
       run: async (parameters) => thread.run(sql, () => native.run(parameters)),
     }
   }

@@ -6,7 +6,7 @@
  */
 import { isError, messageOf, present, Rejected } from '../../core/index.ts'
 import { operatorCommandName, operatorCommandText } from '../../machine/index.ts'
-import { isFailure } from '../clients/failures.ts'
+import { isFailure } from '../base/failures.ts'
 import type { Execution } from '../execution/execution.ts'
 import type { Replica } from '../replica.ts'
 import { transactionsOf } from '../transactions/transactions.ts'

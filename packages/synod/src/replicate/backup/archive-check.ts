@@ -8,10 +8,10 @@ import { join } from 'node:path'
 import { messageOf, present } from '../../core/index.ts'
 import { MachineSink, type Head } from '../../machine/index.ts'
 import type { ArchiveOptions } from '../archive/options.ts'
-import { newerWritesIn } from '../archive/restore/newer-writes.ts'
 import { openStore } from '../archive/stores/open-store.ts'
 import { restoredMarker } from '../base/lineage.ts'
-import { readBackup, reportingErrors } from './backup-file.ts'
+import { reportingErrors } from '../base/reporting-errors.ts'
+import { readBackup } from './backup-file.ts'
 
 /** The content of the file `restoredMarker` in a directory that was filled without a look at an archive. */
 export const uncheckedMark = 'unchecked'
@@ -20,6 +20,7 @@ const acceptanceAdvice = 'pass `{ acceptLoss: true }` as the third argument of `
 
 /** Throws if the archive has writes that the backup lacks, or cannot be read. */
 export async function checkBackupAgainstArchive(archive: ArchiveOptions, file: string): Promise<void> {
+  const { newerWritesIn } = await import('../archive/restore/newer-writes.ts')
   const head = await readHead(file)
 
   let newerWrites: string | undefined

@@ -10,10 +10,11 @@ import { basename, dirname, join } from 'node:path'
 import { text as readAsText } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isError, Malformed, messageOf, simpleMembership } from '../../core/index.ts'
-import type { Digest, SnapshotId, SnapshotSink, SnapshotSource } from '../../core/index.ts'
-import { deferringErrors, snapshotCheck, StorageFailure } from '../../machine/index.ts'
+import type { Digest, SnapshotId, SnapshotSource } from '../../core/index.ts'
+import { snapshotCheck, StorageFailure } from '../../machine/index.ts'
 import { readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
 import { nativeChecksum, nativeDigest, ReadOnlyDisk, syncDirectoryAsync } from '../../runtime/index.ts'
+import { reportingErrors } from '../base/reporting-errors.ts'
 
 /**
  * The header of a snapshot file says which log entry the snapshot was taken at. A backup belongs to no log, so it has
@@ -196,23 +197,7 @@ export async function readBackup(file: string, onChunk: (bytes: Uint8Array) => v
 async function hintIfSqlite(file: string): Promise<string | undefined> {
   const magic = 'SQLite format 3'
   const start = await readAsText(createReadStream(file, { end: magic.length - 1 }))
-  return start === magic ? 'it is a SQLite database, which `backupFromDatabase` converts to a backup' : undefined
-}
+  if (start !== magic) return undefined
 
-/**
- * Makes a sink safe to feed from `readBackup`. A sink is the object that rebuilds a state from a backup's chunks. It
- * runs the user's code, which may throw, and an error thrown in a file system callback would end the process.
- *
- * The returned sink catches the first error, and throws it later, from its `finish` method. `explain` supplies the
- * message of that error.
- */
-export function reportingErrors(sink: SnapshotSink, explain: (error: unknown) => string): SnapshotSink {
-  return deferringErrors(sink, (callSink) => {
-    try {
-      return callSink()
-    } catch (cause) {
-      // `deferringErrors` postpones only errors of the class `Malformed`.
-      throw new Malformed(explain(cause), { cause })
-    }
-  })
+  return 'it is a SQLite database, so import it instead (docs/replicate/data.md#import-a-database)'
 }

@@ -12,10 +12,10 @@ import { withInputs } from '../ambient/command-scope.ts'
 import { wrapPlatform } from '../ambient/platform-wrappers.ts'
 import { ByzantineFilter } from '../byzantine/filter.ts'
 import { batchVerifier } from '../clients/vouched/statements.ts'
-import { loadKeptState } from '../agreement/kept-state.ts'
+import { loadKeptState } from './kept-state.ts'
 import { silent } from '../options.ts'
-import { reportingErrors } from './backup-file.ts'
-import { EntryPlayer } from './entry-player.ts'
+import { reportingErrors } from '../base/reporting-errors.ts'
+import { EntryPlayer } from '../base/entry-player.ts'
 import type { StoppedMember } from './stopped-member.ts'
 
 // The main step of `backupFromDirectory`: rebuilding a stopped member's state from its snapshot and its log.

@@ -52,6 +52,6 @@ export async function restoreFromBackup<State, Command, Result, Piece = unknown,
 export async function repairFromPeers<State, Command, Result, Piece = unknown, Effect = never>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): Promise<string> {
-  const { repair } = await import('../agreement/repair.ts')
+  const { repair } = await import('./repair.ts')
   return repair(options)
 }

@@ -11,14 +11,15 @@ import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../me
 import { snapshotName, SnapshotWriter } from '../../member/index.ts'
 import { createDirectory, lockDirectory, nativeChecksum, NodeDisk } from '../../runtime/index.ts'
 import { checkBackupAgainstArchive, uncheckedMark } from './archive-check.ts'
-import { initialIdentity, needsRandomId } from '../startup/identity.ts'
+import { initialIdentity, needsRandomId } from '../setup/identity.ts'
 import { restoredMarker } from '../base/lineage.ts'
 import { withMark, type FoundingMark } from '../joining/founding-mark.ts'
-import { checkOptions } from '../startup/check-options.ts'
-import { checkDataPath } from '../startup/data-path.ts'
-import { readJoin } from '../startup/join-option.ts'
+import { checkOptions } from '../setup/check-options.ts'
+import { checkDataPath } from '../setup/data-path.ts'
+import { readJoin } from '../setup/join-option.ts'
 import type { ReplicateOptions } from '../options.ts'
-import { readBackup, reportingErrors } from './backup-file.ts'
+import { reportingErrors } from '../base/reporting-errors.ts'
+import { readBackup } from './backup-file.ts'
 
 /**
  * Implements `restoreFromBackup`. It checks that the machine can load the backup, copies it into the empty directory as

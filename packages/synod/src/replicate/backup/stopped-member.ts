@@ -4,7 +4,7 @@ import { isEngineName, type EngineName } from '../../assembly/names/index.ts'
 import { isError } from '../../core/index.ts'
 import { Directory, type Identity } from '../../member/index.ts'
 import { nativeChecksum, ReadOnlyDisk } from '../../runtime/index.ts'
-import { refuseServerDirectory } from '../startup/kind-marker.ts'
+import { refuseServerDirectory } from '../setup/kind-marker.ts'
 
 // Reads the data directory of a member that is not running, for a recovery or a repair.
 

@@ -6,7 +6,7 @@ import type { ExecutionChoice } from '../execution/choice.ts'
 import { checkCall, commandRules, queryRules, type CommandOptions, type ReadOptions } from './call-options.ts'
 import type { ProposalOptions } from './proposer.ts'
 import { callQueryOrReject } from './run-query.ts'
-import { validated } from './validation.ts'
+import { validated } from '../base/validation.ts'
 
 /** One method for each declaration. Its input is optional if the declared input may be undefined. */
 type Methods<Declared, Options> = {

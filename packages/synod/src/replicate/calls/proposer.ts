@@ -22,11 +22,11 @@ import type { ReplicaState } from '../base/states.ts'
 import { commandLagMaxMs, type TimeRefresher } from '../base/time-refresher.ts'
 import type { ExecutionChoice } from '../execution/choice.ts'
 import type { Execution, SentCommand } from '../execution/execution.ts'
-import { CallStats } from '../monitoring/call-stats.ts'
+import { CallStats } from './call-stats.ts'
 import type { PeerFailures } from '../base/peer-failures.ts'
 import type { Transitions } from '../transitions.ts'
 import { commandRulesFor } from './command-rules.ts'
-import { checkCommandSize } from './command-size.ts'
+import { checkCommandSize } from '../base/command-size.ts'
 
 interface ProposerParts {
   readonly member: Pick<

@@ -1,7 +1,7 @@
 import { isError, Rejected, type Failure } from '../../core/index.ts'
 import type { MachineState } from '../../machine/index.ts'
 import { asRejected, type LocalMember, type MachineMember } from '../base/local-member.ts'
-import { CallStats } from '../monitoring/call-stats.ts'
+import { CallStats } from './call-stats.ts'
 import type { ReplicaState } from '../base/states.ts'
 import type { PeerFailures } from '../base/peer-failures.ts'
 import type { Transitions } from '../transitions.ts'

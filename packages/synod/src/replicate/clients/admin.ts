@@ -5,7 +5,8 @@ import { deriveKeys } from '../../runtime/tls/secrets.ts'
 import { closable } from '../streams/closable.ts'
 import { clientCredentials, type ClientSecurity } from './calling/dial.ts'
 import { Link } from './calling/link.ts'
-import { writeValue, type MemberStatus } from './messages.ts'
+import { writeValue } from '../base/message-values.ts'
+import type { MemberStatus } from './messages.ts'
 import { stream } from './calling/stream.ts'
 
 /** An administrator's connection to one member. Calls are not retried, and throw `Rejected` or `Unknown`. */

@@ -4,7 +4,6 @@
  *
  * @module
  */
-import { decodeValue, encodeValue } from '../../machine/values/values.ts'
 
 export const protocolVersion = 1
 
@@ -120,18 +119,3 @@ export type MemberMessage =
 
 /** A message's head, before its fields have been checked. */
 export type Head = Readonly<Record<string, unknown>>
-
-export const isRecord = (value: unknown): value is Head => typeof value === 'object' && value !== null
-
-/**
- * Encodes a message's value. Undefined becomes the empty text. Throws `NotPlain` for what cannot be encoded, such as a
- * function. `what` names the value in that error.
- */
-export function writeValue(value: unknown, what: string): string {
-  return value === undefined ? '' : encodeValue(value, what)
-}
-
-/** The inverse of `writeValue`. Throws `Malformed`. */
-export function readValue(text: string): unknown {
-  return text === '' ? undefined : decodeValue(text)
-}

@@ -1,7 +1,7 @@
 import { Malformed } from '../../core/index.ts'
 import { decodeValue } from '../../machine/values/values.ts'
+import { isRecord } from '../base/message-values.ts'
 import {
-  isRecord,
   sequenceWindow,
   subjects,
   type ClientMessage,

@@ -1,7 +1,7 @@
 import { membersOf, type Logger, type Membership } from '../../core/index.ts'
 import type { Handlers, MachineState, WayOfExecution } from '../../machine/index.ts'
 import { readContact } from '../../member/index.ts'
-import { leaderExecutionFeature } from '../leader/published.ts'
+import { leaderExecutionFeature } from '../upgrade/published.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { perMembership } from '../base/per-membership.ts'
 import type { Execution } from './execution.ts'

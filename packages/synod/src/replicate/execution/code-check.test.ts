@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { Rejected } from '../../core/index.ts'
 import { Handlers } from '../../machine/declared/handlers.ts'
 import { decodeValue, encodeValue, type CommandOperation, type InputSchema } from '../../machine/index.ts'
-import { validated } from '../calls/validation.ts'
+import { validated } from '../base/validation.ts'
 import { checkedCommand, ownUseOf } from './code-check.ts'
 
 // With `execution: 'leader'`, a member validates a call and forwards it to the leader, which runs it. During a

@@ -22,7 +22,7 @@ import { isInstance, isPlainObject, Rejected } from '../../core/index.ts'
 import { decodeValue, encodeValue, isRichText } from '../../machine/index.ts'
 import type { CommandOperation, Handler, Handlers, InputSchema } from '../../machine/index.ts'
 import { NotPlain } from '../../machine/values/plain-value.ts'
-import { validated } from '../calls/validation.ts'
+import { validated } from '../base/validation.ts'
 import type { FieldUse, Request } from './messages.ts'
 
 /** A decoded command. */

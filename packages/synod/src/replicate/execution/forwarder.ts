@@ -19,7 +19,7 @@ import type { CallIdentity, CommandOperation, Handlers, MachineState, Outcome } 
 import { retryMs, type Alarm } from '../base/alarm.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
-import { largeCommandBytes } from '../calls/command-size.ts'
+import { largeCommandBytes } from '../base/command-size.ts'
 import { abandoned, lostLeadersMax } from './abandonment.ts'
 import { CallMap } from './call-map.ts'
 import { ownUseOf } from './code-check.ts'

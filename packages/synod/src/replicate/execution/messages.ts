@@ -7,7 +7,7 @@
  */
 import { Malformed, Reader, Rejected, type Term, type Writer } from '../../core/index.ts'
 import { readCommand, readTexts, writeCommand, writeTexts, type CommandOperation } from '../../machine/index.ts'
-import { readFailure, writeFailure } from '../clients/failures.ts'
+import { readFailure, writeFailure } from '../base/failures.ts'
 
 /** The commands that a member sends to the leader in one message. */
 export interface Requests {

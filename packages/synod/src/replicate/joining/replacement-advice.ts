@@ -8,7 +8,7 @@ export function adviseOnReplacement(reason: string, log: Logger): void {
   if (!manualReplacement.test(reason)) return
 
   log.warn(
-    "with `join: 'auto'`, you need not remove and add a member to replace it: move its directory away, and start it " +
-      'again while a quorum of the others is running',
+    'this member joins by itself, so you need not remove and add a member to replace it: move its directory away, and ' +
+      'start it again while a quorum of the others is running. Without peers, restore the archive or a backup instead',
   )
 }

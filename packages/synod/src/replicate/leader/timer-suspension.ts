@@ -1,6 +1,6 @@
 import { handlersOf, type MachineCode, type MachineState, type Operation } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { membersWithOtherCommands } from './published.ts'
+import { membersWithOtherCommands } from '../upgrade/published.ts'
 
 interface SuspensionParts {
   readonly member: Pick<LocalMember, 'status' | 'isUnreachable'>

@@ -27,7 +27,7 @@ export async function refuseFrozenTimers(): Promise<void> {
   if (isAdvancing) return
 
   throw new Error(
-    'replicate() needs timers that run, but fake timers have stopped them. Fake only the date, as with ' +
-      "`vi.useFakeTimers({ toFake: ['Date'] })`, or test in simulated time with `simulateReplicas`",
+    'a member needs timers that run, but fake timers have stopped them. Fake only the date, as with ' +
+      "`vi.useFakeTimers({ toFake: ['Date'] })` (docs/replicate/testing.md)",
   )
 }

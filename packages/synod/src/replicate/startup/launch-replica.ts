@@ -11,22 +11,24 @@ import { standardErrorLogger, dataDirectories, guardedLogger, launchMember } fro
 import { limitOn, volumeOf, type Volume } from '../../runtime/index.ts'
 import type { LaunchedMember } from '../../runtime/index.ts'
 import type { StartWaits } from '../../runtime/start-waits.ts'
+import type { TunnelUser } from '../../runtime/transport/context.ts'
 import { wrapPlatform } from '../ambient/platform-wrappers.ts'
-import { openArchive } from '../archive/in-process.ts'
+import { openArchive } from './archive-in-process.ts'
 import { batchVerifier } from '../clients/vouched/statements.ts'
 import type { Decision } from '../joining/decision.ts'
 import type { FoundingMark } from '../joining/founding-mark.ts'
 import { answering } from '../joining/inquiries.ts'
-import { checkNamedOwner, identify } from './identity.ts'
-import { checkKind, markKind } from './kind-marker.ts'
-import { isLone } from './lone-member.ts'
+import { checkNamedOwner, identify } from '../setup/identity.ts'
+import { checkKind, markKind } from '../setup/kind-marker.ts'
+import { isLone } from '../setup/lone-member.ts'
 import { restoredMarker } from '../base/lineage.ts'
+import { withManualPage } from '../base/manual.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { processHost } from './process-host.ts'
 import { defaultTimeout } from '../execution/abandonment.ts'
 import { Replica } from '../replica.ts'
-import { keysOfMember } from './signing.ts'
-import type { ParsedOptions } from './parsed-options.ts'
+import { keysOfMember } from '../setup/signing.ts'
+import type { ParsedOptions } from '../setup/parsed-options.ts'
 
 // Connects a `Replica` to a real process. `launchMember` opens the directory and the port for any kind of member. This
 // file gives it the callbacks that identify the member and build the replica from the options of `replicate`.
@@ -40,6 +42,7 @@ export interface LaunchSettings
    * The cluster's ID must begin with `foundingMark`.
    */
   readonly beforeFounding?: ((foundingMark: FoundingMark) => Promise<void>) | undefined
+  readonly tunnelUser?: TunnelUser | undefined
 }
 
 interface Launch extends LaunchSettings {
@@ -74,6 +77,8 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
   const { decision } = settings
   const publicKeys = options.signing?.publicKeys
   const identityOptions = { node, data, engine, join, decision, urls, publicKeys, tls }
+  const peerUrls = [urls[node] ?? '']
+  const clientUrls = clients === undefined ? [] : [clients.url]
 
   launched = await launchMember({
     directory: data,
@@ -81,11 +86,12 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     isLone: isLone(options),
     // Each peer's configured URL. It is tried if the addresses that the cluster has recorded for that peer fail.
     given: Object.fromEntries(Object.entries(urls).map(([name, url]) => [name, [url]])),
-    advertisedUrls: [urls[node] ?? ''],
+    advertisedUrls: peerUrls,
     tls,
     log,
     waits: startWaits(options, settings),
-    onHalt: (reason) => {
+    onHalt: (halt) => {
+      const reason: Halt = { ...halt, message: withManualPage(halt.message) }
       replica?.halted(reason)
       onHalt(reason)
     },
@@ -94,6 +100,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     identify: async (ports) => identify(identityOptions, ports),
     check: ({ self }, membership) => checkNamedOwner(self, membership, identityOptions),
     answerInquiry: answering((question) => replica?.admission.answer(question)),
+    tunnelUser: settings.tunnelUser,
     keys: ({ self }) => keys && keysOfMember(keys, node, self),
     release: () => replica?.machine.close(),
     assemble: async (parts, enter) => {
@@ -123,11 +130,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         timeout,
         joinsAutomatically: join === 'auto',
         settings: { ...parts.settings, ...volumeSettings },
-        description: {
-          name: node,
-          clientUrls: clients === undefined ? [] : [clients.url],
-          peerUrls: [urls[node] ?? ''],
-        },
+        description: { name: node, clientUrls, peerUrls },
       })
 
       // Load the saved timers and idempotency keys in steps, so that the event loop is not blocked.
@@ -136,12 +139,6 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     },
   })
   return launched
-}
-
-const manualPages = {
-  disasterRecovery: 'docs/replicate/troubleshooting.md#disaster-recovery-from-one-directory',
-  restoredVolumes: 'docs/replicate/troubleshooting.md#restore-all-volumes',
-  haltedMember: 'docs/replicate/troubleshooting.md#when-a-member-stops',
 }
 
 const copyAdvice: NonNullable<MemberOptions['copyAdvice']> = {
@@ -166,7 +163,6 @@ function memberSettings(
   return {
     ...(couldJoinAutomatically && { lostDiskAdvice: "start all members with `join: 'auto'`" }),
     ...(clusterMismatchAdvice !== undefined && { clusterMismatchAdvice }),
-    manualPages,
     copyAdvice,
     leaderPriority: options.leaderPriority ?? 0,
     acceptRevertedMajority: options.acceptRevertedMajority ?? false,

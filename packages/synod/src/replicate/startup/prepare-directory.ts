@@ -1,16 +1,16 @@
 import { defaultEngine } from '../../assembly/names/index.ts'
 import { hasMember } from '../../runtime/index.ts'
-import { checkFilledDirectory, startOverArchive } from '../archive/restore/start-over.ts'
 import { awaitsArchiveCheck } from '../backup/archive-check.ts'
 import { discardUnfinishedImport } from '../backup/import-once.ts'
 import type { Decision } from '../joining/decision.ts'
 import type { FoundingMark } from '../joining/founding-mark.ts'
 import { waitInLobby } from '../joining/lobby.ts'
 import type { ReplicateOptions } from '../options.ts'
-import { refuseServerDirectory } from './kind-marker.ts'
+import { refuseServerDirectory } from '../setup/kind-marker.ts'
 import { startWaits, type LaunchSettings } from './launch-replica.ts'
-import { isLone } from './lone-member.ts'
-import type { ParsedOptions } from './parsed-options.ts'
+import { failingWithCode } from './start-errors.ts'
+import { isLone } from '../setup/lone-member.ts'
+import type { ParsedOptions } from '../setup/parsed-options.ts'
 
 /**
  * The step before a member is launched: decides whether an empty directory founds a cluster or joins one, and lets the
@@ -29,13 +29,19 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
   const mayImport = settings.beforeFounding !== undefined || archive !== undefined
   if (mayImport) await discardUnfinishedImport(data, waits)
 
-  const beforeFounding = async (foundingMark?: FoundingMark): Promise<void> => {
-    if (archive !== undefined && awaitsArchiveCheck(data)) await checkFilledDirectory(data, archive, waits)
-    if (hasMember(data)) return
+  /** Returns whether the directory has its data now. Throws if the archive forbids the start. */
+  const consultArchive = async (foundingMark?: FoundingMark): Promise<boolean> => {
+    if (archive === undefined) return hasMember(data)
 
-    // The archive has newer data than anything that the caller could import.
-    const wasRestored = archive !== undefined && (await startOverArchive(options, archive, waits, foundingMark))
-    if (!wasRestored) await settings.beforeFounding?.(foundingMark)
+    const { checkFilledDirectory, startOverArchive } = await import('./start-over.ts')
+    if (awaitsArchiveCheck(data)) await checkFilledDirectory(data, archive, waits)
+    return hasMember(data) || startOverArchive(options, archive, waits, foundingMark)
+  }
+
+  const beforeFounding = async (foundingMark?: FoundingMark): Promise<void> => {
+    // The archive has newer data than anything that the caller could import, so it comes first.
+    const isFilled = await failingWithCode('archive', waits.signal, async () => consultArchive(foundingMark))
+    if (!isFilled) await failingWithCode('import', waits.signal, async () => settings.beforeFounding?.(foundingMark))
   }
 
   // A lone member has no port, so it can neither ask a peer nor be dialed by one.

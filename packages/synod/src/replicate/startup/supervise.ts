@@ -1,5 +1,5 @@
 import type { Halt, Logger } from '../../core/index.ts'
-import { keepState } from '../agreement/kept-state.ts'
+import { keepState } from '../backup/kept-state.ts'
 import { adviseOnReplacement } from '../joining/replacement-advice.ts'
 import type { Replica } from '../replica.ts'
 

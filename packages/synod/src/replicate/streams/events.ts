@@ -9,7 +9,7 @@ import type { ReplicaState } from '../base/states.ts'
 import type { PeerFailures } from '../base/peer-failures.ts'
 import type { Transitions } from '../transitions.ts'
 import type { VersionSwitch } from '../upgrade/version-switch.ts'
-import type { ClusterEvent, ReplicatedEvent } from './event-types.ts'
+import type { ClusterEvent, ReplicatedEvent } from '../base/event-types.ts'
 import { Feed } from './feed.ts'
 import { ReadinessCheck, type Readiness } from './readiness.ts'
 

@@ -3,7 +3,7 @@ import { isHealthy } from '../../member/index.ts'
 import type { MachineMember } from '../base/local-member.ts'
 import type { ReplicaState } from '../base/states.ts'
 import type { Transitions } from '../transitions.ts'
-import type { ReplicatedEvent } from './event-types.ts'
+import type { ReplicatedEvent } from '../base/event-types.ts'
 
 interface ReadinessParts {
   readonly watched: Pick<MachineMember, 'applied' | 'reads' | 'health' | 'status' | 'options'>

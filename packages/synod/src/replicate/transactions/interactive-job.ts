@@ -7,7 +7,10 @@ import type { OpenTransaction } from './transaction-source.ts'
 import { Transcript } from './transcript.ts'
 
 export interface InteractiveParts extends JobParts {
+  /** Called once a job is sure to ask for a commit. */
   readonly committing: (job: TransactionJob) => void
+  /** Whether interactive jobs run on a thread. Nobody knows in advance whether one will have a slow step. */
+  readonly usesThread?: boolean
 }
 
 interface PendingStep<Change> {
@@ -119,7 +122,8 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   protected work(speculation: Speculation): RunOperation | undefined {
     this.beginning.resolve(this)
 
-    if (!this.isOpenIn(speculation)) this.current = speculation.beginChange(this.inputsIn(speculation, false))
+    const { usesThread = false } = this.interactiveParts
+    if (!this.isOpenIn(speculation)) this.current = speculation.beginChange(this.inputsIn(speculation, usesThread))
     const open = present(this.current, 'the job has a change')
 
     if (this.verified !== open) {

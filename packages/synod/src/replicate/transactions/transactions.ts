@@ -40,6 +40,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   private readonly readOrder = new ReadOrder()
   private readonly scheduler: Scheduler
   private readonly jobParts: InteractiveParts
+  private readonly remoteParts: InteractiveParts
   private readonly stallWatch: StallWatch
   /** Set while the work of `exclusively` runs. */
   private exclusive: ExclusiveWork | undefined
@@ -94,6 +95,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       assess: (plan) => (scheduler.canServe ? machine.inspect((current) => plan.assess(current as never)) : undefined),
       committing: (job) => readOrder.noteWrite(job),
     }
+    this.remoteParts = { ...this.jobParts, committing: () => undefined, usesThread: true }
 
     // The scheduler does not run while the member has no jobs for it, or has stopped.
     for (const signal of [state.changed, signals.statusChanged, signals.healthChanged]) signal.on(() => this.review())
@@ -128,6 +130,16 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     }
   }
 
+  /**
+   * For callers in other processes. They await each of their calls, so their reads need not wait for the member's
+   * writes, and no read waits for theirs. Their transactions run on a thread, which costs little beside a round trip.
+   */
+  readonly remote: TransactionSource<State, Change> = {
+    read: (select) => this.readUnordered(select),
+    write: (work, options = {}) => this.submitWrite(this.remoteParts, work, options),
+    begin: (origin) => this.submitTransaction(this.remoteParts, origin),
+  }
+
   // Writes
 
   write<Result>(
@@ -158,16 +170,20 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       this.calls++
 
       const hasPages = this.replica.machine.state.recorder?.pages !== undefined
-      if (groupable !== undefined && hasPages) this.submitToGroup(groupable, conclude)
-      else this.submitJob(new SingleWrite(parts, ++this.lastOrder, { work, needsLock, plan }, conclude))
+      if (groupable !== undefined && hasPages) this.submitToGroup(parts, groupable, conclude)
+      else submitJob(parts, new SingleWrite(parts, ++this.lastOrder, { work, needsLock, plan }, conclude))
     })
   }
 
-  private submitToGroup(groupable: Groupable<State, Change>, conclude: (settlement: Settlement) => void): void {
-    const { lastGroup, jobParts } = this
+  private submitToGroup(
+    parts: InteractiveParts,
+    groupable: Groupable<State, Change>,
+    conclude: (settlement: Settlement) => void,
+  ): void {
+    const { lastGroup } = this
 
     const isLastCall = lastGroup?.job.order === this.lastOrder
-    if (isLastCall && lastGroup.group.canTake(groupable, lastGroup.job, jobParts.now())) {
+    if (isLastCall && lastGroup.group.canTake(groupable, lastGroup.job, parts.now())) {
       lastGroup.group.add(groupable.item, conclude)
       lastGroup.job.assessAgain()
       return
@@ -177,14 +193,9 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     group.add(groupable.item, conclude)
 
     const write = { work: group.work, needsLock: false, plan: group.plan }
-    const job = new SingleWrite(jobParts, ++this.lastOrder, write, group.conclude)
+    const job = new SingleWrite(parts, ++this.lastOrder, write, group.conclude)
     this.lastGroup = { group, job }
-    this.submitJob(job)
-  }
-
-  private submitJob(job: SingleWrite<Change>): void {
-    this.readOrder.noteWrite(job)
-    job.submit()
+    submitJob(parts, job)
   }
 
   /** Exclusive work would not see this write, so the write waits for it, as the program's other calls do. */
@@ -230,6 +241,15 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       hold.isReleased = true
       hold.isFinished = true
       if (this.lastOrder > hold.after) this.scheduler.wake()
+      this.callEnded()
+    }
+  }
+
+  private async readUnordered<Result>(select: (state: State) => Result): Promise<Result> {
+    this.calls++
+    try {
+      return await this.handle.read(select, { consistency: this.consistency })
+    } finally {
       this.callEnded()
     }
   }
@@ -406,4 +426,9 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       cancel()
     }
   }
+}
+
+function submitJob<Change>(parts: InteractiveParts, job: SingleWrite<Change>): void {
+  parts.committing(job)
+  job.submit()
 }

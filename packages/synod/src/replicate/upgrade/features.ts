@@ -6,7 +6,7 @@
  */
 import { handlersOf, reservedVersion, type MachineCode } from '../../machine/index.ts'
 import { releaseFeatures } from '../base/release-features.ts'
-import { commandsFeature, leaderExecutionFeature, retentionFeature } from '../leader/published.ts'
+import { commandsFeature, leaderExecutionFeature, retentionFeature } from './published.ts'
 import { consentFeaturesUpTo, levelSupport } from './level-support.ts'
 import { codePrefix, libraryPrefix, runtimePrefix } from './libraries.ts'
 import { kindFeatures, migrationFeatures, versionsFeature } from './versions.ts'

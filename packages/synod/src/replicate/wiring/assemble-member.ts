@@ -15,7 +15,8 @@ import { OutcomeGuard } from '../agreement/outcome-guard.ts'
 import { Quarantine } from '../agreement/quarantine.ts'
 import { watchingInputs, withInputs, withStandIns } from '../ambient/command-scope.ts'
 import { ByzantineFilter } from '../byzantine/filter.ts'
-import { operationBytesFor } from '../calls/command-size.ts'
+import { libraryManual } from '../base/manual.ts'
+import { operationBytesFor } from '../base/command-size.ts'
 import type { MachineMember } from '../base/local-member.ts'
 import { hooksOf, type InnerParts, type OuterParts } from './member-hooks.ts'
 import type { ReplicaParts } from '../replica-parts.ts'
@@ -61,6 +62,7 @@ export function assembleMember(parts: ReplicaParts, outer: OuterParts): Assemble
       machine,
       settings: {
         ...settings,
+        manual: libraryManual,
         // A follower acknowledges new entries before it applies earlier ones, so that the leader is not kept waiting.
         acknowledgesFirst: !isByzantine,
         proposals: { ...settings.proposals, operations: operationsMax, operationBytes: operationBytesFor(isByzantine) },

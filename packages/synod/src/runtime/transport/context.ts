@@ -1,4 +1,5 @@
-import type { Logger, Milliseconds, NodeId } from '../../core/index.ts'
+import type { Socket } from 'node:net'
+import type { Hello, Logger, Milliseconds, NodeId } from '../../core/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
 import type { Authentication } from './authentication.ts'
 import type { TransportLimits } from './limits.ts'
@@ -19,6 +20,14 @@ export interface Identity {
 /** Returns the answer to an inquiry (see introduction.ts), or undefined while starting. May throw `Malformed`. */
 export type AnswerInquiry = (body: Uint8Array) => Uint8Array | undefined
 
+/** The part of a program that uses tunnels (see tunnel.ts). */
+export interface TunnelUser {
+  /** Takes over a tunnel that a peer has opened. It must send nothing before the peer has. */
+  accept(socket: Socket): void
+  /** Called once the transport has started, with the function that opens a tunnel to a member. */
+  started(open: (to: NodeId) => Promise<Socket>): void
+}
+
 /** What the connections of a transport share. */
 export interface TransportContext {
   readonly identity: Identity
@@ -30,6 +39,8 @@ export interface TransportContext {
   readonly host: GuardedHost
   /** The certificates or the secret with which peers are dialed. */
   readonly tls?: PeerSecurity | undefined
+  /** See `TransportOptions`. */
+  readonly certificateSetting?: string
   /** For outgoing connections: authenticates the peers that are dialed with TLS. Undefined without certificates. */
   readonly authentication: Authentication | undefined
   /**
@@ -39,6 +50,7 @@ export interface TransportContext {
   readonly incomingAuthentication: Authentication | undefined
   readonly limits: TransportLimits
   readonly answerInquiry?: AnswerInquiry | undefined
+  readonly tunnelUser?: TunnelUser | undefined
   /**
    * Synod's first release (0.1.0, build 78bc5fe) lacks features that the cluster may have begun to use. Returns why a
    * peer that runs it must be refused, or undefined to accept it.
@@ -52,4 +64,14 @@ export interface TransportContext {
   /** See `TransportOptions`. */
   readonly expectsToBeBusy?: boolean
   readonly random: () => number
+}
+
+/** Returns what this member says about itself when it connects to a peer. */
+export function helloTo(to: NodeId, { identity, host, contact }: TransportContext): Hello {
+  const { cluster, id: from, diskId, protocol } = identity
+
+  // The greeting tells the peer how far its disk had progressed when this member last heard from it. From that, the
+  // peer can notice that it has lost data.
+  const lastSeen = host.lastSeen(to)
+  return { cluster, from, to, diskId, protocol, contact: contact(), lastSeen, provenance: host.provenance() }
 }

@@ -9,9 +9,13 @@ import { withoutZone } from './certificate-names.ts'
 import type { PeerSecurity } from './tls-settings.ts'
 
 /** Returns why this address cannot be dialed, or undefined if it can. */
-export function dialProblem({ secure }: Address, tls: PeerSecurity | undefined): string | undefined {
+export function dialProblem(
+  { secure }: Address,
+  tls: PeerSecurity | undefined,
+  certificateSetting = 'set `secret` or `tls`',
+): string | undefined {
   if (!secure || tls !== undefined) return undefined
-  return 'its URL is https://, but this member has no certificate (--peer-cert-file). In the library, set `secret` or `tls`'
+  return `its URL is https://, but this member has no certificate (${certificateSetting})`
 }
 
 /**

@@ -26,7 +26,7 @@ import {
  *   cluster    the cluster's ID
  *   from, to   the IDs of the sender and the receiver
  *   diskId     the ID of the sender's disk
- *   channel    one byte that says which channel this connection is for
+ *   channel    one byte that says which channel this connection is for, or that it is a tunnel (tunnel.ts)
  *   contact    the text in which the sender publishes its name and URLs
  *   protocol   the name of the sender's engine
  *   process    optional: the ID of the sender's process
@@ -45,7 +45,7 @@ import {
 export interface Greeting {
   readonly versions: VersionRange
   readonly hello: Hello
-  readonly channel: Channel
+  readonly channel: Channel | 'tunnel'
   /**
    * Random for each start of a process. It distinguishes two processes that run with copies of one directory. The first
    * release (0.1.0, build 78bc5fe) does not send it.
@@ -76,7 +76,7 @@ const textMax = 900
 export const handshakeMax: number = greetingHeadLength + bodyMax
 
 /** A channel is sent as its index in this list. */
-const channels: readonly Channel[] = ['urgent', 'bulk', 'snapshot']
+const channels: readonly Greeting['channel'][] = ['urgent', 'bulk', 'snapshot', 'tunnel']
 
 const refusalCodes: readonly Refusal['code'][] = [
   'cluster-mismatch',

@@ -121,9 +121,13 @@ export class IncomingConnection {
 
   destroy(): void {
     if (this.state === 'closed') return
+    this.socket.destroy()
+    this.forget()
+  }
+
+  private forget(): void {
     this.state = 'closed'
     clearTimeout(this.timer)
-    this.socket.destroy()
     this.events.closed(this)
   }
 
@@ -231,7 +235,7 @@ export class IncomingConnection {
     this.buffered = new Uint8Array(0)
     this.state = 'checking'
     this.from = greeting.hello.from
-    this.channel = greeting.channel
+    if (greeting.channel !== 'tunnel') this.channel = greeting.channel
     this.process = greeting.process
     this.contact = greeting.hello.contact
 
@@ -258,6 +262,11 @@ export class IncomingConnection {
       return
     }
 
+    if (greeting.channel === 'tunnel') {
+      this.handOver(version)
+      return
+    }
+
     this.events.findRival(this, (rival) => {
       // The connection may have closed while it waited for the answer.
       if (this.state !== 'checking') return
@@ -271,6 +280,20 @@ export class IncomingConnection {
         'two processes must not run on copies of the same data directory'
       this.refuse({ code: 'running-elsewhere', message })
     })
+  }
+
+  /** Accepts a tunnel. From then on, its socket is no longer the transport's. */
+  private handOver(version: number): void {
+    const { tunnelUser } = this.context
+    if (tunnelUser === undefined) {
+      this.refuse({ code: 'busy', message: 'this member was started without the option `http`' })
+      return
+    }
+
+    this.forget()
+    this.socket.removeAllListeners('data')
+    this.socket.write(encodeAnswer({ version }))
+    tunnelUser.accept(this.socket)
   }
 
   /** Lets the member make the final decision, and record what it must remember about the peer. */

@@ -16,7 +16,7 @@ const adviceFor = (role: string): Readonly<Record<string, string>> => ({
 export function listen(
   server: Server,
   at: { readonly host: string; readonly port: number },
-  role: 'peer' | 'client',
+  role: 'peer' | 'client' | 'HTTP client',
 ): Promise<number> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void => {

@@ -11,7 +11,7 @@ import { FrameBatch } from './frame-batch.ts'
 import { frameHead, frameMax } from './frames.ts'
 import { encodeGreeting, handshakeMax, readAnswer } from './handshake.ts'
 import type { Address } from '../../member/index.ts'
-import type { TransportContext } from './context.ts'
+import { helloTo, type TransportContext } from './context.ts'
 import type { Peer } from './peer.ts'
 import { ProbeSchedule } from './probe-schedule.ts'
 import { Probes } from './probes.ts'
@@ -174,8 +174,8 @@ export class OutgoingConnection {
     this.isBackingOff = false
 
     const { connectTimeout, handshakeTimeout } = this.context.limits
-    const { tls } = this.context
-    const problem = dialProblem(this.address, tls)
+    const { tls, certificateSetting } = this.context
+    const problem = dialProblem(this.address, tls, certificateSetting)
     if (problem !== undefined) {
       this.reconnect(problem, /* warn */ 'at once')
       return
@@ -218,7 +218,9 @@ export class OutgoingConnection {
 
     const { code, message } = systemFailure(error)
     const process = code === 'ECONNREFUSED' ? 'ended' : undefined
-    this.reconnect(dialFailure(error, tls) ?? message, 'if it lasts', process)
+    const tlsProblem = dialFailure(error, tls)
+    const isAbsent = tlsProblem === undefined && this.state !== 'greeting'
+    this.reconnect(tlsProblem ?? message, isAbsent ? 'absent' : 'if it lasts', process)
   }
 
   /** Checks the peer's certificate, if there is one, and starts the handshake. */
@@ -236,13 +238,7 @@ export class OutgoingConnection {
     this.state = 'greeting'
     this.setStepTimeout(handshakeTimeout, `no handshake response within ${handshakeTimeout} ms`, 'blocked')
 
-    const { cluster, id, diskId, protocol } = this.context.identity
-    // The greeting tells the peer how far its disk had progressed when this member last heard from it. From that, the
-    // peer can notice that it has lost data.
-    const lastSeen = this.context.host.lastSeen(this.peer.id)
-    const provenance = this.context.host.provenance()
-    const contact = this.context.contact()
-    const hello = { cluster, from: id, to: this.peer.id, diskId, protocol, contact, lastSeen, provenance }
+    const hello = helloTo(this.peer.id, this.context)
     // `process` is a random ID for this start, by which the peer notices two processes that run as the same member.
     const greeting = { versions: formatVersions, hello, channel: this.channel, process: this.context.process }
     socket.write(encodeGreeting(greeting))
@@ -327,7 +323,7 @@ export class OutgoingConnection {
   private onRefused(refusal: Refusal): void {
     const isTemporary = refusal.code === 'busy'
     const reason = `refused (${refusal.code}): ${refusal.message}`
-    this.reconnect(reason, /* warn */ isTemporary ? 'if it lasts' : 'at once')
+    this.reconnect(reason, /* warn */ isTemporary ? 'absent' : 'at once')
     if (this.channel !== 'urgent') return
 
     this.traffic.failure = { reason, refusal }
@@ -445,13 +441,7 @@ export class OutgoingConnection {
     clearTimeout(this.timer)
   }
 
-  /**
-   * Closes the socket, schedules the next attempt, and logs the failure. `policy` says when it is logged as a warning:
-   *
-   * - `if it lasts`: when an open connection was lost, or several attempts have failed.
-   * - `at once`: already for the first failed attempt.
-   * - `always`: each time, on every channel. With the other two, only the urgent channel warns, and only once.
-   */
+  /** Closes the socket, schedules the next attempt, and logs the failure. `policy` says when that is a warning. */
   private reconnect(reason: string, policy: WarningPolicy = 'if it lasts', process?: PeerProcess): void {
     const { limits, random } = this.context
     const wasOpen = this.state === 'open'
@@ -476,7 +466,8 @@ export class OutgoingConnection {
     this.backoff = Math.min(this.backoff * 2, limits.backoffMax)
     this.timer = startTimeout(() => this.dial(), delay)
 
-    const level = this.failures.record(policy, wasOpen)
+    const hasPeerStopped = this.context.host.hasStopped(this.peer.id)
+    const level = this.failures.record({ policy, wasOpen, hasPeerStopped })
     const message = `${wasOpen ? 'lost' : 'no'} connection to ${this.peer.name}, retrying: ${reason}`
     this.context.log[level](message, this.logFields())
   }

@@ -15,11 +15,12 @@ import { IncomingConnections } from './incoming-connections.ts'
 import { listen } from './listen.ts'
 import { MemberHosts } from './member-hosts.ts'
 import { OutgoingConnection } from './outgoing-connection.ts'
-import type { AnswerInquiry, Identity, TransportContext } from './context.ts'
+import type { TunnelUser, AnswerInquiry, Identity, TransportContext } from './context.ts'
 import { defaultLimits, type TransportLimits } from './limits.ts'
 import { peerOf, type AddressBook, type Peer } from './peer.ts'
 import { TlsServers } from './tls-servers.ts'
 import { Traffic } from './traffic.ts'
+import { openTunnel } from './tunnel.ts'
 
 /** The options of a transport. */
 export interface TransportOptions {
@@ -39,6 +40,12 @@ export interface TransportOptions {
   readonly alsoListen?: readonly { readonly host: string; readonly port: number }[] | undefined
   /** Needed if this member listens, or reaches a peer, with TLS. */
   readonly tls?: PeerSecurity | undefined
+  /**
+   * The setting that an error names if this member lacks a certificate. Default: the library's options.
+   *
+   * @internal
+   */
+  readonly certificateSetting?: string
   /** Peer URLs that the operator has configured. They are tried in addition to those in the membership. */
   readonly given?: AddressBook
   /**
@@ -53,6 +60,12 @@ export interface TransportOptions {
    * @internal
    */
   readonly answerInquiry?: AnswerInquiry | undefined
+  /**
+   * Without this, the tunnels that peers open are refused.
+   *
+   * @internal
+   */
+  readonly tunnelUser?: TunnelUser | undefined
   readonly log: Logger
   /** If true, refusing a peer as `busy` is the normal course of events, and is not logged. */
   readonly expectsToBeBusy?: boolean
@@ -163,6 +176,8 @@ export class Transport implements Links {
     this.reconfigure(this.contacts)
     this.ticker = startInterval(() => this.tick(), this.limits.tick)
     if (isLone) this.ticker.unref()
+
+    this.options.tunnelUser?.started((to) => this.openTunnel(to, context))
     return port
   }
 
@@ -286,6 +301,15 @@ export class Transport implements Links {
 
     // The connections stay, but the peer's name may have changed.
     if (peer !== undefined) for (const connection of Object.values(channels ?? {})) connection.peer = peer
+  }
+
+  /** Opens a tunnel to a current member, at the addresses that its other connections use. */
+  private async openTunnel(to: NodeId, context: TransportContext): Promise<Socket> {
+    const peer = this.outgoing.get(to)?.urgent.peer
+    if (this.closed) throw new Error('this member has stopped')
+    if (peer === undefined) throw new Error('it is not a member of the cluster')
+
+    return openTunnel(peer, context)
   }
 
   /** Closes the peer's incoming connections, so that it must be accepted again. */

@@ -54,6 +54,8 @@ export interface SqlContext extends SessionNotes {
 export interface SqlState {
   /** Runs one query, or one pragma that only reports something. May throw `NeedsTransaction`. */
   query(sql: string, values: SqlArguments, context?: SqlContext): SqlOutcome
+  /** Prepares a query or a write without running it, and returns its columns. May throw `NeedsTransaction`. */
+  describe?(sql: string, context: SqlContext): SqlOutcome | undefined
   /** Returns a view of this state, unless `query` should run these statements at once. */
   viewIfSlow?(statements: readonly SqlStatement[], context: SqlContext): SqlView | undefined
   /** Returns a view of this state for a read transaction, or undefined if the storage has none. */
@@ -90,6 +92,8 @@ export interface SqlChange {
    * that the change runs. Only a storage that replicates pages has this.
    */
   executeEach?(statements: readonly SqlStatement[], context: SqlContext): Eventual<SqlOutcome[]>
+  /** Like `SqlState.describe`, on the schema that the transaction sees. */
+  describe?(sql: string, context: SqlContext): Eventual<SqlOutcome>
   /** Does the slow part of `finish`, which must wait for that. */
   flush?(): Eventual<unknown>
   /** Ends the open savepoints, and checks the deferred constraints. Throws a `SqlError` if one is violated. */

@@ -46,6 +46,10 @@ export class SqlSession {
   lostObjects: readonly TemporaryObject[] = []
   /** Once this is set, the storage closes the connection when it is next idle. */
   isClosed = false
+  /** See result-size.ts. A query beyond this limit fails, and a write ends its transaction. */
+  resultBytesMax: number = Infinity
+  /** Whether the storage refuses even a query that writes, as one with FTS4's `optimize` does. */
+  isReadOnly = false
 
   /** Called when a transaction begins. One that is repeated must not see what its earlier attempt has left here. */
   rewind(context: SessionNotes): void {

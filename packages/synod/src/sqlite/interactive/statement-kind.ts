@@ -39,7 +39,10 @@ export function isReadOnly(sql: string): boolean {
 }
 
 export function mayCreateTemporaryObject(sql: string): boolean {
-  return /\bcreate\b/i.test(sql) && /\bcreate\s+temp(?:orary)?\b|\btemp["'`\]]?\s*\./i.test(sql)
+  const hasTheWords = /\bcreate\b/i.test(sql) && /\bcreate\s+temp(?:orary)?\b|\btemp["'`\]]?\s*\./i.test(sql)
+
+  // In any other statement, those are part of a text or a comment.
+  return hasTheWords && verbOf(scanTokens(sql)) === 'CREATE'
 }
 
 /** The settings that belong to a client's connection, with their defaults. */

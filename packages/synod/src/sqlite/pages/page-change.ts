@@ -4,12 +4,14 @@ import type { ChangeInputs, InteractiveChange, PageWrites } from '../../machine/
 import { SqlError, type SqlArguments, type SqlChange, type SqlContext } from '../interactive/contract.ts'
 import type { SqlFailure, SqlOutcome, SqlResult, SqlStatement } from '../interactive/contract.ts'
 import { integerOf, noResult } from '../interactive/pragmas.ts'
+import { ResultTooLarge } from '../interactive/result-size.ts'
 import { SqlSession, type TemporaryObject } from '../interactive/session.ts'
 import { connectionSettings, type Pragma } from '../interactive/statement-kind.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
 import { alterColumn } from './sql/alter-column.ts'
-import { statementFailureOf } from './sql/failures.ts'
+import { readOnlyError, statementFailureOf } from './sql/failures.ts'
+import type { Effects } from './sql/sql-connection.ts'
 import { statementOf, type Statement } from './sql/statement.ts'
 import { checkFiresNoLostTrigger, checkNamesNoLostObject, forgetLostTarget } from './sql/temporary-objects.ts'
 import type { Writer } from './sql/writer.ts'
@@ -88,13 +90,32 @@ export class PageChange implements SqlChange, InteractiveChange {
     return andThen(this.begin(context ?? ownContext(), sql), (writer) => this.executeOn(writer, sql, values))
   }
 
+  describe(sql: string, context: SqlContext): Eventual<SqlOutcome> {
+    if (this.fatal !== undefined) return this.fatal
+
+    return andThen(this.writer ?? this.begin(context, sql), (writer) => {
+      this.checkNotStopped()
+      try {
+        return writer.describe(statementOf(sql))
+      } catch (error) {
+        return this.noteFailure(error, !writer.db.isOpen)
+      }
+    })
+  }
+
   private executeOn(writer: Writer, sql: string, values: SqlArguments): Eventual<SqlOutcome> {
     this.checkNotStopped()
     const wasInTransaction = writer.db.isTransaction
 
     const outcome = orElse<SqlOutcome>(
       () => this.run(writer, statementOf(sql), values),
-      (error) => this.noteFailure(error, !writer.db.isOpen || (wasInTransaction && !writer.db.isTransaction)),
+      (error) => {
+        const failure = this.noteFailure(error, !writer.db.isOpen || (wasInTransaction && !writer.db.isTransaction))
+
+        // SQLite makes all of a statement's changes before it returns the first row, so the caller must undo them.
+        const hasUnreportedChanges = error instanceof ResultTooLarge && statementOf(sql).kind === 'write'
+        return hasUnreportedChanges ? { ...failure, endsTransaction: true } : failure
+      },
     )
     return this.whileRunning(outcome)
   }
@@ -191,9 +212,14 @@ export class PageChange implements SqlChange, InteractiveChange {
       return alterColumn(statement.columnChange, { writer, extensions: this.host.file.extensions, run })
     }
 
+    const check = ({ writtenTables, optimizes }: Effects): void => {
+      if (session.isReadOnly && optimizes) throw readOnlyError()
+      checkFiresNoLostTrigger(session, writtenTables)
+    }
+
     writer.db.useInputs(this.inputs)
     const running = orElse(
-      () => writer.run(statement, values, ({ writtenTables }) => checkFiresNoLostTrigger(session, writtenTables)),
+      () => writer.run(statement, values, session.resultBytesMax, check),
       (error) => {
         if (writer.db.isOpen) this.followEffects(writer, statement)
         throw error

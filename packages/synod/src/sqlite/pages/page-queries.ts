@@ -60,6 +60,21 @@ export class PageQueries {
     }
   }
 
+  /** See `SqlState`. */
+  describe(sql: string, context: SqlContext): SqlOutcome {
+    const { database } = this
+    this.publish()
+
+    try {
+      const statement = statementOf(sql)
+      const needsWriter = this.usesTemporaryObjects(context.session, statement)
+      const connection = needsWriter ? database.writerForQuery(context) : database.readerFor(context.session)
+      return connection.describe(statement)
+    } catch (error) {
+      return this.failureOf(error)
+    }
+  }
+
   private publish(): void {
     if (!this.database.file.isOpen) throw new Error('the database is closed, because its member has stopped')
     orFail(() => this.parts.applied.publish())
@@ -67,23 +82,25 @@ export class PageQueries {
 
   private queryNow(statement: Statement, values: SqlArguments, context: SqlContext | undefined): Eventual<SqlResult> {
     const { database } = this
-    if (context === undefined) return database.readerFor(undefined).query(statement, values)
+    if (context === undefined) return database.readerFor(undefined).query(statement, values, Infinity)
 
     // Directly behind a write, its connection has the pages in its cache, and a reader would have none.
     const { session } = context
+    const bytesMax = session.resultBytesMax
     const needsWriter = this.usesTemporaryObjects(session, statement)
     if (needsWriter || (database.isInDraft && database.writers.isWarm(session)))
-      return database.writerForQuery(context).query(statement, values)
+      return database.writerForQuery(context).query(statement, values, bytesMax)
 
     try {
       const reader = database.readerFor(session)
       return reader.query(
         statement,
         values,
+        bytesMax,
         database.areSessionsAhead ? refuseReadOfConnection : refuseReadOfForeignKeys,
       )
     } catch (error) {
-      if (error === wrongConnection) return database.writerForQuery(context).query(statement, values)
+      if (error === wrongConnection) return database.writerForQuery(context).query(statement, values, bytesMax)
       throw error
     }
   }
@@ -167,6 +184,7 @@ export class PageQueries {
   private queryIn(view: View, statement: Statement, values: SqlArguments, client: ClientState): Eventual<SqlResult> {
     const { database } = this
     const { counters, hasForeignKeys } = client
+    const bytesMax = view.session.resultBytesMax
     checkOpen(view)
     if (this.usesTemporaryObjects(view.session, statement)) throw wrongConnection
 
@@ -174,10 +192,10 @@ export class PageQueries {
       reader.useSchema(view.schemaId)
       reader.useSettings(view.settings)
       if (counters === undefined || !database.readers.has(reader))
-        return reader.query(statement, values, refuseReadOfConnection)
+        return reader.query(statement, values, bytesMax, refuseReadOfConnection)
 
       database.readers.counters = counters
-      return reader.query(statement, values, refuseReadOfForeignKeys)
+      return reader.query(statement, values, bytesMax, refuseReadOfForeignKeys)
     }
 
     const isShort = database.isShortOn(view.schemaId, statement, hasForeignKeys)

@@ -145,6 +145,7 @@ export class PageStorage {
 
     this.state = {
       query: (sql, values, context) => this.queries.query(sql, values, context),
+      describe: (sql, context) => this.queries.describe(sql, context),
       viewIfSlow: (statements, context) => this.queries.viewIfSlow(statements, context),
       beginRead: (context) => this.queries.beginRead(context),
       assess: (statements, context) => assessWrite(statements, context, this.database),

@@ -181,6 +181,9 @@ class World {
     host.client ??= { session: new SqlSession(), reference: this.connect() }
     const { client } = host
 
+    // The results of a remote client have a limit, and are therefore read in another way.
+    client.session.resultBytesMax = this.oneIn(2) ? 2 ** 30 : Infinity
+
     const isAutocommit = script.kind === 'single' || script.kind === 'group'
     const context = { session: client.session, hasForeignKeys: script.hasForeignKeys, isAutocommit }
     return { client, script, context }

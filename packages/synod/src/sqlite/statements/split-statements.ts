@@ -4,15 +4,19 @@ const triggerStart = /^(?:EXPLAIN (?:QUERY PLAN )?)?CREATE (?:TEMP |TEMPORARY )?
 
 /** Splits a script into its statements, without the comments between them. */
 export function splitStatements(script: string): string[] {
-  const statements: string[] = []
+  return [...statementsIn(script)]
+}
+
+/** Like `splitStatements`, for a caller that cannot split a long script at once. */
+export function* statementsIn(script: string): Generator<string, undefined> {
   let rest = withoutByteOrderMark(script)
   for (;;) {
     const { tokens, start, length } = leadingTokensOf(rest)
-    if (tokens.length === 0) return statements
+    if (tokens.length === 0) return
 
     const isTrigger = triggerStart.test(tokens.slice(0, 7).join(' '))
     const end = isTrigger ? endOfTrigger(rest, length) : length
-    statements.push(rest.slice(start, end))
+    yield rest.slice(start, end)
     rest = rest.slice(end)
   }
 }

@@ -42,7 +42,7 @@ test('a cluster starts from a file of Drizzle in WAL mode, and runs the remainin
   const options = await singleMember(version2)
 
   // A plain file cannot be restored directly, and the error says how to convert it.
-  await expect(restoreFromBackup(options, database)).rejects.toThrow('backupFromDatabase')
+  await expect(restoreFromBackup(options, database)).rejects.toThrow('import it instead')
 
   await backupFromDatabase({ database, machine: version2 }, backup)
   await restoreFromBackup(options, backup)

@@ -13,7 +13,7 @@ import { Rejected, Unknown, type Failure } from '../../core/index.ts'
 import type { ClientCall } from '../../machine/index.ts'
 import { systemLimits } from '../../machine/system/limits.ts'
 import { finalFailure, type Call } from '../../replicate/clients/calling/call.ts'
-import { isFailure, isTransient } from '../../replicate/clients/failures.ts'
+import { isFailure, isTransient } from '../../replicate/base/failures.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 
 // Goal: a result from a correct member means that this very command was applied, once, and a rejection means that it

@@ -1,4 +1,4 @@
-import type { CallStats } from '../../replicate/monitoring/call-stats.ts'
+import type { CallStats } from '../../replicate/calls/call-stats.ts'
 import type { Replica } from '../../replicate/replica.ts'
 import type { ScenarioClock } from './scenario-clock.ts'
 

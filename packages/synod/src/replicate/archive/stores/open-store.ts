@@ -1,5 +1,4 @@
 import { FileStore } from './file-store.ts'
-import { openS3Store } from './s3/s3-store.ts'
 import type { S3Options } from './s3/settings.ts'
 import { parseStoreUrl } from './store-url.ts'
 import type { ArchiveStore } from './store.ts'
@@ -15,5 +14,8 @@ export async function openStore(
 ): Promise<ArchiveStore> {
   const location = parseStoreUrl(url)
   if (location.kind === 'file') return new FileStore(location.directory)
+
+  // Importing `node:http` also loads all of `fetch`, which a member without S3 should not pay for.
+  const { openS3Store } = await import('./s3/s3-store.ts')
   return openS3Store(location, process.env, options)
 }

@@ -1,6 +1,6 @@
 import { isError, type Rejected } from '../../../core/index.ts'
 import type { Emitted } from '../../streams/subscriptions.ts'
-import { isFailure, isTransient } from '../failures.ts'
+import { isFailure, isTransient } from '../../base/failures.ts'
 import type { Link } from './link.ts'
 import { stream } from './stream.ts'
 

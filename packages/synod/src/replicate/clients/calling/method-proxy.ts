@@ -2,7 +2,8 @@ import { Rejected } from '../../../core/index.ts'
 import type { Rule } from '../../../core/index.ts'
 import { checkCall, type CommandOptions, type ReadOptions } from '../../calls/call-options.ts'
 import type { Intent } from './call.ts'
-import { valueLengthMax, writeValue } from '../messages.ts'
+import { writeValue } from '../../base/message-values.ts'
+import { valueLengthMax } from '../messages.ts'
 import type { Transport } from './transport.ts'
 
 // The objects behind a client's `commands` and `queries`. They turn a call such as `commands.add(5, { key: 'k' })` into

@@ -1,6 +1,7 @@
 import type { Failure } from '../../../core/index.ts'
 import type { Link } from './link.ts'
-import { readValue, streamWindow, type Request } from '../messages.ts'
+import { readValue } from '../../base/message-values.ts'
+import { streamWindow, type Request } from '../messages.ts'
 
 /**
  * Sends a request whose response is a series of items, and yields them. It ends when the member sends the call's result

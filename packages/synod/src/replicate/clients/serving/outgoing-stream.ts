@@ -1,4 +1,4 @@
-import { readValue, writeValue } from '../messages.ts'
+import { readValue, writeValue } from '../../base/message-values.ts'
 import type { EncodedEvent } from './service.ts'
 
 // A member's side of a call that sends a series of items to the client: its flow control, and the items' encoding.

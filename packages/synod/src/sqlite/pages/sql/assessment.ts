@@ -9,6 +9,8 @@ import type { Writers } from './writers.ts'
 
 /** Short statements take some microseconds each, so a batch of more than this many is slow. */
 const shortStatementsMax = 10_000
+/** A text that is new must be parsed and prepared, which takes ten times as long as to run it. */
+const shortTextsMax = 1000
 const portableBytesMax = 2 ** 18
 
 /** Says where a transaction with these statements should run. */
@@ -22,6 +24,7 @@ export function assessWrite(
   // On a thread, a temporary object would make all of the client's later statements run there.
   if (given.some(({ sql }) => mayCreateTemporaryObject(sql))) return 'short'
   if (given.length > shortStatementsMax) return 'slow'
+  if (given.length > shortTextsMax && new Set(given.map(({ sql }) => sql)).size > shortTextsMax) return 'slow'
 
   const isPortable = (statement: Statement): boolean => {
     if (statement.kind !== 'write' && statement.kind !== 'query') return false
@@ -50,7 +53,9 @@ export function assessWrite(
   return kind
 }
 
-/** The first of these settings ends with a transaction, and the second makes a write change the schema. */
-function isSessionPortable({ lostObjects, state: { settings } }: SqlSession): boolean {
+function isSessionPortable({ isReadOnly, lostObjects, state: { settings } }: SqlSession): boolean {
+  if (isReadOnly) return false
+
+  // The first of these settings ends with a transaction, and the second makes a write change the schema.
   return lostObjects.length === 0 && !settings.has('defer_foreign_keys') && !settings.has('writable_schema')
 }

@@ -53,6 +53,23 @@ test('a write gets counters that are restored only when it asks for them', () =>
   expect(maker.value('SELECT v FROM t')).toBe('1500 4000')
 })
 
+test('a write gets its counters after the rollback of the first one that asked for them', () => {
+  const { maker } = new PagePair()
+  const session = new SqlSession()
+  const insert = 'INSERT INTO t VALUES (changes())'
+  const withChanges = (changes: bigint) => {
+    session.state = { ...session.state, changes, totalChanges: changes }
+    return contextOf(session)
+  }
+  const change = maker.begin()
+  rowsOf(maker.enter(() => change.execute(insert, [], withChanges(1500n))))
+  maker.apply([maker.rollBack()])
+
+  maker.apply(maker.propose(insert, withChanges(1600n)))
+
+  expect(maker.value('SELECT v FROM t')).toBe(1600n)
+})
+
 test('the counters of a pending commit reach neither a query nor a read transaction', () => {
   const { maker } = new PagePair()
   const session = new SqlSession()

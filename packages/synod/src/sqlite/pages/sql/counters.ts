@@ -36,8 +36,10 @@ const writeRows = `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 
   REPLACE INTO synod_counters.synod_rowids SELECT ? FROM numbers`
 
 export class Counters {
-  /** Whether the connection has the database in memory to which `restore` writes. Attaching that is slow. */
-  isAttached = false
+  /** Whether the table to which `restore` writes is sure to exist. A rollback removes one that a transaction created. */
+  hasTable = false
+  /** Whether the connection has the database in memory that holds this table. Attaching that is slow. */
+  private isAttached = false
   private readonly db: Database
   /** What the client's statements should see. */
   private wanted: CounterValues = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n }
@@ -104,9 +106,11 @@ export class Counters {
     const { db } = this
     const { lastInsertRowid, changes, totalChanges } = this.wanted
 
-    if (!this.isAttached)
-      db.exec("ATTACH ':memory:' AS synod_counters; CREATE TABLE synod_counters.synod_rowids (id INTEGER PRIMARY KEY)")
+    if (!this.isAttached) db.exec("ATTACH ':memory:' AS synod_counters")
     this.isAttached = true
+
+    if (!this.hasTable) db.exec('CREATE TABLE IF NOT EXISTS synod_counters.synod_rowids (id INTEGER PRIMARY KEY)')
+    this.hasTable ||= !db.isTransaction
     this.isInUse ||= db.isTransaction
 
     // The last write sets `changes()`, and an earlier one makes up the total. The rowid needs at least one row.
@@ -129,5 +133,6 @@ export class Counters {
 
     this.db.exec('DETACH synod_counters')
     this.isAttached = false
+    this.hasTable = false
   }
 }

@@ -4,6 +4,7 @@ import type { ChangeInputs } from '../../../machine/index.ts'
 import type { SqlValue } from '../../database.ts'
 import { prepareOne } from '../../interactive/one-statement.ts'
 import type { nativeArgumentsOf } from '../../interactive/parameters.ts'
+import { rowsWithin } from '../../interactive/result-size.ts'
 import { RepeatableInputs } from './repeatable-inputs.ts'
 
 export type Authorizer = NonNullable<Parameters<DatabaseSync['setAuthorizer']>[0]>
@@ -13,7 +14,8 @@ export type NativeArguments = ReturnType<typeof nativeArgumentsOf>
 export interface NativeStatement {
   readonly columns: readonly string[]
   readonly columnTypes: readonly string[]
-  all(parameters: NativeArguments): Eventual<SqlValue[][]>
+  /** Fails with `ResultTooLarge` if the rows exceed the limit, which may be infinite. */
+  all(parameters: NativeArguments, bytesMax: number): Eventual<SqlValue[][]>
   run(parameters: NativeArguments): Eventual<StatementResultingChanges>
 }
 
@@ -84,7 +86,10 @@ export class LocalDatabase implements Database {
     return {
       columns: described.map(({ name }) => name),
       columnTypes: described.map(({ type }) => type ?? ''),
-      all: (parameters) => native.all(...parameters) as unknown as SqlValue[][],
+      all: (parameters, bytesMax) =>
+        bytesMax === Infinity
+          ? (native.all(...parameters) as unknown as SqlValue[][])
+          : rowsWithin(bytesMax, native.iterate(...parameters) as unknown as IterableIterator<SqlValue[]>),
       run: (parameters) => native.run(...parameters),
     }
   }

@@ -18,6 +18,11 @@ export function schemaAdvice(): string {
   )
 }
 
+/** It has the code SQLITE_READONLY. */
+export function readOnlyError(): Error {
+  return Object.assign(new Error('the query writes to the database, but its connection may only read'), { errcode: 8 })
+}
+
 /** Describes why a statement has failed. Throws the error again if it must stop the member. */
 export function statementFailureOf(error: unknown, endsTransaction: boolean): SqlFailure {
   if (error instanceof StorageFailure) throw error

@@ -149,23 +149,36 @@ export class SqlConnection {
   }
 
   /**
-   * Runs a statement outside any transaction of the draft, where a commit would never be replicated. `check` is as in
-   * `run`.
+   * Runs a statement outside any transaction of the draft, where a commit would never be replicated. The arguments are
+   * those of `run`.
    */
-  query(statement: Statement, given: SqlArguments, check?: (effects: Effects) => void): Eventual<SqlResult> {
+  query(
+    statement: Statement,
+    given: SqlArguments,
+    bytesMax: number,
+    check?: (effects: Effects) => void,
+  ): Eventual<SqlResult> {
     if (!isQuery(statement)) throw new NeedsTransaction('a read cannot change the database')
 
     // FTS5 would check its index against the structure that it has cached before another connection's commit.
     if (integrityChecks.some((name) => statement.names.has(name))) this.reloadSchema()
 
-    return this.run(statement, given, (effects) => {
+    return this.run(statement, given, bytesMax, (effects) => {
       if (effects.optimizes) throw new NeedsTransaction('the query writes to the database')
       check?.(effects)
     })
   }
 
-  /** `check` is called once the statement is prepared, and may throw to keep it from running. */
-  run(statement: Statement, given: SqlArguments, check: (effects: Effects) => void): Eventual<SqlResult> {
+  /**
+   * `bytesMax` limits the size of the result. `check` is called once the statement is prepared, and may throw to keep it
+   * from running.
+   */
+  run(
+    statement: Statement,
+    given: SqlArguments,
+    bytesMax: number,
+    check: (effects: Effects) => void,
+  ): Eventual<SqlResult> {
     if (statement.kind === 'none') return noResult
     const values = slotValuesOf(statement.slots, given)
 
@@ -174,12 +187,27 @@ export class SqlConnection {
       const prepared = this.prepare(statement)
       check(prepared)
       this.beforeRunning(statement, prepared)
-      return andThen(this.runPrepared(statement, prepared.native, values), this.succeeded)
+      return andThen(this.runPrepared(statement, prepared.native, values, bytesMax), this.succeeded)
     }
 
     this.current = statement
     this.refusal = undefined
     return orElse(runChecked, this.failed)
+  }
+
+  /** Returns a statement's columns. Other kinds than these have none, and some take effect while they are prepared. */
+  describe(statement: Statement): SqlResult {
+    if (!['query', 'explain', 'write'].includes(statement.kind)) return noResult
+
+    this.current = statement
+    this.refusal = undefined
+    try {
+      this.beforePreparing(statement)
+      const { columns, columnTypes } = this.prepare(statement).native
+      return this.succeeded({ ...noResult, columns, columnTypes })
+    } catch (error) {
+      return this.failed(error)
+    }
   }
 
   protected beforePreparing(_statement: Statement): void {}
@@ -223,19 +251,24 @@ export class SqlConnection {
     return isReusable ? addToCache(this.prepared, sql, prepared) : prepared
   }
 
-  private runPrepared(statement: Statement, native: NativeStatement, values: SqlValue[]): Eventual<SqlResult> {
+  private runPrepared(
+    statement: Statement,
+    native: NativeStatement,
+    values: SqlValue[],
+    bytesMax: number,
+  ): Eventual<SqlResult> {
     const { kind, pragma, slots } = statement
     if (pragma !== undefined && !reachesSqlite(pragma)) return ignorePragma(pragma)
 
     const { columns, columnTypes } = native
     const parameters = nativeArgumentsOf(slots, values)
     if (columns.length > 0)
-      return andThen(native.all(parameters), (rows): SqlResult => {
+      return andThen(native.all(parameters, bytesMax), (rows): SqlResult => {
         return { type: 'result', columns, columnTypes, rows, changes: 0, lastInsertRowid: undefined }
       })
 
     // `run` would stop at the first row, of which `incremental_vacuum` has an empty one for each page.
-    if (pragma !== undefined) return andThen(native.all([]), () => noResult)
+    if (pragma !== undefined) return andThen(native.all([], Infinity), () => noResult)
 
     return andThen(native.run(parameters), ({ changes, lastInsertRowid }): SqlResult => {
       // After any other statement, SQLite still reports the count of the last write.

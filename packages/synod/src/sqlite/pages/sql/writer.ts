@@ -41,7 +41,7 @@ export class Writer extends SqlConnection {
     counters.expect(state)
     const needed = counters.isNear ? allCounters : onlyRowid
     if (purpose === 'transaction' && counters.lacks(needed)) {
-      if (!counters.isAttached || state.settings.size > 0) this.useSettings(settingsForCounters)
+      if (!counters.hasTable || state.settings.size > 0) this.useSettings(settingsForCounters)
       counters.restore(needed)
     }
     this.useSettings(state.settings)

@@ -8,6 +8,7 @@
  */
 import type { MessagePort } from 'node:worker_threads'
 import { openWithExtensionsCode, type Extensions } from '../../extensions.ts'
+import { bytesPerValue } from '../../interactive/result-size.ts'
 import type { Authorizer, NativeArguments } from '../sql/database.ts'
 
 /** The places of the two counters of messages, in shared memory. Each side sleeps until the other raises its counter. */
@@ -24,7 +25,9 @@ export type Request = { readonly connection: number } & (
   | { readonly type: 'open'; readonly path: string; readonly options: object; readonly extensions: Extensions }
   | { readonly type: 'exec' | 'prepare'; readonly sql: string }
   | { readonly type: 'rows'; readonly sql: string; readonly values: readonly bigint[] }
-  | { readonly type: 'all' | 'run'; readonly sql: string; readonly parameters: NativeArguments }
+  | { readonly type: 'run'; readonly sql: string; readonly parameters: NativeArguments }
+  /** The response has no value if the rows exceed `bytesMax`. */
+  | { readonly type: 'all'; readonly sql: string; readonly parameters: NativeArguments; readonly bytesMax: number }
   /** Fetches the next rows of the last `all`. */
   | { readonly type: 'more' }
   /** With `isSilent`, the thread sends no response. */
@@ -113,6 +116,22 @@ export const program: string = `
     return connection.statements.get(sql) ?? prepare(connection, sql)
   }
 
+  function rowsWithin(bytesMax, source) {
+    const rows = []
+    let bytes = 0
+    try {
+      for (const row of source) {
+        for (const value of row) bytes += ${bytesPerValue} + (value?.length ?? 0)
+        if (bytes > bytesMax) return undefined
+        rows.push(row)
+      }
+      return rows
+    } finally {
+      // This resets a statement that has failed. See result-size.ts.
+      source.return()
+    }
+  }
+
   function nextSlice() {
     const start = nextRow
     for (let bytes = 0; bytes < ${sliceBytes} && nextRow < rowsLeft.length; nextRow++)
@@ -136,8 +155,12 @@ export const program: string = `
       return { length: statement.sourceSQL.length, columns: statement.columns() }
     },
     run: (connection, { sql, parameters }) => statementOf(connection, sql).run(...parameters),
-    all(connection, { sql, parameters }) {
-      rowsLeft = statementOf(connection, sql).all(...parameters)
+    all(connection, { sql, parameters, bytesMax }) {
+      const statement = statementOf(connection, sql)
+      const rows = bytesMax === Infinity ? statement.all(...parameters) : rowsWithin(bytesMax, statement.iterate(...parameters))
+      if (rows === undefined) return undefined
+
+      rowsLeft = rows
       nextRow = 0
       return nextSlice()
     },

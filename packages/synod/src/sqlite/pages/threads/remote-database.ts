@@ -1,6 +1,7 @@
 import type { StatementColumnMetadata, StatementResultingChanges } from 'node:sqlite'
 import type { SqlValue } from '../../database.ts'
 import { checkNothingFollows } from '../../interactive/one-statement.ts'
+import { ResultTooLarge } from '../../interactive/result-size.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import type { Authorizer, Database, NativeArguments, NativeStatement } from '../sql/database.ts'
 import type { Request, Response } from './program.ts'
@@ -63,14 +64,15 @@ export class RemoteDatabase implements Database {
     return {
       columns: columns.map(({ name }) => name),
       columnTypes: columns.map(({ type }) => type ?? ''),
-      all: (parameters) => this.all(sql, parameters),
+      all: (parameters, bytesMax) => this.all(sql, parameters, bytesMax),
       run: (parameters) => this.start<StatementResultingChanges>({ type: 'run', connection, sql, parameters }, sql),
     }
   }
 
-  private async all(sql: string, parameters: NativeArguments): Promise<SqlValue[][]> {
+  private async all(sql: string, parameters: NativeArguments, bytesMax: number): Promise<SqlValue[][]> {
     const { connection } = this
-    const first = await this.start<Slice>({ type: 'all', connection, sql, parameters }, sql)
+    const first = await this.start<Slice | undefined>({ type: 'all', connection, sql, parameters, bytesMax }, sql)
+    if (first === undefined) throw new ResultTooLarge(bytesMax)
 
     for (let slice = first; slice.hasMore;) {
       slice = await this.start<Slice>({ type: 'more', connection }, sql)

@@ -1,0 +1,54 @@
+/**
+ * The errors of statements, as clients get them. These travel in a response with the status 200, because a client that
+ * gets another status may forget that it was in a transaction.
+ *
+ * @module
+ */
+import { messageOf, type Logger } from '../../core/index.ts'
+import { clientErrorOf, LibsqlError } from '../client/errors.ts'
+
+/** The Rust client cannot parse an error that lacks a code. */
+export interface StatementError {
+  readonly message: string
+  readonly code: string
+}
+
+/** Converts any error of a stream. One that nobody has expected is logged, and says nothing about the outcome. */
+export function statementErrorFrom(thrown: unknown, log: Logger): StatementError {
+  const error = clientErrorOf(thrown)
+  if (!(error instanceof LibsqlError)) {
+    log.error('a request to the URL has failed unexpectedly', { error })
+    return { message: messageOf(error), code: 'SYNOD_OUTCOME_UNKNOWN' }
+  }
+
+  // The client's library puts the code in front of the message again.
+  const message = error.message.slice(`${error.code}: `.length)
+
+  // It is this member that has closed. The remote client is still open, and may try another.
+  if (error.code === 'CLIENT_CLOSED') return { message: 'the member is stopping: try again', code: 'SQLITE_BUSY' }
+
+  // `@libsql/client` passes on only this one code, and Payload, for example, needs to know which constraint has failed.
+  const code = error.code === 'SQLITE_CONSTRAINT' ? (error.extendedCode ?? error.code) : error.code
+  return { message, code }
+}
+
+/** The error of a statement of which nothing was applied, and that may succeed if it is repeated. */
+export function busy(message: string): LibsqlError {
+  return new LibsqlError(message, 'SQLITE_BUSY')
+}
+
+export function outcomeUnknown(message: string): LibsqlError {
+  return new LibsqlError(message, 'SYNOD_OUTCOME_UNKNOWN')
+}
+
+export function lostTransaction(): LibsqlError {
+  return busy(
+    'the transaction was lost, because its member has stopped, or it was idle for too long: roll it back, and repeat it',
+  )
+}
+
+export function lostCommit(): LibsqlError {
+  return outcomeUnknown(
+    'the transaction is gone, and may have been committed, if this request or an earlier copy has reached its member',
+  )
+}

@@ -1,0 +1,104 @@
+/**
+ * Decides from a message's SQL that none of its statements may run, and with which error they fail.
+ *
+ * @module
+ */
+import { connectionSettings, isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
+import { isOn } from '../../sqlite/interactive/pragmas.ts'
+import { tryStatementOf } from '../../sqlite/pages/sql/statement.ts'
+import { beginsTransaction } from '../client/control.ts'
+import { LibsqlError } from '../client/errors.ts'
+import { splitScript } from '../client/script.ts'
+import { statementWithoutValues, type Statement } from '../client/statement.ts'
+import { busy, lostCommit, outcomeUnknown } from './errors.ts'
+import type { Message, SqlReference } from './requests.ts'
+
+/** Yields the statements that a message may run. It yields undefined for a text that an earlier message has stored. */
+function* statementsOf({ requests }: Message): Generator<Statement | undefined> {
+  const stored = new Map<number, string>()
+  const textOf = (reference: SqlReference): string | undefined =>
+    typeof reference === 'string' ? reference : stored.get(reference)
+
+  const statementOf = (reference: SqlReference): Statement | undefined => {
+    const sql = textOf(reference)
+    return sql === undefined ? undefined : statementWithoutValues(sql)
+  }
+
+  for (const request of requests) {
+    if (request.type === 'store_sql') stored.set(request.id, request.sql)
+    if (request.type === 'execute') yield statementOf(request.statement.sql)
+    if (request.type === 'batch') for (const { statement } of request.steps) yield statementOf(statement.sql)
+    if (request.type !== 'sequence') continue
+
+    const script = textOf(request.sql)
+    yield* script === undefined ? [undefined] : splitScript(script)
+  }
+}
+
+/**
+ * For a message whose stream was in a member's memory, and is gone. That member may have run this very message, or an
+ * earlier copy of it. Returns undefined if the message can only have worked inside the lost transaction.
+ */
+export function refusalAfterLoss(message: Message): LibsqlError | undefined {
+  if (message.baton.isInTransaction) return mayLeaveTransaction(message) ? lostCommit() : undefined
+
+  const problem =
+    "the connection's temporary objects and stored SQL were lost, because its member has stopped, or it was idle for too long"
+  const onlyReads = [...statementsOf(message)].every(
+    (statement) => statement !== undefined && isReadOnly(statement.sql),
+  )
+  return onlyReads ? busy(problem) : outcomeUnknown(`${problem}. This request may have been applied before that`)
+}
+
+/** Whether the message may commit its transaction, or run a statement after it. */
+function mayLeaveTransaction(message: Message): boolean {
+  const { mayEndUnseen } = message.baton
+  let hasRolledBack = false
+
+  for (const statement of statementsOf(message)) {
+    const type = statement?.control?.type
+    const mayEnd = mayEndUnseen && (statement === undefined || type === 'release')
+    if (hasRolledBack || type === 'commit' || mayEnd) return true
+
+    hasRolledBack = type === 'rollback'
+  }
+  return false
+}
+
+/**
+ * Some clients open a stream for each statement. Their program may still expect a BEGIN or a pragma to affect the next
+ * one. `drizzle-kit push` would then drop a table with foreign keys on, and delete the rows that refer to it.
+ */
+export function refusalOfFutileStatement(message: Message): LibsqlError | undefined {
+  const { requests, baton } = message
+  if (baton.isInTransaction || requests.at(-1)?.type !== 'close') return undefined
+
+  // A long script is not split for this.
+  const hasLongScript = requests.some((request) => request.type === 'sequence' && String(request.sql).length > 10_000)
+  if (hasLongScript) return undefined
+
+  let first: Statement | undefined
+  for (const statement of statementsOf(message)) {
+    if (statement === undefined || !isOnlyForLaterStatements(statement)) return undefined
+    first ??= statement
+  }
+  if (first === undefined) return undefined
+
+  return new LibsqlError(
+    `${JSON.stringify(first.sql.trim().slice(0, 60))} would have no effect, because the client closes its connection ` +
+      "directly after it: use the client's transaction, batch or migration instead, or send it in one script with " +
+      'the statements that need it. With drizzle-kit, use `generate` and `migrate` instead of `push`',
+    'SQLITE_MISUSE',
+  )
+}
+
+function isOnlyForLaterStatements({ sql, control }: Statement): boolean {
+  if (control !== undefined) return beginsTransaction(control) || (control.type === 'set-foreign-keys' && !control.isOn)
+
+  // On a local file too, `defer_foreign_keys` ends with its own statement's transaction.
+  const { name = '', value } = tryStatementOf(sql)?.pragma ?? {}
+  const usual = connectionSettings.get(name)
+  if (value === undefined || usual === undefined || name === 'defer_foreign_keys') return false
+
+  return Number(isOn(value)) !== usual
+}

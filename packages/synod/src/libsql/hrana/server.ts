@@ -1,0 +1,275 @@
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
+import { Server as NetServer, type Socket } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Malformed, messageOf, type Logger, type NodeId } from '../../core/index.ts'
+import { exposition } from '../../replicate/monitoring/prometheus.ts'
+import type { StartFailed } from '../../runtime/start-failed.ts'
+import { addressObstacle, retryAtStart, type Obstacle, type StartWaits } from '../../runtime/start-waits.ts'
+import { systemFailure } from '../../runtime/system-error.ts'
+import type { TunnelUser } from '../../runtime/transport/context.ts'
+import { listen } from '../../runtime/transport/listen.ts'
+import { LibsqlError } from '../client/errors.ts'
+import type { HttpSettings } from '../http-options.ts'
+import type { SqlSource } from '../source.ts'
+import { checkSupported, HttpError, notFound, Tokens } from './access.ts'
+import { Bodies, endOf, type Exchange } from './bodies.ts'
+import { UrlCertificate } from './certificate.ts'
+import { Forwarder, serveTunnel } from './forwarding.ts'
+import { defaultLimits, type Limits } from './limits.ts'
+import { urlMetrics } from './metrics.ts'
+import { parseMessage, type Endpoint } from './requests.ts'
+import { leave, Streams, type Answer, type Caller } from './streams.ts'
+
+/** What the server needs of its member. */
+export interface ServedMember {
+  readonly id: NodeId
+  readonly isReady: () => boolean
+  /** Whether it still serves statements, and another member could take its clients. */
+  readonly canHandOver: () => boolean
+  /** Whether the cluster still replays statements, as release 0.3.0 does. */
+  readonly usesReplay: () => boolean
+  readonly prometheusMetrics: () => string
+}
+
+interface Response {
+  readonly status: number
+  readonly type: string
+  readonly body: Uint8Array
+  /** Whether the client's next request needs this member. */
+  readonly isKept?: boolean
+}
+
+const endpoints = new Map<string, Endpoint>([
+  ['/v2/pipeline', 'pipeline'],
+  ['/v3/pipeline', 'pipeline'],
+  ['/v3/cursor', 'cursor'],
+])
+
+const timeouts = {
+  // A balancer must be the one to close an idle connection. Otherwise a write could race with the close.
+  keepAliveTimeout: 620_000,
+  headersTimeout: 30_000,
+  requestTimeout: 120_000,
+  connectionsCheckingInterval: 5000,
+}
+
+/** If `/health` was asked for within this time, a balancer is probably watching it. */
+const watchedMs = 30_000
+/** After a response, a busy client's next request is on its way, and would get no outcome if its connection closed. */
+const pauseMs = 250
+const drainPollMs = 20
+
+const needsPages =
+  'the URL needs a cluster that replicates pages, but this one still replays statements: start all members with `switchToPages`'
+
+/** Serves one member's database over HTTP. README.md explains the design. */
+export class UrlServer {
+  /** Undefined until the member has started. Statements wait for that in their source. */
+  private member: ServedMember | undefined
+  private readonly settings: HttpSettings
+  private readonly limits: Limits
+  private readonly log: Logger
+  private readonly server: Server
+  private readonly tokens: Tokens
+  private readonly bodies: Bodies
+  private readonly streams: Streams
+  private readonly forwarder: Forwarder
+  /** The connections of clients, and the tunnels of other members. */
+  private readonly sockets = new Set<Socket>()
+  private readonly responses = new Map<string, number>()
+  private runningRequests = 0
+  private healthAskedAt = -Infinity
+  private respondedAt = -Infinity
+  private isStopping = false
+
+  /** Throws a `TypeError` if the certificate cannot be used. */
+  constructor(settings: HttpSettings, source: SqlSource, log: Logger, limits: Limits = defaultLimits) {
+    this.settings = settings
+    this.limits = limits
+    this.log = log
+    this.tokens = new Tokens(settings)
+    this.bodies = new Bodies(limits)
+
+    this.server = this.createServer()
+    this.server.maxConnections = limits.connections
+    this.server.on('connection', (socket: Socket) => this.track(socket))
+
+    const obstacle = (): LibsqlError | undefined =>
+      this.member?.usesReplay() === true ? new LibsqlError(needsPages, 'NOT_SUPPORTED') : undefined
+    this.streams = new Streams({ source, self: () => this.member?.id, obstacle, limits, log })
+
+    this.forwarder = new Forwarder(limits, log)
+  }
+
+  private createServer(): Server {
+    const { tlsFiles } = this.settings
+    const serve = (request: IncomingMessage, response: ServerResponse): void => void this.serve(request, response)
+    if (tlsFiles === undefined) return createServer(timeouts, serve)
+
+    const certificate = new UrlCertificate(tlsFiles, this.log)
+    const server = createTlsServer({ ...timeouts, ...certificate.options }, serve)
+    server.once('listening', () => certificate.watchFor(server))
+    return server
+  }
+
+  private track(socket: Socket): void {
+    this.sockets.add(socket)
+    socket.on('close', () => this.sockets.delete(socket))
+  }
+
+  /** Throws `StartFailed` if the address cannot be used. */
+  async listen(waits: StartWaits): Promise<void> {
+    const { server, settings, log } = this
+    await retryAtStart(() => listen(server, settings.listen, 'HTTP client'), portObstacle, waits)
+
+    // Accepting can fail, for example with too many open files. That connection is lost, and the others go on.
+    server.on('error', (error) => log.error(`cannot accept a connection to the URL: ${messageOf(error)}`))
+    log.info('listening for HTTP clients', { url: settings.url })
+  }
+
+  /** Called once the member has started. */
+  serveFor(member: ServedMember): void {
+    this.member = member
+  }
+
+  readonly tunnelUser: TunnelUser = {
+    accept: (socket) => {
+      this.track(socket)
+      serveTunnel(socket, this.streams, this.log)
+    },
+    started: (open) => this.forwarder.start(open),
+  }
+
+  // Requests
+
+  private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const exchange = { request, response, ended: endOf(request, response) }
+    this.runningRequests++
+    void exchange.ended.then(() => this.runningRequests--)
+
+    const answer = await this.route(exchange).catch((error: unknown) => this.refusalOf(error))
+    if (answer === undefined) return
+
+    const { status, type, body, isKept = false } = answer
+    this.respondedAt = performance.now()
+    this.responses.set(String(status), (this.responses.get(String(status)) ?? 0) + 1)
+
+    // Each client then moves to another member, once its transaction here has ended.
+    if (this.isStopping && !isKept) response.setHeader('connection', 'close')
+    this.bodies.send(exchange, status, { 'content-type': type }, body)
+  }
+
+  /** Resolves with undefined if the client has gone. */
+  private async route(exchange: Exchange): Promise<Response | undefined> {
+    const { request, response, ended } = exchange
+    const { method, headers, url = '' } = request
+    const isGet = method === 'GET' || method === 'HEAD'
+
+    // A client may append its path to a URL that ends with a slash.
+    const path = url.replace(/^\/+/, '/').replace(/\?.*/, '')
+    if (isGet && path === '/health') return this.health()
+
+    // Clients probe these two for the protocol's version, and some do so without their token.
+    checkSupported(method, headers)
+    if (isGet && (path === '/v2' || path === '/v3')) return textResponse(200, '')
+
+    const endpoint = method === 'POST' ? endpoints.get(path) : undefined
+    const isMetrics = isGet && path === '/metrics'
+    if (endpoint === undefined && !isMetrics) throw notFound(path)
+
+    const access = this.tokens.accessOf(headers)
+    if (endpoint === undefined) return textResponse(200, (this.member?.prometheusMetrics() ?? '') + this.metrics())
+
+    const { runningRequests } = this.limits
+    if (this.runningRequests > runningRequests)
+      throw new HttpError(429, 'SQLITE_BUSY', `this member is running ${runningRequests} requests: try again`)
+
+    const caller: Caller = { isReadOnly: access === 'read', hasGone: false, onGone: undefined }
+    void ended.then(() => response.writableEnded || leave(caller))
+
+    const body = await this.bodies.read(exchange)
+    return body && { status: 200, type: 'application/json', ...(await this.answer(endpoint, body, caller)) }
+  }
+
+  private async answer(endpoint: Endpoint, body: Uint8Array, caller: Caller): Promise<Answer> {
+    const message = parseMessage(endpoint, body)
+    const { place } = message.baton
+
+    const isElsewhere = place !== undefined && !this.streams.has(message.baton) && place.owner !== this.member?.id
+    const forwarded = isElsewhere ? await this.forwarder.forward(place.owner, endpoint, body, caller) : undefined
+    return forwarded === undefined ? this.streams.answer(message, caller) : { body: forwarded, isKept: false }
+  }
+
+  private health(): Response {
+    const { member } = this
+    this.healthAskedAt = performance.now()
+
+    if (this.isStopping) return textResponse(503, 'this member is stopping\n')
+    if (member?.isReady() !== true) return textResponse(503, 'this member is starting, or reaches no quorum\n')
+    return member.usesReplay() ? textResponse(503, `${needsPages}\n`) : textResponse(200, 'ready\n')
+  }
+
+  /** Returns the URL's own metrics, in Prometheus's text format. */
+  metrics(): string {
+    const { responses, streams, forwarder } = this
+    const counters = {
+      responses,
+      forwarded: forwarder.count,
+      lostStreams: streams.losses,
+      keptStreams: streams.keptCount,
+    }
+    return exposition(urlMetrics, counters)
+  }
+
+  private refusalOf(error: unknown): Response {
+    if (error instanceof HttpError) return errorResponse(error)
+    if (error instanceof Malformed) return errorResponse(new HttpError(400, 'PROTOCOL_ERROR', error.message))
+
+    this.log.error('a request to the URL has failed unexpectedly', { error })
+    return errorResponse(new HttpError(500, 'SYNOD_OUTCOME_UNKNOWN', messageOf(error)))
+  }
+
+  // Stopping
+
+  /** Sends the clients to other members, and waits for a while until their requests and transactions have ended. */
+  async drain(): Promise<void> {
+    const { limits, streams } = this
+    this.isStopping = true
+
+    const isWatched = performance.now() - this.healthAskedAt < watchedMs
+    const canHandOver = this.member?.canHandOver() === true
+    if (isWatched && canHandOver) await sleep(limits.noticeMs)
+
+    // The HTTP server's own `close` would also close the connection on which a transaction is about to continue.
+    NetServer.prototype.close.call(this.server)
+
+    const deadline = performance.now() + limits.drainMs
+    const expectsRequest = (): boolean => canHandOver && performance.now() - this.respondedAt < pauseMs
+    const isQuiet = (): boolean => this.runningRequests === 0 && streams.isQuiet && !expectsRequest()
+    while (!isQuiet() && performance.now() < deadline) await sleep(drainPollMs)
+  }
+
+  /** Rolls back the transactions, and closes all connections. */
+  close(): void {
+    this.server.close()
+    this.streams.close()
+    this.forwarder.close()
+    for (const socket of this.sockets) socket.destroy()
+  }
+}
+
+/** The port is opened before the directory, so this is where a new process waits for the graceful stop of the old one. */
+function portObstacle(error: StartFailed): Obstacle | undefined {
+  const obstacle = addressObstacle(error)
+  const isInUse = systemFailure(error.cause).code === 'EADDRINUSE'
+  return obstacle !== undefined && isInUse ? { ...obstacle, limit: 15_000, warnAfter: 1000 } : obstacle
+}
+
+function textResponse(status: number, text: string): Response {
+  return { status, type: 'text/plain; charset=utf-8', body: Buffer.from(text) }
+}
+
+function errorResponse({ status, code, message }: HttpError): Response {
+  return { status, type: 'application/json', body: Buffer.from(JSON.stringify({ message, code })) }
+}

@@ -1,0 +1,112 @@
+import { setImmediate as nextTick } from 'node:timers/promises'
+import type { Logger } from '../../core/index.ts'
+import type { SqlResult } from '../../sqlite/interactive/contract.ts'
+import { ResultTooLarge } from '../../sqlite/interactive/result-size.ts'
+import { statementsIn } from '../../sqlite/statements/split-statements.ts'
+import { controlOf } from '../client/control.ts'
+import { LibsqlError } from '../client/errors.ts'
+import { statementWithoutValues, type Statement } from '../client/statement.ts'
+import { valuesFor } from './arguments.ts'
+import { statementErrorFrom } from './errors.ts'
+import type { SentStatement } from './requests.ts'
+import { descriptionJson, encodeResult, type EncodedResult, type Failure } from './responses.ts'
+import type { Stream } from './stream.ts'
+
+/** After this many statements, the member serves its peers, even if none of them has had to wait. */
+const statementsPerSlice = 500
+const messageLengthMax = 10_000
+const messageLengthWhenFull = 100
+
+/** Runs the statements of one message on its stream, and keeps their results within the limit of one response. */
+export class Statements {
+  readonly stream: Stream
+  private readonly log: Logger
+  private count = 0
+  private resultLength = 0
+
+  constructor(stream: Stream, log: Logger) {
+    this.stream = stream
+    this.log = log
+  }
+
+  /** Throws a `LibsqlError`. */
+  bind(sent: SentStatement): Statement {
+    const sql = this.stream.textOf(sent.sql)
+    return { sql, values: valuesFor(sql, sent), control: controlOf(sql) }
+  }
+
+  async execute(sent: SentStatement): Promise<EncodedResult | Failure> {
+    if (this.endsSlice()) await nextTick()
+
+    try {
+      const statement = this.bind(sent)
+      this.checkOpen()
+      if (statement.control === undefined) this.checkRoom()
+
+      return await this.encode(await this.stream.execute(statement), statement.sql, sent.wantsRows)
+    } catch (error) {
+      return this.failureOf(error)
+    }
+  }
+
+  /** Throws the error of the first statement that fails. */
+  async runScript(text: string): Promise<void> {
+    const script: Statement[] = []
+    for (const sql of statementsIn(text)) {
+      script.push(statementWithoutValues(sql))
+      if (this.endsSlice()) await nextTick()
+    }
+
+    this.checkOpen()
+    await this.stream.runScript(script)
+  }
+
+  /** Counts a statement or a request, and says whether the member must first have a turn. */
+  endsSlice(): boolean {
+    return ++this.count % statementsPerSlice === 0
+  }
+
+  canExecuteTogether(statements: readonly Statement[]): boolean {
+    return !this.stream.isClosed && !this.isFull && this.stream.canExecuteTogether(statements)
+  }
+
+  /** A stream is also closed as soon as its client has gone. */
+  checkOpen(): void {
+    if (this.stream.isClosed) throw new LibsqlError('an earlier request has closed the stream', 'STREAM_CLOSED')
+  }
+
+  /** Returns the description in JSON. Throws if the statement cannot be prepared. */
+  async describe(sql: string): Promise<string> {
+    this.checkRoom()
+
+    const description = descriptionJson(sql, await this.stream.describe(sql))
+    this.resultLength += description.length
+    return description
+  }
+
+  /** A result that exists is always sent, because its statement may have written. It is the later ones that fail. */
+  private checkRoom(): void {
+    if (this.isFull)
+      throw new LibsqlError(new ResultTooLarge(this.stream.session.resultBytesMax).message, 'SQLITE_TOOBIG')
+  }
+
+  private get isFull(): boolean {
+    return this.resultLength > this.stream.session.resultBytesMax
+  }
+
+  async encode(result: SqlResult, sql: string, wantsRows: boolean): Promise<EncodedResult> {
+    const encoded = await encodeResult(result, sql, wantsRows)
+    this.resultLength += encoded.length + encoded.columns.length
+    return encoded
+  }
+
+  failureOf(error: unknown): Failure {
+    const { message, code } = statementErrorFrom(error, this.log)
+
+    // An error may quote a long name or value.
+    const lengthMax = this.isFull ? messageLengthWhenFull : messageLengthMax
+    const shortened = message.length > lengthMax ? `${message.slice(0, lengthMax).toWellFormed()}…` : message
+    this.resultLength += shortened.length
+    return { type: 'error', error: { message: shortened, code } }
+  }
+}

@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest'
+import { checkHttp } from './http-options.ts'
+
+const token = 'a-token-for-the-clients-0123456789'
+const secret = 'the-secret-of-the-members-0123456789'
+const member = { members: { a: '127.0.0.1:7001' }, secret }
+const exposed = { listen: '0.0.0.0:8080' }
+const local = { listen: '127.0.0.1:8080' }
+
+test.for([
+  [{}, 'http.listen'],
+  [{ listen: '8080' }, 'http.listen: 8080 is not host:port'],
+  [{ listen: '127.0.0.1:7001' }, 'a port of its own'],
+  [exposed, 'needs `http.token`'],
+  [{ ...exposed, insecure: true }, 'needs `http.token`'],
+  [{ ...exposed, token }, 'plain text'],
+  [{ ...local, token: undefined }, 'http.token is undefined'],
+  [{ ...local, readOnlyToken: '' }, 'http.readOnlyToken is empty'],
+  [{ ...local, token: 'short' }, 'fewer than 32 characters'],
+  [{ ...local, token: `${token}é` }, 'printable ASCII'],
+  [{ ...local, token: secret }, 'must differ from `secret`'],
+  [{ ...local, token, readOnlyToken: [token] }, 'must differ from `http.token`'],
+  [{ ...local, tlsFiles: { certFile: 'a.crt' } }, 'http.tlsFiles.keyFile'],
+  [{ ...local, jwtKey: 'key' }, 'JWTs are not supported'],
+] as const)('%j is refused', ([http, message]) => {
+  expect(() => checkHttp(http as never, member)).toThrow(message)
+})
+
+test.for([
+  { ...exposed, token, insecure: true },
+  { ...exposed, readOnlyToken: token, tlsFiles: { certFile: 'a.crt', keyFile: 'a.key' } },
+])('%j is accepted', (http) => {
+  expect(checkHttp(http, member).listen).toEqual({ host: '0.0.0.0', port: 8080 })
+})

@@ -1,0 +1,126 @@
+/**
+ * The option `http`. The server itself is in hrana/, which is loaded only if the option is set.
+ *
+ * @module
+ */
+import { resolve } from 'node:path'
+import { aBoolean, anyValue, aString, checkOptions, checkValue, type Advice, type Rules } from '../core/index.ts'
+import { addressOf, isLoopback } from '../runtime/member-addresses.ts'
+import { secretsIn } from '../runtime/tls/secrets.ts'
+
+/** How a member serves the database to other programs, with libSQL's HTTP protocol. */
+export interface HttpOptions {
+  /**
+   * The address to listen on, such as `0.0.0.0:8080`. Unless it is a loopback address, it needs a token, and either
+   * `tlsFiles` or `insecure`.
+   */
+  readonly listen: string
+  /**
+   * What clients pass as `authToken`, in the same form as the member's `secret`, from which it must differ. With a
+   * list, all of its tokens are valid. Give all members the same ones.
+   */
+  readonly token?: string | readonly string[] | undefined
+  /** Like `token`, for clients that may only read. They can still send a statement that cannot be interrupted. */
+  readonly readOnlyToken?: string | readonly string[] | undefined
+  /** The certificate and the key for HTTPS, in PEM format. They are read again when they change. */
+  readonly tlsFiles?: HttpTlsFiles | undefined
+  /** States that a proxy provides TLS, and that the network between it and this member is trusted. Default: false. */
+  readonly insecure?: boolean | undefined
+}
+
+export interface HttpTlsFiles {
+  readonly certFile: string
+  readonly keyFile: string
+}
+
+/** The checked option. */
+export interface HttpSettings {
+  readonly listen: { readonly host: string; readonly port: number }
+  /** For the log. */
+  readonly url: string
+  readonly tokens: readonly string[]
+  readonly readOnlyTokens: readonly string[]
+  readonly tlsFiles: HttpTlsFiles | undefined
+}
+
+const rules: Rules<HttpOptions> = {
+  listen: aString,
+  token: anyValue,
+  readOnlyToken: anyValue,
+  tlsFiles: anyValue,
+  insecure: aBoolean,
+}
+
+const advice: Advice = {
+  advertise: 'members forward requests to the addresses in `members`, so remove it',
+  jwtKey: 'JWTs are not supported: use `token` and `readOnlyToken`',
+  cors: 'CORS is not supported: send SQL from your server, and not from a web page',
+  authToken: 'name it `token`',
+  tls: 'name the files in `tlsFiles`',
+}
+
+/** The options of the member that `http` must agree with. */
+interface MemberOptions {
+  readonly members: Readonly<Record<string, string>>
+  readonly secret?: unknown
+}
+
+/** Throws a `TypeError` that says what to change. */
+export function checkHttp(http: HttpOptions, member: MemberOptions): HttpSettings {
+  checkOptions('http', http, rules, advice)
+  checkValue('http.listen', http.listen, aString)
+
+  const { host, port } = addressOf('http.listen', `http://${http.listen}`)
+  if (Object.values(member.members).includes(http.listen))
+    throw new TypeError(`http.listen: ${http.listen} is an address in \`members\`: the URL needs a port of its own`)
+
+  const tokens = tokensIn(http, 'token', member)
+  const readOnlyTokens = tokensIn(http, 'readOnlyToken', member)
+  if (readOnlyTokens.some((token) => tokens.includes(token)))
+    throw new TypeError(
+      'http.readOnlyToken must differ from `http.token`: generate another with `openssl rand -hex 32`',
+    )
+
+  const tlsFiles = http.tlsFiles && checkedTlsFiles(http.tlsFiles)
+  if (!isLoopback(host)) checkProtected(http, tokens.length + readOnlyTokens.length > 0)
+
+  const url = `${tlsFiles === undefined ? 'http' : 'https'}://${http.listen}`
+  return { listen: { host, port }, url, tokens, readOnlyTokens, tlsFiles }
+}
+
+function tokensIn(http: HttpOptions, name: 'token' | 'readOnlyToken', member: MemberOptions): readonly string[] {
+  // A token that is present but undefined is refused, so that a missing environment variable does not open the URL.
+  const tokens = (name in http ? secretsIn({ secret: http[name] }, `http.${name}`) : undefined) ?? []
+
+  if (tokens.some((token) => /[^!-~]/.test(token)))
+    throw new TypeError(`http.${name} must be printable ASCII, because it is sent in a header`)
+
+  const memberSecrets = secretsIn(member) ?? []
+  if (tokens.some((token) => memberSecrets.includes(token)))
+    throw new TypeError(
+      `http.${name} must differ from \`secret\`, or every client could act as a member: generate another with \`openssl rand -hex 32\``,
+    )
+  return tokens
+}
+
+/** Returns absolute paths, because the process may change its working directory. */
+function checkedTlsFiles(files: HttpTlsFiles): HttpTlsFiles {
+  const caAdvice = { caFile: 'clients present no certificate, so remove it' }
+  checkOptions('http.tlsFiles', files, { certFile: aString, keyFile: aString }, caAdvice)
+
+  checkValue('http.tlsFiles.certFile', files.certFile, aString)
+  checkValue('http.tlsFiles.keyFile', files.keyFile, aString)
+  return { certFile: resolve(files.certFile), keyFile: resolve(files.keyFile) }
+}
+
+function checkProtected({ listen, tlsFiles, insecure }: HttpOptions, hasToken: boolean): void {
+  const problem = `http.listen: ${listen} is not a loopback address`
+
+  if (!hasToken)
+    throw new TypeError(`${problem}, so it needs \`http.token\`: generate one with \`openssl rand -hex 32\``)
+  if (tlsFiles === undefined && insecure !== true)
+    throw new TypeError(
+      `${problem}, so tokens and data would cross the network in plain text: set \`http.tlsFiles\`, or ` +
+        '`http.insecure` if a proxy provides TLS',
+    )
+}

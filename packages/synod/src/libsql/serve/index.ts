@@ -1,0 +1,7 @@
+/**
+ * What `synod replicate serve` needs. It is apart from admin/index.ts, so that the other commands do not load a member.
+ *
+ * @module
+ */
+export type { Config } from '../config.ts'
+export { createClient, type Client } from '../create-client.ts'
