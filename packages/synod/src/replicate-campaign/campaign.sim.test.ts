@@ -37,6 +37,15 @@ test.each(kinds)('a run violates no guarantee: %j', async (kind) => {
   expect(checks.inForce).toContain('a call gets the outcome of its command')
 })
 
+test('the faults end early if they keep a member from catching up before a deployment', async () => {
+  const plan = planOf(140675053)
+
+  const { failure, timeline } = await runPlan(plan)
+
+  expect(failure).toBeUndefined()
+  expect(timeline).toContainEqual(expect.stringContaining('the random faults end early'))
+})
+
 test('a seed gives the same run again, although its stack overflows at other points', async () => {
   const plan = firstPlan({ ...short, change: 'code', storage: 'collections', hasOverflows: true })
 

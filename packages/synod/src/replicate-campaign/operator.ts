@@ -2,6 +2,8 @@ import { ignoreFailure, pause, type AnyReplicas, type Trial } from './trial.ts'
 
 const joiningName = 'new'
 const steadyReads = 8
+/** How long the operator waits for steady members while the faults go on. */
+const unsteadyMsMax = 20_000
 
 /** Deploys each round of builds, takes the leader away in between, and may then add a member. */
 export async function operate(trial: Trial): Promise<void> {
@@ -9,7 +11,7 @@ export async function operate(trial: Trial): Promise<void> {
 
   for (let round = 1; round <= builds.lastRound; round++) {
     const changesOldCommands = plan.change === 'adoption' && round === 2
-    if (changesOldCommands) await Promise.all(replicas.members.map(async (member) => untilSteady(trial, member)))
+    if (changesOldCommands) await untilAllSteady(trial)
 
     await rollOut(trial, round)
     await pause(trial, 1000)
@@ -21,19 +23,37 @@ export async function operate(trial: Trial): Promise<void> {
 }
 
 /**
- * Waits until one process of the member has served for a while. The manual lets commands change only in the deployment
- * after the one that turns on `execution: 'leader'`, and that one has not ended before each member has run with it.
+ * The manual lets commands change only in the deployment after the one that turns on `execution: 'leader'`, and that
+ * one has not ended before each member has run with it.
  */
-async function untilSteady({ replicas }: Trial, member: string): Promise<void> {
+async function untilAllSteady(trial: Trial): Promise<void> {
+  const { replicas } = trial
+  const awaitMembers = async (deadline: number): Promise<boolean[]> =>
+    Promise.all(replicas.members.map(async (member) => becomesSteady(trial, member, deadline)))
+
+  const areSteady = await awaitMembers(replicas.now + unsteadyMsMax)
+  if (areSteady.every(Boolean)) return
+
+  // A member may need longer to catch up than the time between two faults, so progress is due only without them.
+  trial.noteFault('*', 'the random faults end early')
+  await replicas.heal()
+  await awaitMembers(Infinity)
+}
+
+/** Waits until one process of the member has served for a while. Returns false if `deadline` passes first. */
+async function becomesSteady({ replicas }: Trial, member: string, deadline: number): Promise<boolean> {
   let process = replicas.replica(member)
   let reads = 0
 
   while (reads < steadyReads) {
+    if (replicas.now > deadline) return false
+
     await replicas.sleep(100)
     const hasServed = await process.read(() => true).catch(ignoreFailure)
     reads = hasServed === true ? reads + 1 : 0
     if (reads === 0) process = replicas.replica(member)
   }
+  return true
 }
 
 /** Adds a voter or a learner, and starts it with an empty disk and the newest code. */
