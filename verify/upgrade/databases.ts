@@ -33,7 +33,10 @@ const logged = {
   offer: 'start all members with `switchToPages: true`',
   consent: 'this member agrees to the switch to pages',
   switch: 'the cluster has switched to a new version',
+  gap: 'the archive has a gap, because this member no longer has the log',
 }
+
+const gapRefusal = /that is in a gap.* and (?<end>\S+) \(index \d+\)/
 
 /** A process with a client of `synod/libsql`. */
 class Database extends Replica<Request> {
@@ -193,11 +196,13 @@ export class Databases implements Cluster {
   /** Returns the keys that the archive has at this point. */
   private async restoreArchive({ server }: Programs, { time }: Point): Promise<readonly string[]> {
     const file = join(this.setup.folder, `restored-${time.getTime()}.db`)
-    const command = [server, 'replicate', 'archive', 'restore', this.archiveUrl, file, '--time', time.toISOString()]
+    const command = [server, 'replicate', 'archive', 'restore', this.archiveUrl, file]
+    const restoreTo = async (target: string): Promise<unknown> =>
+      promisify(execFile)(process.execPath, [...command, '--time', target])
 
     // The archive has a write within five seconds.
     await sleep(Math.max(0, time.getTime() + 6000 - Date.now()))
-    await promisify(execFile)(process.execPath, command)
+    await restoreTo(time.toISOString()).catch(async (error: unknown) => restoreTo(this.endOfGap(error)))
 
     using db = new DatabaseSync(file, { readOnly: true })
     assert.equal(db.prepare('PRAGMA integrity_check').get()?.['integrity_check'], 'ok')
@@ -205,6 +210,18 @@ export class Databases implements Cluster {
 
     const rows = db.prepare('SELECT key FROM list ORDER BY rowid').all()
     return rows.map(({ key }) => String(key))
+  }
+
+  /**
+   * Returns the first time after the gap that has made a restore fail, and throws any other error. These members keep
+   * so few entries that the successor of a killed leader may lack some that are not archived yet.
+   */
+  private endOfGap(error: unknown): string {
+    const end = gapRefusal.exec(String(error))?.groups?.['end']
+    const hasLackedLog = this.members.some((member) => member.timesLogged(logged.gap) > 0)
+    if (end === undefined || !hasLackedLog) throw error
+
+    return end
   }
 
   private async checkFilesAreEqual(): Promise<void> {
