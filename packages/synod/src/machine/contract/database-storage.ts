@@ -37,3 +37,9 @@ export interface DatabaseStorage {
 export function databaseStorageOf(storage: object): DatabaseStorage | undefined {
   return 'compactedSnapshot' in storage ? (storage as DatabaseStorage) : undefined
 }
+
+/** Asks any storage that can refuse a migration, which includes the simulator's wrapper of a `DatabaseStorage`. */
+export function refusalOfMigrationsIn(storage: object, version: number): string | undefined {
+  const database: Partial<DatabaseStorage> = storage
+  return database.refusalOfMigrations?.(version)
+}

@@ -1,5 +1,11 @@
 import type { Logger, NodeId } from '../../core/index.ts'
-import { databaseStorageOf, handlersOf, type MachineCode, type MachineState } from '../../machine/index.ts'
+import {
+  databaseStorageOf,
+  handlersOf,
+  refusalOfMigrationsIn,
+  type MachineCode,
+  type MachineState,
+} from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { hasDialects } from './libraries.ts'
 import { isMajorityKind, maySwitch, migrationConflict, outdatedLearners } from './versions.ts'
@@ -72,7 +78,7 @@ export class SwitchConditions {
 
   /** Returns why this member never proposes the switch to this version, or undefined if it may. */
   whyMigrationIsRefused(version: number): string | undefined {
-    return databaseStorageOf(this.parts.machine.storage)?.refusalOfMigrations(version)
+    return refusalOfMigrationsIn(this.parts.machine.storage, version)
   }
 
   /** Returns why the switch to this version must wait for an upgrade of Synod, or undefined if it need not. */

@@ -46,3 +46,42 @@ test('a simulated cluster migrates under faults, and the same seed gives the sam
   })
   expect(secondRun).toEqual(firstRun)
 })
+
+/** An upgrade to a migration that would store other values on each member. */
+const refusedUpgrade = {
+  machine: sqlite({
+    previous: machine,
+    migrations: [...migrations, "UPDATE t SET luck = fts5_locale('de', n)"],
+    apply: (db, n: number) => db.prepare('INSERT INTO t (n) VALUES (?)').run(n).changes,
+  }),
+  upgradeFrom: machine,
+  seeds: 1,
+  disturbances: false,
+}
+const refusal = 'migration 2 is refused: the result of fts5_locale()'
+
+test('a member does not propose a migration that would store other values on each member', async () => {
+  await simulateReplicas(refusedUpgrade, async (replicas) => {
+    await replicas.replica().propose(1)
+
+    for (const name of replicas.members) replicas.deploy(name)
+    await replicas.sleep(10_000)
+
+    const member = replicas.replica()
+    expect(member.version).toBe(1)
+    for await (const event of member.events({ all: true })) {
+      if (event.type !== 'switch-blocked') continue
+      expect(event.reason).toContain(refusal)
+      break
+    }
+  })
+})
+
+test('a simulated upgrade throws if a real cluster would refuse its migration', async () => {
+  const simulation = simulateReplicas(refusedUpgrade, async (replicas) => {
+    await replicas.replica().propose(1)
+    await replicas.upgrade()
+  })
+
+  await expect(simulation).rejects.toThrow(refusal)
+})

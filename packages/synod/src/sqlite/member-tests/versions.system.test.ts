@@ -45,28 +45,6 @@ test('while SQLite versions behave differently, dependent commands are rejected 
   expect(await outcome()).toBe(1)
 })
 
-test('a member does not propose a migration that would store other values on each member', async () => {
-  const { start } = await prepareCluster()
-  const apply = (db: Database, n: number): unknown => db.prepare('INSERT INTO t (n) VALUES (?)').run(n).changes
-  const version1 = sqlite({ migrations, apply })
-  const migration = "UPDATE t SET luck = fts5_locale('de', n)"
-  const version2 = sqlite({ previous: version1, migrations: [...migrations, migration], apply })
-  const before = await start('a', 'a', { machine: version1 })
-  await before.propose(1)
-  await before.close()
-
-  const member = await start('a', 'a', { machine: version2 })
-  for await (const event of member.events({ all: true })) {
-    if (event.type !== 'switch-blocked') continue
-    expect(event.reason).toContain('migration 2 is refused: the result of fts5_locale()')
-    break
-  }
-
-  // Each write waits for the one before it, so a switch would have many chances to come between them.
-  for (const n of range(2, 20)) await member.propose(n)
-  expect(member.version).toBe(1)
-})
-
 test('a closed member migrates without `previous`, and after a failed migration the old code starts again', async () => {
   const { start } = await prepareCluster()
   const startWith = async (migration: string): Promise<Member> =>

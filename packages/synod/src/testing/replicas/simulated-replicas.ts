@@ -14,7 +14,7 @@ import {
   type Ports,
   type RandomState,
 } from '../../core/index.ts'
-import { MachineCode, type Machine, type StorageMachine } from '../../machine/index.ts'
+import { MachineCode, refusalOfMigrationsIn, type Machine, type StorageMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, writeContact, type MemberOptions } from '../../member/index.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
 import { defaultTimeout } from '../../replicate/execution/abandonment.ts'
@@ -483,7 +483,8 @@ export class SimulatedReplicas<
 
   /**
    * Performs a rolling upgrade from the option `upgradeFrom` to `machine`, and waits until all members have switched.
-   * Propose commands while it runs, to test the period in which both are deployed. Throws if the migration throws.
+   * Propose commands while it runs, to test the period in which both are deployed. Throws if the migration throws,
+   * or is refused.
    */
   async upgrade(): Promise<void> {
     this.failedMigration = undefined
@@ -496,7 +497,17 @@ export class SimulatedReplicas<
     const hasOldVersion = ({ machine, parts }: Replica): boolean => machine.state.version !== parts.code.versions.at(-1)
     while ([...this.replicas.values()].some(hasOldVersion)) {
       if (this.failedMigration !== undefined) throw this.failedMigration
+      this.throwIfMigrationIsRefused()
       await this.sleep(pollEveryMs)
+    }
+  }
+
+  /** Members never propose a migration that would make them diverge, so a wait for it would not end. */
+  private throwIfMigrationIsRefused(): void {
+    for (const [, { machine, parts }] of this.runningReplicas()) {
+      const newestVersion = parts.code.versions.at(-1) ?? 0
+      const refusal = refusalOfMigrationsIn(machine.state.storage, newestVersion)
+      if (refusal !== undefined) throw new Error(`the cluster cannot switch to version ${newestVersion}: ${refusal}`)
     }
   }
 

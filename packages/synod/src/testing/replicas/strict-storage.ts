@@ -1,6 +1,6 @@
 import { isInstance, overlay } from '../../core/index.ts'
 import type { SnapshotSink, SnapshotSource } from '../../core/index.ts'
-import { decodeValue, encodeValue, recorderOf, StorageFailure } from '../../machine/index.ts'
+import { decodeValue, encodeValue, recorderOf, refusalOfMigrationsIn, StorageFailure } from '../../machine/index.ts'
 import type {
   CommandContext,
   DigestSource,
@@ -257,6 +257,10 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     this.storage.reset(version)
     this.version = version
     this.nextVersion = version
+  }
+
+  refusalOfMigrations(version: number): string | undefined {
+    return refusalOfMigrationsIn(this.storage, version)
   }
 
   digest(): DigestSource {
