@@ -66,6 +66,10 @@ export class Site {
 
   async loseVolumes(...ordinals: readonly number[]): Promise<void> {
     const pods = ordinals.map((ordinal) => `${this.statefulSet}-${ordinal}`)
+
+    // A deleted pod runs for another moment, in which it could help the successor of another one to join.
+    if (pods.length > 1) for (const pod of pods) this.cluster.worker(this.namespace, pod)?.freeze()
+
     await this.run(`kubectl delete pvc --wait=false ${pods.map((pod) => `data-${pod}`).join(' ')}`)
     await this.run(`kubectl delete pod --force ${pods.join(' ')}`)
   }

@@ -82,6 +82,11 @@ export class PodWorker {
     return this.processes.length === 0 ? undefined : this.spawn(command, [])
   }
 
+  /** Suspends the container's main process, which can then only be killed. */
+  freeze(): void {
+    signal(this.processes[0], 'SIGSTOP')
+  }
+
   /** When the container is killed. Undefined until the pod is deleted. */
   private deadline(): number | undefined {
     const { namespace, name, uid } = this.pod.metadata
