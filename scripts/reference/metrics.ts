@@ -1,6 +1,7 @@
 import { etcdMetricGroups } from '../../packages/server/src/observe/metrics/etcd-metrics.ts'
 import { synodMetricGroups } from '../../packages/server/src/observe/metrics/synod-metrics.ts'
 import { urlMetrics } from '../../packages/synod/src/libsql/hrana/metrics.ts'
+import { sqlMetrics } from '../../packages/synod/src/libsql/metrics.ts'
 import { replicateMetrics } from '../../packages/synod/src/replicate/monitoring/metrics.ts'
 import { blocks, fromHelp, list } from './markdown.ts'
 
@@ -27,6 +28,8 @@ export function metricsPage(): string {
     '## `replicate()`',
     'A member of `replicate()` has only the following metrics, which [`prometheusMetrics()`](../replicate/monitoring.md#export-metrics) returns.',
     listOf(replicateMetrics),
+    'A member of [`synod/libsql`](../replicate/libsql.md) also has:',
+    listOf(sqlMetrics),
     'A member that [serves a URL](../replicate/url.md) has these too:',
     listOf(urlMetrics),
   )

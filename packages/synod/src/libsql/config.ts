@@ -14,6 +14,7 @@ import { openWithExtensions, type Extensions } from '../sqlite/extensions.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
 import type { StatementOptions } from '../sqlite/pages/page-storage.ts'
+import { PathCounts } from '../sqlite/pages/sql/paths.ts'
 import type { Client as SqlClient, IntMode } from './client/client-interface.ts'
 import { pathInFileUrl } from './file-url.ts'
 import { checkHttp, type HttpOptions, type HttpSettings } from './http-options.ts'
@@ -117,6 +118,8 @@ type Undefinable<Options> = { readonly [Name in keyof Options]: Options[Name] | 
 /** The checked options, with their defaults. */
 export interface Settings extends ClientSettings, Pick<Config, 'signal'> {
   readonly optionTexts: OptionTexts
+  /** The member's storage counts its statements here. */
+  readonly paths: PathCounts
   readonly extensions: Extensions
   readonly http: HttpSettings | undefined
   readonly member: MemberConfig & { readonly log: Logger }
@@ -225,13 +228,15 @@ export function readConfig(config: Config): Settings {
   const readTimeLimit = Math.max(transactionTimeLimits.uncontended, 600_000)
   const file = url === undefined ? undefined : pathInFileUrl(url)
   const extensions = checkedExtensions(config.extensions ?? [])
-  const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit, extensions })
+  const paths = new PathCounts()
+  const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit, extensions, paths })
   const http = config.http === undefined ? undefined : checkHttp(config.http, member)
   const importedFile = readJoin(config.join) === true ? undefined : file
 
   const optionTexts = optionTextsOf({ ...given, url: file, extensions, reads, statementTimeLimit, switchToPages })
   const own = { setup, signal, intMode, setupTimeLimit }
-  return { ...own, member, http, optionTexts, importedFile, extensions, reads, transactionTimeLimits, switchToPages }
+  const shared = { member, http, optionTexts, importedFile, extensions, reads, transactionTimeLimits, switchToPages }
+  return { ...own, ...shared, paths }
 }
 
 /** Returns absolute paths, because the process may change its working directory. Throws if one cannot be loaded. */

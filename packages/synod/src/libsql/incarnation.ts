@@ -3,6 +3,7 @@ import { messageOf, Rejected, type Halt, type Logger } from '../core/index.ts'
 import { startInterval, withResolvers } from '../platform/index.ts'
 import { defaultTimeout } from '../replicate/execution/abandonment.ts'
 import type { Replicated } from '../replicate/index.ts'
+import { exposition } from '../replicate/monitoring/prometheus.ts'
 import { replicaOf } from '../replicate/replicated.ts'
 import { throwWithCode } from '../replicate/startup/start-errors.ts'
 import { Transactions } from '../replicate/transactions/transactions.ts'
@@ -15,6 +16,7 @@ import type { ClientSettings, OptionTexts, Settings } from './config.ts'
 import { claimDirectory, releaseDirectory, type Attachment, type Claimant } from './directory-claims.ts'
 import { Gate } from './gate.ts'
 import { clientMember } from './member.ts'
+import { sqlMetrics } from './metrics.ts'
 import { offerSwitchToPages } from './page-switch.ts'
 import { PendingCalls } from './pending-calls.ts'
 import { runSetup } from './setup.ts'
@@ -93,9 +95,9 @@ export class Incarnation implements Claimant {
     })
     this.newestOpening = pendingCalls.track(opening)
 
-    const urlMetrics = (): string => this.url?.metrics() ?? ''
+    const ownMetrics = (): string => this.sqlMetrics() + (this.url?.metrics() ?? '')
     const member = this.starting.then(({ replicated }) =>
-      clientMember({ replicated, pendingCalls, servesCalls: () => gate.isOpen, urlMetrics }),
+      clientMember({ replicated, pendingCalls, servesCalls: () => gate.isOpen, ownMetrics }),
     )
     // The program need not await `member`, and `reportFailedStart` logs the error.
     member.catch(() => undefined)
@@ -111,6 +113,10 @@ export class Incarnation implements Claimant {
         return gate.isShut
       },
     }
+  }
+
+  private sqlMetrics(): string {
+    return exposition(sqlMetrics, this.settings.paths)
   }
 
   private async detach(gate: Gate): Promise<void> {
@@ -142,7 +148,7 @@ export class Incarnation implements Claimant {
     await claimDirectory(member.data, this).catch(throwWithCode)
 
     const replicated = await this.launch().catch(throwWithCode)
-    this.url?.started(replicated)
+    this.url?.started(replicated, () => this.sqlMetrics())
 
     return {
       replicated,

@@ -28,11 +28,11 @@ interface MemberParts {
   readonly pendingCalls: PendingCalls
   /** Whether the client passes calls on to the member. */
   readonly servesCalls: () => boolean
-  /** Returns the metrics of the option `http`, or an empty text. */
-  readonly urlMetrics: () => string
+  /** Returns the metrics that `replicate()` does not have. */
+  readonly ownMetrics: () => string
 }
 
-export function clientMember({ replicated, pendingCalls, servesCalls, urlMetrics }: MemberParts): ClientMember {
+export function clientMember({ replicated, pendingCalls, servesCalls, ownMetrics }: MemberParts): ClientMember {
   const events = (options: Parameters<AnyReplicated['events']>[0]): AsyncIterableIterator<ClusterEvent> => {
     const stream = replicated.events(options)
     const next = stream.next.bind(stream)
@@ -52,7 +52,7 @@ export function clientMember({ replicated, pendingCalls, servesCalls, urlMetrics
     closed: replicated.closed,
     events: events as ClientMember['events'],
     metrics: () => replicated.metrics(),
-    prometheusMetrics: () => replicated.prometheusMetrics() + urlMetrics(),
+    prometheusMetrics: () => replicated.prometheusMetrics() + ownMetrics(),
     backup: (file, options) => pendingCalls.track(replicated.backup(file, options)),
     addMember: (name, address, options) => replicated.addMember(name, address, options),
     promoteMember: (name) => pendingCalls.track(replicated.promoteMember(name)),

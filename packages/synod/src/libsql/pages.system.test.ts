@@ -57,6 +57,21 @@ test('statements that wait together share a commit, and each has the outcome tha
   expect(member.metrics().commands - commitsBefore).toBe(1)
 })
 
+test('a metric counts the statements on each path', async () => {
+  const client = open({ data: folder() })
+  await client.execute('CREATE TABLE t (id INTEGER PRIMARY KEY)')
+
+  await Promise.all([1, 2].map(async (id) => client.execute('INSERT INTO t VALUES (?)', [id])))
+  await client.execute('UPDATE t SET id = id + 2')
+  await client.execute('SELECT sum(id) FROM t')
+  await client.execute('SELECT id FROM t WHERE id = 3')
+
+  const metrics = (await client.member).prometheusMetrics()
+  const counts = { write_in_group: 2, write_on_thread: 1, query_on_thread: 1, query_at_once: 1, write_as_guest: 0 }
+  for (const [path, count] of Object.entries(counts))
+    expect(metrics).toContain(`synod_sql_statements_total{path="${path}"} ${count}\n`)
+})
+
 test('a read between two statements keeps them apart', async () => {
   const client = open({ data: folder() })
   await client.execute('CREATE TABLE t (v)')

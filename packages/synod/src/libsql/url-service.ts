@@ -29,7 +29,7 @@ export class UrlService {
     return this.server.tunnelUser
   }
 
-  started(replicated: Replicated<unknown, never, unknown>): void {
+  started(replicated: Replicated<unknown, never, unknown>, sqlMetrics: () => string): void {
     const { local, machine } = replicaOf(replicated)
 
     this.server?.serveFor({
@@ -37,7 +37,7 @@ export class UrlService {
       isReady: () => this.gate.isOpen && replicated.ready,
       canHandOver: () => this.gate.isOpen && replicated.members.length > 1,
       usesReplay: () => machine.state.version === libsqlVersions.replay,
-      prometheusMetrics: () => replicated.prometheusMetrics(),
+      prometheusMetrics: () => replicated.prometheusMetrics() + sqlMetrics(),
     })
   }
 

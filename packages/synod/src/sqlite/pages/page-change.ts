@@ -6,11 +6,12 @@ import type { SqlFailure, SqlOutcome, SqlResult, SqlStatement } from '../interac
 import { integerOf, noResult } from '../interactive/pragmas.ts'
 import { ResultTooLarge } from '../interactive/result-size.ts'
 import { SqlSession, type TemporaryObject } from '../interactive/session.ts'
-import { connectionSettings, type Pragma } from '../interactive/statement-kind.ts'
+import { connectionSettings, isReadOnly, type Pragma } from '../interactive/statement-kind.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
 import { alterColumn } from './sql/alter-column.ts'
 import { readOnlyError, statementFailureOf } from './sql/failures.ts'
+import type { Path, PathCounts } from './sql/paths.ts'
 import type { Effects } from './sql/sql-connection.ts'
 import { statementOf, type Statement } from './sql/statement.ts'
 import { checkFiresNoLostTrigger, checkNamesNoLostObject, forgetLostTarget } from './sql/temporary-objects.ts'
@@ -23,6 +24,7 @@ import type { SqlThread } from './threads/sql-thread.ts'
 export interface ChangeHost {
   readonly file: DatabaseFile
   readonly pending: PendingCommits
+  readonly paths: PathCounts
   readonly writers: Pick<Writers, 'threadFor'>
   /** Returns the session's connection on this thread, or on the member's, ready for a transaction. */
   writerFor(context: SqlContext, thread: SqlThread | undefined): Writer
@@ -52,6 +54,7 @@ export class PageChange implements SqlChange, InteractiveChange {
   private readonly host: ChangeHost
   private readonly inputs: ChangeInputs
   private thread: SqlThread | undefined
+  private path: Path = 'write_at_once'
   /** Settles when the statement on the thread has ended, and its effects are noted. */
   private running: Promise<unknown> | undefined
   /** Once this is set, no further statement begins. */
@@ -105,6 +108,7 @@ export class PageChange implements SqlChange, InteractiveChange {
 
   private executeOn(writer: Writer, sql: string, values: SqlArguments): Eventual<SqlOutcome> {
     this.checkNotStopped()
+    this.host.paths.add(this.path)
     const wasInTransaction = writer.db.isTransaction
 
     const outcome = orElse<SqlOutcome>(
@@ -152,6 +156,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     return andThen(this.begin(context, ''), (writer) => {
       this.checkNotStopped()
       if (!writer.db.isTransaction && writer.allowsGrouping) writer.db.rows('BEGIN')
+      if (writer.db.isTransaction && this.path === 'write_at_once') this.path = 'write_in_group'
 
       return andThen(runAll(), (outcomes) => {
         if (this.fatal === undefined) return outcomes
@@ -160,6 +165,7 @@ export class PageChange implements SqlChange, InteractiveChange {
 
         // A statement has rolled back the others too, as with OR ROLLBACK, so each needs a transaction of its own.
         this.fatal = undefined
+        this.path = 'write_after_group'
         orFail(() => {
           writer.saveState()
           this.host.writerFor(context, this.thread)
@@ -174,6 +180,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     this.stage = 'open'
 
     const beginOn = (thread: SqlThread | undefined): Writer => {
+      this.path = this.pathOf(context, firstSql, thread)
       const writer = host.writerFor(context, thread)
       this.writer = writer
       this.thread = thread
@@ -189,6 +196,13 @@ export class PageChange implements SqlChange, InteractiveChange {
       this.checkNotStopped()
       return orFail(() => beginOn(thread))
     })
+  }
+
+  private pathOf(context: SqlContext, firstSql: string, thread: SqlThread | undefined): Path {
+    if (context.stateAtStart !== undefined) return 'write_repeated'
+    if (this.inputs.mustBeSmall === true) return 'write_as_guest'
+    if (context.isAutocommit && firstSql !== '' && isReadOnly(firstSql)) return 'query_as_write'
+    return thread === undefined ? 'write_at_once' : 'write_on_thread'
   }
 
   private run(writer: Writer, statement: Statement, values: SqlArguments): Eventual<SqlResult> {

@@ -9,6 +9,7 @@ import type { IndexHeader } from './file/wal-index.ts'
 import { PageChange, type ChangeHost } from './page-change.ts'
 import { PageDraft } from './page-draft.ts'
 import { isSchemaError, schemaAdvice } from './sql/failures.ts'
+import type { PathCounts } from './sql/paths.ts'
 import { Plans } from './sql/plans.ts'
 import { Readers } from './sql/readers.ts'
 import type { SqlConnection } from './sql/sql-connection.ts'
@@ -28,6 +29,7 @@ interface PageDatabaseParts {
   readonly applied: AppliedPages
   readonly staged: StagedParts
   readonly threads: Threads
+  readonly paths: PathCounts
   /** Undefined in a simulation, which must not depend on the real disk. */
   readonly reserve: DiskReserve | undefined
   /** Called when a pending commit was kept or undone, or a transaction has ended without one. */
@@ -52,6 +54,7 @@ export class PageDatabase implements ChangeHost {
   readonly pending: PendingCommits
   readonly readers: Readers
   readonly writers: Writers
+  readonly paths: PathCounts
   readonly statementEnded: () => void
   /** Counts how often pending commits were taken back. */
   undoCount = 0
@@ -75,6 +78,7 @@ export class PageDatabase implements ChangeHost {
     const { file, applied, threads } = parts
     this.parts = parts
     this.file = file
+    this.paths = parts.paths
     this.pending = new PendingCommits(file, applied)
     this.readers = new Readers(file, this.pending)
     this.writers = new Writers(file, threads)

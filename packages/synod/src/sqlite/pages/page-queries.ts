@@ -89,10 +89,11 @@ export class PageQueries {
     const bytesMax = session.resultBytesMax
     const needsWriter = this.usesTemporaryObjects(session, statement)
     if (needsWriter || (database.isInDraft && database.writers.isWarm(session)))
-      return database.writerForQuery(context).query(statement, values, bytesMax)
+      return this.queryOnOwnConnection(statement, values, context)
 
     try {
       const reader = database.readerFor(session)
+      database.paths.add('query_at_once')
       return reader.query(
         statement,
         values,
@@ -100,9 +101,15 @@ export class PageQueries {
         database.areSessionsAhead ? refuseReadOfConnection : refuseReadOfForeignKeys,
       )
     } catch (error) {
-      if (error === wrongConnection) return database.writerForQuery(context).query(statement, values, bytesMax)
+      if (error === wrongConnection) return this.queryOnOwnConnection(statement, values, context)
       throw error
     }
+  }
+
+  private queryOnOwnConnection(statement: Statement, values: SqlArguments, context: SqlContext): Eventual<SqlResult> {
+    const writer = this.database.writerForQuery(context)
+    this.database.paths.add('query_on_own_connection')
+    return writer.query(statement, values, context.session.resultBytesMax)
   }
 
   /** Throws if the statement needs one that is lost. */
@@ -189,6 +196,7 @@ export class PageQueries {
     if (this.usesTemporaryObjects(view.session, statement)) throw wrongConnection
 
     const run = (reader: SqlConnection): Eventual<SqlResult> => {
+      database.paths.add(database.readers.has(reader) ? 'query_on_view' : 'query_on_thread')
       reader.useSchema(view.schemaId)
       reader.useSettings(view.settings)
       if (counters === undefined || !database.readers.has(reader))

@@ -16,6 +16,7 @@ import { obstacleToWritingIndex } from './file/probe.ts'
 import { PageDatabase } from './page-database.ts'
 import { PageQueries } from './page-queries.ts'
 import { assessWrite } from './sql/assessment.ts'
+import { PathCounts } from './sql/paths.ts'
 import { pendingMaxWithoutIndex } from './sql/readers.ts'
 import { AppliedPages } from './state/applied-pages.ts'
 import { Checkpoints } from './state/checkpoints.ts'
@@ -39,6 +40,8 @@ export interface StatementOptions {
   readonly readWalLimit?: number | undefined
   /** By default, a real member starts worker threads, and a simulated one has no threads. */
   readonly startThread?: StartThread | undefined
+  /** Gets the path of each statement. */
+  readonly paths?: PathCounts | undefined
 }
 
 export interface PageStorageOptions extends StatementOptions {
@@ -124,6 +127,7 @@ export class PageStorage {
         applied,
         staged,
         threads,
+        paths: options.paths ?? new PathCounts(),
         reserve: this.reserve,
         log,
         settled: () => this.checkpoints.review(),
