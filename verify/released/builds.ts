@@ -20,7 +20,8 @@ export const recentReleases: readonly Release[] = [
   chartRelease,
   { commit: '467ed4c1', lacks: ['leader execution', 'libsql'] },
   { commit: '3dc94087', lacks: ['libsql'] }, // 0.2.0
-  { commit: '727a1be0', lacks: [], hasNewestLevel: true }, // 0.3.0
+  { commit: '727a1be0', lacks: ['pages'], hasNewestLevel: true }, // 0.3.0
+  { commit: '25f0aad6', lacks: [], hasNewestLevel: true }, // 0.4.0
 ]
 
 export const releases: readonly Release[] = [

@@ -58,6 +58,14 @@ for (const release of releases) {
     project.run(process.execPath, await programIn(old, program, project.folder), 'write', port, ...lacks)
     project.run(process.execPath, await programIn(current, program, project.folder), 'read', port, ...lacks)
   })
+
+  if (lacks.includes('libsql')) continue
+  await check('synod/libsql data', async (old) => {
+    using project = new Project()
+    const program = join(import.meta.dirname, 'libsql-data.ts')
+    project.run(process.execPath, await programIn(old, program, project.folder), 'write')
+    project.run(process.execPath, await programIn(current, program, project.folder), 'read')
+  })
 }
 
 compilation?.[Symbol.dispose]()

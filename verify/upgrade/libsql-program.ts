@@ -1,28 +1,34 @@
 // A user's program with a client of `synod/libsql`. The same file runs on both releases.
-import { createClient, LibsqlError, restoreFromBackup, type Config } from 'synod/libsql'
-import { log, serve, type Failure } from './program-side.ts'
+import { createHash } from 'node:crypto'
+import { createClient, LibsqlError, restoreFromBackup, type Config, type Transaction } from 'synod/libsql'
+import { failureOfCall, handOverTo, log, serve, type Failure } from './program-side.ts'
 
 /** What may differ from one start to the next. */
 export interface Start {
   readonly switchToPages?: true
+  readonly http?: { readonly listen: string }
   /** A backup to restore first. */
   readonly backup?: string
 }
 
 export type Request =
   | { readonly type: 'write'; readonly key: string }
-  | { readonly type: 'fill' | 'keys' | 'index' | 'leads' | 'useTemporaryTable' }
+  | { readonly type: 'handOver'; readonly to: string }
+  | { readonly type: 'backUp'; readonly file: string }
+  | { readonly type: 'fill' | 'keys' | 'index' | 'leads' | 'useTemporaryTable' | 'replaceBallast' | 'hashBallast' }
 
 const { backup, ...start } = JSON.parse(process.argv[2] ?? '') as Start
 const config: Config = { ...(JSON.parse(process.argv[3] ?? '') as Config), ...start, log }
 
-/** The ballast has more than 1,024 pages, so the first transaction after the switch is staged in parts. */
+const createList = 'CREATE TABLE IF NOT EXISTS list (key TEXT, bytes BLOB, added DEFAULT CURRENT_TIMESTAMP)'
+/** The ballast has more than 1,024 pages, so a transaction that carries all of them is staged in parts. */
 const initialData = [
+  createList,
+  'CREATE TABLE IF NOT EXISTS crossings (updates DEFAULT 0)',
   'CREATE TABLE IF NOT EXISTS ballast (id INTEGER PRIMARY KEY, bytes BLOB)',
   `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT 1200)
     INSERT OR IGNORE INTO ballast SELECT n, randomblob(3000) FROM numbers`,
 ]
-const createList = 'CREATE TABLE IF NOT EXISTS list (key TEXT, bytes BLOB, added DEFAULT CURRENT_TIMESTAMP)'
 const addToList = 'INSERT INTO list (key, bytes) VALUES (?, randomblob(100))'
 
 const failureOfCode: Readonly<Record<string, Failure>> = {
@@ -51,6 +57,14 @@ async function respond(request: Request): Promise<unknown> {
       return member.leads
     case 'useTemporaryTable':
       return useTemporaryTable()
+    case 'replaceBallast':
+      return inTransaction(replaceBallast)
+    case 'hashBallast':
+      return hashBallast(client)
+    case 'handOver':
+      return handOverTo(request.to, member, config.node)
+    case 'backUp':
+      return member.backup(request.file)
   }
 }
 
@@ -60,15 +74,34 @@ async function write(key: string): Promise<void> {
   hasList = true
 
   const statement = { sql: addToList, args: [key] }
-  if (!key.endsWith('0')) return void (await client.execute(statement))
+  if (key.endsWith('0')) await inTransaction(async (transaction) => transaction.execute(statement))
+  else await client.execute(statement)
+}
 
+/** A single statement may be forwarded, but an interactive transaction is always made by this member. */
+async function inTransaction<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result> {
   const transaction = await client.transaction('write')
   try {
-    await transaction.execute(statement)
+    const result = await work(transaction)
     await transaction.commit()
+    return result
   } finally {
     transaction.close()
   }
+}
+
+/** Changes a part of each page, and returns the new hash. */
+async function replaceBallast(transaction: Transaction): Promise<string> {
+  await transaction.execute('UPDATE ballast SET bytes = unhex(hex(randomblob(200)) || hex(substr(bytes, 1, 2800)))')
+  return hashBallast(transaction)
+}
+
+async function hashBallast(source: Pick<Transaction, 'execute'>): Promise<string> {
+  const { rows } = await source.execute('SELECT bytes FROM ballast ORDER BY id')
+
+  const hash = createHash('sha256')
+  for (const { bytes } of rows) hash.update(new Uint8Array(bytes as ArrayBuffer))
+  return hash.digest('hex')
 }
 
 /** Copies the ballast's IDs to a temporary table, and counts them in a later call. */
@@ -80,7 +113,7 @@ async function useTemporaryTable(): Promise<unknown> {
 }
 
 process.on('SIGTERM', () => void client.close().then(() => process.exit(0)))
-serve(respond, (error) => (error instanceof LibsqlError ? failureOfCode[error.code] : undefined))
+serve(respond, (error) => (error instanceof LibsqlError ? failureOfCode[error.code] : failureOfCall(error)))
 
 const halt = await member.closed
 if (halt !== undefined) {

@@ -2,10 +2,11 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readOptions, runProgram, positiveInteger, WrongOption } from '../../bench/src/options.ts'
-import { currentBuild, recentReleases, releasedBuild, whyUnavailable } from '../released/builds.ts'
-import { Databases } from './databases.ts'
+import { currentBuild, recentReleases, releasedBuild, whyUnavailable, type Release } from '../released/builds.ts'
 import type { Cluster, Place } from './member.ts'
+import { PageDatabases } from './page-databases.ts'
 import { programsOf, programsOfTarballs, tarballs, type Programs } from './programs.ts'
+import { ReplayDatabases } from './replay-databases.ts'
 import { Replicas } from './replicas.ts'
 import { RollingUpgrade } from './rolling-upgrade.ts'
 import { Servers } from './servers.ts'
@@ -16,7 +17,8 @@ In each cluster, a member of each release falls behind and installs a snapshot f
 A cluster of replicate() then finalizes the upgrade, after which a release with a lower level must refuse its data.
 The service clusters add commands on the leader, keys, timers, effects, a client of the old release, and a new member.
 Those that are named automatic have no holdUpgrade, and do not go back.
-The libsql clusters have an archive, and finally switch from the replay of statements to pages while a member is killed.
+The libsql clusters have an archive. Those of 0.3.0 finally switch from the replay of statements to pages while a member
+is killed. The later ones have pages throughout, with large transactions and streams at the URL that cross the releases.
 
   npm run upgrade
 
@@ -68,17 +70,22 @@ const serviceScenarios: readonly Scenario[] = services.map((setup) => ({
   create: (place) => new Services({ ...setup, ...place }),
 }))
 
-const databaseScenarios: readonly Scenario[] = databases.map((setup) => ({
-  name: `libsql-${setup.engine}`,
-  isReversible: true,
-  create: (place) => new Databases({ ...setup, ...place }),
-}))
+function databaseScenariosOf({ lacks }: Release): readonly Scenario[] {
+  if (lacks.includes('libsql')) return []
+
+  const Databases = lacks.includes('pages') ? ReplayDatabases : PageDatabases
+  return databases.map((setup) => ({
+    name: `libsql-${setup.engine}`,
+    isReversible: true,
+    create: (place) => new Databases({ ...setup, ...place }),
+  }))
+}
 
 const clusters = recentReleases.flatMap((release) => {
   const scenarios = [
     ...basicScenarios,
     ...(release.lacks.includes('leader execution') ? [] : serviceScenarios),
-    ...(release.lacks.includes('libsql') ? [] : databaseScenarios),
+    ...databaseScenariosOf(release),
   ]
   return scenarios.map((scenario) => ({ name: `${scenario.name}-${release.commit}`, release, scenario }))
 })

@@ -23,7 +23,7 @@ export interface Upgraded {
 /** The server, `replicate()` or `synod/libsql`, with one engine. */
 export interface Cluster {
   readonly members: readonly Member[]
-  /** A client that runs the old release, and stays connected throughout. */
+  /** A client that stays connected throughout. If it has a process, that runs the old release. */
   readonly client?: Caller
   /** Writes the data with which the upgrade begins. */
   fill?(): Promise<void>
@@ -37,6 +37,8 @@ export interface Cluster {
   finalize?(old: Programs, current: Programs): Promise<void>
   /** Makes this member the leader. */
   lead?(member: Member): Promise<void>
+  /** Takes further steps while two releases run, and this member leads. */
+  checkMixed?(leader: Member, writers: Writers): Promise<void>
   /** Adds a member to `members`, and starts it with an empty directory. */
   join?(build: Programs): Promise<Member>
   /** Takes the steps that only this kind of cluster has. It may leave the members stopped. */

@@ -41,7 +41,17 @@ export async function serveAsMember(member: Member, respond: (request: never) =>
   process.exit(halt === undefined ? 0 : 1)
 }
 
-function failureOfCall(error: unknown): Failure | undefined {
+/** Returns whether this member, named `self`, is the one that should lead, and does. */
+export async function handOverTo(
+  name: string,
+  member: Pick<Replicated<unknown, never, unknown>, 'leads' | 'transferLeadership'>,
+  self: string | undefined,
+): Promise<boolean> {
+  if (member.leads && name !== self) await member.transferLeadership(name)
+  return member.leads && name === self
+}
+
+export function failureOfCall(error: unknown): Failure | undefined {
   if (error instanceof Rejected) return 'rejected'
   return error instanceof Unknown ? 'unknown' : undefined
 }

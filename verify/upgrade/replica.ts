@@ -86,6 +86,19 @@ export abstract class Replica<Request extends { readonly type: string }> extends
   }
 }
 
+/** Makes `leader` the leader of the members. */
+export async function handOver(
+  members: readonly { readonly channel: Pick<Channel<{ type: 'handOver'; to: string }>, 'attempt'> }[],
+  { name }: Member,
+): Promise<void> {
+  await until(`${name} leads`, async () => {
+    const responses = await Promise.all(
+      members.map(async ({ channel }) => channel.attempt({ type: 'handOver', to: name })),
+    )
+    return responses.some((response) => 'result' in response && response.result === true)
+  })
+}
+
 /**
  * Finalizes a held upgrade while one member is down. That member returns with the old release, and must stop when it
  * learns of the finalization from its peers.

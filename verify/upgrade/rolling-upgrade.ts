@@ -147,6 +147,7 @@ export class RollingUpgrade {
         await advance([leader], snapshotEntries / 4)
         await this.awaitWrites()
       })
+      await cluster.checkMixed?.(leader, writers)
     }
   }
 

@@ -3,7 +3,7 @@
 import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { replicate } from 'synod'
-import { log, serveAsMember, type Options } from './program-side.ts'
+import { handOverTo, log, serveAsMember, type Options } from './program-side.ts'
 import { inCollections, inSqlite, type Execution } from './service-machines.ts'
 
 export interface MachineChoice {
@@ -41,9 +41,7 @@ async function respond(request: Request): Promise<unknown> {
     case 'add':
       return member.addMember(request.name, request.address)
     case 'handOver':
-      // Returns whether this member is the one that should lead, and does.
-      if (member.leads && request.to !== options.node) await member.transferLeadership(request.to)
-      return member.leads && request.to === options.node
+      return handOverTo(request.to, member, options.node)
   }
 }
 

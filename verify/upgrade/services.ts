@@ -8,7 +8,7 @@ import type { Request as ClientRequest } from './client-program.ts'
 import type { Cluster, Member, Place } from './member.ts'
 import type { Options, Response } from './program-side.ts'
 import { snapshotEntries, type Programs } from './programs.ts'
-import { finalizeHeld, Replica } from './replica.ts'
+import { finalizeHeld, handOver, Replica } from './replica.ts'
 import type { Row } from './service-machines.ts'
 import type { MachineChoice, Request } from './service-program.ts'
 
@@ -102,13 +102,8 @@ export class Services implements Cluster {
     assert.deepEqual(changedFiles, ['.lock-owner'], 'the old release has changed the data that it refuses')
   }
 
-  async lead({ name }: Member): Promise<void> {
-    await until(`${name} leads`, async () => {
-      const responses = await Promise.all(
-        this.members.map(async ({ channel }) => channel.attempt({ type: 'handOver', to: name })),
-      )
-      return responses.some((response) => 'result' in response && response.result === true)
-    })
+  async lead(member: Member): Promise<void> {
+    await handOver(this.members, member)
   }
 
   async join(build: Programs): Promise<Member> {
