@@ -244,7 +244,13 @@ export class LibsqlStorage
   }
 
   private convert(progress: StorageProgress): void {
-    this.replaceWithPages(() => this.replayCode().convertToPages(this.path, progress))
+    const { verifyFile, convertToPages } = this.replayCode()
+
+    this.replaceWithPages(() => {
+      // The pages are about to get new checksums, and may be sent to all members. A simulated replay keeps no checksum.
+      if (this.files !== undefined) verifyFile(this.path)
+      convertToPages(this.path, progress)
+    })
   }
 
   /** A simulated replay has its database in memory. */

@@ -43,6 +43,16 @@ function hasStoredSum(lastRelease: ReturnType<typeof lastWriterOf>, applicationI
   return lastRelease === 'keeps-checksum' || (lastRelease === 'unknown' && applicationId === sumIsCurrent)
 }
 
+/** Reads a whole database that is not open, and throws if it does not match the checksum in its header, if it has one. */
+export function verifyFile(path: string): void {
+  const file = new CheckedFile(path, '')
+  try {
+    if (file.hasChecksum) file.verifyAll()
+  } finally {
+    file.close()
+  }
+}
+
 /** A database file with a checksum. Its owner must commit through `commit`, and calls `verify` to scan for damage. */
 export class CheckedFile {
   /** The connection that writes. */

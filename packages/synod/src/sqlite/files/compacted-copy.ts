@@ -3,9 +3,9 @@
  * compacted copy, which is made in four steps:
  *
  * 1. Write the database's pages to a scratch file.
- * 2. Let a worker thread run VACUUM INTO, which writes a second, compacted file.
+ * 2. Let a worker thread run VACUUM INTO, which writes a second, compacted file, and then check the first.
  * 3. Compute the checksum of that file's pages, and record it as the `SnapshotFormat` says.
- * 4. Stream the file.
+ * 4. Stream the file, and check it against that checksum.
  *
  * The result is a `SnapshotSource`, whose reader asks for chunks synchronously, and cannot await anything. So each step
  * is a generator that yields `nothingYet`, an empty chunk, for as long as it has to wait.
@@ -14,6 +14,7 @@
  */
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { crc32 } from 'node:zlib'
 import type { SnapshotSource } from '../../core/index.ts'
 import { missingExtension, openWithExtensionsCode, type Extensions } from '../extensions.ts'
 import { headerStamp } from './checksum-header.ts'
@@ -24,6 +25,8 @@ import { nothingYet, ScratchFile } from './scratch-file.ts'
 const pageBytes = 4096
 /** Where the two bytes that select the journal mode are in a database's header. */
 const journalModeOffset = 18
+/** Where the number of pages is. */
+const pageCountOffset = 28
 const rollbackJournalMode = Uint8Array.of(1, 1)
 const walMode = Uint8Array.of(2, 2)
 /** Each read or write of a scratch file makes the reader pause. So each one covers a _batch_ of several chunks. */
@@ -34,17 +37,40 @@ const batchBytes = 8 * chunkBytes
  *
  * It uses VACUUM INTO because a plain VACUUM may change rowids. That runs the schema's definitions again, and those of
  * an imported file may have text in double quotes. If they need an extension that is missing, the pages stay as they are.
+ *
+ * SQLite does not check what it reads, so the program compares the file with `writtenCrc`, the CRC-32 of the bytes that
+ * were written to it. An import has none.
  */
 const program = `
-  const { workerData: { from, to, cleanUpSql, extensions } } = process.getBuiltinModule('node:worker_threads')
+  const { workerData: { from, to, writtenCrc, cleanUpSql, extensions } } = process.getBuiltinModule('node:worker_threads')
   const { DatabaseSync } = process.getBuiltinModule('node:sqlite')
-  const { copyFileSync, rmSync } = process.getBuiltinModule('node:fs')
+  const { closeSync, copyFileSync, openSync, readSync, rmSync } = process.getBuiltinModule('node:fs')
+  const { crc32 } = process.getBuiltinModule('node:zlib')
   ${openWithExtensionsCode}
 
+  function readCrc() {
+    const file = openSync(from, 'r')
+    const buffer = new Uint8Array(${batchBytes})
+    let crc = 0
+    for (let count; (count = readSync(file, buffer)) > 0;) crc = crc32(buffer.subarray(0, count), crc)
+    closeSync(file)
+    return crc
+  }
+
+  function check(expected) {
+    if (expected !== undefined && readCrc() !== expected)
+      throw new Error('the temporary file ' + from + ' does not match its checksum: check that disk, and try again')
+  }
+
   const db = openWithExtensions(from, { enableDoubleQuotedStringLiterals: true }, extensions)
+  let expectedCrc = writtenCrc
   try {
-    db.exec('PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF;' + cleanUpSql)
-    db.exec('PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL')
+    db.exec('PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF')
+    if (cleanUpSql !== '') {
+      check(writtenCrc)
+      db.exec(cleanUpSql)
+      expectedCrc = readCrc()
+    }
     db.prepare('VACUUM INTO ?').run(to)
   } catch (error) {
     if (!${String(missingExtension)}.test(error.message)) throw error
@@ -52,30 +78,34 @@ const program = `
   } finally {
     db.close()
   }
+  check(expectedCrc)
   rmSync(from)`
+
+/** The checksum of a database file, which is given its pages in order. */
+interface FileChecksum {
+  readonly sum: number
+  append(pages: Uint8Array): void
+}
 
 /** What differs between the snapshots of Synod's storages. */
 export interface SnapshotFormat {
-  /** Removes what a backup does not need. */
+  /** Removes what a backup does not need, and chooses the settings of the compacted file. */
   readonly cleanUpSql: string
   /** Those that the schema may need. */
   readonly extensions?: Extensions
-  /** Step 3. It may change the file, and yield bytes that precede it. */
-  addChecksum(file: ScratchFile): Generator<Uint8Array, void>
+  createChecksum(): FileChecksum
+  /** It may change bytes of the file that the checksum leaves out, and yield bytes that precede the file. */
+  recordChecksum(file: ScratchFile, sum: number, pageCount: number): Generator<Uint8Array, void>
 }
 
 /** The format of a database with Synod's own tables, which has its checksum in its header. */
 const withOwnTables: SnapshotFormat = {
   // This table holds the results of recent commands, and a restore replaces it anyway.
-  cleanUpSql: 'DELETE FROM synod_records',
+  cleanUpSql: `DELETE FROM synod_records; PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL`,
+  createChecksum: () => new PageSum(pageBytes),
 
-  *addChecksum(file) {
-    const checksum = new PageSum(pageBytes)
-    for (const chunk of chunksOf(file)) {
-      if (chunk === nothingYet) yield nothingYet
-      else checksum.append(chunk)
-    }
-    for (const { offset, bytes } of headerStamp(checksum.sum)) yield* file.write(bytes, offset)
+  *recordChecksum(file, sum) {
+    for (const { offset, bytes } of headerStamp(sum)) yield* file.write(bytes, offset)
   },
 }
 
@@ -90,27 +120,31 @@ export function compactedSnapshot(
 ): SnapshotSource {
   function* chunks(): Generator<Uint8Array, undefined> {
     const path = join(scratch, 'copy.sqlite')
-    yield* writeCopy(original, path)
+    const writtenCrc = yield* writeCopy(original, path)
     original.close()
-    yield* compact(path, format)
+    yield* compact(path, format, writtenCrc)
   }
   return sourceOf(chunks(), original)
 }
 
-/** Step 1: writes the pages of `original` to a scratch file. `compact` does the other steps. */
-function* writeCopy(original: SnapshotSource, path: string): Generator<Uint8Array, undefined> {
+/** Step 1: writes the pages of `original` to a scratch file, and returns its CRC-32. `compact` does the other steps. */
+function* writeCopy(original: SnapshotSource, path: string): Generator<Uint8Array, number> {
   const file = new ScratchFile(path)
   try {
     let length = 0
+    let crc = 0
     for (let batch = nextBatch(original); batch !== undefined; batch = nextBatch(original)) {
+      // Switch the copy to a rollback journal. A WAL needs shared memory, which the file system of the backups may lack.
+      if (length === 0 && batch.length > 0) batch.set(rollbackJournalMode, journalModeOffset)
+
       yield* file.write(batch, length)
       length += batch.length
+      crc = crc32(batch, crc)
       yield nothingYet
     }
 
-    // Switch the copy to a rollback journal. A WAL needs shared memory, which the file system of the backups may lack.
-    yield* file.write(rollbackJournalMode, journalModeOffset)
     yield* file.close()
+    return crc
   } finally {
     file.discard()
   }
@@ -160,29 +194,67 @@ export function sourceOf(
 }
 
 /** Yields the pages of a compacted copy of the file `from`, as a member stores them: in WAL mode, with a checksum. */
-function* compact(from: string, format: SnapshotFormat): Generator<Uint8Array, undefined> {
+function* compact(from: string, format: SnapshotFormat, writtenCrc?: number): Generator<Uint8Array, undefined> {
   const to = `${from}-compacted`
   const file = new ScratchFile(to)
   try {
     // Step 2. Create the file here, with private permissions, before SQLite fills it.
     yield* file.created()
-    yield* vacuum(from, to, format)
+    yield* vacuum(from, to, format, writtenCrc)
     yield* file.write(walMode, journalModeOffset)
 
-    // Steps 3 and 4.
-    yield* format.addChecksum(file)
-    yield* chunksOf(file)
+    // Step 3.
+    const { sum, pageCount } = yield* measure(file, to, format.createChecksum())
+    yield* format.recordChecksum(file, sum, pageCount)
+
+    // Step 4. A backup that no restore would accept must not replace an earlier one.
+    const streamed = format.createChecksum()
+    for (const chunk of chunksOf(file)) {
+      streamed.append(chunk)
+      yield chunk
+    }
+    if (streamed.sum !== sum) throw damagedScratchFile(to, 'does not match its checksum')
   } finally {
     file.discard()
   }
 }
 
+/** Reads the compacted file, and yields empty chunks meanwhile. Throws if it is shorter than its header says. */
+function* measure(
+  file: ScratchFile,
+  path: string,
+  checksum: FileChecksum,
+): Generator<Uint8Array, { readonly sum: number; readonly pageCount: number }> {
+  let length = 0
+  for (const chunk of chunksOf(file)) {
+    checksum.append(chunk)
+    length += chunk.length
+    if (chunk === nothingYet) yield nothingYet
+  }
+
+  const field = Buffer.alloc(4)
+  yield* file.read(field, pageCountOffset)
+  const pageCount = field.readUInt32BE()
+
+  if (length !== pageCount * pageBytes) throw damagedScratchFile(path, 'is truncated')
+  return { sum: checksum.sum, pageCount }
+}
+
+function damagedScratchFile(path: string, problem: string): Error {
+  return new Error(`the temporary file ${path} ${problem}: check that disk, and try again`)
+}
+
 /** Runs `program` on a worker thread, and yields empty chunks until that has exited. */
-function* vacuum(from: string, to: string, { cleanUpSql, extensions = [] }: SnapshotFormat): Generator<Uint8Array> {
+function* vacuum(
+  from: string,
+  to: string,
+  { cleanUpSql, extensions = [] }: SnapshotFormat,
+  writtenCrc: number | undefined,
+): Generator<Uint8Array> {
   // Without `env`, the thread would run the modules that NODE_OPTIONS preloads.
   const worker = new Worker(program, {
     eval: true,
-    workerData: { from, to, cleanUpSql, extensions },
+    workerData: { from, to, writtenCrc, cleanUpSql, extensions },
     env: {},
     execArgv: ['--no-warnings'],
   })
@@ -208,7 +280,7 @@ function* vacuum(from: string, to: string, { cleanUpSql, extensions = [] }: Snap
 }
 
 /** The file's contents, with empty chunks while it is being read. */
-export function* chunksOf(file: ScratchFile): Generator<Uint8Array> {
+function* chunksOf(file: ScratchFile): Generator<Uint8Array> {
   const buffer = new Uint8Array(batchBytes)
 
   for (let position = 0; ;) {

@@ -417,7 +417,7 @@ export class PageStorage {
   // Snapshots
 
   snapshot(): SnapshotSource {
-    return orFail(() => exactSnapshot(this.file, this.applied, this.staged.current))
+    return orFail(() => exactSnapshot(this.file, this.applied, this.staged))
   }
 
   compactedSnapshot(scratch: string): SnapshotSource {

@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
+import { changeLetter } from '../../../test/fixtures/sqlite/file-damage.ts'
 import { inputsOf, now, rowsOf } from '../../../test/fixtures/sqlite/interactive.ts'
 import { insertPages, openLibsqlStorage, PageMember, recordsAt } from '../../../test/fixtures/sqlite/page-members.ts'
 import { deathMessage, VolatileDisk } from '../../../test/fixtures/sqlite/volatile-disk.ts'
@@ -9,6 +11,8 @@ import type { LibsqlStorage } from '../../libsql/storage.ts'
 import { libsqlVersions } from '../../machine/index.ts'
 import { Writes } from '../../machine/runs/writes.ts'
 import type { SqlChange } from '../interactive/contract.ts'
+import { withDatabase } from '../node-sqlite.ts'
+import { createPlainFile } from '../transfer/export.ts'
 
 // Goal: the switch from the replay of statements loses nothing, wherever a member dies in it.
 
@@ -93,4 +97,26 @@ test.each([
 
   expect(follower.select('SELECT v FROM t')).toEqual([['before'], ['after']])
   expect(maker.finalBytes().equals(follower.finalBytes())).toBe(true)
+})
+
+test('a member whose database is damaged does not convert it, because its first transaction would carry every page', () => {
+  const directory = folder()
+  const storage = storageAtSwitch(directory, [...schema, "INSERT INTO t VALUES ('precious')"])
+  withDatabase(storage['path'], (db) => db.exec('PRAGMA wal_checkpoint(TRUNCATE)'))
+
+  changeLetter(storage['path'])
+
+  expect(() => saveSwitch(storage)).toThrow('its pages do not match their checksum')
+  storage.close()
+  expect(() => new PageMember(directory)).toThrow('its pages do not match their checksum')
+})
+
+test('a damaged copy of a database from before the switch is not exported', async () => {
+  const storage = storageAtSwitch(folder(), [...schema, "INSERT INTO t VALUES ('precious')"])
+  storage.close()
+
+  changeLetter(storage['path'])
+
+  const exporting = createPlainFile(join(folder(), 'plain.db'), 'failed', async () => storage['path'])
+  await expect(exporting).rejects.toThrow('its pages do not match their checksum')
 })

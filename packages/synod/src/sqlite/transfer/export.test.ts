@@ -3,16 +3,19 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { emptyBookmark, writeBookmark } from '../bookmark.ts'
-import { withDatabase } from '../node-sqlite.ts'
+import { CheckedFile } from '../files/checked-file.ts'
 import { createPlainFile } from './export.ts'
 
 /** Writes an empty database of a member, and returns its path. */
 function writeCopy(scratch: string): string {
   const copy = join(scratch, 'copy')
-  withDatabase(copy, (db) => {
-    db.exec('PRAGMA synchronous = OFF')
-    writeBookmark(db, emptyBookmark)
-  })
+  const file = new CheckedFile(copy, 'PRAGMA synchronous = OFF')
+  file.verifyAll()
+
+  file.db.exec('BEGIN')
+  writeBookmark(file.db, emptyBookmark)
+  file.commit()
+  file.close()
   return copy
 }
 

@@ -2,15 +2,16 @@ import { chmodSync, copyFileSync, lstatSync, renameSync, writeFileSync } from 'n
 import { mkdtemp, open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
-import { messageOf } from '../../core/index.ts'
+import { messageOf, type SnapshotSink } from '../../core/index.ts'
 import { libsqlVersions, MachineSink } from '../../machine/index.ts'
 import { reportingErrors } from '../../replicate/base/reporting-errors.ts'
 import { readBackup } from '../../replicate/backup/backup-file.ts'
 import { syncDirectory } from '../../runtime/index.ts'
 import { missingExtension } from '../extensions.ts'
+import { verifyFile } from '../files/checked-file.ts'
 import { withDatabase } from '../node-sqlite.ts'
-import { pageBytes } from '../pages/file/page.ts'
-import { SnapshotHeaderReader } from '../pages/state/snapshot-header.ts'
+import { IncomingSnapshot } from '../pages/state/incoming-snapshot.ts'
+import { hasPageFiles, verifyPages } from '../pages/state/recovery.ts'
 import { dropOwnTablesSql } from '../replay/user-version.ts'
 
 /**
@@ -42,7 +43,7 @@ export async function createPlainFile(
   })
   try {
     const plain = join(scratch, 'plain')
-    await writePlain(await writeCopy(scratch), plain)
+    await writePlain(await writeCopy(scratch), plain, failure)
     signal?.throwIfAborted()
 
     // The work may have taken minutes, in which someone else may have created the file.
@@ -68,8 +69,8 @@ function checkUnused(database: string, failure: string): void {
  */
 export async function extractDatabase(backup: string, scratch: string, failure: string): Promise<string> {
   const path = join(scratch, 'copy')
-  const appendToFile = (bytes: Uint8Array): void => writeFileSync(path, bytes, { flag: 'a' })
   const ignorePage = (): void => undefined
+  let incoming: IncomingSnapshot | undefined
 
   // `MachineSink` parses the snapshot. It reports the kind of state machine, and asks where that machine's bytes go.
   const parser = new MachineSink(({ kind, version }) => {
@@ -77,65 +78,85 @@ export async function extractDatabase(backup: string, scratch: string, failure: 
       throw new Error('it is not the backup of a sqlite() machine, nor of synod/libsql')
 
     const hasPages = kind === 'libsql' && version === libsqlVersions.pages
-    return { write: hasPages ? onlyPages(appendToFile) : appendToFile, finish() {} }
+    if (!hasPages) return { write: (bytes) => writeFileSync(path, bytes, { flag: 'a' }), finish() {} }
+
+    incoming = new IncomingSnapshot(path, false)
+    return sinkOf(incoming)
   }, ignorePage)
   const reportingParser = reportingErrors(parser, (error) => `${failure}: ${messageOf(error)}`)
 
-  await readBackup(backup, (bytes) => reportingParser.write(bytes))
-  reportingParser.finish()
+  try {
+    await readBackup(backup, (bytes) => reportingParser.write(bytes))
+    reportingParser.finish()
+  } finally {
+    incoming?.abandon()
+  }
   return path
 }
 
-/** Returns a function that takes the chunks of a snapshot of pages, and passes on the database file in it. */
-function onlyPages(write: (bytes: Uint8Array) => void): (chunk: Uint8Array) => void {
-  const headerReader = new SnapshotHeaderReader()
-  let written = 0
-
-  return (chunk) => {
-    const bytes = headerReader.read(chunk)
-    const pages = bytes.subarray(0, (headerReader.header?.pageCount ?? 0) * pageBytes - written)
-    written += pages.length
-    write(pages)
+/** Installs the pages as a member would, so that they are checked, and their checksum stays beside them. */
+function sinkOf(incoming: IncomingSnapshot): SnapshotSink {
+  return {
+    write: (bytes) => incoming.write(bytes),
+    finish: () => {
+      incoming.check()
+      incoming.replaceDatabase({ index: 0, records: new Map() })
+    },
   }
-}
-
-/** A database that is replicated by its pages has nothing of Synod's, although its user may choose the same names. */
-function hasOwnTables(db: DatabaseSync): boolean {
-  const columns = db.prepare(`SELECT group_concat(name) AS names FROM pragma_table_info('synod_state')`).get()
-  return columns?.['names'] === 'format,applied,sum,migrations'
 }
 
 /**
  * Copies a database without what Synod has added: its setting of `auto_vacuum`, and perhaps its tables, with a checksum
- * in the header fields `application_id` and `user_version`. This modifies `from`, which must be a scratch copy.
+ * in the header fields `application_id` and `user_version`. This may modify `from`, which must be a scratch copy.
  */
-async function writePlain(from: string, to: string): Promise<void> {
+async function writePlain(from: string, to: string, failure: string): Promise<void> {
+  // SQLite does not check what it reads. Dropping Synod's tables discards their checksum, so that one is checked first.
+  const hasOwnTables = !hasPageFiles(from)
+  if (hasOwnTables) verifyCopy(from, verifyFile, failure)
+
   // Create the file first, so that only its owner can read it. `VACUUM INTO` accepts an existing file if it is empty.
   const file = await open(to, 'wx', 0o600)
   try {
-    const copy = (db: DatabaseSync): void => {
-      db.exec('PRAGMA synchronous = OFF')
-      if (hasOwnTables(db)) db.exec(dropOwnTablesSql(db))
-
-      db.exec('PRAGMA auto_vacuum = NONE')
-      try {
-        db.prepare('VACUUM INTO ?').run(to)
-      } catch (error) {
-        if (!missingExtension.test(messageOf(error))) throw error
-        copyWithoutWal(db, from, to)
-      }
-    }
     // VACUUM runs the schema's definitions again, and those of an imported file may have text in double quotes.
-    withDatabase(from, copy, { enableDoubleQuotedStringLiterals: true })
+    const options = { enableDoubleQuotedStringLiterals: true }
+    const isCompacted = withDatabase(from, (db) => tryToCompact(db, to, hasOwnTables), options)
+    if (!isCompacted) copyWithoutWal(from, to)
+
     // With `synchronous = OFF`, SQLite has synced nothing.
     await file.sync()
   } finally {
     await file.close()
   }
+
+  if (!hasOwnTables) verifyCopy(from, verifyPages, failure)
 }
 
-function copyWithoutWal(db: DatabaseSync, from: string, to: string): void {
-  db.exec('PRAGMA journal_mode = DELETE')
+function verifyCopy(path: string, verify: (path: string) => void, failure: string): void {
+  try {
+    verify(path)
+  } catch (cause) {
+    const problem = `the temporary copy ${path} cannot be used: ${messageOf(cause)}`
+    throw new Error(`${failure}: ${problem}. Check that disk, and try again`, { cause })
+  }
+}
+
+/** Returns false if the schema needs an extension. */
+function tryToCompact(db: DatabaseSync, to: string, hasOwnTables: boolean): boolean {
+  db.exec('PRAGMA synchronous = OFF')
+  if (hasOwnTables) db.exec(dropOwnTablesSql(db))
+
+  db.exec('PRAGMA auto_vacuum = NONE')
+  try {
+    db.prepare('VACUUM INTO ?').run(to)
+    return true
+  } catch (error) {
+    if (missingExtension.test(messageOf(error))) return false
+    throw error
+  }
+}
+
+function copyWithoutWal(from: string, to: string): void {
   copyFileSync(from, to)
   chmodSync(to, 0o600)
+  withDatabase(to, (db) => db.exec('PRAGMA journal_mode = DELETE'))
 }

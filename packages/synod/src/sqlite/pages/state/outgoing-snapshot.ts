@@ -1,60 +1,45 @@
 import { randomUUID } from 'node:crypto'
 import { closeSync, openSync, rmSync } from 'node:fs'
 import type { SnapshotSource } from '../../../core/index.ts'
-import { chunksOf, compactedSnapshot, sourceOf, type SnapshotFormat } from '../../files/compacted-copy.ts'
-import { nothingYet } from '../../files/scratch-file.ts'
+import { compactedSnapshot, sourceOf, type SnapshotFormat } from '../../files/compacted-copy.ts'
 import { chunkBytes } from '../../medium.ts'
 import { failureOf } from '../../node-sqlite.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import { readAt, writeAt } from '../file/io.ts'
-import { pageBytes } from '../file/page.ts'
+import { hashOfPage, pageBytes } from '../file/page.ts'
 import type { AppliedPages, Preserver } from './applied-pages.ts'
 import { PageSums } from './page-sums.ts'
 import { encodeSnapshotHeader } from './snapshot-header.ts'
-import { stagingPath, type Staging } from './staged-parts.ts'
+import type { StagedParts } from './staged-parts.ts'
 
 /** Returns a byte-exact snapshot of the applied state. */
-export function exactSnapshot(file: DatabaseFile, applied: AppliedPages, staging: Staging | undefined): SnapshotSource {
+export function exactSnapshot(file: DatabaseFile, applied: AppliedPages, staged: StagedParts): SnapshotSource {
   const { pageCount, sum } = applied.sums
-  const header = encodeSnapshotHeader({ pageCount, sum, isShared: applied.isShared, staging })
+  const header = encodeSnapshotHeader({ pageCount, sum, isShared: applied.isShared, staging: staged.current })
 
-  // An open file stays readable when its run is applied and it is removed.
-  const stagedFile = staging === undefined ? undefined : openSync(stagingPath(file.path, staging.stamp), 'r')
+  const parts = staged.snapshot()
   const pages = new FrozenPages(file, applied)
 
   function* chunks(): Generator<Uint8Array, undefined> {
     yield header
     for (let chunk = pages.next(true); chunk !== undefined; chunk = pages.next(true)) yield chunk
-    if (stagedFile !== undefined && staging !== undefined) yield* chunksOfFile(stagedFile, staging.bytes)
+    for (let chunk = parts?.next(true); chunk !== undefined; chunk = parts?.next(true)) yield chunk
   }
 
-  let isOpen = true
   const close = (): void => {
     pages.close()
-    if (isOpen && stagedFile !== undefined) closeSync(stagedFile)
-    isOpen = false
+    parts?.close()
   }
   return sourceOf(chunks(), { close })
-}
-
-/** Yields the first bytes of a file. Each chunk is valid until the next. */
-export function* chunksOfFile(file: number, length: number): Generator<Uint8Array, undefined> {
-  const buffer = new Uint8Array(chunkBytes)
-  for (let position = 0; position < length; position += chunkBytes)
-    yield readAt(file, buffer.subarray(0, length - position), position)
 }
 
 /** A compacted database has other pages than the members, so it gets a checksum of its own. */
 const compactedFormat: SnapshotFormat = {
   cleanUpSql: '',
+  createChecksum: () => new PageSums(),
 
-  *addChecksum(file) {
-    const sums = new PageSums()
-    for (const chunk of chunksOf(file)) {
-      if (chunk === nothingYet) yield nothingYet
-      else sums.append(chunk)
-    }
-    yield encodeSnapshotHeader({ pageCount: sums.pageCount, sum: sums.sum, isShared: true, staging: undefined })
+  *recordChecksum(_file, sum, pageCount) {
+    yield encodeSnapshotHeader({ pageCount, sum, isShared: true, staging: undefined })
   },
 }
 
@@ -75,8 +60,8 @@ class FrozenPages implements SnapshotSource, Preserver {
   private nextPage = 1
   private readonly copiesPath: string
   private copies: number | undefined
-  /** Where each copied page is in that file. */
-  private readonly offsets = new Map<number, number>()
+  /** Where each copied page is in that file, and its hash. */
+  private readonly copied = new Map<number, { readonly offset: number; readonly hash: number }>()
 
   constructor(file: DatabaseFile, applied: AppliedPages) {
     this.file = file
@@ -88,15 +73,15 @@ class FrozenPages implements SnapshotSource, Preserver {
   }
 
   needs(page: number): boolean {
-    return page >= this.nextPage && page <= this.pageCount && !this.offsets.has(page)
+    return page >= this.nextPage && page <= this.pageCount && !this.copied.has(page)
   }
 
-  add(page: number, image: Uint8Array): void {
-    const offset = this.offsets.size * pageBytes
+  add(page: number, image: Uint8Array, hash: number): void {
+    const offset = this.copied.size * pageBytes
     this.copies ??= openSync(this.copiesPath, 'wx+', 0o600)
 
     writeAt(this.copies, image, offset)
-    this.offsets.set(page, offset)
+    this.copied.set(page, { offset, hash })
   }
 
   flush(): void {}
@@ -119,10 +104,16 @@ class FrozenPages implements SnapshotSource, Preserver {
 
   private readNext(into: Uint8Array): void {
     const page = this.nextPage
-    const offset = this.offsets.get(page)
+    const copy = this.copied.get(page)
 
-    if (offset === undefined || this.copies === undefined) this.applied.read(page, into)
-    else readAt(this.copies, into, offset)
+    if (copy === undefined || this.copies === undefined) {
+      this.applied.read(page, into)
+    } else {
+      readAt(this.copies, into, copy.offset)
+      // The database itself is intact, so this is not the kind of error that calls for a repair.
+      if (hashOfPage(page, into) !== copy.hash)
+        throw new Error(`the temporary file ${this.copiesPath} does not match its checksum: check the disk`)
+    }
     this.nextPage++
   }
 

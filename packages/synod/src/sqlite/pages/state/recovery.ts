@@ -125,6 +125,13 @@ export function recover(path: string): Recovered {
   return recovered
 }
 
+/** Throws unless the file alone has the pages of its bookmark, as it does after a clean stop. This reads the whole file. */
+export function verifyPages(path: string): void {
+  const bookmark = readUndoLog(undoLogPath(path), () => undefined)
+  const sums = withFile(path, (file) => PageSums.ofFile(file, bookmark.pageCount))
+  if (sums.sum !== bookmark.sum) throw damaged('its pages do not match their checksum')
+}
+
 /** Throws unless the undo log would turn the file into the state of its bookmark. */
 function checkRecoverable(path: string): Recovered {
   const storedSums = takeStoredSums(path)

@@ -1,8 +1,12 @@
 import { closeSync, constants, openSync, readdirSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { Malformed, present } from '../../../core/index.ts'
+import { crc32 } from 'node:zlib'
+import { Malformed, present, type SnapshotSource } from '../../../core/index.ts'
+import { sourceOf } from '../../files/compacted-copy.ts'
 import { release } from '../../files/open-files.ts'
+import { damaged, orFail } from '../../node-sqlite.ts'
 import { readAt, writeAt } from '../file/io.ts'
+import { chunksOfFile } from './file-chunks.ts'
 
 /** How much of a large transaction has arrived. It is part of the replicated state. */
 export interface Staging {
@@ -27,6 +31,8 @@ export class StagedParts {
   private readonly databasePath: string
   /** The descriptor of each file that is still needed, by the stamp. */
   private readonly files = new Map<number, number>()
+  /** The CRC-32 of the current run's file. It is not stored, so it covers earlier parts only as the start has found them. */
+  private crc = 0
 
   constructor(databasePath: string, current: Staging | undefined) {
     this.databasePath = databasePath
@@ -37,7 +43,11 @@ export class StagedParts {
     const stale = readdirSync(directory).filter((name) => name.startsWith(prefix) && name !== prefix + current?.stamp)
     for (const name of stale) rmSync(join(directory, name))
 
-    if (current !== undefined) this.files.set(current.stamp, openSync(stagingPath(databasePath, current.stamp), 'r+'))
+    if (current === undefined) return
+
+    const file = openSync(stagingPath(databasePath, current.stamp), 'r+')
+    this.files.set(current.stamp, file)
+    for (const chunk of chunksOfFile(file, current.bytes)) this.crc = crc32(chunk, this.crc)
   }
 
   countOf(stamp: number): number {
@@ -55,22 +65,52 @@ export class StagedParts {
     length.writeUInt32LE(part.length)
     writeAt(file, length, bytes)
     writeAt(file, part, bytes + lengthBytes)
+
+    const crcBefore = parts === 0 ? 0 : this.crc
+    this.crc = crc32(part, crc32(length, crcBefore))
     this.current = { stamp, parts: parts + 1, bytes: bytes + lengthBytes + part.length }
   }
 
-  /** Yields the current run's parts. Each is valid until the next. */
+  /** Yields the current run's parts. Each is valid until the next. If they are damaged, it throws after the last. */
   *read(): Generator<Uint8Array, undefined> {
     const staging = present(this.current, 'a run is staged')
     const file = this.descriptorOf(staging)
     const buffer = Buffer.allocUnsafeSlow(partBytesMax)
+    let crc = 0
 
     for (let position = 0; position < staging.bytes;) {
-      readAt(file, buffer.subarray(0, lengthBytes), position)
+      const prefix = readAt(file, buffer.subarray(0, lengthBytes), position)
+      crc = crc32(prefix, crc)
+
       const length = buffer.readUInt32LE()
       if (length > partBytesMax) throw new Malformed('a staged part of a transaction is too long')
 
-      yield readAt(file, buffer.subarray(0, length), position + lengthBytes)
+      const part = readAt(file, buffer.subarray(0, length), position + lengthBytes)
+      crc = crc32(part, crc)
+      yield part
       position += lengthBytes + length
+    }
+    checkCrc(stagingPath(this.databasePath, staging.stamp), crc, this.crc)
+  }
+
+  /** Streams the current run's file as it is now, if there is one. If that is damaged, it throws in place of ending. */
+  snapshot(): SnapshotSource | undefined {
+    const { current, crc: expected } = this
+    if (current === undefined) return undefined
+
+    // An open file stays readable when its run is applied and it is removed.
+    const path = stagingPath(this.databasePath, current.stamp)
+    const file = openSync(path, 'r')
+    const source = sourceOf(checkedChunks(file, path, current.bytes, expected))
+    let isOpen = true
+
+    return {
+      next: (isBorrowed) => orFail(() => source.next(isBorrowed)),
+      close: () => {
+        source.close()
+        if (isOpen) closeSync(file)
+        isOpen = false
+      },
     }
   }
 
@@ -94,4 +134,22 @@ export class StagedParts {
     for (const file of this.files.values()) closeSync(file)
     this.files.clear()
   }
+}
+
+function* checkedChunks(
+  file: number,
+  path: string,
+  length: number,
+  expected: number,
+): Generator<Uint8Array, undefined> {
+  let crc = 0
+  for (const chunk of chunksOfFile(file, length)) {
+    crc = crc32(chunk, crc)
+    yield chunk
+  }
+  checkCrc(path, crc, expected)
+}
+
+function checkCrc(path: string, found: number, expected: number): void {
+  if (found !== expected) throw damaged(`${path} does not match its checksum`)
 }
