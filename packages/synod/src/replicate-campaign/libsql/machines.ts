@@ -1,13 +1,13 @@
 import { libsqlMachine } from '../../libsql/machine.ts'
 import { libsqlVersions } from '../../machine/index.ts'
-import type { StartThread } from '../../sqlite/pages/threads/sql-thread.ts'
+import type { StatementOptions } from '../../sqlite/pages/page-storage.ts'
 import * as replayCode from '../../sqlite/replay/index.ts'
 
 type LibsqlMachine = ReturnType<typeof libsqlMachine>
 
 /** Returns the machine of `createClient`. A new cluster of it replicates pages. By default, it has no threads. */
-export function fullMachine(startThread?: StartThread): LibsqlMachine {
-  return libsqlMachine(() => replayCode, { startThread })
+export function fullMachine(options: StatementOptions = {}): LibsqlMachine {
+  return libsqlMachine(() => replayCode, options)
 }
 
 /** Returns a machine that can only replay statements, like that of release 0.3.0. */

@@ -16,12 +16,13 @@ const switchMsMax = 10_000
 
 /** Resolves once a member has switched. `healed` is aborted when the other faults have ended. */
 export async function switchToPages(trial: LibsqlTrial, healed: AbortSignal): Promise<void> {
-  const { replicas, checks, noteFault } = trial
+  const { plan, replicas, checks, slowStatements, noteFault } = trial
+  const statementOptions = { startThread: slowStatements?.startThread, checkpointFrames: plan.checkpointFrames }
 
   for (const member of replicas.members) {
     await pause(trial, 1500)
     noteFault(member, 'restarts with the code for pages')
-    replicas.deploy(member, fullMachine(trial.slowStatements?.startThread))
+    replicas.deploy(member, fullMachine(statementOptions))
   }
 
   await requestUntilSwitched(trial, healed)

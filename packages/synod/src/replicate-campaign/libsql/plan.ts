@@ -33,6 +33,8 @@ export interface LibsqlPlan {
   readonly hasThreads: boolean
   /** Whether most writes during the faults are short enough to be forwarded to the leader. */
   readonly prefersShortWrites: boolean
+  /** With pages, a checkpoint is due at this many frames in the WAL. */
+  readonly checkpointFrames: number
 }
 
 export interface ArchivePlan {
@@ -84,6 +86,7 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
     archive: chance(stream, 0.5) ? drawArchivePlan(stream) : undefined,
     hasMigrations: chance(stream, 0.5),
     ...drawStorage(new Draws(seed).for('storage'), faults),
+    checkpointFrames: pick(stream, [8, 64, 512, 8192]),
   }
 }
 
@@ -121,6 +124,7 @@ export function libsqlPlanText(plan: LibsqlPlan): string {
   if (plan.hasLargeTransactions) parts.push('large transactions')
   if (plan.hasThreads) parts.push('threads')
   if (plan.prefersShortWrites) parts.push('short writes')
+  if (plan.storage !== 'replay') parts.push(`a checkpoint at ${plan.checkpointFrames} frames`)
   return parts.join('; ')
 }
 

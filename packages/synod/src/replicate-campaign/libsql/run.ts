@@ -26,10 +26,11 @@ export async function runLibsqlPlan(
   const timeline = new Timeline(() => replicas.now, beat)
   const archive = plan.archive && new ArchiveTrial(plan.archive, plan.seed, () => trial)
   const slowStatements = plan.hasThreads ? new SlowStatements(() => trial) : undefined
+  const statementOptions = { startThread: slowStatements?.startThread, checkpointFrames: plan.checkpointFrames }
 
   const replicas: LibsqlReplicas = new SimulatedReplicas(
     {
-      machine: plan.storage === 'pages' ? fullMachine(slowStatements?.startThread) : replayMachine(),
+      machine: plan.storage === 'pages' ? fullMachine(statementOptions) : replayMachine(),
       engine: plan.engine,
       members: memberNames.slice(0, plan.members),
       disturbances: plan.faults === 'random' || plan.faults === 'lone',

@@ -42,6 +42,9 @@ export interface StatementOptions {
   readonly startThread?: StartThread | undefined
   /** Gets the path of each statement. */
   readonly paths?: PathCounts | undefined
+  /** Only a simulation sets these two limits, so that its short runs reach them. */
+  readonly checkpointFrames?: number | undefined
+  readonly undoLogBytes?: number | undefined
 }
 
 export interface PageStorageOptions extends StatementOptions {
@@ -155,10 +158,11 @@ export class PageStorage {
       assess: (statements, context) => assessWrite(statements, context, this.database),
     }
     this.writeRecorder = this.createRecorder()
-    this.files = this.durable && this.filesOf(this.durable)
+    this.files = this.durable && this.filesOf(this.durable, options)
   }
 
-  private createCheckpoints({ isDurable, readWalLimit = 2 ** 30, log }: PageStorageOptions): Checkpoints {
+  private createCheckpoints(options: PageStorageOptions): Checkpoints {
+    const { isDurable, checkpointFrames, readWalLimit = 2 ** 30, log } = options
     const { file, applied, database, views, threads } = this
     const { pool } = this.queries
 
@@ -170,6 +174,7 @@ export class PageStorage {
       appliedHeader: () => database.pending.appliedHeader,
       views,
       readWalLimit,
+      checkpointFrames,
       volume: isDurable ? volumeOf(file.path) : undefined,
       readingSince: () => pool.readingSince,
       endReads: () => {
@@ -284,8 +289,8 @@ export class PageStorage {
 
   // Files
 
-  private filesOf(durable: DurableState): StorageFiles {
-    const undoLimit = limitOn(volumeOf(this.file.path), undoBytesMax)
+  private filesOf(durable: DurableState, { undoLogBytes }: PageStorageOptions): StorageFiles {
+    const undoLimit = undoLogBytes ?? limitOn(volumeOf(this.file.path), undoBytesMax)
 
     return {
       saved: () => durable.bookmark,

@@ -21,6 +21,8 @@ interface CheckpointsParts {
   readonly views: Views
   /** The member's own reads may prevent checkpoints until the WAL has this many bytes. */
   readonly readWalLimit: number
+  /** Replaces the usual number of frames at which a checkpoint is due. */
+  readonly checkpointFrames: number | undefined
   /** When the oldest query began that is running on a thread. Undefined if there is none. */
   readonly readingSince: () => number | undefined
   /** Ends the read transactions of the connections on which no query is running. */
@@ -93,9 +95,10 @@ export class Checkpoints {
   constructor(parts: CheckpointsParts) {
     const { file, volume } = parts
     const usualFrames = file.writesIndex ? framesMax.usual : framesMax.withoutIndex
+    const framesOnVolume = volume === undefined ? usualFrames : limitOn(volume, usualFrames * pageBytes) / pageBytes
 
     this.parts = parts
-    this.frameLimit = volume === undefined ? usualFrames : limitOn(volume, usualFrames * pageBytes) / pageBytes
+    this.frameLimit = parts.checkpointFrames ?? framesOnVolume
   }
 
   /** Begins a checkpoint if one is due, or continues to one that is waiting. */
