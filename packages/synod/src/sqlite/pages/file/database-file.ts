@@ -8,7 +8,7 @@
  *
  * @module
  */
-import { closeSync, fstatSync, ftruncateSync, openSync, renameSync, rmSync, statSync, truncateSync } from 'node:fs'
+import { closeSync, fstatSync, ftruncateSync, openSync, renameSync, rmSync, truncateSync } from 'node:fs'
 import { open as openHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
@@ -16,8 +16,9 @@ import { StorageFailure } from '../../../machine/index.ts'
 import { syncDirectory } from '../../../runtime/index.ts'
 import { openWithExtensions, type Extensions } from '../../extensions.ts'
 import { codeOf, nodeSqlite } from '../../node-sqlite.ts'
+import { closeDatabaseDescriptor, openDatabaseDescriptor } from './database-descriptor.ts'
 import { frameHeaderBytes, FrameWriter, invertSalt, pageOffsetInWal } from './frame-writer.ts'
-import { readAt } from './io.ts'
+import { isStillAt, readAt } from './io.ts'
 import { LastCommit } from './last-commit.ts'
 import { busyCode, replaceWithCopy } from './other-connections.ts'
 import { lockPage, pageBytes } from './page.ts'
@@ -475,7 +476,8 @@ export class DatabaseFile {
     // The guard is last, because a connection that cannot write runs no checkpoint.
     for (const db of [...this.connections, keeper, anchor, guard]) if (db.isOpen) db.close()
     this.connections.clear()
-    for (const file of [databaseFile, walFile, indexFile]) closeSync(file)
+    closeDatabaseDescriptor(databaseFile, this.path)
+    for (const file of [walFile, indexFile]) closeSync(file)
   }
 }
 
@@ -505,7 +507,8 @@ function open(path: string): Opened {
     keeper.exec(`${keeperSettings}; PRAGMA schema_version; PRAGMA busy_timeout = 0`)
     guard.exec(beginReadSql)
 
-    const databaseFile = openFile('')
+    const databaseFile = openDatabaseDescriptor(path)
+    closers.push(() => closeDatabaseDescriptor(databaseFile, path))
     const walFile = openFile('-wal')
     const indexFile = openFile('-shm')
     return {
@@ -524,11 +527,6 @@ function open(path: string): Opened {
     for (const close of closers) close()
     throw error
   }
-}
-
-/** Whether the open file is still the one at this path. */
-function isStillAt(file: number, path: string): boolean {
-  return statSync(path, { bigint: true, throwIfNoEntry: false })?.ino === fstatSync(file, { bigint: true }).ino
 }
 
 /** Removes a database's WAL and its index. */

@@ -1,4 +1,4 @@
-import { fdatasync, readSync, writeSync } from 'node:fs'
+import { fstatSync, readSync, statSync, writeSync } from 'node:fs'
 
 /** Fills `into` from a file. Whatever lies beyond the file's end reads as zeros. */
 export function readAt(file: number, into: Uint8Array, position: number): Uint8Array {
@@ -16,9 +16,7 @@ export function writeAt(file: number, bytes: Uint8Array, position: number): void
     written += writeSync(file, bytes, written, bytes.length - written, position + written)
 }
 
-/** Makes a file's content durable, without blocking. */
-export function syncFile(file: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    fdatasync(file, (error) => (error === null ? resolve() : reject(error)))
-  })
+/** Whether the open file is still the one at this path. */
+export function isStillAt(file: number, path: string): boolean {
+  return statSync(path, { bigint: true, throwIfNoEntry: false })?.ino === fstatSync(file, { bigint: true }).ino
 }

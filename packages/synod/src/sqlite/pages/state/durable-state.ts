@@ -4,7 +4,7 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { syncDirectory, syncDirectoryAsync } from '../../../runtime/index.ts'
 import { release } from '../../files/open-files.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
-import { syncFile } from '../file/io.ts'
+import { afterSyncs, hasSyncInFlight, syncFile } from '../file/syncs.ts'
 import type { AppliedPages } from './applied-pages.ts'
 import type { PendingCommits } from './pending-commits.ts'
 import { createUndoLog, resetUndoLog, storeSums } from './recovery.ts'
@@ -155,9 +155,13 @@ export class DurableState {
 
     log.flush()
     await Promise.all([syncFile(file.descriptor), syncFile(log.descriptor), this.syncStaged(bookmark)])
+
+    // A checkpoint may be syncing the previous log, which is about to be closed.
+    const previous = this.log
+    while (hasSyncInFlight(previous.descriptor))
+      await new Promise<void>((resolve) => afterSyncs(previous.descriptor, resolve))
     this.checkOpen()
 
-    const previous = this.log
     applied.preservers.delete(previous)
     this.log = log
     this.nextLog = undefined
@@ -198,15 +202,7 @@ export class DurableState {
   async syncUndoLogs(): Promise<void> {
     this.parts.applied.flushPreservers()
 
-    const syncs = this.logs.map(async (log) => {
-      try {
-        await syncFile(log.descriptor)
-      } catch (error) {
-        // The log may have been replaced and closed meanwhile.
-        if (this.logs.includes(log)) throw error
-      }
-    })
-    await Promise.all(syncs)
+    await Promise.all(this.logs.map(({ descriptor }) => syncFile(descriptor)))
     await this.renaming
   }
 

@@ -2,7 +2,8 @@ import { closeSync, fdatasyncSync, openSync, renameSync, rmSync } from 'node:fs'
 import { Malformed, present } from '../../../core/index.ts'
 import type { StorageProgress } from '../../../machine/index.ts'
 import { failureOf, orFail } from '../../node-sqlite.ts'
-import { syncFile, writeAt } from '../file/io.ts'
+import { writeAt } from '../file/io.ts'
+import { afterSyncs, syncFile } from '../file/syncs.ts'
 import { pageBytes } from '../file/page.ts'
 import { PageSums } from './page-sums.ts'
 import { replaceDatabase, replacementPath, storeSums } from './recovery.ts'
@@ -110,7 +111,6 @@ export class IncomingSnapshot {
 
   private closeFiles(): void {
     this.isOpen = false
-    closeSync(this.pagesFile)
-    closeSync(this.partsFile)
+    for (const file of [this.pagesFile, this.partsFile]) afterSyncs(file, () => closeSync(file))
   }
 }

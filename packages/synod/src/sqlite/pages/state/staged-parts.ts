@@ -7,6 +7,7 @@ import { release } from '../../files/open-files.ts'
 import { damaged, orFail } from '../../node-sqlite.ts'
 import { readAt, writeAt } from '../file/io.ts'
 import { chunksOfFile } from './file-chunks.ts'
+import { afterSyncs } from '../file/syncs.ts'
 
 /** How much of a large transaction has arrived. It is part of the replicated state. */
 export interface Staging {
@@ -126,12 +127,12 @@ export class StagedParts {
 
       this.files.delete(stamp)
       rmSync(stagingPath(this.databasePath, stamp), { force: true })
-      release(file)
+      afterSyncs(file, () => release(file))
     }
   }
 
   close(): void {
-    for (const file of this.files.values()) closeSync(file)
+    for (const file of this.files.values()) afterSyncs(file, () => closeSync(file))
     this.files.clear()
   }
 }

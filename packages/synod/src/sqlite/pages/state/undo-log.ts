@@ -13,6 +13,7 @@ import { StorageFailure } from '../../../machine/index.ts'
 import { damaged } from '../../node-sqlite.ts'
 import { readAt, writeAt } from '../file/io.ts'
 import { hashOfPage, pageBytes } from '../file/page.ts'
+import { afterSyncs } from '../file/syncs.ts'
 import type { Preserver } from './applied-pages.ts'
 import type { Staging } from './staged-parts.ts'
 
@@ -92,7 +93,7 @@ export class UndoLog implements Preserver {
   }
 
   close(): void {
-    closeSync(this.descriptor)
+    afterSyncs(this.descriptor, () => closeSync(this.descriptor))
   }
 }
 
