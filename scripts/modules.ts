@@ -38,6 +38,7 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
     'core',
     'machine',
     'member',
+    'platform',
     'assembly',
     'replicate',
     'sqlite',

@@ -26,6 +26,7 @@ jobs:
           - { subject: replicate, hours: 3 }
           - { subject: joining, hours: 3 }
           - { subject: libsql, hours: 3 }
+          - { subject: pages, hours: 10 }
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -47,7 +48,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        campaign: [raft, multi-paxos, pbft, server, replicate, joining, libsql, delegated-proof-of-stake]
+        campaign: [raft, multi-paxos, pbft, server, replicate, joining, libsql, pages, delegated-proof-of-stake]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4

@@ -3,6 +3,7 @@ import { raftInvariants } from 'synod/internal/protocols/raft'
 import { expect, test } from 'vitest'
 import { introductions } from '../../../packages/server/src/study/simulate/reports/introductions.ts'
 import { protocolNamed } from '../../../packages/server/src/study/simulate/protocols.ts'
+import { systems } from '../../../packages/server/src/study/simulate/systems.ts'
 import { guarantees } from '../../../packages/server/src/simulation/campaign/guarantees.ts'
 import { campaigns, engineCampaigns, readEntries } from './mutant.ts'
 
@@ -70,5 +71,5 @@ test.each(engineCampaigns)('the mutants of %s name only checks that it declares'
 
 test('a mutant can name the campaign of every protocol', () => {
   // `introductions` has an entry for each protocol that `synod simulate` runs.
-  expect(campaigns.toSorted()).toEqual([...introductions.keys(), 'server', 'replicate', 'joining', 'libsql'].toSorted())
+  expect(campaigns.toSorted()).toEqual([...introductions.keys(), ...systems].toSorted())
 })

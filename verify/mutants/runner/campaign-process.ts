@@ -48,6 +48,7 @@ async function loadCampaign(): Promise<Play> {
   if (job.campaign === 'replicate') return loadReplicate()
   if (job.campaign === 'joining') return loadJoining()
   if (job.campaign === 'libsql') return loadLibsql()
+  if (job.campaign === 'pages') return loadPages()
   return loadProtocol()
 }
 
@@ -74,6 +75,15 @@ async function loadLibsql(): Promise<Play> {
 
   return async (seed) => {
     const { failure } = await runLibsqlPlan(libsqlPlanOf(seed))
+    return failure && { check: failure.check, message: failure.details }
+  }
+}
+
+async function loadPages(): Promise<Play> {
+  const { pagesPlanOf, runPagesPlan } = await import('synod/internal/replicate-campaign')
+
+  return async (seed) => {
+    const { failure } = await runPagesPlan(pagesPlanOf(seed))
     return failure && { check: failure.check, message: failure.details }
   }
 }

@@ -24,7 +24,7 @@ const usage = `Plants each mutant that names a campaign, and runs that campaign 
 
   MODULE, NAME     select mutants, as for "npm run mutants"
   FILE             a patch (.patch or .diff), or a file of mutants (.txt) outside verify/mutants
-  --campaign NAME  a protocol, server, replicate, joining or libsql: select its mutants, and use it for bugs that name none
+  --campaign NAME  a protocol, server, replicate, joining, libsql or pages: select its mutants, and use it for bugs that name none
   --check NAME     the same for one check. Violations of other checks are then ignored.
   --share          instead, plant each engine's mutants that affect safety or progress, with at most ${shareSeconds} s for each,
                    and report the share that its campaign finds

@@ -20,6 +20,7 @@ export const campaigns: readonly string[] = [
   'replicate',
   'joining',
   'libsql',
+  'pages',
   'paxos',
   'ben-or',
   'failure-detectors',

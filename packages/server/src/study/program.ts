@@ -46,7 +46,7 @@ export async function addRegisteredProtocols(program: Command, argv: readonly st
       const { protocols } = await import('./simulate/protocols.ts')
       const names = protocols.map(({ name }) => name)
       for (const argument of command.registeredArguments)
-        argument.description = `One of ${names.join(', ')}, server, replicate, joining, libsql, or a file with your own protocol (default: raft)`
+        argument.description = `One of ${names.join(', ')}, server, replicate, joining, libsql, pages, or a file with your own protocol (default: raft)`
     }
   }
 }

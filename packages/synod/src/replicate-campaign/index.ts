@@ -1,6 +1,6 @@
 /**
- * The campaigns of `synod simulate replicate`, `joining` and `libsql`, and the parts of the last that the chaos run
- * shares.
+ * The campaigns of `synod simulate replicate`, `joining`, `pages` and `libsql`, and the parts of the last that the chaos
+ * run shares.
  *
  * @module
  */
@@ -18,5 +18,8 @@ export { readFinalState } from './libsql/lone-calls.ts'
 export { libsqlPlanOf, libsqlPlanText } from './libsql/plan.ts'
 export { runLibsqlPlan } from './libsql/run.ts'
 export { callOnce, mixes } from './libsql/workload.ts'
+export { pagesCoverageGoals, pagesGuarantees } from './pages/guarantees.ts'
+export { pagesPlanOf, pagesPlanText } from './pages/plan.ts'
+export { runPagesPlan } from './pages/run.ts'
 export { planOf, planText } from './plan.ts'
 export { runPlan, type Run } from './run.ts'

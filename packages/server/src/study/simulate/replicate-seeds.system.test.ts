@@ -1,4 +1,11 @@
-import { libsqlPlanOf, planOf, runLibsqlPlan, runPlan } from 'synod/internal/replicate-campaign'
+import {
+  libsqlPlanOf,
+  pagesPlanOf,
+  planOf,
+  runLibsqlPlan,
+  runPagesPlan,
+  runPlan,
+} from 'synod/internal/replicate-campaign'
 import { expect, test } from 'vitest'
 import { run } from '../../../test/fixtures/processes.ts'
 
@@ -22,5 +29,16 @@ test('synod simulate libsql repeats the run of a seed in the source, and reports
   const { code, stdout } = await run(['simulate', 'libsql', '--seed', String(seed), '--json'])
 
   expect(JSON.parse(stdout)).toMatchObject({ hours: duration / 3_600_000, checks: Object.fromEntries(checks.counts) })
+  expect(code).toBe(0)
+})
+
+test('synod simulate pages repeats the run of a seed in the source, and prints its timeline', async () => {
+  const seed = 3
+  const { timeline } = await runPagesPlan(pagesPlanOf(seed))
+
+  const { code, stdout } = await run(['simulate', 'pages', '--seed', String(seed)])
+
+  expect(stdout).toContain(timeline.join('\n'))
+  expect(stdout).toMatch(/^Seed 3: pages [^]*power failures[^]*No violation in 1 run\./)
   expect(code).toBe(0)
 })

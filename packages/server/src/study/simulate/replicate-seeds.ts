@@ -9,10 +9,15 @@ import {
   libsqlGuarantees,
   libsqlPlanOf,
   libsqlPlanText,
+  pagesCoverageGoals,
+  pagesGuarantees,
+  pagesPlanOf,
+  pagesPlanText,
   planOf,
   planText,
   runJoiningPlan,
   runLibsqlPlan,
+  runPagesPlan,
   runPlan,
   type Run,
 } from 'synod/internal/replicate-campaign'
@@ -50,6 +55,15 @@ export async function simulateLibsqlSeed(task: SystemTask, beat: () => void): Pr
 
   const lists = { coverageGoals: libsqlCoverageGoals, guarantees: libsqlGuarantees }
   return reportOf(task, run, { system: 'libsql', plan: libsqlPlanText(plan), ...lists })
+}
+
+/** Runs one seed of `synod simulate pages`. */
+export async function simulatePagesSeed(task: SystemTask, beat: () => void): Promise<SystemRun> {
+  const plan = pagesPlanOf(task.seed)
+  const run = await runPagesPlan(plan, { beat, scratch: task.scratch })
+
+  const lists = { coverageGoals: pagesCoverageGoals, guarantees: pagesGuarantees }
+  return reportOf(task, run, { system: 'pages', plan: pagesPlanText(plan), ...lists })
 }
 
 function reportOf(

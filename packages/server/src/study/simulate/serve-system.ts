@@ -23,7 +23,12 @@ async function load(system: System, beat: () => void): Promise<SimulateSeed> {
     return prepareServerSeeds(beat)
   }
 
-  const { simulateJoiningSeed, simulateLibsqlSeed, simulateReplicateSeed } = await import('./replicate-seeds.ts')
-  const simulators = { replicate: simulateReplicateSeed, joining: simulateJoiningSeed, libsql: simulateLibsqlSeed }
+  const seeds = await import('./replicate-seeds.ts')
+  const simulators = {
+    replicate: seeds.simulateReplicateSeed,
+    joining: seeds.simulateJoiningSeed,
+    libsql: seeds.simulateLibsqlSeed,
+    pages: seeds.simulatePagesSeed,
+  }
   return async (task) => simulators[system](task, beat)
 }

@@ -7,6 +7,7 @@ import { campaign } from './campaign.ts'
 import type { SeedRange, Finding, Tally } from './campaign.ts'
 import { CheckCounts } from './reports/check-counts.ts'
 import { nothingCheckedText } from './reports/overview.ts'
+import { ScratchDirectory } from './scratch-directory.ts'
 import type { SimulateOptions } from './settings.ts'
 import type { System, SystemRun, SystemTask } from './systems.ts'
 import { TaskThread } from '../../simulation/task-thread.ts'
@@ -64,13 +65,16 @@ export async function simulateSystem(
     throw new UsageError(`--${unsupported} cannot be used with ${system}${advice}`)
   }
 
-  if (system === 'libsql') await requireSqlite()
+  if (system === 'libsql' || system === 'pages') await requireSqlite(system)
+  if (system === 'pages' && process.platform === 'win32')
+    throw new UsageError('pages cannot be simulated on Windows, because it deletes files that are open')
 
   const showsTimeline = seedRange.seeds === 1 && options.json !== true && options.quiet !== true
   const totals = new Totals()
   const interruption = new Interruption()
   // This reports the totals on standard error, until its `end` is called.
   const progress = new ProgressLine(() => totals.text)
+  const scratch = system === 'pages' ? new ScratchDirectory() : undefined
 
   const threads = Array.from(
     { length: jobs },
@@ -80,7 +84,7 @@ export async function simulateSystem(
   // Ctrl-C stops the threads, which ends the campaign.
   interruption.endBy(() => void stopThreads())
   const runners = threads.map((thread) => ({
-    run: async (seed: number, withTimeline: boolean) => thread.ask({ seed, withTimeline }),
+    run: async (seed: number, withTimeline: boolean) => thread.ask({ seed, withTimeline, scratch: scratch?.path }),
   }))
 
   // `campaign` hands each seed to an idle runner, until all have run or one fails. It returns the lowest failing seed.
@@ -90,6 +94,7 @@ export async function simulateSystem(
   } finally {
     progress.end()
     await stopThreads()
+    scratch?.remove()
     interruption.release()
   }
 
@@ -98,10 +103,12 @@ export async function simulateSystem(
   return interruption.happened ? exitCodes.interrupted : exitCodes.ok
 }
 
-async function requireSqlite(): Promise<void> {
+async function requireSqlite(system: System): Promise<void> {
   const { hasNodeSqlite } = await import('synod/internal/replicate-campaign')
   if (!hasNodeSqlite())
-    throw new UsageError(`libsql needs Node.js 24.12 or later with node:sqlite, but this is Node.js ${process.version}`)
+    throw new UsageError(
+      `${system} needs Node.js 24.12 or later with node:sqlite, but this is Node.js ${process.version}`,
+    )
 }
 
 interface SystemResult {

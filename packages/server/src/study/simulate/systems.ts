@@ -1,7 +1,8 @@
-// Besides protocols, `synod simulate` runs four whole _systems_: the server with its clients, `replicate()`, its
-// `join: 'auto'`, and `synod/libsql`. Each has a scenario of its own, and none uses plans or replay files.
+// Besides protocols, `synod simulate` runs five whole _systems_: the server with its clients, `replicate()`, its
+// `join: 'auto'`, `synod/libsql`, and the storage of its pages. Each has a scenario of its own, and none uses plans or
+// replay files.
 
-export const systems = ['server', 'replicate', 'joining', 'libsql'] as const
+export const systems = ['server', 'replicate', 'joining', 'libsql', 'pages'] as const
 
 export type System = (typeof systems)[number]
 
@@ -12,6 +13,8 @@ export function isSystem(name: string | undefined): name is System {
 export interface SystemTask {
   readonly seed: number
   readonly withTimeline: boolean
+  /** For a system that needs real files, a directory that is removed when the campaign ends. */
+  readonly scratch: string | undefined
 }
 
 /** The outcome of one seed. */

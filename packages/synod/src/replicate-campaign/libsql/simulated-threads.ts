@@ -8,7 +8,7 @@ import { assert } from '../../core/index.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
 import { nodeSqlite } from '../../sqlite/node-sqlite.ts'
 import { LocalDatabase, type Database, type NativeStatement } from '../../sqlite/pages/sql/database.ts'
-import type { SqlThread, StartThread } from '../../sqlite/pages/threads/sql-thread.ts'
+import type { SqlThread } from '../../sqlite/pages/threads/sql-thread.ts'
 
 /** How long one statement takes. */
 export interface StatementTiming {
@@ -25,14 +25,14 @@ export interface ThreadsWorld {
 
 const startMs = 5
 
-export function simulatedThreads(world: ThreadsWorld): StartThread {
+export function simulatedThreads(world: ThreadsWorld): () => Promise<SimulatedThread> {
   return async () => {
     await world.sleep(startMs)
     return new SimulatedThread(world)
   }
 }
 
-class SimulatedThread implements SqlThread {
+export class SimulatedThread implements SqlThread {
   isAlive = true
   statement: SqlThread['statement']
   private readonly world: ThreadsWorld
@@ -75,6 +75,12 @@ class SimulatedThread implements SqlThread {
 
   stop(): void {
     this.isAlive = false
+  }
+
+  /** Ends the thread together with its statement, as the end of its process does. */
+  kill(): void {
+    this.stop()
+    this.statement = undefined
   }
 }
 

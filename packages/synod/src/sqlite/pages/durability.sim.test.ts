@@ -3,7 +3,7 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { backupOf, chunksOf, insertPages, recordsAt } from '../../../test/fixtures/sqlite/page-members.ts'
 import { PageMember, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
-import { deathMessage, VolatileDisk, type Volume } from '../../../test/fixtures/sqlite/volatile-disk.ts'
+import { deathMessage, volatileVolume, type Volume } from '../../../test/fixtures/sqlite/volatile-disk.ts'
 import { databaseName } from '../database-name.ts'
 import { nodeSqlite } from '../node-sqlite.ts'
 import { pageBytes } from './file/page.ts'
@@ -24,7 +24,7 @@ async function completeSyncs(volume: Volume): Promise<void> {
 
 /** Returns a member on a volume. Its database file has ten rows, and is synced. */
 function memberOnVolume(): { member: PageMember; volume: Volume } {
-  const volume = new VolatileDisk().addVolume()
+  const volume = volatileVolume()
   const member = new PageMember(volume.path)
   member.apply(member.propose(['CREATE TABLE t (v)', insertPages(10)]))
 
@@ -216,7 +216,7 @@ describe('a large transaction', () => {
   })
 
   test('is completed after a power failure, without the entries of the parts that were synced', async () => {
-    const volume = new VolatileDisk().addVolume()
+    const volume = volatileVolume()
     const member = new PageMember(volume.path)
     const { log, entries } = halfStaged()
     member.apply(log)

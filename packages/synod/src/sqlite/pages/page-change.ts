@@ -366,7 +366,10 @@ export class PageChange implements SqlChange, InteractiveChange {
   }
 
   private undoCommit(): void {
-    const { host } = this
+    const { host, writer } = this
+
+    // A repetition sets the connection's counters back only if it knows that they have changed.
+    if (writer?.db.isOpen === true) writer.saveState()
 
     // A single statement is committed as soon as it has run.
     this.commit ??= host.pending.capture(this.changesSchema, false)

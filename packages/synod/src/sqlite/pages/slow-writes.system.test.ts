@@ -72,6 +72,18 @@ test('a slow write runs once on a thread, and reads see the applied state until 
   expect(maker.finalBytes().equals(follower.finalBytes())).toBe(true)
 })
 
+test('a slow write that is undone and repeated does not see the last rowid of its first attempt', async () => {
+  const { maker, commit } = pairWithRow()
+  const insert = 'INSERT INTO t VALUES (last_insert_rowid())'
+  const context = autocommit()
+  await maker.beginSlow(insert, context).ended
+  maker.discard()
+
+  commit(await maker.proposeSlow(insert, context))
+
+  expect(maker.value('SELECT v FROM t WHERE rowid = 2')).toBe(0n)
+})
+
 test('a read of an earlier commit waits while a thread writes', async () => {
   const gate = new GatedThreads().newGate()
   const { maker, follower, write, commit } = pairWithRow()

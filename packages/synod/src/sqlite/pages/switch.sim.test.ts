@@ -5,7 +5,7 @@ import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { changeLetter } from '../../../test/fixtures/sqlite/file-damage.ts'
 import { inputsOf, now, rowsOf } from '../../../test/fixtures/sqlite/interactive.ts'
 import { insertPages, openLibsqlStorage, PageMember, recordsAt } from '../../../test/fixtures/sqlite/page-members.ts'
-import { deathMessage, VolatileDisk } from '../../../test/fixtures/sqlite/volatile-disk.ts'
+import { deathMessage, volatileVolume } from '../../../test/fixtures/sqlite/volatile-disk.ts'
 import { present } from '../../core/index.ts'
 import type { LibsqlStorage } from '../../libsql/storage.ts'
 import { libsqlVersions } from '../../machine/index.ts'
@@ -63,7 +63,7 @@ test.each([
   { moment: 'before the undo log has its name', callsLeft: 5, files: ['-progress'] },
   { moment: 'after the undo log', callsLeft: 6, files: ['-progress', '-undo'] },
 ])('a member that dies $moment completes the switch at its start', ({ callsLeft, files }) => {
-  const volume = new VolatileDisk().addVolume()
+  const volume = volatileVolume()
   const storage = storageAtSwitch(volume.path)
   const existingFiles = (): string[] => ['-progress', '-undo'].filter((suffix) => existsSync(storage['path'] + suffix))
 

@@ -1,0 +1,44 @@
+import { readdirSync } from 'node:fs'
+import { isDeepStrictEqual } from 'node:util'
+import { expect, test } from 'vitest'
+import { testSeed } from '../../../../../scripts/seed.ts'
+import { folder } from '../../../test/fixtures/sqlite-store.ts'
+import { pagesPlanOf, type PagesPlan } from './plan.ts'
+import { runPagesPlan } from './run.ts'
+
+// Goal: three members that replicate pages have the results of plain SQLite, and end with identical, intact files.
+// Method: run the campaign of `synod simulate pages`, from seeds that change with every commit.
+
+/** Returns the first plan of this kind from the test's seed on, so that the command can repeat it by its seed. */
+function freshPlan(kind: Partial<PagesPlan>): PagesPlan {
+  for (let seed = testSeed(); ; seed++) {
+    const plan = pagesPlanOf(seed)
+    if (isDeepStrictEqual(plan, { ...plan, ...kind })) return plan
+  }
+}
+
+const isLinux = process.platform === 'linux'
+
+test.runIf(isLinux).each([
+  { title: 'without threads', kind: { writesIndex: true, beginsWithReplay: false, shareOnThread: 0 } },
+  { title: 'with threads and a switch', kind: { writesIndex: true, beginsWithReplay: true, shareOnThread: 0.7 } },
+  { title: 'in the slower way', kind: { writesIndex: false } },
+])('a fresh seed $title violates no guarantee', async ({ kind }) => {
+  const plan = freshPlan(kind)
+
+  const { failure, checks } = await runPagesPlan(plan)
+
+  expect(failure, `npx synod simulate pages --seed ${plan.seed}`).toBeUndefined()
+  expect(checks.counts.get('transactions that were committed')).toBeGreaterThan(0)
+})
+
+test.runIf(isLinux)('a seed repeats its run, and leaves no files', async () => {
+  const plan = freshPlan({ shareOnThread: 0.2 })
+  const scratch = folder()
+
+  const first = await runPagesPlan(plan, { scratch })
+  const second = await runPagesPlan(plan, { scratch })
+
+  expect(second).toEqual(first)
+  expect(readdirSync(scratch)).toEqual([])
+})

@@ -1,0 +1,81 @@
+/**
+ * A disk that changes a byte, without an error.
+ *
+ * @module
+ */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { choose } from '../../core/index.ts'
+import { pick, within } from '../../simulator/index.ts'
+import { databaseName } from '../../sqlite/database-name.ts'
+import type { Host } from './host.ts'
+import { oneIn } from './trial.ts'
+
+const walName = `${databaseName}-wal`
+const commitsPerChange = 40
+/** Only the long values in the table `t` contain these. */
+const runsOfLetters = ['x', 'y', 'z'].map((letter) => letter.repeat(64))
+
+/** Sometimes changes a byte of the commit that SQLite has just written, from `start` on, before the member reads it. */
+export function maybeChangeCommit(host: Host, start: number): void {
+  const { trial } = host
+  if (!host.mayMeet('changed bytes') || host.walBytes <= start) return
+
+  // A large commit is rare, and is read in another way.
+  const isLarge = host.walBytes - start > 2 ** 20
+  if (!oneIn(trial, isLarge ? 3 : commitsPerChange)) return
+
+  const bytes = read(host, walName)
+  const position = usedByteFrom(bytes, within(trial.random, start, bytes.length - 1))
+  changeByte(host, walName, bytes, position)
+
+  host.damage = 'byte'
+  trial.checks.count('bytes that changed in a commit before it was proposed')
+}
+
+/** Changes any byte of the database, its WAL, its undo log or its staged parts. */
+export function changeAnyByte(host: Host): void {
+  const { random, checks } = host.trial
+  if (!host.mayMeet('changed bytes')) return
+
+  const names = readdirSync(host.volume.path).filter((name) => !name.endsWith('-shm') && !name.endsWith('-aside'))
+  const name = pick(random, names.toSorted())
+  const bytes = read(host, name)
+  if (bytes.length === 0) return
+
+  changeByte(host, name, bytes, usedByteFrom(bytes, choose(random, bytes.length)))
+  host.damage = 'byte'
+  checks.count('bytes that changed in a file')
+}
+
+/** Changes one letter of a long value, in the database or its WAL. The member goes on writing. */
+export function changeValue(host: Host): void {
+  const { random, checks } = host.trial
+  if (!host.mayMeet('changed bytes')) return
+
+  const name = pick(random, [databaseName, walName])
+  const bytes = read(host, name)
+  const searchStart = choose(random, bytes.length + 1)
+  const runStart = runsOfLetters.map((run) => bytes.indexOf(run, searchStart)).find((position) => position >= 0)
+  if (runStart === undefined) return
+
+  changeByte(host, name, bytes, runStart + 32)
+  host.damage = 'value'
+  checks.count('bytes that changed in a file')
+}
+
+function read({ volume }: Host, name: string): Buffer {
+  return readFileSync(join(volume.path, name))
+}
+
+/** Most pages are mostly empty, and no query would show a change there. */
+function usedByteFrom(bytes: Buffer, start: number): number {
+  const distance = bytes.subarray(start).findIndex((byte) => byte !== 0)
+  return start + Math.max(distance, 0)
+}
+
+function changeByte(host: Host, name: string, bytes: Buffer, position: number): void {
+  bytes.writeUInt8(bytes.readUInt8(position) ^ 2, position)
+  writeFileSync(join(host.volume.path, name), bytes, { flag: 'r+' })
+  host.noteFault(`has a changed byte in ${name}, at ${position}`)
+}

@@ -1,0 +1,200 @@
+import { statSync } from 'node:fs'
+import type { DatabaseSync } from 'node:sqlite'
+import { choose, type SnapshotSource } from '../../core/index.ts'
+import type { LibsqlStorage } from '../../libsql/storage.ts'
+import { silent } from '../../replicate/options.ts'
+import type { SqlContext, SqlOutcome } from '../../sqlite/interactive/contract.ts'
+import type { SqlSession } from '../../sqlite/interactive/session.ts'
+import { isLocalError } from '../../sqlite/node-sqlite.ts'
+import type { PageChange } from '../../sqlite/pages/page-change.ts'
+import { simulatedThreads, type SimulatedThread, type StatementTiming } from '../libsql/simulated-threads.ts'
+import type { Accident } from './plan.ts'
+import type { Observed } from './reference.ts'
+import type { Script } from './scripts.ts'
+import type { Steps } from './steps.ts'
+import { openStorage, StorageDriver, type Run } from './storage-driver.ts'
+import { oneIn, type PagesTrial } from './trial.ts'
+import type { Volume } from './volume.ts'
+
+/** A session on one member, and its counterpart in plain SQLite. */
+interface Client {
+  readonly session: SqlSession
+  readonly reference: DatabaseSync
+}
+
+export interface Job {
+  readonly client: Client
+  readonly script: Script
+  readonly context: SqlContext
+}
+
+/** A job's transaction, once it has ended. */
+export interface Ended {
+  readonly run: Run
+  readonly observed: readonly Observed[]
+}
+
+export interface Attempt {
+  readonly job: Job
+  readonly change: PageChange
+  readonly steps: Steps<Ended | undefined>
+  /** Undefined while the transaction is open. */
+  ended?: Ended
+}
+
+/**
+ * What has happened to a member's files:
+ *
+ * - `value`: a letter of a long value has changed. No statement of the workload computes anything from it.
+ * - `byte`: any byte has changed.
+ * - `wal`: another program has deleted the WAL or rebuilt its index.
+ */
+export type Damage = 'value' | 'byte' | 'wal'
+
+interface OutgoingSnapshot {
+  readonly source: SnapshotSource
+  readonly index: number
+  readonly chunks: Uint8Array[]
+}
+
+/** A member, with what its process has in memory. */
+export class Host {
+  readonly name: string
+  readonly trial: PagesTrial
+  readonly volume: Volume
+  readonly member: StorageDriver
+  client: Client | undefined
+  /** The jobs that were undone, and must be repeated. */
+  waiting: Job[] = []
+  /** The attempts whose runs are not in the log, oldest first. */
+  attempts: Attempt[] = []
+  /** The reads on views that have not ended. */
+  readonly reads: Set<Steps> = new Set()
+  /** The index of the last sync that has completed. */
+  durableIndex = 0
+  /** Counts how often the storage has closed its files, which ends all syncs, whether they are complete or not. */
+  closings = 0
+  /** The error with which a sync has ended. */
+  syncError: Error | undefined
+  /** Whether the next log entry waits for a statement, or is a large run that is partly written to the WAL. */
+  isPreparing = false
+  /** Whether the member has yet to complete the switch to pages. */
+  isSwitching = false
+  /** Undefined while its files are intact. */
+  damage: Damage | undefined
+  outsideReader: DatabaseSync | undefined
+  snapshot: OutgoingSnapshot | undefined
+  private readonly threads: SimulatedThread[] = []
+
+  constructor(name: string, trial: PagesTrial, volume: Volume) {
+    this.name = name
+    this.trial = trial
+    this.volume = volume
+    this.member = new StorageDriver({ directory: volume.path, open: () => this.open(), nextStamp: trial.log.nextStamp })
+  }
+
+  private open(): LibsqlStorage {
+    const { plan, clock } = this.trial
+    const newThread = simulatedThreads({ sleep: clock.sleep, timingOf: () => this.drawTiming() })
+
+    const startThread = async (): Promise<SimulatedThread> => {
+      const thread = await newThread()
+      this.threads.push(thread)
+      return thread
+    }
+    const warn = (message: string): void => this.warned(message)
+    return openStorage(this.volume.path, { ...silent, warn, error: warn }, { ...plan.limits, startThread })
+  }
+
+  /** A few statements take so long that the member copies its database to get rid of them. */
+  private drawTiming(): StatementTiming {
+    const { trial } = this
+    const millisecondsMax = oneIn(trial, 60) ? 4000 : oneIn(trial, 10) ? 300 : 10
+    return { milliseconds: choose(trial.random, millisecondsMax), runsFirst: oneIn(trial, 2) }
+  }
+
+  private warned(message: string): void {
+    if (message.startsWith('copying the database')) this.trial.checks.count('copies that left a statement behind')
+    this.note(`warns: ${message}`)
+  }
+
+  /** Adds a line to the timeline. The temporary directory is left out, because it differs between two runs of a seed. */
+  note(what: string): void {
+    this.trial.timeline.note(this.name, what.replaceAll(this.volume.path, this.name))
+  }
+
+  noteFault(what: string): void {
+    this.trial.timeline.noteFault(this.name, what)
+  }
+
+  get isBusy(): boolean {
+    return this.member.files.isBusy?.() === true
+  }
+
+  /** Whether the plan has this accident. A member has only one at a time, so that its cause is clear. */
+  mayMeet(accident: Accident): boolean {
+    return this.damage === undefined && this.trial.plan.accidents.includes(accident)
+  }
+
+  /** SQLite's reads are not checked, so a query may return a byte that has changed. */
+  get hasChangedBytes(): boolean {
+    return this.damage === 'value' || this.damage === 'byte'
+  }
+
+  get walBytes(): number {
+    return statSync(`${this.member.path}-wal`, { throwIfNoEntry: false })?.size ?? 0
+  }
+
+  /** Whether the member has applied a part of a large transaction, but not its run. */
+  get hasStagedParts(): boolean {
+    return this.trial.log.entries[this.member.index - 1]?.type === 'part'
+  }
+
+  /** Whether a statement has failed with an error that the damage to the member's files explains. */
+  isFailureOfDamage(outcome: SqlOutcome): boolean {
+    if (this.damage === undefined || outcome.type !== 'failure') return false
+    return isLocalError(Object.assign(new Error(outcome.message), { errcode: outcome.code }))
+  }
+
+  /** Called when the draft is gone. */
+  repeatAttempts(): void {
+    const attempts = this.attempts.splice(0)
+    if (attempts.length > 0) this.trial.checks.count('transactions that were undone')
+
+    this.waiting.unshift(...attempts.map(({ job }) => job))
+    if (attempts.some(({ change }) => !change.isRepeatable)) this.dropClient()
+  }
+
+  dropClient(): void {
+    if (this.client !== undefined) this.client.session.isClosed = true
+    this.client = undefined
+    this.waiting = []
+  }
+
+  closeOutsideReader(): void {
+    this.outsideReader?.close()
+    this.outsideReader = undefined
+  }
+
+  /** Ends all that uses the member's files from outside its storage. */
+  releaseFiles(): void {
+    this.closeOutsideReader()
+    this.snapshot?.source.close()
+    this.snapshot = undefined
+  }
+
+  /** Leaves the files as they are, and forgets everything else. */
+  endProcess(): void {
+    this.closings++
+    for (const thread of this.threads.splice(0)) thread.kill()
+    this.member.crash()
+    this.releaseFiles()
+    this.volume.endProcess()
+
+    this.attempts = []
+    this.dropClient()
+    this.reads.clear()
+    this.syncError = undefined
+    this.isPreparing = false
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * Other programs that open a member's database, such as the `sqlite3` shell. None of them writes any data.
+ *
+ * @module
+ */
+import { copyFileSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pick } from '../../simulator/index.ts'
+import { nodeSqlite, withDatabase } from '../../sqlite/node-sqlite.ts'
+import { removeWal } from '../../sqlite/pages/file/database-file.ts'
+import type { Host } from './host.ts'
+
+/** Begins a read transaction, or ends it. In the slower way, a member relies on closing all connections of its process. */
+export function toggleOutsideReader(host: Host): void {
+  if (host.outsideReader !== undefined) return host.closeOutsideReader()
+  if (!host.trial.plan.writesIndex || host.damage !== undefined) return
+
+  host.outsideReader = new (nodeSqlite().DatabaseSync)(host.member.path, { readOnly: true })
+  host.outsideReader.exec('BEGIN; PRAGMA schema_version')
+}
+
+/** Runs a checkpoint, as far as the member's locks allow. That is no damage, so the member must go on. */
+export function runOutsideCheckpoint(host: Host): void {
+  const { random, checks } = host.trial
+  if (!host.mayMeet('outside checkpoints')) return
+
+  const copiedFrames = checkpoint(host.member.path, pick(random, ['PASSIVE', 'TRUNCATE']))
+  if (copiedFrames <= 0) return
+
+  host.noteFault(`has ${copiedFrames} frames copied by another program's checkpoint`)
+  checks.count('checkpoints of another program that copied frames')
+}
+
+/** Returns how many frames of the WAL the database file has afterward. */
+function checkpoint(path: string, mode: string): number {
+  return withDatabase(path, (db) => {
+    // The member runs on this thread, so waiting for its locks would not help.
+    db.exec('PRAGMA busy_timeout = 0; PRAGMA synchronous = OFF')
+    return Number(db.prepare(`PRAGMA wal_checkpoint(${mode})`).get()?.['checkpointed'])
+  })
+}
+
+/**
+ * A process loses its locks on a file when it closes any descriptor of it, as after copying it. The next program that
+ * reads the database then believes that it is alone. SQLite shares locks within one process, so this imitates it.
+ */
+export function loseWal(host: Host): void {
+  const { path } = host.member
+  const { random, checks } = host.trial
+  if (!host.mayMeet('lost WALs')) return
+
+  host.closeOutsideReader()
+  pick(random, [deleteWalInUse, readAlone, readAloneAndDeleteWal])(host, path)
+  host.damage = 'wal'
+  checks.count('lost WALs')
+}
+
+/** The locks on the WAL index still hold, so the program's last checkpoint is incomplete. */
+function deleteWalInUse(host: Host, path: string): void {
+  host.noteFault('has lost its lock on the database, and another program deletes the WAL')
+  checkpoint(path, 'PASSIVE')
+  removeWal(path)
+}
+
+function readAlone(host: Host): void {
+  host.noteFault('has lost all locks, and a read-only program rebuilds the WAL index')
+  openAlone(host, 'PRAGMA schema_version')
+}
+
+function readAloneAndDeleteWal(host: Host, path: string): void {
+  host.noteFault('has lost all locks, and another program runs a checkpoint and deletes the WAL')
+  openAlone(host, 'PRAGMA schema_version; PRAGMA wal_checkpoint')
+  removeWal(path)
+}
+
+/** Runs SQL on a copy of the files, which no lock protects, and writes its effects into the member's own. */
+function openAlone({ member, trial }: Host, sql: string): void {
+  const copyPath = join(trial.directory, 'alone.sqlite')
+  for (const suffix of ['', '-wal']) copyFileSync(member.path + suffix, copyPath + suffix)
+
+  withDatabase(copyPath, (db) => {
+    db.exec(`PRAGMA synchronous = OFF; ${sql}`)
+
+    const database = readFileSync(copyPath)
+    writeFileSync(member.path, database, { flag: 'r+' })
+    truncateSync(member.path, database.length)
+
+    // The index keeps its length. A shorter one could end the whole simulation with SIGBUS.
+    const index = Buffer.alloc(statSync(`${member.path}-shm`).size)
+    readFileSync(`${copyPath}-shm`).copy(index)
+    writeFileSync(`${member.path}-shm`, index, { flag: 'r+' })
+  })
+  rmSync(copyPath)
+}

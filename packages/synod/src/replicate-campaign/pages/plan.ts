@@ -1,0 +1,66 @@
+import { chance, Draws, pick } from '../../simulator/index.ts'
+
+/** What one seed of `synod simulate pages` does. The seed also determines the statements and the faults. */
+export interface PagesPlan {
+  readonly seed: number
+  /** Whether members write the WAL index. Otherwise they apply pages in the slower way, and have no threads or views. */
+  readonly writesIndex: boolean
+  /** Whether the members begin with the replay of statements, and switch to pages. */
+  readonly beginsWithReplay: boolean
+  /** Without virtual tables and deferred keys, the statements of a group share a transaction. */
+  readonly hasPlainSchema: boolean
+  /** The share of the transactions that run on a thread. */
+  readonly shareOnThread: number
+  readonly limits: Limits
+  /** What happens to the members' files, besides crashes and power failures. */
+  readonly accidents: readonly Accident[]
+}
+
+/** `StatementOptions` explains these. */
+interface Limits {
+  readonly checkpointFrames: number
+  readonly undoLogBytes: number
+  readonly readWalLimit: number
+  readonly readTimeLimit: number
+}
+
+export type Accident = 'changed bytes' | 'lost WALs' | 'outside checkpoints'
+
+const accidents: readonly Accident[] = []
+
+const kibibyte = 2 ** 10
+const mebibyte = 2 ** 20
+
+export function pagesPlanOf(seed: number): PagesPlan {
+  const stream = new Draws(seed).for('plan')
+  const writesIndex = chance(stream, 0.75) && process.platform === 'linux'
+  const shareOnThread = pick(stream, [0, 0.2, 0.7])
+
+  return {
+    seed,
+    writesIndex,
+    beginsWithReplay: chance(stream, 0.3),
+    hasPlainSchema: chance(stream, 0.25),
+    shareOnThread: writesIndex ? shareOnThread : 0,
+    limits: {
+      checkpointFrames: pick(stream, [16, 128, 1024, writesIndex ? 8192 : 512]),
+      undoLogBytes: pick(stream, [64 * kibibyte, mebibyte, 128 * mebibyte]),
+      readWalLimit: pick(stream, [256 * kibibyte, 4 * mebibyte, 1024 * mebibyte]),
+      readTimeLimit: pick(stream, [500, 5000, 60_000]),
+    },
+    accidents: accidents.filter(() => chance(stream, 0.5)),
+  }
+}
+
+export function pagesPlanText(plan: PagesPlan): string {
+  const { checkpointFrames, undoLogBytes, readWalLimit, readTimeLimit } = plan.limits
+
+  const parts = [plan.writesIndex ? 'pages through the WAL index' : 'pages in the slower way']
+  if (plan.beginsWithReplay) parts.push('a switch from the replay')
+  if (plan.hasPlainSchema) parts.push('no virtual tables')
+  if (plan.shareOnThread > 0) parts.push(`${100 * plan.shareOnThread}% of the writes on a thread`)
+
+  parts.push(`a checkpoint at ${checkpointFrames} frames`, `an undo log of ${undoLogBytes / kibibyte} KiB`)
+  if (plan.writesIndex) parts.push(`reads of up to ${readTimeLimit} ms and ${readWalLimit / kibibyte} KiB of WAL`)
+  return [...parts, ...plan.accidents].join('; ')
+}

@@ -1,0 +1,123 @@
+/**
+ * A member's queries, which must return the data that plain SQLite had at the same log index.
+ *
+ * @module
+ */
+import { choose } from '../../core/index.ts'
+import { isPending } from '../../platform/eventual.ts'
+import { pick } from '../../simulator/index.ts'
+import { NeedsTransaction, ViewEnded } from '../../sqlite/interactive/contract.ts'
+import type { SqlContext, SqlOutcome, SqlView } from '../../sqlite/interactive/contract.ts'
+import type { PagesGuarantee } from './guarantees.ts'
+import type { Host } from './host.ts'
+import { executeIn, observe, type Observed, type State } from './reference.ts'
+import { resultOf, type Steps } from './steps.ts'
+import { contextOf } from './storage-driver.ts'
+import { demandEqual } from './trial.ts'
+
+const readsMax = 3
+
+/** The member has the data of its log index, whatever is pending or staged. */
+export function checkData(host: Host): void {
+  const { index } = host.member
+
+  for (const expected of host.trial.log.stateAt(index)) {
+    const outcome = queryNow(host, expected.sql)
+    if (outcome !== undefined) checkOutcome(host, 'a query sees the applied state', { index, outcome, expected })
+  }
+}
+
+/** Returns undefined if the query would have to wait for a statement on a thread. */
+function queryNow({ member }: Host, sql: string, context?: SqlContext): SqlOutcome | undefined {
+  try {
+    return member.storage.state.query(sql, [], context)
+  } catch (error) {
+    if (error instanceof NeedsTransaction) return undefined
+    throw error
+  }
+}
+
+interface Query {
+  /** The log index whose data it must see. */
+  readonly index: number
+  readonly outcome: SqlOutcome
+  readonly expected: Observed
+}
+
+function checkOutcome(host: Host, guarantee: PagesGuarantee, { index, outcome, expected }: Query): void {
+  if (host.hasChangedBytes || host.isFailureOfDamage(outcome)) return
+
+  const found = observe(expected.sql, outcome)
+  demandEqual(host.trial, guarantee, { subject: `${host.name}, at index ${index},`, found, expected })
+}
+
+export function checkSession(host: Host): void {
+  const { client, member, waiting, trial } = host
+  const isIdle = member.pending.length + host.attempts.length + waiting.length === 0
+  if (client === undefined || !isIdle || member.index < trial.log.lastRunIndex) return
+
+  const sql = "SELECT changes(), last_insert_rowid(), 'a' LIKE 'A'"
+  const outcome = queryNow(host, sql, contextOf(client.session))
+  if (outcome === undefined) return
+
+  const expected = executeIn(client.reference, { sql, values: [] })
+  checkOutcome(host, 'a session keeps its settings and counters', { index: member.index, outcome, expected })
+}
+
+/** Begins a read transaction, which makes some queries later. */
+export function beginReadTransaction(host: Host): void {
+  const { member, trial } = host
+  if (host.reads.size >= readsMax) return
+
+  const view = member.storage.state.beginRead?.(contextOf())
+  if (view === undefined) return
+
+  const state = trial.log.stateAt(member.index)
+  const queries = Array.from({ length: 1 + choose(trial.random, 6) }, () => someOf(host, state))
+  host.reads.add(readIn(host, view, member.index, queries))
+}
+
+/** Returns one query, or all of them. */
+function someOf({ trial }: Host, state: State): State {
+  return choose(trial.random, 4) === 0 ? state : [pick(trial.random, state)]
+}
+
+/** Begins a single query, if that is one for a thread. */
+export function beginSlowQuery(host: Host): void {
+  const { member, trial } = host
+  if (host.reads.size >= readsMax) return
+
+  const query = pick(trial.random, trial.log.stateAt(member.index))
+  const view = member.storage.state.viewIfSlow?.([{ sql: query.sql, values: [] }], contextOf())
+  if (view !== undefined) host.reads.add(readIn(host, view, member.index, [[query]]))
+}
+
+/** Runs the queries of each batch one after another, and pauses between the batches. */
+function* readIn(host: Host, view: SqlView, index: number, batches: readonly State[]): Steps {
+  const { checks, log } = host.trial
+
+  try {
+    for (const batch of batches) {
+      for (const expected of batch) {
+        const query = view.query(expected.sql, [])
+        if (isPending(query)) checks.count('queries on threads')
+
+        const outcome = yield* resultOf(query)
+        checkOutcome(host, 'a view keeps its state', { index, outcome, expected })
+        if (log.stateAt(host.member.index) !== log.stateAt(index)) checks.count('queries on a view of an earlier state')
+      }
+      yield
+    }
+  } catch (error) {
+    if (!(error instanceof ViewEnded)) throw error
+    checks.count('views that the member ended')
+  }
+  view.close()
+}
+
+export function continueRead(host: Host): void {
+  if (host.reads.size === 0) return
+
+  const read = pick(host.trial.random, [...host.reads])
+  if (read.next().done === true) host.reads.delete(read)
+}

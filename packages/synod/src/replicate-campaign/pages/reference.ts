@@ -1,0 +1,133 @@
+/**
+ * Plain SQLite, with which the members are compared. It runs each transaction when its run enters the log, so it never
+ * sees one that is undone.
+ *
+ * @module
+ */
+import type { DatabaseSync } from 'node:sqlite'
+import { messageOf } from '../../core/index.ts'
+import type { SqlValue } from '../../sqlite/database.ts'
+import type { SqlOutcome } from '../../sqlite/interactive/contract.ts'
+import { codeOf, nodeSqlite } from '../../sqlite/node-sqlite.ts'
+import { identifier } from '../../sqlite/tables.ts'
+import type { Script } from './scripts.ts'
+import type { RandomStatement } from './statements.ts'
+
+/** A statement's rows, its counters, or its error. */
+export interface Observed {
+  readonly sql: string
+  readonly [field: string]: unknown
+}
+
+/** The results of queries that together read the whole database. */
+export type State = readonly Observed[]
+
+const generalQueries = [
+  'SELECT type, name, tbl_name, sql FROM sqlite_master',
+  'PRAGMA user_version',
+  'PRAGMA application_id',
+]
+
+const tablesQuery = `SELECT name, wr FROM pragma_table_list
+  WHERE schema = 'main' AND type IN ('table', 'virtual') AND name <> 'sqlite_schema' ORDER BY name`
+
+/** A value in `t` is long, but repeats one letter from its fifth byte on. So a short summary covers all of its bytes. */
+const longValuesQuery =
+  "SELECT group_concat(rowid || ' ' || substr(b, 1, 5) || length(b) || (substr(b, 5, length(b) - 5) = substr(b, 6))) " +
+  'FROM (SELECT rowid, CAST(v AS BLOB) AS b FROM t)'
+
+export class Reference {
+  readonly path: string
+  private readonly connections: DatabaseSync[] = []
+  private readonly reader: DatabaseSync
+  private newest: { readonly version: unknown; readonly state: State } | undefined
+
+  constructor(path: string) {
+    this.path = path
+    this.reader = this.connect()
+    this.reader.exec('PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL')
+  }
+
+  /** Opens the counterpart of one client's connection. */
+  connect(): DatabaseSync {
+    const db = new (nodeSqlite().DatabaseSync)(this.path, { defensive: false })
+    this.connections.push(db)
+
+    db.exec('PRAGMA synchronous = OFF')
+    return db
+  }
+
+  get state(): State {
+    const version = selectIn(this.reader, 'PRAGMA data_version')[0]?.[0]
+    if (this.newest === undefined || this.newest.version !== version) this.newest = { version, state: this.readState() }
+    return this.newest.state
+  }
+
+  private readState(): State {
+    const { reader } = this
+    reader.exec('PRAGMA writable_schema = RESET')
+
+    const tableQueries = selectIn(reader, tablesQuery).map(([name, lacksRowid]) => {
+      const columns = lacksRowid === 1n ? '*' : 'rowid, *'
+      return name === 't' ? longValuesQuery : `SELECT ${columns} FROM ${identifier(String(name))} ORDER BY 1`
+    })
+    return [...generalQueries, ...tableQueries].map((sql) => executeIn(reader, { sql, values: [] }))
+  }
+
+  close(): void {
+    for (const db of this.connections) db.close()
+  }
+}
+
+/** Returns a member's outcome in the form in which it is compared. */
+export function observe(sql: string, outcome: SqlOutcome): Observed {
+  if (outcome.type === 'failure') return { sql, message: outcome.message, code: outcome.code }
+  if (!isCounted(sql)) return { sql, rows: isComparable(sql) ? outcome.rows : [] }
+  return { sql, changes: outcome.changes, lastInsertRowid: outcome.lastInsertRowid }
+}
+
+function isCounted(sql: string): boolean {
+  return /^(INSERT|REPLACE|UPDATE|DELETE|WITH)/.test(sql) && !sql.includes('RETURNING')
+}
+
+/** A plan depends on when a connection has loaded the statistics. */
+function isComparable(sql: string): boolean {
+  return !/^(EXPLAIN|PRAGMA incremental_vacuum)/.test(sql)
+}
+
+function selectIn(db: DatabaseSync, sql: string, values: readonly SqlValue[] = []): SqlValue[][] {
+  const statement = db.prepare(sql)
+  statement.setReadBigInts(true)
+  statement.setReturnArrays(true)
+  return statement.all(...values) as unknown as SqlValue[][]
+}
+
+export function executeIn(db: DatabaseSync, { sql, values }: RandomStatement): Observed {
+  try {
+    const rows = selectIn(db, sql, values)
+    if (!isCounted(sql)) return { sql, rows: isComparable(sql) ? rows : [] }
+
+    const [changes, lastInsertRowid] = selectIn(db, 'SELECT changes(), last_insert_rowid()')[0] ?? []
+    return { sql, changes: Number(changes), lastInsertRowid }
+  } catch (error) {
+    return { sql, message: messageOf(error), code: codeOf(error) }
+  }
+}
+
+/** Runs a script in plain SQLite. A COMMIT has an entry in the result only if it fails. */
+export function runScriptIn(db: DatabaseSync, { kind, statements, hasForeignKeys }: Script): Observed[] {
+  // Another connection may have changed the schema, or the options of a full-text table.
+  db.exec(`PRAGMA writable_schema = RESET; PRAGMA foreign_keys = ${hasForeignKeys}`)
+  if (kind === 'single' || kind === 'group') return statements.map((statement) => executeIn(db, statement))
+
+  const observed: Observed[] = []
+  db.exec('BEGIN')
+  for (const statement of statements) if (db.isTransaction) observed.push(executeIn(db, statement))
+
+  if (kind === 'commit' && db.isTransaction) {
+    const commit = executeIn(db, { sql: 'COMMIT', values: [] })
+    if ('message' in commit) observed.push(commit)
+  }
+  if (db.isTransaction) db.exec('ROLLBACK')
+  return observed
+}

@@ -1,0 +1,159 @@
+/**
+ * Syncs, stops, crashes and power failures, and what a member must find when it starts again.
+ *
+ * @module
+ */
+import { choose, isError, messageOf } from '../../core/index.ts'
+import { StorageFailure } from '../../machine/index.ts'
+import { databaseName } from '../../sqlite/database-name.ts'
+import { Violation } from '../guarantees.ts'
+import type { Host } from './host.ts'
+import { recordsAt } from './storage-driver.ts'
+import { demandEqual, oneIn } from './trial.ts'
+
+export function sync(host: Host): void {
+  const { member, closings } = host
+  const { index } = member
+
+  member.save()
+  member.files.sync((error) => {
+    if (host.closings !== closings) return
+
+    if (error === undefined) host.durableIndex = Math.max(host.durableIndex, index)
+    else host.syncError = error
+  })
+}
+
+/** Runs one of a member's actions. If that fails, the member stops, and starts again. */
+export function act(host: Host, action: (host: Host) => void): void {
+  try {
+    if (host.syncError !== undefined) throw host.syncError
+    action(host)
+  } catch (error) {
+    demandDamage(host, error)
+    host.trial.checks.count('damaged members that stopped')
+    host.note(`stops: ${messageOf(error)}`)
+    restart(host)
+  }
+}
+
+/** Throws unless damage to the member's own files explains why it cannot go on. */
+function demandDamage(host: Host, error: unknown): void {
+  if (error instanceof Violation) throw error
+
+  const isExplained = host.damage !== undefined && error instanceof StorageFailure
+  const details = (): string => `${host.name} has failed with ${isError(error) ? error.stack : messageOf(error)}`
+  host.trial.checks.demand('only a damaged member stops or needs a repair', isExplained, details)
+}
+
+/** Sometimes kills the process at one of the syncs or renames of `work`. Returns false if it did. */
+export function survives(host: Host, work: () => void, diesOneIn = 3): boolean {
+  const { volume, trial } = host
+  volume.callsLeft = oneIn(trial, diesOneIn) ? choose(trial.random, 9) : Infinity
+
+  try {
+    work()
+  } catch (error) {
+    const hasDied = volume.callsLeft < 0
+    if (!hasDied) {
+      volume.callsLeft = Infinity
+      throw error
+    }
+  }
+
+  const isAlive = volume.callsLeft >= 0
+  volume.callsLeft = Infinity
+  if (!isAlive) trial.checks.count('crashes within a start, a stop, a switch or an installation')
+  return isAlive
+}
+
+export function stop(host: Host): void {
+  host.noteFault('is stopped')
+  host.closings++
+
+  if (oneIn(host.trial, 2)) host.releaseFiles()
+  survives(host, () => host.member.stop())
+  restart(host)
+}
+
+export function crash(host: Host): void {
+  const { member, trial } = host
+  const { checks } = trial
+  host.noteFault(`crashes at index ${member.index}`)
+
+  const losesPower = oneIn(trial, 2)
+  if (losesPower) {
+    const isWriting = member.pages.isRunning
+    if (isWriting) checks.count('power failures during a write on a thread')
+    if (host.isBusy && !isWriting) checks.count('power failures during a checkpoint')
+    if (host.reads.size > 0) checks.count('power failures with an open view')
+    if (host.hasStagedParts) checks.count('power failures with staged parts')
+  }
+  restart(host, losesPower)
+}
+
+/** Ends the member's process, and starts another. */
+export function restart(host: Host, losesPower: boolean = oneIn(host.trial, 2)): void {
+  const { member } = host
+  host.endProcess()
+  if (losesPower) losePower(host)
+
+  try {
+    const hasStarted = survives(host, () => member.start())
+    if (!hasStarted) {
+      host.noteFault('crashes while it starts')
+      return restart(host)
+    }
+  } catch (error) {
+    demandDamage(host, error)
+    host.note(`cannot start: ${messageOf(error)}`)
+    return startEmpty(host)
+  }
+
+  host.note(`starts at index ${member.index}`)
+  checkProgress(host)
+  host.isSwitching = false
+
+  // A start checks or replaces all files but the staged parts.
+  if (host.damage !== 'byte' || !host.hasStagedParts) host.damage = undefined
+}
+
+function losePower(host: Host): void {
+  const { random, checks } = host.trial
+  host.noteFault('loses power')
+  checks.count('power failures')
+  if (host.isSwitching) checks.count('power failures during the switch to pages')
+
+  // Until the switch is complete, SQLite syncs its own files, which node:fs does not notice.
+  const isSynced = (name: string): boolean => host.isSwitching && [databaseName, `${databaseName}-wal`].includes(name)
+  host.volume.losePower(random, isSynced)
+}
+
+function checkProgress(host: Host): void {
+  const { member, name, durableIndex, trial } = host
+  const guarantee = 'a restart finds all that was synced'
+
+  // A damaged bookmark at the end of the undo log looks like one whose write was interrupted.
+  const hasAll = member.index >= durableIndex || host.damage === 'byte'
+  trial.checks.demand(
+    guarantee,
+    hasAll,
+    () => `${name} starts at index ${member.index}, but had synced ${durableIndex}`,
+  )
+  host.durableIndex = member.index
+  if (member.index === 0) return
+
+  const found = member.files.saved()?.records
+  demandEqual(trial, guarantee, { subject: `the bookmark of ${name}`, found, expected: recordsAt(member.index) })
+}
+
+/** Replaces the member's directory with an empty one, as a repair does. The log or a snapshot then fills it. */
+export function startEmpty(host: Host): void {
+  host.endProcess()
+  host.volume.wipe()
+  host.member.start()
+
+  host.damage = undefined
+  host.durableIndex = 0
+  host.trial.checks.count('damaged members that were repaired')
+}

@@ -1,0 +1,92 @@
+import fs from 'node:fs'
+import { dirname } from 'node:path'
+import { replace } from './replace.ts'
+import { Volume } from './volume.ts'
+
+const { renameSync } = fs
+
+/** Replaces the syncs of node:fs until `restore`, so that each volume knows what a power failure may leave of it. */
+export class VolatileDisk {
+  private readonly volumes: Volume[] = []
+  private readonly restorers: (() => void)[]
+
+  constructor() {
+    const syncNow = (descriptor: number): void => this.syncNow(descriptor)
+
+    const blockingCalls = {
+      fdatasync: (descriptor: number, done: (error: null) => void) => this.syncLater(descriptor, () => done(null)),
+      fdatasyncSync: syncNow,
+      fsyncSync: syncNow,
+      renameSync: (from: string, to: string) => this.rename(from, to),
+      // A volume without blocks has no limit. The real one's free space must not affect a run.
+      statfsSync: () => ({ blocks: 0 }),
+    }
+    // The real ones would end at a time that no seed controls.
+    const promisedCalls = {
+      open: async (path: string, flags: string, mode?: number) => this.open(path, flags, mode),
+      rm: async (path: string, options?: fs.RmOptions) => fs.rmSync(path, options),
+    }
+    this.restorers = [replace(fs, blockingCalls), replace(fs.promises, promisedCalls)]
+  }
+
+  /** `path` is an empty directory. */
+  addVolume(path: string): Volume {
+    const volume = new Volume(path)
+    this.volumes.push(volume)
+    return volume
+  }
+
+  restore(): void {
+    for (const volume of this.volumes) volume.close()
+    for (const restore of this.restorers) restore()
+  }
+
+  private volumeOf(inode: number): Volume | undefined {
+    return this.volumes.find((volume) => volume.has(inode))
+  }
+
+  private syncNow(descriptor: number): void {
+    const { ino } = fs.fstatSync(descriptor)
+    const volume = this.volumeOf(ino)
+
+    volume?.countCall()
+    volume?.beginSync(ino)()
+  }
+
+  private syncLater(descriptor: number, done: () => void): void {
+    const { ino } = fs.fstatSync(descriptor)
+    const volume = this.volumeOf(ino)
+    if (volume === undefined) return done()
+
+    const makeDurable = volume.beginSync(ino)
+    volume.syncs.push(() => {
+      makeDurable()
+      done()
+    })
+  }
+
+  private rename(from: string, to: string): void {
+    const volume = this.volumes.find(({ path }) => path === dirname(to))
+    volume?.countCall()
+    volume?.noteListing()
+
+    renameSync(from, to)
+    volume?.noteListing()
+  }
+
+  /** Returns the part of a `FileHandle` that the storage uses. */
+  private open(path: string, flags: string, mode: number | undefined): object {
+    const descriptor = fs.openSync(path, flags, mode)
+    const volume = this.volumeOf(fs.fstatSync(descriptor).ino)
+    volume?.handles.add(descriptor)
+
+    const sync = async (): Promise<void> => new Promise((resolve) => this.syncLater(descriptor, resolve))
+    const close = async (): Promise<void> => {
+      // The volume has closed it if its process has ended.
+      const isOpen = volume?.handles.delete(descriptor) ?? true
+      if (isOpen) fs.closeSync(descriptor)
+    }
+    const writeFile = async (bytes: Uint8Array): Promise<void> => fs.writeFileSync(descriptor, bytes)
+    return { sync, datasync: sync, writeFile, close }
+  }
+}

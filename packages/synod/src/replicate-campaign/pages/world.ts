@@ -1,0 +1,95 @@
+import { setImmediate as nextTick } from 'node:timers/promises'
+import { choose } from '../../core/index.ts'
+import { pick } from '../../simulator/index.ts'
+import { changeAnyByte, changeValue } from './changed-bytes.ts'
+import type { Host } from './host.ts'
+import { loseWal, runOutsideCheckpoint, toggleOutsideReader } from './other-programs.ts'
+import { beginReadTransaction, beginSlowQuery, checkData, checkSession, continueRead } from './reads.ts'
+import { act, crash, stop, sync } from './restarts.ts'
+import { readSnapshot } from './snapshots.ts'
+import { catchUp, discardDraft, mayWrite, send, work } from './transactions.ts'
+import { oneIn, type PagesTrial } from './trial.ts'
+
+/** How often something happens, and whether to the maker or to any member. */
+type Action = readonly [weight: number, subject: 'maker' | 'any', run: (host: Host) => void]
+
+const tickMsMax = 30
+
+/** Chooses what happens next, and to which member. */
+export class World {
+  private readonly trial: PagesTrial
+  private readonly hosts: readonly Host[]
+  /** Each action occurs here as often as its weight says. */
+  private readonly lottery: readonly Action[]
+  /** The member that gets most of the transactions. */
+  private maker: Host
+
+  constructor(trial: PagesTrial, hosts: readonly Host[]) {
+    const { random } = trial
+    this.trial = trial
+    this.hosts = hosts
+    this.maker = pick(random, hosts)
+
+    // Each seed makes some actions more frequent, so that rare ones also meet each other.
+    this.lottery = this.actions().flatMap((action) => {
+      const [weight] = action
+      const factor = weight < 50 && oneIn(trial, 5) ? 4 : 1
+      return Array.from({ length: weight * factor }, () => action)
+    })
+  }
+
+  private actions(): Action[] {
+    const { random } = this.trial
+
+    return [
+      [280, 'maker', work],
+      [10, 'any', work],
+      [130, 'maker', send],
+      [10, 'any', send],
+      [200, 'any', (host) => catchUp(host, 1 + choose(random, 6))],
+      [100, 'maker', (host) => catchUp(host, 3)],
+      [12, 'any', (host) => (this.maker = host)],
+      [8, 'any', discardDraft],
+
+      [25, 'any', checkData],
+      [10, 'any', checkSession],
+      [12, 'any', beginReadTransaction],
+      [8, 'any', beginSlowQuery],
+      [120, 'any', continueRead],
+
+      [40, 'any', ({ member }) => member.save()],
+      [30, 'any', sync],
+      [150, 'any', ({ volume }) => volume.syncs.splice(choose(random, 2), 1)[0]?.()],
+      [25, 'any', ({ member }) => member.idle()],
+      [20, 'any', (host) => readSnapshot(host, this.hosts)],
+
+      [2, 'any', stop],
+      [7, 'any', crash],
+      [12, 'any', toggleOutsideReader],
+      [15, 'any', runOutsideCheckpoint],
+      [2, 'any', loseWal],
+      [2, 'any', changeAnyByte],
+      [2, 'any', changeValue],
+    ]
+  }
+
+  async step(): Promise<void> {
+    const { trial, hosts } = this
+    const { random, clock, checks } = trial
+    const [, subject, run] = pick(random, this.lottery)
+
+    if (!mayWrite(this.maker) && this.maker.attempts.length === 0) this.maker = pick(random, hosts)
+    const host = subject === 'maker' || oneIn(trial, 3) ? this.maker : pick(random, hosts)
+    const { walBytes, closings } = host
+    act(host, run)
+
+    // Several things can happen in one tick.
+    if (oneIn(trial, 3)) return
+
+    clock.advance(choose(random, tickMsMax))
+    await nextTick()
+
+    const hasEmptiedWal = walBytes > 0 && host.walBytes === 0
+    if (hasEmptiedWal && host.closings === closings && host.damage === undefined) checks.count('checkpoints')
+  }
+}
