@@ -40,6 +40,7 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
     'member',
     'platform',
     'assembly',
+    'runtime',
     'replicate',
     'sqlite',
     'libsql',

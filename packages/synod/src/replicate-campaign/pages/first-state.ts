@@ -4,6 +4,7 @@
  * @module
  */
 import { libsqlVersions } from '../../machine/index.ts'
+import { syncDirectory } from '../../runtime/index.ts'
 import { pick } from '../../simulator/index.ts'
 import type { Host } from './host.ts'
 import { restart, survives } from './restarts.ts'
@@ -34,6 +35,9 @@ function switchFromReplay(host: Host, statements: readonly string[]): void {
   const unusedPages = pick(trial.random, [1, 30, 300])
   member.apply(member.propose([...statements, insertPages(unusedPages), 'DELETE FROM t WHERE rowid > 5']))
   member.discard()
+
+  // SQLite has done this for its new files, which the volume cannot see.
+  syncDirectory(member.directory)
 
   host.note('switches to pages')
   host.isSwitching = true

@@ -5,6 +5,7 @@
  */
 import { choose, isError, messageOf } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
+import { syncDirectory } from '../../runtime/index.ts'
 import { databaseName } from '../../sqlite/database-name.ts'
 import { Violation } from '../guarantees.ts'
 import type { Host } from './host.ts'
@@ -97,6 +98,9 @@ export function restart(host: Host, losesPower: boolean = oneIn(host.trial, 2)):
   const { member } = host
   host.endProcess()
   if (losesPower) losePower(host)
+
+  // SQLite syncs the directory of a new WAL before the conversion changes anything, which the volume cannot see.
+  if (host.isSwitching) syncDirectory(member.directory)
 
   try {
     const hasStarted = survives(host, () => member.start())

@@ -52,7 +52,10 @@ function install(host: Host, { sender, index, chunks }: Snapshot): void {
   checks.inForce.add(guarantee)
   checks.count('snapshots that were installed')
   host.durableIndex = index
-  host.damage = undefined
   host.isPreparing = false
   host.repeatAttempts()
+
+  // The new files are intact, but a query may already have its result from the old ones.
+  if (host.damage !== undefined) host.reads.clear()
+  host.damage = undefined
 }
