@@ -78,6 +78,8 @@ export class AttemptChain {
   }
 
   private send(job: TransactionJob, run: RunOperation, bytes: number): void {
+    job.hasWritten ||= run.writes !== '' || run.pages !== undefined
+
     this.parts.member.sendAccepted(run, {
       applied: () => this.land(job, bytes, this.applied(job, run)),
       readable: () => undefined,

@@ -89,6 +89,8 @@ export abstract class TransactionJob {
   lastRun: RunOperation | undefined
   /** Whether the member has lost track of an attempt, which may have been applied, or may still be. */
   isInDoubt = false
+  /** Whether any attempt with writes has left the member. The parts of a run do not count, because they apply nothing. */
+  hasWritten = false
   /** When its caller began to wait. */
   waitingSince: number
   protected readonly parts: JobParts
@@ -99,8 +101,6 @@ export abstract class TransactionJob {
   private listeners: JobListener[] | undefined
   /** How many of them were there when the job was first forwarded. */
   private earlyListeners = 0
-  /** Whether any attempt has had writes. */
-  private hasWritten = false
   /** False once an attempt has had an effect that outlasts its draft. */
   private isRepeatable = true
   /** The failure of a job that was given up before it had a number. */
@@ -374,7 +374,6 @@ export abstract class TransactionJob {
     this.attempts++
     this.settlements[this.attempts] = settlement
     this.lastRun = run
-    this.hasWritten ||= run.writes !== '' || run.pages !== undefined
     this.exclusive?.noteRun(run.stamp)
 
     for (const listener of this.listeners ?? []) listener.ran(this.attempts)

@@ -1,7 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { chunksOf, insertPages, PagePair, type PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
+import { changeLetter, shorten } from '../../../test/fixtures/sqlite/file-damage.ts'
+import { chunksOf, insertPages, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
 import { StorageFailure } from '../../machine/index.ts'
+import { immediately } from '../../platform/eventual.ts'
+import { frameBytes } from './file/frame-writer.ts'
+import { addToChecksum } from './file/wal-index.ts'
 
 // Goal: a member whose pages differ from the cluster's stops, and does not spread them. That is point 3 of README.md.
 
@@ -17,17 +21,23 @@ function pairWithRow(): PagePair {
   return pair
 }
 
-/** Changes one letter of the row, which SQLite cannot notice. */
-function damage({ path }: PageMember): void {
-  const bytes = readFileSync(path)
-  bytes.write('v', bytes.indexOf('precious') + 3)
-  writeFileSync(path, bytes, { flag: 'r+' })
+/** Gives the last frame of a WAL the checksum of its content. */
+function withLastFrameValid(wal: Buffer): Buffer {
+  const start = wal.length - frameBytes
+  const words = new Int32Array(Uint8Array.from(wal.subarray(start)).buffer)
+  const sum = Int32Array.of(wal.readInt32BE(start - frameBytes + 16), wal.readInt32BE(start - frameBytes + 20))
+
+  addToChecksum(sum, words, 0, 2)
+  addToChecksum(sum, words, 6, words.length)
+  wal.writeInt32BE(sum[0] as number, start + 16)
+  wal.writeInt32BE(sum[1] as number, start + 20)
+  return wal
 }
 
 describe('a damaged page', () => {
   test('stops the maker before it proposes a change to that page', () => {
     const { maker } = pairWithRow()
-    damage(maker)
+    changeLetter(maker.path)
 
     const propose = (): unknown => maker.propose("UPDATE t SET v = v || '!'")
 
@@ -37,14 +47,14 @@ describe('a damaged page', () => {
 
   test('stops a follower that applies a change to that page', () => {
     const { follower, write } = pairWithRow()
-    damage(follower)
+    changeLetter(follower.path)
 
     expect(() => write('INSERT INTO t VALUES (1)')).toThrow('does not match its checksum')
   })
 
   test('is not sent in a snapshot', () => {
     const { maker } = pairWithRow()
-    damage(maker)
+    changeLetter(maker.path)
 
     expect(() => chunksOf(maker.storage.snapshot())).toThrow(StorageFailure)
   })
@@ -52,20 +62,73 @@ describe('a damaged page', () => {
   test('is found by the start after a crash', () => {
     const { maker } = pairWithRow()
     maker.crash()
-    damage(maker)
+    changeLetter(maker.path)
 
     expect(() => maker.start()).toThrow(/does not match its checksum.*restore the archive or a backup/)
   })
 
   test('is found by the scan in the background', () => {
     const { maker } = pairWithRow()
-    damage(maker)
+    changeLetter(maker.path)
 
     const idleForTenSeconds = (): void => {
       for (let second = 0; second < 10; second++) maker.idle()
     }
 
     expect(idleForTenSeconds).toThrow('does not match its checksum')
+  })
+})
+
+describe("a change to the maker's WAL", () => {
+  const changes = [
+    { change: 'a changed byte', apply: changeLetter, problem: 'does not match its checksum' },
+    { change: 'a lost end', apply: shorten, problem: 'is missing' },
+  ]
+  const sizes = [0, 100, 1100]
+
+  test.each(
+    sizes.flatMap((pageCount) => changes.map(({ change, apply, problem }) => ({ change, apply, problem, pageCount }))),
+  )('is not replicated: $change in a commit with $pageCount more pages', ({ apply, problem, pageCount }) => {
+    const { maker } = new PagePair()
+    const change = maker.begin()
+    maker.enter(() => {
+      immediately(change.execute(insertPages(pageCount), []))
+      immediately(change.execute("INSERT INTO t VALUES ('precious')", []))
+      immediately(change.flush())
+    })
+
+    apply(`${maker.path}-wal`)
+    const encodeAll = (): void => {
+      const run = maker.finish(change)
+      for (let position = 0; position < (run.pages?.parts ?? 0); position++) maker.partOf(run, position)
+    }
+
+    expect(encodeAll).toThrow(problem)
+  })
+
+  test('is not replicated: the frames of an earlier transaction, where the disk has lost a write', () => {
+    const { maker } = new PagePair()
+    const walPath = `${maker.path}-wal`
+    const change = maker.begin()
+    maker.enter(() => {
+      immediately(change.execute("INSERT INTO t VALUES ('precious')", []))
+      immediately(change.flush())
+    })
+
+    // The frame is valid by itself, and follows the one before it.
+    changeLetter(walPath)
+    writeFileSync(walPath, withLastFrameValid(readFileSync(walPath)), { flag: 'r+' })
+
+    expect(() => maker.finish(change)).toThrow('is not the one that SQLite has committed')
+  })
+
+  test('is not replicated: a byte of the previous commit, which another client has then read', () => {
+    const { maker, write } = new PagePair()
+    write("INSERT INTO t VALUES ('precious')")
+
+    changeLetter(`${maker.path}-wal`)
+
+    expect(() => maker.propose('INSERT INTO t VALUES (1)')).toThrow('does not match its checksum')
   })
 })
 

@@ -10,7 +10,7 @@ import { connectionSettings, isReadOnly, type Pragma } from '../interactive/stat
 import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
 import { alterColumn } from './sql/alter-column.ts'
-import { readOnlyError, statementFailureOf } from './sql/failures.ts'
+import { readOnlyError, reopenedFailure, statementFailureOf } from './sql/failures.ts'
 import type { Path, PathCounts } from './sql/paths.ts'
 import type { Effects } from './sql/sql-connection.ts'
 import { statementOf, type Statement } from './sql/statement.ts'
@@ -87,6 +87,7 @@ export class PageChange implements SqlChange, InteractiveChange {
   }
 
   execute(sql: string, values: SqlArguments, context?: SqlContext): Eventual<SqlOutcome> {
+    this.checkConnection()
     if (this.fatal !== undefined) return this.fatal
     if (this.writer !== undefined) return this.executeOn(this.writer, sql, values)
 
@@ -94,6 +95,7 @@ export class PageChange implements SqlChange, InteractiveChange {
   }
 
   describe(sql: string, context: SqlContext): Eventual<SqlOutcome> {
+    this.checkConnection()
     if (this.fatal !== undefined) return this.fatal
 
     return andThen(this.writer ?? this.begin(context, sql), (writer) => {
@@ -122,6 +124,15 @@ export class PageChange implements SqlChange, InteractiveChange {
       },
     )
     return this.whileRunning(outcome)
+  }
+
+  /** Ends the transaction if its connection had to be closed, because another program has reset the WAL index. */
+  private checkConnection(): void {
+    const { writer, host } = this
+    if (writer === undefined || this.isStopped) return
+
+    orFail(() => host.file.checkIndex())
+    if (!writer.db.isOpen) this.fatal ??= reopenedFailure
   }
 
   private noteFailure(error: unknown, endsTransaction: boolean): SqlFailure {
@@ -284,8 +295,8 @@ export class PageChange implements SqlChange, InteractiveChange {
     const { writer } = this
 
     // The change is about to be undone. Or it has been, and the connection's transaction is another change's.
-    if (this.isStopped) return undefined
-    if (writer?.db.isTransaction !== true || this.fatal !== undefined) return undefined
+    this.checkConnection()
+    if (this.isStopped || this.fatal !== undefined || writer?.db.isTransaction !== true) return undefined
 
     const commit = (): Eventual<unknown> => {
       // Without a new version, the connections of other programs would keep the old schema.
@@ -309,6 +320,9 @@ export class PageChange implements SqlChange, InteractiveChange {
     this.host.file.writingThread = undefined
     this.stage = 'committed'
     if (this.earlierTemporaryObjects !== undefined) this.isRepeatable = false
+
+    // If the capture has closed the connection, it has also dropped the commit.
+    if (this.writer?.db.isOpen === false) throw new SqlError(reopenedFailure)
 
     const { commit } = this
     if (commit === undefined) return
@@ -374,7 +388,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     // A single statement is committed as soon as it has run.
     this.commit ??= host.pending.capture(this.changesSchema, false)
     if (this.commit !== undefined) {
-      if (this.mayLackRoom && host.file.writesIndex) host.pending.eraseNewest()
+      if (this.mayLackRoom && host.file.canShow(this.commit.headerBefore)) host.pending.eraseNewest()
       else host.pending.undoNewest()
       host.undone()
     }

@@ -84,6 +84,7 @@ export class PageDatabase implements ChangeHost {
     this.writers = new Writers(file, threads)
     this.newestPlans = new Plans(file, () => orFail(() => applied.publish()))
     this.statementEnded = parts.statementEnded
+    file.afterMove = (reason) => this.connectionsClosed(reason)
   }
 
   /** Whether the WAL has nothing but the applied state, and nobody is writing to it. */
@@ -123,6 +124,17 @@ export class PageDatabase implements ChangeHost {
 
   // Connections for queries
 
+  /** Must precede a query, and the choice of its state. */
+  prepareForQuery(): void {
+    orFail(() => {
+      this.file.checkIndex()
+      this.parts.applied.publish()
+    })
+
+    // Undoing the pending commits makes the applied state the newest.
+    if (!this.isInDraft && !this.readers.canSee(this.pending.appliedHeader)) this.discardDraft()
+  }
+
   /** Inside the draft, a query sees the pending commits. Otherwise it sees the applied state, which must be published. */
   get visibleState(): { readonly header: IndexHeader; readonly schemaId: number; readonly changes: number } {
     const { file, pending } = this
@@ -148,8 +160,6 @@ export class PageDatabase implements ChangeHost {
   }
 
   private tryReader(): SqlConnection | undefined {
-    if (!this.isInDraft && !this.readers.canSee(this.pending.appliedHeader)) this.discardDraft()
-
     const { header, schemaId } = this.visibleState
     const reader = orFail(() => this.readers.at(header, this.isWriting))
     reader?.useSchema(schemaId)
@@ -187,7 +197,7 @@ export class PageDatabase implements ChangeHost {
     if (this.reportedSchemaId === this.appliedSchemaId || this.isPreparing || this.isRunning) return
     this.reportedSchemaId = this.appliedSchemaId
 
-    this.parts.applied.publish()
+    this.prepareForQuery()
     try {
       this.readerFor(undefined).db.exec('SELECT 1 FROM sqlite_master LIMIT 1')
     } catch (error) {
@@ -219,8 +229,12 @@ export class PageDatabase implements ChangeHost {
   }
 
   writerFor(context: SqlContext, thread: SqlThread | undefined): Writer {
+    const { file } = this
     context.session.rewind(context)
-    this.file.checkUnchanged()
+    file.checkUnchanged()
+
+    // SQLite would begin a WAL that its recovery can find.
+    if (file.writesIndex && file.frames === 0) this.parts.applied.rewrite([])
     this.readers.keepCurrentCommit()
 
     const writer = this.writers.forTransaction(context.session, thread)
@@ -310,6 +324,22 @@ export class PageDatabase implements ChangeHost {
     this.writers.dropThread()
     this.pending.clear()
     this.undone()
+    this.undoAbandoned()
+  }
+
+  /** Called when the file has closed all connections, which has rolled back an open transaction. */
+  private connectionsClosed(reason: string): void {
+    this.parts.log?.warn(
+      `reopening the database with a new WAL, because ${reason}. Do not open or copy the files of ${this.file.path} ` +
+        "in the member's own process: write a backup instead",
+    )
+
+    // Inside the draft, the change finds out by itself, and fails.
+    const change = this.draft?.current
+    if (!this.isInDraft && change?.isOpen === true && change.writer !== undefined) this.discardDraft()
+    if (this.abandoned === undefined) return this.statementEnded()
+
+    this.writers.dropThread()
     this.undoAbandoned()
   }
 

@@ -1,4 +1,5 @@
-import { immediately, orElse, type Eventual } from '../../platform/eventual.ts'
+import { andThen, immediately, orElse, type Eventual } from '../../platform/eventual.ts'
+import { StorageFailure } from '../../machine/index.ts'
 import { NeedsTransaction, ViewEnded, type SqlArguments, type SqlContext } from '../interactive/contract.ts'
 import type { SqlOutcome, SqlResult, SqlStatement, SqlView } from '../interactive/contract.ts'
 import type { SqlSession } from '../interactive/session.ts'
@@ -10,14 +11,12 @@ import { statementFailureOf } from './sql/failures.ts'
 import type { Effects, SqlConnection } from './sql/sql-connection.ts'
 import { statementOf, tryStatementOf, type Statement } from './sql/statement.ts'
 import { checkNamesNoLostObject, mayUseTemporaryObjects } from './sql/temporary-objects.ts'
-import type { AppliedPages } from './state/applied-pages.ts'
 import { ReadPool } from './threads/read-pool.ts'
 import type { Threads } from './threads/threads.ts'
 import type { View, Views } from './views.ts'
 
 interface PageQueriesParts {
   readonly database: PageDatabase
-  readonly applied: AppliedPages
   readonly views: Views
   readonly threads: Threads
 }
@@ -28,6 +27,8 @@ interface ClientState {
   /** Undefined if they may come from a transaction that is not replicated. */
   readonly counters: CounterValues | undefined
 }
+
+const disturbed = "another program has run a checkpoint, or this process has lost SQLite's locks"
 
 const wrongConnection = new NeedsTransaction("the query needs its client's connection")
 
@@ -51,19 +52,29 @@ export class PageQueries {
   // On the member's thread
 
   query(sql: string, values: SqlArguments, context: SqlContext | undefined): SqlOutcome {
-    this.publish()
+    this.prepare()
+    const { interferences } = this.database.file
 
     try {
-      return immediately(this.queryNow(statementOf(sql), values, context))
+      const result = immediately(this.queryNow(statementOf(sql), values, context))
+      if (!this.wasDisturbedSince(interferences)) return result
     } catch (error) {
-      return this.failureOf(error)
+      if (error instanceof StorageFailure || !this.wasDisturbedSince(interferences)) return this.failureOf(error)
     }
+    return this.query(sql, values, context)
+  }
+
+  /** Whether another program may have made SQLite read wrong pages since the file had this many `interferences`. */
+  private wasDisturbedSince(interferences: number): boolean {
+    const { file } = this.database
+    if (file.isOpen) orFail(() => file.checkIndex())
+    return file.interferences !== interferences
   }
 
   /** See `SqlState`. */
   describe(sql: string, context: SqlContext): SqlOutcome {
     const { database } = this
-    this.publish()
+    this.prepare()
 
     try {
       const statement = statementOf(sql)
@@ -75,9 +86,9 @@ export class PageQueries {
     }
   }
 
-  private publish(): void {
+  private prepare(): void {
     if (!this.database.file.isOpen) throw new Error('the database is closed, because its member has stopped')
-    orFail(() => this.parts.applied.publish())
+    this.database.prepareForQuery()
   }
 
   private queryNow(statement: Statement, values: SqlArguments, context: SqlContext | undefined): Eventual<SqlResult> {
@@ -135,7 +146,7 @@ export class PageQueries {
   viewIfSlow(statements: readonly SqlStatement[], context: SqlContext): SqlView | undefined {
     const { database } = this
     if (!this.parts.threads.canStart && database.file.writingThread === undefined) return undefined
-    this.publish()
+    this.prepare()
 
     const { schemaId } = database.visibleState
     let isShort = true
@@ -154,7 +165,7 @@ export class PageQueries {
   beginRead(context: SqlContext): SqlView | undefined {
     if (!this.database.file.writesIndex) return undefined
 
-    this.publish()
+    this.prepare()
     return this.newView(context, true)
   }
 
@@ -179,11 +190,36 @@ export class PageQueries {
       this.queryIn(view, statementOf(sql), values, { hasForeignKeys: context.hasForeignKeys, counters })
 
     return {
-      query: (sql, values) => orElse(() => query(sql, values), this.recover),
+      query: (sql, values) => this.unlessDisturbed(view, () => orElse(() => query(sql, values), this.recover)),
       isOpen: () => view.endReason === undefined,
       isCurrent: () => this.database.file.isOpen && this.database.visibleState.changes === changes,
       close: () => views.end(view, 'it was closed'),
     }
+  }
+
+  private unlessDisturbed(view: View, query: () => Eventual<SqlOutcome>): Eventual<SqlOutcome> {
+    this.checkUsable(view)
+    const { interferences } = this.database.file
+
+    return andThen(query(), (outcome) => {
+      if (!this.wasDisturbedSince(interferences)) return outcome
+
+      this.parts.views.end(view, disturbed)
+      throw new ViewEnded(disturbed)
+    })
+  }
+
+  /** Throws `ViewEnded` unless the view is open, and its commit can still be read. */
+  private checkUsable(view: View): void {
+    const { file } = this.database
+    if (view.endReason !== undefined) throw new ViewEnded(view.endReason)
+    orFail(() => file.checkIndex())
+
+    // Until an abandoned statement has ended, a new view would have the same commit.
+    if (file.canShow(view.header) || this.database.abandoned !== undefined) return
+
+    this.parts.views.end(view, disturbed)
+    throw new ViewEnded(disturbed)
   }
 
   private readonly recover = (error: unknown): SqlOutcome => this.failureOf(error)
@@ -192,7 +228,6 @@ export class PageQueries {
     const { database } = this
     const { counters, hasForeignKeys } = client
     const bytesMax = view.session.resultBytesMax
-    checkOpen(view)
     if (this.usesTemporaryObjects(view.session, statement)) throw wrongConnection
 
     const run = (reader: SqlConnection): Eventual<SqlResult> => {
@@ -228,7 +263,7 @@ export class PageQueries {
       const lent = isShort ? undefined : await this.pool.take()
 
       try {
-        checkOpen(view)
+        this.checkUsable(view)
         const isHeld = lent !== undefined && view.header === views.heldHeader
         const begin = (): SqlConnection | undefined =>
           lent === undefined ? this.readerAt(view.header) : lent.at(view.header, this.database.isWriting)
@@ -257,10 +292,6 @@ export class PageQueries {
     this.parts.views.endWhere(() => true, reason)
     for (const reject of this.unfinished) reject(new ViewEnded(reason))
   }
-}
-
-function checkOpen({ endReason }: View): void {
-  if (endReason !== undefined) throw new ViewEnded(endReason)
 }
 
 /** SQLite's authorizer also notices what a query asks about its connection through an SQL view. */

@@ -140,7 +140,7 @@ export class PageStorage {
       this.applied = applied
       this.staged = staged
       this.database = database
-      this.queries = new PageQueries({ database, applied, threads, views: this.views })
+      this.queries = new PageQueries({ database, threads, views: this.views })
 
       this.checkpoints = this.createCheckpoints(options)
       this.durable = isDurable ? this.createDurableState(bookmark) : undefined
@@ -323,12 +323,13 @@ export class PageStorage {
 
     this.reserve?.expire()
     this.reviewThreads()
-    if (checkpoints.stage === 'running' || database.isPreparing) return
+    if (checkpoints.stage === 'running') return
 
     if (file.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
-    if (file.hasLostWal) checkpoints.request()
-    file.checkUnchanged()
+    file.checkFiles()
+    if (database.isPreparing) return
 
+    file.checkUnchanged()
     this.scan.tick({ verify: (bytes) => this.scanNext(bytes) })
     database.reportUnreadableSchema()
     database.closeUnusedWriters()
@@ -396,12 +397,18 @@ export class PageStorage {
     const deadline = performance.now() + request.timeLimit
 
     while (performance.now() < deadline) {
+      // Without the member's locks, the other process would reset the index, and so miss the commits in the WAL.
+      this.checkFiles()
+
       const { undoCount } = database
+      const { interferences } = file
       this.outsideQueries++
       const [outcome] = await Promise.allSettled([queryInChildProcess(file.path, request, signal, file.extensions)])
       this.outsideQueries--
+      this.checkFiles()
 
-      const isValid = (): boolean => file.isOpen && database.undoCount === undoCount
+      const isValid = (): boolean =>
+        file.isOpen && database.undoCount === undoCount && file.interferences === interferences
       const hasUnknownCommit = (): boolean => file.writingThread !== undefined && file.hasNewCommit
       while (isValid() && hasUnknownCommit()) await sleep(pollMs, undefined, { signal })
 
@@ -417,6 +424,19 @@ export class PageStorage {
     throw new Error(
       "this member's own writes have kept being repeated during the query: try again, or ask another member",
     )
+  }
+
+  private checkFiles(): void {
+    try {
+      if (!this.file.isOpen) return
+
+      // A running checkpoint needs its files as they are.
+      if (this.checkpoints.stage === 'running') this.file.checkIndex()
+      else this.file.checkFiles()
+    } catch (error) {
+      this.fail(error)
+      throw error
+    }
   }
 
   // Snapshots

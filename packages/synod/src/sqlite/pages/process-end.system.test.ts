@@ -3,7 +3,9 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { immediately } from '../../platform/eventual.ts'
 import { Subprocess } from '../../../../../scripts/subprocess.ts'
-import { insertPages, PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
+import { forbidWritingIndex, insertPages, PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
+import { runOutside, startViewer } from '../../../test/fixtures/sqlite/other-programs.ts'
+import { volatileVolume } from '../../../test/fixtures/sqlite/volatile-disk.ts'
 
 // Goal: a pending commit does not survive its process, which is point 2 of README.md.
 // Method: a real process ends with one, another program runs a checkpoint, and the member then starts without a peer.
@@ -11,33 +13,10 @@ import { insertPages, PageMember } from '../../../test/fixtures/sqlite/page-memb
 const dyingMaker = join(import.meta.dirname, '../../../test/fixtures/sqlite/dying-maker.ts')
 const update = "UPDATE t SET v = 'pending'"
 
-function memberWithRow(): PageMember {
-  const member = new PageMember()
+function memberWithRow(directory?: string): PageMember {
+  const member = new PageMember(directory)
   member.apply(member.propose(['CREATE TABLE t (v)', "INSERT INTO t VALUES ('replicated')"]))
   return member
-}
-
-/** Runs SQL in another process, as the `sqlite3` shell would. */
-async function runOutside({ path }: PageMember, sql: string): Promise<void> {
-  const program = `const [path, sql] = process.argv.slice(1)
-    const db = new (require('node:sqlite').DatabaseSync)(path)
-    db.exec(sql)
-    db.close()`
-  await new Subprocess(process.execPath, ['--eval', program, path, sql]).succeeded()
-}
-
-/** Starts a process that reads the database, and stays connected. When its input ends, it runs a checkpoint and exits. */
-async function startViewer({ path }: PageMember): Promise<Subprocess> {
-  const program = `const db = new (require('node:sqlite').DatabaseSync)(process.argv[1])
-    console.log(db.prepare('SELECT count(*) AS connected FROM t').get())
-    process.stdin.resume().on('end', () => {
-      db.exec('PRAGMA wal_checkpoint(PASSIVE)')
-      db.close()
-    })`
-
-  const viewer = new Subprocess(process.execPath, ['--eval', program, path])
-  await viewer.said(/connected/)
-  return viewer
 }
 
 function fileHasPendingRow({ path }: PageMember): boolean {
@@ -52,7 +31,8 @@ test.each([
   const member = memberWithRow()
   const replicated = member.finalBytes()
 
-  const maker = new Subprocess(process.execPath, [dyingMaker, member.directory, update, ending])
+  // Outside Linux, the other program finds the WAL.
+  const maker = new Subprocess(process.execPath, [dyingMaker, member.directory, update, ending, 'darwin'])
   await maker.ended()
   expect([maker.exitStatus, fileHasPendingRow(member)]).toEqual([exitStatus, false])
 
@@ -66,6 +46,7 @@ test.each([
 })
 
 test("a maker's undo log covers a commit before that is proposed", async () => {
+  forbidWritingIndex()
   const member = memberWithRow()
   member.stop()
   member.start()
@@ -78,6 +59,24 @@ test("a maker's undo log covers a commit before that is proposed", async () => {
 
   expect(member.value('SELECT v FROM t')).toBe('replicated')
 })
+
+test.each([1, 1200])(
+  "another program's look after a power failure leaves a single member able to start, with %i pages in the WAL",
+  async (pageCount) => {
+    const volume = volatileVolume()
+    const member = memberWithRow(volume.path)
+    member.stop()
+    member.start()
+    member.apply(member.propose([update, insertPages(pageCount)]))
+
+    member.crash()
+    volume.losePowerExcept((name) => name.endsWith('-wal'))
+    await runOutside(member, 'PRAGMA integrity_check')
+    member.start()
+
+    expect(member.select('SELECT v FROM t')).toEqual([['replicated']])
+  },
+)
 
 test('another program cannot run a checkpoint while the member runs', async () => {
   const member = memberWithRow()
@@ -138,6 +137,7 @@ test('a member goes on after another program has started its empty WAL over', as
 })
 
 test("a large commit that the undo log lacks is undone after a crash and another program's checkpoint", async () => {
+  forbidWritingIndex()
   const member = memberWithRow()
   member.apply(member.propose(insertPages(1200)))
   const replicated = member.finalBytes()

@@ -248,7 +248,8 @@ test("a storage that closes beside a write leaves none of that write's commits f
 
   maker.stop()
 
-  expect(withDatabase(maker.path, (db) => db.prepare('SELECT v FROM t').all())).toEqual([{ v: 'replicated' }])
+  withDatabase(maker.path, (db) => db.exec('PRAGMA wal_checkpoint(TRUNCATE)'))
+  expect(hasPendingRow(maker.path)).toBe(false)
   maker.start()
   expect(maker.select('SELECT v FROM t')).toEqual([['replicated']])
 })

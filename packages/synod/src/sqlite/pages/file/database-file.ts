@@ -6,47 +6,29 @@
  * has one at the WAL's first commit. A reader needs one of four marks, with a commit that is not later than its own, and
  * can always share the anchor's.
  *
+ * All of that rests on SQLite's locks, which the process can lose. README.md explains what follows.
+ *
  * @module
  */
-import { closeSync, fstatSync, ftruncateSync, openSync, renameSync, rmSync, truncateSync } from 'node:fs'
+import { closeSync, fstatSync, ftruncateSync, renameSync, rmSync } from 'node:fs'
 import { open as openHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import type { DatabaseSync } from 'node:sqlite'
+import { messageOf } from '../../../core/index.ts'
 import { StorageFailure } from '../../../machine/index.ts'
 import { syncDirectory } from '../../../runtime/index.ts'
 import { openWithExtensions, type Extensions } from '../../extensions.ts'
-import { codeOf, nodeSqlite } from '../../node-sqlite.ts'
-import { closeDatabaseDescriptor, openDatabaseDescriptor } from './database-descriptor.ts'
-import { frameHeaderBytes, FrameWriter, invertSalt, pageOffsetInWal } from './frame-writer.ts'
+import { codeOf } from '../../node-sqlite.ts'
+import { CommittedFrames } from './committed-frames.ts'
+import { closeDatabaseDescriptor } from './database-descriptor.ts'
+import { frameBytes, frameHeaderBytes, frameOffsetInWal, FrameWriter, invertSalt } from './frame-writer.ts'
 import { isStillAt, readAt } from './io.ts'
-import { LastCommit } from './last-commit.ts'
-import { busyCode, replaceWithCopy } from './other-connections.ts'
+import { beginReadSql, lockWaitMs, open, type Opened } from './opened.ts'
+import { busyCode, hasOtherConnection, replaceWithCopy } from './other-connections.ts'
 import { lockPage, pageBytes } from './page.ts'
 import { ReadAhead } from './read-ahead.ts'
-import { field, framesIn, showSameCommit, WalIndex, type IndexHeader } from './wal-index.ts'
-
-/** How long to wait for another program's lock. */
-const lockWaitMs = 5000
-
-/** Reads the database's header, but not its schema. */
-const beginReadSql = 'BEGIN; PRAGMA schema_version'
-
-/** `writable_schema` makes SQLite ignore a schema that it cannot read. Synod syncs the database by itself. */
-export const keeperSettings = 'PRAGMA writable_schema = ON; PRAGMA synchronous = OFF; PRAGMA wal_autocheckpoint = 0'
-
-/** Whatever is opened together with the WAL. */
-interface Opened {
-  readonly keeper: DatabaseSync
-  readonly lock: StatementSync
-  readonly unlock: StatementSync
-  readonly guard: DatabaseSync
-  readonly anchor: DatabaseSync
-  readonly databaseFile: number
-  readonly walFile: number
-  readonly indexFile: number
-  readonly index: WalIndex
-  readonly frameWriter: FrameWriter
-}
+import { copyWal } from './wal-copy.ts'
+import { field, framesIn, showSameCommit, type IndexChange, type IndexHeader } from './wal-index.ts'
 
 /** A connection on any thread. */
 interface Connection {
@@ -61,6 +43,8 @@ interface Thread<Db = Connection> {
   readonly statement: object | undefined
   connect(path: string, options: object, extensions: Extensions): Db
 }
+
+const lostWal = 'another program has deleted it'
 
 /** The files that are open in this process. */
 const openFiles = new Set<DatabaseFile>()
@@ -85,11 +69,19 @@ export class DatabaseFile {
   beforeClose: () => void = () => undefined
   /** Set while the member's open transaction is on another thread. That may commit whenever its statement runs. */
   writingThread: Thread | undefined
+  /** Called after `moveToNewWal` has closed all connections. */
+  afterMove: (reason: string) => void = () => undefined
+  /** Counts how often another program has changed the WAL or its index, or has been able to. */
+  interferences = 0
   private opened: Opened
-  private readonly connections = new Set<Connection>()
+  /** Each connection for the user's SQL, with its thread. */
+  private readonly connections = new Map<Connection, Thread | undefined>()
+  private readonly frameWriter: FrameWriter
+  private readonly committed: CommittedFrames
+  /** SQLite would read wrong pages at a header with fewer frames, because another program has run a checkpoint. */
+  private shownFramesMin = 0
   /** The frame at which `hideFromRecovery` has cut the WAL off. */
   private firstHiddenFrame: number | undefined
-  private readonly lastCommit = new LastCommit()
   private readsAhead = false
   private readonly databaseWindow = new ReadAhead()
   private readonly walWindow = new ReadAhead()
@@ -98,8 +90,10 @@ export class DatabaseFile {
     this.extensions = extensions
     this.path = path
     this.writesIndex = writesIndex
-    this.opened = open(path)
+    this.opened = open(path, writesIndex)
     this.header = this.opened.index.readHeader()
+    this.frameWriter = new FrameWriter(this.opened.walFile, writesIndex)
+    this.committed = new CommittedFrames(`${path}-wal`)
 
     if (openFiles.size === 0) process.on('exit', closeAllFiles)
     openFiles.add(this)
@@ -124,35 +118,33 @@ export class DatabaseFile {
     return this.opened.databaseFile
   }
 
-  /** Opens a connection for the user's SQL. Its owner must expect it to be closed by any later `commitFrames`. */
+  /** Opens a connection for the user's SQL. Its owner must expect it to be closed by any later call of this class. */
   connect({ readOnly }: { readonly readOnly: boolean }): DatabaseSync {
-    return this.track(openWithExtensions(this.path, optionsFor(readOnly), this.extensions))
+    return this.track(undefined, () => openWithExtensions(this.path, optionsFor(readOnly), this.extensions))
   }
 
   /** Like `connect`, on another thread. It needs `writesIndex`. */
   connectOn<Db extends Connection>(thread: Thread<Db>, { readOnly }: { readonly readOnly: boolean }): Db {
-    return this.track(thread.connect(this.path, optionsFor(readOnly), this.extensions))
+    return this.track(thread, () => thread.connect(this.path, optionsFor(readOnly), this.extensions))
   }
 
-  private track<Db extends Connection>(db: Db): Db {
-    for (const other of this.connections) if (!other.isOpen) this.connections.delete(other)
+  private track<Db extends Connection>(thread: Thread | undefined, connect: () => Db): Db {
+    for (const other of this.connections.keys()) if (!other.isOpen) this.connections.delete(other)
 
-    this.connections.add(db)
+    // A new connection would share the old index, but create another WAL.
+    if (this.hasLostWal) this.moveToNewWal(lostWal)
+
+    const db = connect()
+    this.connections.set(db, thread)
     return db
   }
 
-  /** Reads a page from a frame, or from the database file if `frame` is 0. */
+  /** Reads a page from a frame, or from the database file if `frame` is 0. The caller must check its hash. */
   read(page: number, frame: number, into: Uint8Array): Uint8Array {
     if (frame === 0 && page === lockPage) return into.fill(0)
 
-    const loaded = this.lastCommit.imageIn(frame)
-    if (loaded !== undefined) {
-      into.set(loaded)
-      return into
-    }
-
     const file = frame === 0 ? this.descriptor : this.opened.walFile
-    const position = frame === 0 ? (page - 1) * pageBytes : pageOffsetInWal(frame)
+    const position = frame === 0 ? (page - 1) * pageBytes : frameOffsetInWal(frame) + frameHeaderBytes
     if (!this.readsAhead) return readAt(file, into, position)
 
     return (frame === 0 ? this.databaseWindow : this.walWindow).read(file, into, position)
@@ -179,6 +171,7 @@ export class DatabaseFile {
 
   /** Throws if another program has written to the database. */
   checkUnchanged(): void {
+    this.checkIndex()
     if (this.writingThread !== undefined || !this.hasNewCommit) return
 
     // Such a program takes the write lock. Without it, this may have read half of a header that was being rebuilt.
@@ -202,17 +195,42 @@ export class DatabaseFile {
     this.header = header
   }
 
-  /** Catches up with the member's own connections. Returns the last frame of each page that they have committed since. */
+  /** The number of frames that the member's own connections have committed since the last `followCommits`. */
+  get newFrames(): number {
+    return framesIn(this.opened.index.readHeader(this.header)) - this.frames
+  }
+
+  /**
+   * Catches up with the member's own connections. Returns the last frame of each page that they have committed since.
+   * If this closes their connections instead, those commits are gone.
+   */
   followCommits(): Map<number, number> {
-    const { index, walFile } = this.opened
-    const first = this.frames + 1
-    this.header = index.readHeader(this.header)
+    const { opened, header: before } = this
+    const first = framesIn(before) + 1
+    const after = opened.index.readHeader(before)
+    const pages = opened.index.pagesIn(first, framesIn(after))
+
+    // With an index that was reset meanwhile, SQLite would have worked on the wrong pages.
+    const frames = new Map<number, number>()
+    this.checkIndex()
+    if (this.opened !== opened) return frames
+
+    this.header = after
+    this.committed.expect({ before, after, pages })
     this.placeAnchor()
 
-    const frames = new Map<number, number>()
-    const visit = (frame: number, page: number): unknown => frames.set(page, frame)
-    if (!this.lastCommit.load(walFile, first, this.frames, visit)) index.forEachFrame(first, this.frames, visit)
+    for (const [at, page] of pages.entries()) frames.set(page, first + at)
     return frames
+  }
+
+  /** Returns the page in a frame of the last `followCommits`, until the next call. Throws if the frame is damaged. */
+  readCommitted(frame: number): Uint8Array {
+    return this.committed.imageIn(this.opened.walFile, frame)
+  }
+
+  /** Throws unless all frames of the last `followCommits` are those that SQLite has committed. */
+  checkCommitted(): void {
+    this.committed.checkRest(this.opened.walFile)
   }
 
   /** Begins the anchor's read transaction, if this is the WAL's first commit. */
@@ -221,11 +239,20 @@ export class DatabaseFile {
     if (this.writesIndex && this.frames > 0 && !anchor.isTransaction) anchor.exec(beginReadSql)
   }
 
+  /** Whether a read can begin at this commit. */
+  canShow(header: IndexHeader): boolean {
+    return header === this.header || this.canShowEarlier(header)
+  }
+
+  private canShowEarlier(header: IndexHeader): boolean {
+    return this.writesIndex && framesIn(header) >= this.shownFramesMin
+  }
+
   /**
-   * Begins a read transaction that sees any commit since the last checkpoint. An earlier one than the newest needs
-   * `writesIndex`. `isWriting` says that one of the member's own connections may have the write lock.
+   * Begins a read transaction that sees a commit since the last checkpoint. `isWriting` says that one of the member's
+   * own connections may have the write lock.
    *
-   * Returns false if that has to wait until the statement of `writingThread` has ended.
+   * Returns false if that commit cannot be shown, or not before the statement of `writingThread` has ended.
    */
   beginRead(db: Connection, header: IndexHeader, isWriting: boolean): boolean {
     const { writingThread } = this
@@ -237,6 +264,7 @@ export class DatabaseFile {
       db.exec(beginReadSql)
       return true
     }
+    if (!this.canShowEarlier(header)) return false
 
     const hasLocked = this.lockUnlessOurs(isWriting)
     try {
@@ -280,7 +308,7 @@ export class DatabaseFile {
     this.firstHiddenFrame = undefined
   }
 
-  /** Makes an earlier commit the newest again, as SQLite's rollback does for uncommitted frames. It needs `writesIndex`. */
+  /** Makes an earlier commit the newest again, as SQLite's rollback does for uncommitted frames. It needs `canShow`. */
   rewindTo(header: IndexHeader): void {
     const { index, anchor } = this.opened
     if (anchor.isTransaction) anchor.exec('COMMIT')
@@ -294,7 +322,6 @@ export class DatabaseFile {
 
     // The later frames stay hidden from recovery.
     this.firstHiddenFrame = undefined
-    this.lastCommit.forget()
     this.header = header
     this.placeAnchor()
   }
@@ -304,7 +331,7 @@ export class DatabaseFile {
     const { walFile, index, keeper } = this.opened
     if (keeper.isTransaction) return
 
-    const committedBytes = pageOffsetInWal(framesIn(index.readHeader(this.header)) + 1) - frameHeaderBytes
+    const committedBytes = frameOffsetInWal(framesIn(index.readHeader(this.header)) + 1)
     if (fstatSync(walFile).size > committedBytes) ftruncateSync(walFile, committedBytes)
   }
 
@@ -312,57 +339,61 @@ export class DatabaseFile {
 
   /** Takes the write lock until `commitFrames`. None of the member's own connections may have it. */
   beginFrames(): void {
+    this.checkIndex()
     this.lock()
     this.adoptEquivalentHeader()
-    this.opened.frameWriter.begin(this.header)
+    this.frameWriter.begin(this.header)
   }
 
   /** Returns the number of the new frame. */
   addFrame(page: number, image: Uint8Array): number {
-    return this.opened.frameWriter.add(page, image)
+    return this.frameWriter.add(page, image)
   }
 
   /** Makes the frames since `beginFrames` visible, all at once. */
   commitFrames(pageCount: number): void {
-    const { frameWriter, index } = this.opened
+    const { frameWriter } = this
+    this.checkIndex()
     const end = frameWriter.end(pageCount)
     this.showToRecovery()
+    if (!this.writesIndex) return this.rebuildIndex(end.frames)
 
-    if (this.writesIndex) {
-      this.header = index.commit(this.header, frameWriter.pages, end)
-      this.unlock()
-      this.placeAnchor()
-      return
-    }
+    this.header = this.opened.index.commit(this.header, frameWriter.pages, end)
+    this.unlock()
+    this.placeAnchor()
+  }
 
+  /** Lets SQLite build the index of a WAL that has this many committed frames. */
+  private rebuildIndex(frames: number): void {
     this.reopen()
-    if (this.frames !== end.frames) this.reopenAlone()
-    if (this.frames !== end.frames) throw new StorageFailure(`SQLite has not accepted the pages in ${this.path}-wal`)
+    if (this.frames !== frames) this.reopenAlone()
+    if (this.frames !== frames) throw new StorageFailure(`SQLite has not accepted the pages in ${this.path}-wal`)
   }
 
   /** Closes all connections. SQLite then rebuilds the WAL index, unless another program keeps that in use. */
-  reopen(): void {
+  private reopen(): void {
     this.closeOpened()
-    this.lastCommit.forget()
-    this.opened = open(this.path)
+    this.openAgain()
     this.header = this.opened.index.readHeader()
+    this.shownFramesMin = 0
+  }
+
+  private openAgain(): void {
+    this.opened = open(this.path, this.writesIndex)
+    this.frameWriter.file = this.opened.walFile
   }
 
   /** Like `reopen`, but leaves the other program behind with the old files. */
   private reopenAlone(): void {
     this.closeOpened()
-    this.moveToCopies()
-    this.reopen()
-  }
-
-  private moveToCopies(): void {
     for (const suffix of ['', '-wal']) replaceWithCopy(this.path + suffix)
     rmSync(`${this.path}-shm`, { force: true })
+    this.reopen()
   }
 
   /** Continues with another database file, and an empty WAL. Statements that still run are left with the old files. */
   replaceWith(path: string): void {
-    // This must precede the closing of any connection. See `leaveWriteBehind`.
+    // This must precede the closing of any connection. See `leaveStatementsBehind`.
     removeWal(this.path)
     renameSync(path, this.path)
     syncDirectory(dirname(this.path))
@@ -398,15 +429,18 @@ export class DatabaseFile {
 
   /** Lets any connection run a checkpoint, until `guardAgain`. The member's own readers must have ended. */
   allowCheckpoints(): void {
-    const { guard, anchor } = this.opened
+    this.checkFiles()
+
+    const { guard, anchor, index } = this.opened
+    index.ignoreCheckpoints()
     for (const db of [anchor, guard]) if (db.isTransaction) db.exec('COMMIT')
   }
 
   /** Copies the frames into the database file, and empties the WAL. Returns false if another program's read prevents it. */
   checkpoint(): boolean {
-    this.lastCommit.forget()
     const isComplete = this.runCheckpoint('TRUNCATE')
     this.header = this.opened.index.readHeader()
+    if (isComplete) this.shownFramesMin = 0
     return isComplete
   }
 
@@ -426,12 +460,115 @@ export class DatabaseFile {
   }
 
   private runCheckpoint(mode: 'RESTART' | 'TRUNCATE'): boolean {
-    return this.opened.keeper.prepare(`PRAGMA wal_checkpoint(${mode})`).get()?.['busy'] === 0
+    // With an index that was reset, SQLite would report success without having copied anything.
+    this.checkIndex()
+    const outcome = this.opened.keeper.prepare(`PRAGMA wal_checkpoint(${mode})`).get()
+    this.checkIndex()
+
+    return outcome?.['busy'] === 0
   }
 
   guardAgain(): void {
-    const { guard } = this.opened
+    const { guard, index } = this.opened
     if (!guard.isTransaction) guard.exec(beginReadSql)
+    index.watchCheckpoints()
+  }
+
+  // Other programs
+
+  /**
+   * Repairs what another program has done to the WAL index. It costs one small read. Call it before SQLite uses the
+   * index, and compare `interferences` after another call to learn whether a result can be trusted.
+   */
+  checkIndex(): void {
+    const { index } = this.opened
+    const change: IndexChange = this.writesIndex ? index.changeSince(this.header) : 'none'
+    if (change === 'none') return
+    if (change === 'reset') return this.moveToNewWal('another program has reset its index')
+
+    // If a reader has obstructed the last checkpoint, the guard lets other programs copy the frames up to its own.
+    this.interferences++
+    index.watchCheckpoints()
+    this.shownFramesMin = framesIn(index.readHeader())
+    this.checkFiles()
+  }
+
+  /** Like `checkIndex`, but also notices what has not done harm yet. Call it periodically. */
+  checkFiles(): void {
+    this.checkIndex()
+
+    if (this.hasLostWal) this.moveToNewWal(lostWal)
+    else if (this.opened.locks?.areLost === true) this.moveToNewWal("this process has lost SQLite's locks")
+  }
+
+  /** Closes all connections, and continues with a copy of the WAL, a new index and new locks. Every frame keeps its number. */
+  private moveToNewWal(reason: string): void {
+    this.interferences++
+
+    try {
+      if (!this.opened.guard.isTransaction) throw new Error('a checkpoint was running')
+      this.replaceWal()
+    } catch (cause) {
+      const problem = `${this.path}-wal cannot be used, because ${reason}, and cannot be replaced (${messageOf(cause)})`
+      throw new StorageFailure(`${problem}: restart this member`, { cause })
+    }
+    this.afterMove(reason)
+  }
+
+  private replaceWal(): void {
+    const { walFile, index, keeper } = this.opened
+    const isAddingFrames = keeper.isTransaction
+
+    // A connection that touches a part of the index that another program has cut off ends the process with SIGBUS.
+    index.extendTo(Math.ceil(fstatSync(walFile).size / frameBytes))
+
+    const hasStatements = [...this.connections.values()].some((thread) => thread?.statement !== undefined)
+    if (hasStatements) this.leaveStatementsBehind()
+    else removeWal(this.path)
+
+    try {
+      this.writingThread = undefined
+      this.closeAllButWal()
+      if (hasOtherConnection(this.path)) replaceWithCopy(this.path)
+
+      this.openAgain()
+      this.takeFramesFrom(walFile, isAddingFrames)
+    } finally {
+      closeSync(walFile)
+    }
+  }
+
+  /** `isAddingFrames` says that the frames since `beginFrames` are needed too, and the write lock. */
+  private takeFramesFrom(oldWal: number, isAddingFrames: boolean): void {
+    const { walFile, index } = this.opened
+    const { header, frames } = this
+    const emptyHeader = index.readHeader()
+
+    this.lock()
+    const needsCopy = isAddingFrames || frames > 0
+    const copied = needsCopy ? copyWal(oldWal, walFile, isAddingFrames ? this.frameWriter.frames : frames) : []
+    const pages = copied.slice(0, frames)
+
+    // The other program may have written to the old WAL.
+    const copy = new CommittedFrames(`${this.path}-wal`)
+    copy.expect({ before: emptyHeader, after: header, pages })
+    copy.checkRest(walFile)
+
+    if (this.writesIndex) {
+      index.addFrames(1, pages)
+      index.writeHeader(header)
+      this.unlock()
+      this.placeAnchor()
+    } else {
+      const { firstHiddenFrame } = this
+      if (firstHiddenFrame !== undefined) invertSalt(walFile, firstHiddenFrame)
+      this.rebuildIndex(frames)
+      if (firstHiddenFrame !== undefined) invertSalt(this.opened.walFile, firstHiddenFrame)
+    }
+
+    // It may also have copied the frames into the database file.
+    this.shownFramesMin = frames
+    if (isAddingFrames) this.lock()
   }
 
   /**
@@ -454,79 +591,41 @@ export class DatabaseFile {
     if (openFiles.size === 0) process.off('exit', closeAllFiles)
 
     this.beforeClose()
-    if (this.writingThread?.statement !== undefined) this.leaveWriteBehind()
+    if (this.writingThread?.statement !== undefined) this.leaveStatementsBehind()
     this.closeOpened()
   }
 
   /**
-   * The thread's connection closes when its statement ends, which may be at any moment. If it is then the last one,
+   * A thread's connection closes when its statement ends, which may be at any moment. If it is then the last one,
    * SQLite runs a checkpoint, and deletes whichever WAL is at the path. It does neither once the database has moved.
    */
-  private leaveWriteBehind(): void {
-    this.moveToCopies()
-
-    // The undo log lacks the pages of what the thread has committed, so no other program may find that.
-    truncateSync(`${this.path}-wal`, pageOffsetInWal(this.frames) + pageBytes)
+  private leaveStatementsBehind(): void {
+    removeWal(this.path)
+    replaceWithCopy(this.path)
   }
 
   private closeOpened(): void {
-    const { keeper, guard, anchor, databaseFile, walFile, indexFile } = this.opened
+    const { guard, walFile } = this.opened
     if (!guard.isOpen) return
 
+    this.closeAllButWal()
+    closeSync(walFile)
+  }
+
+  private closeAllButWal(): void {
+    const { keeper, guard, anchor, databaseFile, indexFile } = this.opened
+
     // The guard is last, because a connection that cannot write runs no checkpoint.
-    for (const db of [...this.connections, keeper, anchor, guard]) if (db.isOpen) db.close()
+    for (const db of [...this.connections.keys(), keeper, anchor, guard]) if (db.isOpen) db.close()
     this.connections.clear()
+
     closeDatabaseDescriptor(databaseFile, this.path)
-    for (const file of [walFile, indexFile]) closeSync(file)
+    closeSync(indexFile)
   }
 }
 
 function optionsFor(readOnly: boolean): object {
   return { readOnly, timeout: lockWaitMs, defensive: false }
-}
-
-function open(path: string): Opened {
-  const { DatabaseSync } = nodeSqlite()
-  // What has to be closed again if a later step fails, in that order.
-  const closers: (() => void)[] = []
-  const openFile = (suffix: string): number => {
-    const file = openSync(path + suffix, 'r+')
-    closers.push(() => closeSync(file))
-    return file
-  }
-
-  try {
-    const guard = new DatabaseSync(path, { readOnly: true, timeout: lockWaitMs })
-    closers.unshift(() => guard.close())
-    const anchor = new DatabaseSync(path, { readOnly: true, timeout: lockWaitMs })
-    closers.unshift(() => anchor.close())
-    const keeper = new DatabaseSync(path, { timeout: lockWaitMs, defensive: false })
-    closers.unshift(() => keeper.close())
-
-    // From here on, the keeper must not wait: a checkpoint would wait for every reader.
-    keeper.exec(`${keeperSettings}; PRAGMA schema_version; PRAGMA busy_timeout = 0`)
-    guard.exec(beginReadSql)
-
-    const databaseFile = openDatabaseDescriptor(path)
-    closers.push(() => closeDatabaseDescriptor(databaseFile, path))
-    const walFile = openFile('-wal')
-    const indexFile = openFile('-shm')
-    return {
-      keeper,
-      lock: keeper.prepare('BEGIN IMMEDIATE'),
-      unlock: keeper.prepare('COMMIT'),
-      guard,
-      anchor,
-      databaseFile,
-      walFile,
-      indexFile,
-      index: new WalIndex(indexFile),
-      frameWriter: new FrameWriter(walFile),
-    }
-  } catch (error) {
-    for (const close of closers) close()
-    throw error
-  }
 }
 
 /** Removes a database's WAL and its index. */

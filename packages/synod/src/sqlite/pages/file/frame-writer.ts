@@ -19,14 +19,14 @@ const framesPerWrite = 64
 const magic = isBigEndian ? 0x377f_0683 : 0x377f_0682
 const formatVersion = 3_007_000
 
-/** Returns where a frame's page begins in the WAL. Frames are numbered from 1. */
-export function pageOffsetInWal(frame: number): number {
-  return walHeaderBytes + (frame - 1) * frameBytes + frameHeaderBytes
+/** Returns where a frame begins in the WAL. Frames are numbered from 1. */
+export function frameOffsetInWal(frame: number): number {
+  return walHeaderBytes + (frame - 1) * frameBytes
 }
 
 /** Changes a frame's salt, or changes it back. SQLite's recovery ends before a frame with another salt, but reads ignore it. */
 export function invertSalt(file: number, frame: number): void {
-  const position = pageOffsetInWal(frame) - frameHeaderBytes + 8
+  const position = frameOffsetInWal(frame) + 8
   const salt = readAt(file, new Uint8Array(8), position)
 
   writeAt(
@@ -40,20 +40,24 @@ export function invertSalt(file: number, frame: number): void {
 export class FrameWriter {
   /** The page of each frame since `begin`. */
   pages: number[] = []
-  private readonly file: number
+  /** The WAL's descriptor. */
+  file: number
+  /** The number of frames in the file, without those in the buffer. */
+  frames = 0
+  /** Whether a new WAL gets a wrong checksum in its header. Only SQLite's recovery reads that, and then finds no frames. */
+  private readonly hidesWal: boolean
   private readonly buffer = new Uint8Array(framesPerWrite * frameBytes)
   private readonly words = new Int32Array(this.buffer.buffer)
   private readonly view = new DataView(this.buffer.buffer)
   private buffered = 0
-  /** The number of frames in the file, without those in the buffer. */
-  private frames = 0
   /** A frame's checksum continues from that of the frame before it. */
   private frameSum = new Int32Array(2)
   /** Tells the current frames from those that an earlier use of the file has left. */
   private salt = new Int32Array(2)
 
-  constructor(file: number) {
+  constructor(file: number, hidesWal: boolean) {
     this.file = file
+    this.hidesWal = hidesWal
   }
 
   begin(header: IndexHeader): void {
@@ -75,6 +79,8 @@ export class FrameWriter {
 
     addToChecksum(this.frameSum.fill(0), words, 0, 6)
     this.putChecksum(24)
+    if (this.hidesWal) view.setInt32(24, ~view.getInt32(24))
+
     writeAt(this.file, this.buffer.subarray(0, walHeaderBytes), 0)
   }
 
@@ -117,7 +123,7 @@ export class FrameWriter {
       this.putChecksum(start + 16)
     }
 
-    writeAt(this.file, this.buffer.subarray(0, buffered * frameBytes), walHeaderBytes + this.frames * frameBytes)
+    writeAt(this.file, this.buffer.subarray(0, buffered * frameBytes), frameOffsetInWal(this.frames + 1))
     this.frames += buffered
     this.buffered = 0
   }

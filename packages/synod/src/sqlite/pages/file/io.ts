@@ -1,14 +1,20 @@
 import { fstatSync, readSync, statSync, writeSync } from 'node:fs'
 
-/** Fills `into` from a file. Whatever lies beyond the file's end reads as zeros. */
-export function readAt(file: number, into: Uint8Array, position: number): Uint8Array {
+/** Fills `into` from a file, as far as that reaches. Returns the number of bytes. */
+export function readUpTo(file: number, into: Uint8Array, position: number): number {
   let filled = 0
   while (filled < into.length) {
     const count = readSync(file, into, filled, into.length - filled, position + filled)
-    if (count === 0) return into.fill(0, filled)
+    if (count === 0) break
     filled += count
   }
-  return into
+  return filled
+}
+
+/** Fills `into` from a file. Whatever lies beyond the file's end reads as zeros, so the caller needs a checksum. */
+export function readAt(file: number, into: Uint8Array, position: number): Uint8Array {
+  const filled = readUpTo(file, into, position)
+  return filled === into.length ? into : into.fill(0, filled)
 }
 
 export function writeAt(file: number, bytes: Uint8Array, position: number): void {

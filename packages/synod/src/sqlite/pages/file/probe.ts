@@ -1,12 +1,15 @@
-import { rmSync, writeFileSync } from 'node:fs'
+import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../../core/index.ts'
 import { DatabaseFile, removeWal } from './database-file.ts'
 import { emptyDatabase } from './page.ts'
+import { field, WalIndex } from './wal-index.ts'
 
 /** Where `PRAGMA user_version` is stored in the first page. */
 const userVersionOffset = 60
+/** The last frames of the WAL index's first two blocks. */
+const blockEnds = [4062, 8158]
 
 /**
  * Returns why the WAL index cannot be written in this directory, or undefined if it can. SQLite maps the index into
@@ -51,8 +54,32 @@ function tryWritingIndex(path: string): void {
 
     file.beginRead(reader, earlier, false)
     expectUserVersion(reader, 2)
+    reader.exec('COMMIT')
+
+    // SQLite maps the first block by itself. For the later ones, it depends on the size of the kernel's pages.
+    for (const lastFrame of blockEnds) {
+      skipTo(file, lastFrame)
+      commitUserVersion(file, lastFrame)
+      expectUserVersion(reader, lastFrame)
+    }
+    if (file.interferences > 0) throw new Error('SQLite has changed the WAL index in an unknown way')
   } finally {
     file.close()
+  }
+}
+
+/** Pretends that the WAL has this many frames, without writing megabytes. Their pages do not exist, so nobody reads them. */
+function skipTo(file: DatabaseFile, frames: number): void {
+  const { header } = file
+  const pages = Array.from({ length: frames - file.frames }, (_, at) => 2 + at)
+  const frameSum = header.subarray(field.frameSum, field.frameSum + 2)
+  const salt = header.subarray(field.salt, field.salt + 2)
+
+  const indexFile = openSync(`${file.path}-shm`, 'r+')
+  try {
+    file.header = new WalIndex(indexFile).commit(header, pages, { frames, pageCount: 1, frameSum, salt })
+  } finally {
+    closeSync(indexFile)
   }
 }
 

@@ -17,7 +17,7 @@ class BusyPool {
     const queueSync = (file: number, done: (error: null) => void): void => void this.waiting.push({ file, done })
 
     const spies = [
-      vi.spyOn(fs, 'fdatasync').mockImplementation(queueSync as never),
+      vi.spyOn(fs, 'fdatasync').mockImplementation(queueSync),
       vi.spyOn(fs, 'closeSync').mockImplementation((file) => closeSync(this.noteClosing(file))),
       vi.spyOn(fs, 'close').mockImplementation((file, done) => close(this.noteClosing(file), done)),
     ]

@@ -1,4 +1,4 @@
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { expect, onTestFinished, test } from 'vitest'
@@ -7,6 +7,7 @@ import { insertPages } from '../../../../test/fixtures/sqlite/page-members.ts'
 import { nodeSqlite } from '../../node-sqlite.ts'
 import { DatabaseFile } from './database-file.ts'
 import { emptyDatabase, newImage } from './page.ts'
+import { addToChecksum } from './wal-index.ts'
 
 // Goal: SQLite reads the frames that Synod appends, and the WAL index is the one that SQLite would have made.
 // Method: append frames up to and across the ends of the index's blocks, which are at the frames 4,062 and 8,158.
@@ -63,19 +64,31 @@ class Rows {
   /** Lets SQLite build an index for a copy of the WAL. */
   recoverCopy(): { letters: string; index: Buffer } {
     const path = join(folder(), 'copy.sqlite')
-    for (const suffix of ['', '-wal']) copyFileSync(this.file.path + suffix, path + suffix)
+    copyFileSync(this.file.path, path)
+    writeFileSync(`${path}-wal`, withValidHeader(readFileSync(`${this.file.path}-wal`)))
 
     using db = new (nodeSqlite().DatabaseSync)(path, { readOnly: true })
     return { letters: lettersIn(db), index: entriesOf(path) }
   }
 }
 
+/** Lets SQLite's recovery find the frames of a WAL that Synod has hidden from it. */
+function withValidHeader(wal: Buffer): Buffer {
+  const sum = new Int32Array(2)
+  addToChecksum(sum, new Int32Array(Uint8Array.from(wal.subarray(0, 24)).buffer), 0, 6)
+
+  wal.writeInt32BE(sum[0] as number, 24)
+  return wal
+}
+
 function lettersIn(db: DatabaseSync): string {
   return String(db.prepare("SELECT group_concat(substr(v, -1), '') AS letters FROM t").get()?.['letters'])
 }
 
+/** Leaves out the zeros at the end, because Synod extends the file in larger steps than SQLite. */
 function entriesOf(path: string): Buffer {
-  return readFileSync(`${path}-shm`).subarray(indexHeaderBytes)
+  const index = readFileSync(`${path}-shm`)
+  return index.subarray(indexHeaderBytes, index.findLastIndex((byte) => byte !== 0) + 1)
 }
 
 test.each([
@@ -92,6 +105,14 @@ test.each([
   const recovered = rows.recoverCopy()
   expect(recovered.letters).toBe(rows.letters.join(''))
   expect(entriesOf(rows.file.path).equals(recovered.index)).toBe(true)
+})
+
+test.each([4063, 8159])('the index has whole pages of 64 KiB once it has the frame %i', (lastFrame) => {
+  const rows = new Rows()
+
+  rows.appendUpTo(lastFrame)
+
+  expect(statSync(`${rows.file.path}-shm`).size % 65_536).toBe(0)
 })
 
 test("Synod finds the frames of SQLite's own commit across the end of a block", () => {

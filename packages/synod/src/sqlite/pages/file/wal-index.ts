@@ -8,10 +8,11 @@
  *     4,096 page numbers (u32), one for each frame | 8,192 hash slots (u16), each 0 or a frame's place in the block
  *
  * In the first block, 136 bytes take the place of the first 34 page numbers: two copies of the header, and then the
- * state of checkpoints and readers, which this module never touches.
+ * state of checkpoints and readers. Of that state, this module writes only the last word, which SQLite does not use.
  *
  * @module
  */
+import { fstatSync } from 'node:fs'
 import { readAt, writeAt } from './io.ts'
 import { pageBytes } from './page.ts'
 
@@ -28,6 +29,16 @@ const slotsPerBlock = 8192
 /** How many page numbers the first block lacks. */
 const reservedWords = 34
 const hashFactor = 383
+/** SQLite maps the index in whole pages of memory, of up to this size. A reader ignores the blocks of an incomplete one. */
+const mappedBytes = 65_536
+
+/** The words after the headers: how many frames checkpoints have copied, how many they have begun to copy, and a spare. */
+const stateWord = { copied: 24, attempted: 32, mark: 33 } as const
+/** Synod puts this into the spare word. A program that believes itself to be the first user of the index erases it. */
+const mark = 0x5359_4e44
+
+/** What another program has done to the index. */
+export type IndexChange = 'none' | 'checkpoint' | 'reset'
 
 export const isBigEndian: boolean = new Uint8Array(Uint16Array.of(1).buffer)[0] === 0
 
@@ -71,6 +82,11 @@ export class WalIndex {
   private readonly pageNumbers = new Uint32Array(this.block.buffer, 0, framesPerBlock)
   private readonly slots = new Uint16Array(this.block.buffer, blockBytes / 2, slotsPerBlock)
 
+  private readonly state = new Uint8Array(new ArrayBuffer(4 * reservedWords))
+  private readonly stateWords = new Int32Array(this.state.buffer)
+  /** The state as `watchCheckpoints` has found it. Undefined while Synod's own checkpoint may change it. */
+  private watched: Int32Array | undefined
+
   constructor(file: number) {
     this.file = file
   }
@@ -84,21 +100,54 @@ export class WalIndex {
     return isKnown ? known : headerWords.slice()
   }
 
-  /** Calls `visit` for each frame from `first` to `last`. Frames are numbered from 1. */
-  forEachFrame(first: number, last: number, visit: (frame: number, page: number) => void): void {
+  /** Lets `changeSince` notice that the index was reset. */
+  putMark(): void {
+    writeAt(this.file, new Uint8Array(Int32Array.of(mark).buffer), 4 * stateWord.mark)
+  }
+
+  /** Lets `changeSince` notice the checkpoints that follow. */
+  watchCheckpoints(): void {
+    readAt(this.file, this.state, 0)
+    this.watched = this.stateWords.slice()
+  }
+
+  ignoreCheckpoints(): void {
+    this.watched = undefined
+  }
+
+  /** `header` is any of the current WAL's. */
+  changeSince(header: IndexHeader): IndexChange {
+    const { stateWords: words, watched } = this
+    readAt(this.file, this.state, 0)
+
+    if (words[stateWord.mark] !== mark) return 'reset'
+    if (watched === undefined) return 'none'
+
+    // A checkpoint that empties the WAL gives it another salt.
+    if (framesIn(header) > 0 && words[field.salt] !== header[field.salt]) return 'reset'
+
+    const { copied, attempted } = stateWord
+    return words[copied] === watched[copied] && words[attempted] === watched[attempted] ? 'none' : 'checkpoint'
+  }
+
+  /** Returns the page of each frame from `first` to `last`. Frames are numbered from 1. */
+  pagesIn(first: number, last: number): number[] {
+    const pages: number[] = []
+
     for (let frame = first; frame <= last;) {
       const { blockStart, word } = placeOf(frame)
       const count = Math.min(framesPerBlock - word, last - frame + 1)
       readAt(this.file, this.block.subarray(0, 4 * count), blockStart + 4 * word)
 
-      for (let at = 0; at < count; at++) visit(frame + at, this.pageNumbers[at] as number)
+      for (let at = 0; at < count; at++) pages.push(this.pageNumbers[at] as number)
       frame += count
     }
+    return pages
   }
 
   /** Commits the frames that follow those of `previous`, which hold these pages. Returns the new header. */
   commit(previous: IndexHeader, pages: readonly number[], end: WalEnd): IndexHeader {
-    for (let added = 0; added < pages.length;) added += this.addToBlock(framesIn(previous) + added + 1, pages, added)
+    this.addFrames(framesIn(previous) + 1, pages)
 
     const header = previous.slice()
     header[field.changes] = (previous[field.changes] as number) + 1
@@ -119,11 +168,27 @@ export class WalIndex {
     return header
   }
 
+  /** Adds the frames from `first` on, which hold these pages. Nobody sees them before a header includes them. */
+  addFrames(first: number, pages: readonly number[]): void {
+    for (let added = 0; added < pages.length;) added += this.addToBlock(first + added, pages, added)
+  }
+
+  /** Makes the file long enough for SQLite to map the block of this frame. */
+  extendTo(frame: number): void {
+    const blockEnd = placeOf(frame).blockStart + blockBytes
+    const neededBytes = Math.ceil(blockEnd / mappedBytes) * mappedBytes
+    const { size } = fstatSync(this.file)
+
+    // A hole would get its space only when SQLite writes there, which on a full disk ends the process with SIGBUS.
+    if (size < neededBytes) writeAt(this.file, new Uint8Array(neededBytes - size), size)
+  }
+
   /** Adds `pages` from the position `from` on, as far as they fit into the block of `frame`. Returns how many did. */
   private addToBlock(frame: number, pages: readonly number[], from: number): number {
     const { block, pageNumbers, slots } = this
     const { blockStart, word: firstWord } = placeOf(frame)
     const reserved = blockStart === 0 ? reservedWords : 0
+    if (firstWord === reserved) this.extendTo(frame)
 
     // A transaction that was rolled back may have left entries for these frames.
     readAt(this.file, block.subarray(4 * reserved), blockStart + 4 * reserved)

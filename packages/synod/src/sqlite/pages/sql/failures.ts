@@ -23,6 +23,14 @@ export function readOnlyError(): Error {
   return Object.assign(new Error('the query writes to the database, but its connection may only read'), { errcode: 8 })
 }
 
+/** The failure of a transaction whose connection was closed under it. It has the code SQLITE_BUSY. */
+export const reopenedFailure: SqlFailure = {
+  type: 'failure',
+  message: 'the transaction was rolled back, because this member has had to reopen its database: run it again',
+  code: 5,
+  endsTransaction: true,
+}
+
 /** Describes why a statement has failed. Throws the error again if it must stop the member. */
 export function statementFailureOf(error: unknown, endsTransaction: boolean): SqlFailure {
   if (error instanceof StorageFailure) throw error

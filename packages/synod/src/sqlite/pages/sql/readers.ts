@@ -39,7 +39,8 @@ export class Readers {
 
   /** Without `writesIndex`, an earlier commit is out of reach once its connection was closed. */
   canSee(header: IndexHeader): boolean {
-    return this.file.writesIndex || header === this.file.header || this.readerAt(header) !== undefined
+    const { file } = this
+    return file.canShow(header) || (!file.writesIndex && this.readerAt(header) !== undefined)
   }
 
   private readerAt(header: IndexHeader): SqlConnection | undefined {

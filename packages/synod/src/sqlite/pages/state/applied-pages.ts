@@ -69,10 +69,14 @@ export class AppliedPages {
     this.file.read(page, frame, into)
     if (hashOfPage(page, into) === hash) return into
 
-    // That program has also run a checkpoint, which the next start undoes.
-    if (this.file.hasLostWal)
-      throw new StorageFailure(`another program has deleted ${this.file.path}-wal: restart this member`)
-    throw damaged(`its page ${page} does not match its checksum`)
+    const { file } = this
+    const problem = `page ${page} does not match its checksum`
+    if (file.interferences === 0 && !file.hasLostWal) throw damaged(`its ${problem}`)
+
+    // A start undoes such a checkpoint, and finds any other damage.
+    throw new StorageFailure(
+      `${file.path}: ${problem}, perhaps after another program's checkpoint: restart this member`,
+    )
   }
 
   /** Must be called before a page changes or is removed. `image` is its content, if the caller has read that. */

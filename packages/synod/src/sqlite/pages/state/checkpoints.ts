@@ -4,7 +4,8 @@ import { Worker } from 'node:worker_threads'
 import { messageOf, type Logger } from '../../../core/index.ts'
 import { limitOn, type Volume } from '../../../runtime/index.ts'
 import { StorageFailure } from '../../../machine/index.ts'
-import { keeperSettings, type DatabaseFile } from '../file/database-file.ts'
+import type { DatabaseFile } from '../file/database-file.ts'
+import { keeperSettings } from '../file/opened.ts'
 import { pageBytes } from '../file/page.ts'
 import type { IndexHeader } from '../file/wal-index.ts'
 import type { Views } from '../views.ts'
@@ -241,7 +242,6 @@ export class Checkpoints {
     if (isComplete) {
       applied.frames.clear()
       completed()
-      if (file.hasLostWal) file.reopen()
     } else {
       // If all frames were copied, SQLite could start the WAL over by itself at any later commit. A new frame prevents that.
       applied.rewrite([])

@@ -25,8 +25,6 @@ interface PageVersion {
   readonly hash: number
 }
 
-const recentImagesMax = 64
-
 /** Finds out what this member's commits have changed, and later keeps or undoes them. They follow the applied state. */
 export class PendingCommits {
   private readonly file: DatabaseFile
@@ -35,11 +33,9 @@ export class PendingCommits {
   private newest: PendingCommit | undefined
   /** The pages that the commits have changed. A commit with several parts is left out, because none follows it. */
   private readonly changed = new Map<number, PageVersion>()
-  /** Pages that this member has just written, by their number modulo the length. SQLite has those in its cache too. */
-  private readonly recentImages: { readonly page: number; readonly hash: number; readonly image: Uint8Array }[] = []
   private readonly encoder = new PartEncoder()
   private readonly before = newImage()
-  private readonly after = newImage()
+  private readonly unwritten = newImage()
 
   constructor(file: DatabaseFile, applied: AppliedPages) {
     this.file = file
@@ -120,30 +116,34 @@ export class PendingCommits {
 
     const { pageCount, changesSchema, parts } = commit
     const isLast = position === parts - 1
-    if (isLast) this.file.showToRecovery()
+    if (isLast) {
+      this.file.checkCommitted()
+      this.file.showToRecovery()
+    }
 
     const sum = isLast ? commit.sum : 0
     return this.encoder.finish({ pageCount, sum, changesSchema }, parts === 1)
   }
 
   private encodePage(commit: PendingCommit, at: number): void {
-    const { applied, encoder } = this
+    const { file, applied, encoder } = this
     const page = commit.pages[at] as number
     const old = this.changed.get(page) ?? { frame: applied.frames.get(page) ?? 0, hash: applied.sums.hashOf(page) }
     const hasExisted = page <= commit.pageCountBefore
 
-    const before = hasExisted ? this.readBefore(page, old) : undefined
+    // SQLite may have read a page that the disk has damaged. This finds that out before the damage is replicated.
+    const before = hasExisted ? applied.readChecked(page, old.frame, old.hash, this.before) : undefined
     applied.preserve(page, this.changed.has(page) ? undefined : before)
 
     let version: PageVersion = { frame: 0, hash: 0 }
     if (page > commit.pageCount) {
       encoder.addRemoved(page)
     } else {
-      const frame = (commit.frames[at] as number) || old.frame
-      const after = this.file.read(page, frame, this.after)
+      // A new page that SQLite has not written is one that it never uses, so its content does not matter.
+      const frame = commit.frames[at] as number
+      const after = frame > 0 ? file.readCommitted(frame) : (before ?? file.read(page, old.frame, this.unwritten))
       encoder.add(page, commit.isWhole ? undefined : before, after)
-      version = { frame, hash: hashOfPage(page, after) }
-      if (commit.parts === 1) this.remember(page, version.hash, after)
+      version = { frame: frame || old.frame, hash: hashOfPage(page, after) }
     }
 
     const isFirstTime = at === commit.hashes.length
@@ -152,22 +152,6 @@ export class PendingCommits {
     commit.hashes.push(version.hash)
     commit.sum = (commit.sum - (hasExisted ? old.hash : 0) + version.hash) >>> 0
     if (commit.parts === 1) this.changed.set(page, version)
-  }
-
-  private readBefore(page: number, { frame, hash }: PageVersion): Uint8Array {
-    const recent = this.recentImages[page % recentImagesMax]
-    if (frame > 0 && recent?.page === page && recent.hash === hash) return recent.image
-
-    // SQLite may have read a page that the disk has damaged. This finds that out before the damage is replicated.
-    return this.applied.readChecked(page, frame, hash, this.before)
-  }
-
-  private remember(page: number, hash: number, content: Uint8Array): void {
-    const slot = page % recentImagesMax
-    const image = this.recentImages[slot]?.image ?? newImage()
-
-    image.set(content)
-    this.recentImages[slot] = { page, hash, image }
   }
 
   /** Makes the oldest commit a part of the applied state. */

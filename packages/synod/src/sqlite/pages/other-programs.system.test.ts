@@ -1,0 +1,261 @@
+import { cpSync, readFileSync, rmSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { folder } from '../../../test/fixtures/sqlite-store.ts'
+import { GatedThreads } from '../../../test/fixtures/sqlite/gated-threads.ts'
+import { runOutsideNow, startViewer } from '../../../test/fixtures/sqlite/other-programs.ts'
+import { contextOf, forbidWritingIndex, insertPages, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
+import { rowsIn, type PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
+import { immediately } from '../../platform/eventual.ts'
+import { ViewEnded } from '../interactive/contract.ts'
+import { SqlSession } from '../interactive/session.ts'
+import { removeWal } from './file/database-file.ts'
+import { reopenedFailure } from './sql/failures.ts'
+
+// Goal: a program that only looks at a member's file harms nobody. See "Other programs" in README.md.
+// Method: real processes open the file. Where the member's own process has opened it before, SQLite's locks are gone.
+
+const look = 'SELECT count(*) FROM sqlite_master'
+const value = 'SELECT v FROM t WHERE rowid = 1'
+
+/** The database file has the value "old", and the WAL has the value "new". */
+function pairWithWal(): PagePair {
+  const pair = new PagePair()
+  pair.write("INSERT INTO t VALUES ('old')")
+  pair.maker.stop()
+  pair.maker.start()
+
+  pair.write("UPDATE t SET v = 'new'")
+  return pair
+}
+
+function copyDirectory({ directory }: PageMember): void {
+  cpSync(directory, folder(), { recursive: true })
+}
+
+function expectEqualFiles({ maker, follower }: PagePair): void {
+  expect(follower.value('PRAGMA integrity_check')).toBe('ok')
+  expect(maker.finalBytes().equals(follower.finalBytes())).toBe(true)
+}
+
+const accidents: { accident: string; cause: (member: PageMember) => void }[] = [
+  {
+    accident: 'a copy of the directory, and a look that resets the index',
+    cause: (member) => {
+      copyDirectory(member)
+      runOutsideNow(member, look)
+    },
+  },
+  {
+    accident: 'a copy of the database, and a look that deletes the WAL',
+    cause: (member) => {
+      readFileSync(member.path)
+
+      // Up to SQLite 3.50, a program that finds no lock on the database does both as it closes.
+      runOutsideNow(member, 'PRAGMA wal_checkpoint(PASSIVE)')
+      removeWal(member.path)
+    },
+  },
+  { accident: 'the deletion of the WAL', cause: ({ path }) => rmSync(`${path}-wal`) },
+]
+
+describe.each(accidents)('after $accident', ({ cause }) => {
+  test.each([
+    { way: 'the usual way', choose: () => undefined },
+    { way: 'the slower way', choose: forbidWritingIndex },
+  ])("a new client's write reaches the other member whole, in $way", ({ choose }) => {
+    choose()
+    const pair = pairWithWal()
+    pair.write(insertPages(100))
+
+    cause(pair.maker)
+    pair.write("UPDATE t SET v = v || '!'")
+
+    expect(pair.follower.value(value)).toBe('new!')
+    expect(pair.maker.problems).toEqual([expect.stringContaining('reopening the database')])
+    expectEqualFiles(pair)
+  })
+
+  test('a query sees the last write, although the index had several blocks', () => {
+    const { maker, write } = pairWithWal()
+    write(insertPages(4500))
+    write("UPDATE t SET v = 'newest' WHERE rowid = 1")
+    maker.value(value)
+
+    cause(maker)
+
+    expect(maker.select(`SELECT (${value}), count(v) FROM t`)).toEqual([['newest', 4501n]])
+  })
+
+  test('a query does not see a pending commit, which is applied later', () => {
+    const pair = pairWithWal()
+    const { maker, commit } = pair
+    const pending = maker.propose("UPDATE t SET v = 'pending'")
+
+    cause(maker)
+    const before = maker.value(value)
+    commit(pending)
+
+    expect([before, maker.value(value)]).toEqual(['new', 'pending'])
+    expectEqualFiles(pair)
+  })
+
+  test("another member's large transaction is completed", () => {
+    const pair = pairWithWal()
+    const { maker, follower } = pair
+    const entries = follower.propose(insertPages(1200))
+    const run = entries.slice(-1)
+    maker.apply(entries.slice(0, -1))
+    maker.pages.prepareStaged()
+
+    cause(maker)
+    maker.files.verify?.()
+    maker.apply(run)
+    follower.apply(entries)
+
+    expect(maker.value('SELECT count(v) FROM t')).toBe(1201n)
+    expectEqualFiles(pair)
+  })
+
+  test('a checkpoint loses nothing', () => {
+    const pair = pairWithWal()
+
+    cause(pair.maker)
+    pair.maker.stop()
+    pair.maker.start()
+
+    expect(pair.maker.value(value)).toBe('new')
+  })
+})
+
+describe('a process that has copied its directory', () => {
+  test('takes the locks again, so that a later look changes nothing', () => {
+    const { maker } = pairWithWal()
+    copyDirectory(maker)
+
+    maker.files.verify?.()
+    runOutsideNow(maker, 'SELECT v FROM t')
+
+    expect(maker.value(value)).toBe('new')
+    expect(maker.problems).toEqual([expect.stringContaining("this process has lost SQLite's locks")])
+  })
+
+  test('leaves a program behind that is still connected', async () => {
+    const pair = pairWithWal()
+    copyDirectory(pair.maker)
+    await using viewer = await startViewer(pair.maker)
+
+    pair.write("UPDATE t SET v = v || '!'")
+    viewer.endInput()
+    await viewer.succeeded()
+    pair.write("UPDATE t SET v = v || '?'")
+
+    expect([pair.maker.value(value), pair.maker.problems.length]).toEqual(['new!?', 1])
+    expectEqualFiles(pair)
+  })
+
+  test.each([
+    { step: 'its next statement', sql: 'DELETE FROM t', expected: reopenedFailure },
+    { step: 'its commit', sql: undefined, expected: undefined },
+  ])('fails an open transaction at $step, after a look has reset the index', ({ sql, expected }) => {
+    const pair = pairWithWal()
+    const { maker } = pair
+    const change = maker.begin()
+    maker.enter(() => immediately(change.execute("UPDATE t SET v = 'open'", [])))
+    copyDirectory(maker)
+    runOutsideNow(maker, look)
+
+    const outcome = sql === undefined ? undefined : maker.enter(() => change.execute(sql, []))
+
+    expect(outcome).toEqual(expected)
+    expect(() => maker.finish(change)).toThrow('run it again')
+    pair.commit([maker.rollBack()])
+    expect(maker.value(value)).toBe('new')
+    expectEqualFiles(pair)
+  })
+
+  test('gives up a write on a thread, and goes on', async () => {
+    const gate = new GatedThreads().newGate()
+    const pair = pairWithWal()
+    const { maker } = pair
+    const { ended } = maker.beginSlow(`UPDATE t SET v = ${gate.sql}`, contextOf(new SqlSession(), true))
+    await gate.reached()
+    copyDirectory(maker)
+
+    maker.files.verify?.()
+    maker.discard()
+    pair.write("UPDATE t SET v = v || '!'")
+    gate.open()
+    await ended
+
+    expect(maker.value(value)).toBe('new!')
+    expectEqualFiles(pair)
+  })
+
+  test('does not return the result of a query that was running while the index was reset', async () => {
+    const gate = new GatedThreads().newGate()
+    const { maker } = pairWithWal()
+    const reading = maker.read(`SELECT count(*), (${value}) FROM t WHERE ${gate.sql} IS NOT NULL`)
+    await gate.reached()
+
+    copyDirectory(maker)
+    runOutsideNow(maker, look)
+    gate.open()
+
+    await expect(reading).rejects.toThrow(ViewEnded)
+  })
+
+  test('stops if another program has emptied the WAL, and recovers at its next start', async () => {
+    const { maker } = pairWithWal()
+    await maker.sync()
+    copyDirectory(maker)
+    runOutsideNow(maker, 'PRAGMA wal_checkpoint(TRUNCATE)')
+
+    expect(() => maker.value(value)).toThrow(/the WAL was truncated.*restart this member/)
+
+    maker.crash()
+    maker.start()
+    expect(maker.value(value)).toBe('new')
+  })
+})
+
+describe("after a reader has obstructed the member's checkpoint, another program's checkpoint", () => {
+  /** Returns the function that ends the reader, which then runs that checkpoint. */
+  async function obstructCheckpoint({ maker, write }: PagePair): Promise<() => Promise<void>> {
+    maker.stop()
+    maker.start()
+    const viewer = await startViewer(maker, 'BEGIN; SELECT count(*) FROM t')
+    write("UPDATE t SET v = 'newer'")
+    maker.idle()
+    await maker.whenReady()
+
+    return async () => {
+      viewer.endInput()
+      await viewer.succeeded()
+    }
+  }
+
+  test('ends a read transaction that would go back in time', async () => {
+    const pair = pairWithWal()
+    const endReader = await obstructCheckpoint(pair)
+    const view = pair.maker.beginRead()
+    pair.write("UPDATE t SET v = 'newest'")
+    pair.maker.value(value)
+
+    await endReader()
+
+    await expect(rowsIn(view, value)).rejects.toThrow(ViewEnded)
+    expect([pair.maker.value(value), pair.maker.problems]).toEqual(['newest', []])
+  })
+
+  test('does not change what a query sees beside a pending commit', async () => {
+    const pair = pairWithWal()
+    const endReader = await obstructCheckpoint(pair)
+    const pending = pair.maker.propose("UPDATE t SET v = 'pending'")
+
+    await endReader()
+
+    expect(pair.maker.value(value)).toBe('newer')
+    pair.commit(pending)
+    expectEqualFiles(pair)
+  })
+})
