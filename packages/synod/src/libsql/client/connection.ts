@@ -6,14 +6,14 @@ import {
   type SqlChange,
   type SqlContext,
   SqlError,
-  type SqlFailure,
   type SqlOutcome,
   type SqlState,
   type SqlView,
   ViewEnded,
 } from '../../sqlite/interactive/contract.ts'
-import { SqlSession } from '../../sqlite/interactive/session.ts'
+import { SqlSession, type SessionNotes } from '../../sqlite/interactive/session.ts'
 import { isReadOnly, mayCreateTemporaryObject } from '../../sqlite/interactive/statement-kind.ts'
+import { mayNeedOwnConnection } from '../../sqlite/pages/sql/paths.ts'
 import type { SqlSource } from '../source.ts'
 import { CallOrder } from './call-order.ts'
 import type { IntMode, ResultSet, TransactionMode } from './client-interface.ts'
@@ -26,6 +26,7 @@ import {
   failureOf,
   firstFailureOf,
   foreignKeysResult,
+  type IndexedFailure,
   needsWriteLock,
   nestedBegin,
   outcomeOf,
@@ -49,8 +50,23 @@ interface SqlTransaction {
 /** The message of the error whose stack says where a transaction began. */
 export const originMessage = 'the transaction began here'
 
+/** These match the writes that can make a later query need its client's own connection. */
+const changesQueryPaths = /defer_foreign_keys/i
+const changesQueryPathsWithTemporaryObjects = /defer_foreign_keys|\b(?:create|alter)\b/i
+
 /** Thrown to undo a transaction that a script rolls back. */
 const scriptRollback = new Error('the script has rolled back its transaction')
+
+/** Thrown to undo a script's statements that have shared a transaction. */
+class FailedPart extends Error {
+  /** The number of statements before the one that has failed. */
+  readonly succeeded: number
+
+  constructor(succeeded: number) {
+    super('a statement of the script has failed')
+    this.succeeded = succeeded
+  }
+}
 
 /** Thrown to undo a batch. The last outcome is its failure. */
 class FailedBatch extends Error {
@@ -74,6 +90,8 @@ export class Connection {
   readonly #session: SqlSession
   /** Whether a call may have created a temporary object, even if it has not run yet. */
   #mayHaveTemporaryObjects = false
+  /** The number of writes in flight after which any query may need the client's own connection. */
+  #pathChanges = 0
   /** The value of `PRAGMA foreign_keys`. */
   #hasForeignKeys: boolean
   /** Statements with the same key run on the same session, with the same value of that pragma. */
@@ -139,7 +157,7 @@ export class Connection {
       this.#refuseNesting()
 
       const write = (): Promise<SqlOutcome[]> => this.#writeUnlessFailing(statements)
-      return statements.every(isRead) ? orAsTransaction(this.#query(statements, this.#context()), write) : write()
+      return statements.every(isRead) ? this.#readOrWrite(statements, (outcomes) => outcomes, write) : write()
     })
   }
 
@@ -282,13 +300,28 @@ export class Connection {
       eachOutcomeOf(change, statements as Statement[], context)
     const work = (change: SqlChange): Eventual<SqlOutcome> => andThen(runAll(change, [statement]), onlyOf)
 
-    const needsLock = this.#needsLock([statement])
-    if (needsLock || !/^\s*(?:insert|update|delete|replace)\b/i.test(statement.sql))
-      return this.#source.write(work, { needsLock, plan: this.#planOf([statement], context, onlyOf) })
+    const isGroupable = !this.#needsLock([statement]) && /^\s*(?:insert|update|delete|replace)\b/i.test(statement.sql)
+    if (!isGroupable) return this.#write([statement], work, this.#planOf([statement], context, onlyOf))
 
     const planAll = (statements: readonly unknown[]): WritePlan<SqlState> =>
       this.#planOf(statements as Statement[], context, (outcomes) => outcomes)
     return this.#source.write(work, { groupable: { key: this.#groupKey, item: statement, runAll, planAll } })
+  }
+
+  /** Submits a write that joins no group. */
+  #write<Result>(
+    statements: readonly Statement[],
+    work: (change: SqlChange) => Eventual<Result>,
+    plan: WritePlan<SqlState>,
+  ): Promise<Result> {
+    const needsLock = this.#needsLock(statements)
+    const writing = this.#source.write(work, { needsLock, plan })
+
+    const pattern = needsLock ? changesQueryPathsWithTemporaryObjects : changesQueryPaths
+    if (!statements.some(({ sql }) => pattern.test(sql))) return writing
+
+    this.#pathChanges++
+    return writing.finally(() => this.#pathChanges--)
   }
 
   /** With `resultOf`, the leader may run the statements. That function then gives the write's result. */
@@ -310,20 +343,51 @@ export class Connection {
   }
 
   #read(statement: Statement): Promise<SqlOutcome> {
-    const reading = this.#query([statement], this.#context()).then(onlyOf)
-    return orAsTransaction(reading, () => this.#writeAlone(statement))
+    return this.#readOrWrite([statement], onlyOf, () => this.#writeAlone(statement))
   }
 
   #readBatch(statements: readonly Statement[]): Promise<ResultSet[]> {
-    const context = this.#context()
-    const reading = this.#query(statements, context).then((outcomes) =>
-      inSequence(outcomes, (outcome, index) => readResultOf(outcome, index, this.#intMode)),
-    )
-    return orAsTransaction(reading, () => this.#writeBatch(statements, context.hasForeignKeys))
+    const hasForeignKeys = this.#hasForeignKeys
+    const resultsOf = (outcomes: SqlOutcome[]): Eventual<ResultSet[]> =>
+      inSequence(outcomes, (outcome, index) => readResultOf(outcome, index, this.#intMode))
+
+    return this.#readOrWrite(statements, resultsOf, () => this.#writeBatch(statements, hasForeignKeys))
   }
 
-  /** Runs queries on one state, up to the first that fails. Slow ones run only once that state is known to count. */
-  async #query(statements: readonly Statement[], context: SqlContext): Promise<SqlOutcome[]> {
+  /**
+   * Runs queries, or calls `write` if the storage can run them only as a transaction. That is known only later, so the
+   * client's next calls wait meanwhile if it may happen. Otherwise the queries would see their writes.
+   */
+  #readOrWrite<Result>(
+    statements: readonly Statement[],
+    conclude: (outcomes: SqlOutcome[]) => Eventual<Result>,
+    write: () => Promise<Result>,
+  ): Promise<Result> {
+    const mayBecomeWrite =
+      this.#pathChanges > 0 || statements.some(({ sql }) => mayNeedOwnConnection(this.#session, sql))
+    const mustHold = mayBecomeWrite && !this.#order.isHeld
+    const release = mustHold ? this.#order.hold() : doNothing
+
+    const answered = (outcomes: SqlOutcome[]): Eventual<Result> => {
+      release()
+      return conclude(outcomes)
+    }
+    const failed = (error: unknown): Promise<Result> => {
+      try {
+        if (error instanceof NeedsTransaction) return write()
+        throw error
+      } finally {
+        release()
+      }
+    }
+    return this.#query(statements, this.#context(), release).then(answered, failed)
+  }
+
+  /**
+   * Runs queries on one state, up to the first that fails. Slow ones run only once that state is known to count,
+   * and `onView` is called before them.
+   */
+  async #query(statements: readonly Statement[], context: SqlContext, onView: () => void): Promise<SqlOutcome[]> {
     const views = new Set<SqlView | undefined>()
     const runAll = (query: SqlView['query']): Eventual<SqlOutcome[]> =>
       untilFailure(statements, ({ sql, values }) => query(sql, values), context)
@@ -334,14 +398,17 @@ export class Connection {
 
     try {
       const found = await this.#source.read(select)
-      return Array.isArray(found) ? found : await runAll(found.query)
+      if (Array.isArray(found)) return found
+
+      onView()
+      return await runAll(found.query)
     } catch (error) {
       // The member has received a snapshot, for example.
       if (!(error instanceof ViewEnded)) throw error
     } finally {
       for (const view of views) view?.close()
     }
-    return this.#query(statements, context)
+    return this.#query(statements, context, onView)
   }
 
   /** The results are converted inside the write, because an integer that is out of range must undo the batch too. */
@@ -354,7 +421,7 @@ export class Connection {
         andThen(outcomeOf(change, statement, context), (outcome) => resultAt(outcome, index)),
       )
     const plan = this.#planOf(statements, context, (outcomes) => outcomes.map(resultAt))
-    return this.#source.write(work, { needsLock: this.#needsLock(statements), plan })
+    return this.#write(statements, work, plan)
   }
 
   async #writeUnlessFailing(statements: readonly Statement[]): Promise<SqlOutcome[]> {
@@ -370,7 +437,7 @@ export class Connection {
 
     try {
       const plan = this.#planOf(statements, context, (outcomes) => outcomes)
-      return await this.#source.write(work, { needsLock: this.#needsLock(statements), plan })
+      return await this.#write(statements, work, plan)
     } catch (error) {
       if (error instanceof FailedBatch) return error.outcomes
       throw error
@@ -462,13 +529,18 @@ export class Connection {
       hasCommitted = current?.extent.ending === 'commit'
 
       let maxAutocommits = Infinity
+      let undone: SessionNotes = {}
       while (completed < script.length) {
         const part = partAt(script, completed, maxAutocommits)
-        const running = this.#runPart(part)
-        if (part.end === script.length) release()
+        const context = { ...this.#context(part.type === 'autocommit' && !isShared(part)), ...undone }
+        const running = this.#runPart(part, context)
+        if (part.end === script.length && !isShared(part)) release()
 
-        if ((await running) === 'split') {
-          maxAutocommits = 1
+        // With these notes, the next part takes the place of this one, and so does not see its settings or counters.
+        const sharedMax = await running
+        undone = sharedMax === undefined ? {} : { position: context.position, stateAtStart: context.stateAtStart }
+        if (sharedMax !== undefined) {
+          maxAutocommits = sharedMax
           continue
         }
         hasCommitted ||= part.type === 'autocommit' || part.type === 'commit'
@@ -481,38 +553,51 @@ export class Connection {
     }
   }
 
-  /** Submits a part at once. Returns `split` if it had no effect, and its statements must be run one by one. */
-  async #runPart({ type, statements }: ScriptPart): Promise<'done' | 'split'> {
+  /**
+   * Submits a part at once. If it had to be undone, this returns how many of its statements may share a transaction
+   * in the next try.
+   */
+  async #runPart(part: ScriptPart, context: SqlContext): Promise<number | undefined> {
+    const { type, statements } = part
     if (type === 'alone') {
       throwFailure(await this.#runAlone(present(statements[0], 'a part has a statement')))
-      return 'done'
+      return undefined
     }
 
-    const context = this.#context()
-    const conclude = (failure: SqlFailure | undefined): SqlFailure | undefined => {
-      if (type === 'autocommit') return unlessFatal(failure)
+    const conclude = (failed: IndexedFailure | undefined): SqlOutcome | undefined => {
+      // Inside a transaction, SQLite may keep a part of the statement, or undo the earlier ones too.
+      if (failed !== undefined && isShared(part)) throw new FailedPart(failed.index)
+      if (type === 'autocommit') return unlessFatal(failed?.failure)
 
-      if (failure !== undefined) throw new SqlError(failure)
+      if (failed !== undefined) throw new SqlError(failed.failure)
       if (type === 'rollback' || type === 'unfinished') throw scriptRollback
       return undefined
     }
-    const work = (change: SqlChange): Eventual<SqlFailure | undefined> =>
+    const work = (change: SqlChange): Eventual<SqlOutcome | undefined> =>
       andThen(firstFailureOf(change, statements, context), conclude)
 
     try {
-      const options = { needsLock: this.#needsLock(statements), plan: this.#planOf(statements, context) }
-      throwFailure(await this.#source.write(work, options))
+      throwFailure(await this.#write(statements, work, this.#planOf(statements, context)))
     } catch (error) {
-      // OR ROLLBACK or a deferred constraint has undone the whole write, but should undo only one statement.
-      if (error instanceof SqlError && type === 'autocommit' && statements.length > 1) return 'split'
+      if (error instanceof FailedPart) return Math.max(1, error.succeeded)
+
+      // The commit has failed, as for a deferred constraint, which does not say whose statement has violated it.
+      if (error instanceof SqlError && isShared(part)) return 1
       if (error !== scriptRollback) throw error
     }
-    return 'done'
+    return undefined
   }
 }
 
+function doNothing(): void {}
+
 function isRead(statement: Statement): boolean {
   return statement.control === undefined && isReadOnly(statement.sql)
+}
+
+/** Whether the part has several statements that a file would commit one by one. */
+function isShared({ type, statements }: ScriptPart): boolean {
+  return type === 'autocommit' && statements.length > 1
 }
 
 function onlyOf(outcomes: readonly SqlOutcome[]): SqlOutcome {

@@ -1,16 +1,22 @@
 import { isDeepStrictEqual } from 'node:util'
 import { Rejected } from '../../core/errors.ts'
-import type { Eventual } from '../../platform/eventual.ts'
+import { andThen, type Eventual } from '../../platform/eventual.ts'
 import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
 import { NeedsTransaction, ViewEnded, type SqlChange, type SqlContext } from '../../sqlite/interactive/contract.ts'
 import type { SqlOutcome, SqlStatement, SqlView } from '../../sqlite/interactive/contract.ts'
 import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
+import { mayNeedOwnConnection } from '../../sqlite/pages/sql/paths.ts'
 import { scanTokens } from '../../sqlite/statements/sql-tokens.ts'
 import { CallOrder } from './call-order.ts'
 import { controlOf, type Control } from './control.ts'
 import { emptyResult, failureOf } from './outcomes.ts'
 
 type Step<Result> = (change: SqlChange) => Eventual<Result>
+/** A statement that has run on the view. */
+interface ViewStatement extends SqlStatement {
+  /** Results may be large, so one is kept only if the view needs the client's connection to give it again. */
+  outcome?: SqlOutcome
+}
 type SavepointControl = Extract<Control, { readonly name: string }>
 
 /**
@@ -22,8 +28,7 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
   readonly #context: SqlContext
   readonly #begin: () => Promise<OpenTransaction<SqlChange>>
   readonly #order = new CallOrder()
-  /** The statements that have run on the view. Their results may be large, so they are not kept. */
-  #statements: SqlStatement[] = []
+  #statements: ViewStatement[] = []
   /** The savepoints that are open on the view, from the outermost. */
   readonly #savepoints: string[] = []
   #ordinary: OpenTransaction<SqlChange> | undefined
@@ -62,8 +67,14 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
       const control = savepointControlOf(sql)
       if (control === undefined && !isReadOnly(sql)) throw new NeedsTransaction('the statement writes')
 
-      this.#statements.push({ sql, values })
-      return control === undefined ? this.#view.query(sql, values) : this.#followSavepoint(control, sql)
+      const statement: ViewStatement = { sql, values }
+      this.#statements.push(statement)
+      if (control !== undefined) return this.#followSavepoint(control, sql)
+
+      return andThen(this.#view.query(sql, values), (outcome) => {
+        if (mayNeedOwnConnection(this.#context.session, sql)) statement.outcome = outcome
+        return outcome
+      })
     },
     finish: () => undefined,
   }
@@ -98,15 +109,26 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
   }
 
   /** Sets the savepoints, and checks the reads. These are steps, so they are taken again if the transaction is repeated. */
-  async #catchUp(ordinary: OpenTransaction<SqlChange>, statements: readonly SqlStatement[]): Promise<void> {
+  async #catchUp(ordinary: OpenTransaction<SqlChange>, statements: readonly ViewStatement[]): Promise<void> {
     const isSameState = statements.length === 0 || (await ordinary.perform(() => this.#view.isCurrent()))
 
-    for (const { sql, values } of statements) {
+    for (const statement of statements) {
+      const { sql, values } = statement
       const isQuery = savepointControlOf(sql) === undefined
       if (isQuery && isSameState) continue
 
       const outcome = await ordinary.perform((change) => change.execute(sql, values, this.#context))
-      if (isQuery && !isDeepStrictEqual(outcome, await this.#view.query(sql, values))) throw staleReads()
+      if (isQuery && !isDeepStrictEqual(outcome, await this.#outcomeOnView(statement))) throw staleReads()
+    }
+  }
+
+  /** Returns undefined if the query needs the client's connection, on which the ordinary transaction is now open. */
+  async #outcomeOnView({ sql, values, outcome }: ViewStatement): Promise<SqlOutcome | undefined> {
+    try {
+      return outcome ?? (await this.#view.query(sql, values))
+    } catch (error) {
+      if (error instanceof NeedsTransaction) return undefined
+      throw error
     }
   }
 

@@ -68,11 +68,6 @@ export class SimulatedThread implements SqlThread {
     }
   }
 
-  /** A real thread cannot do that either. */
-  interrupt(): boolean {
-    return false
-  }
-
   stop(): void {
     this.isAlive = false
   }
@@ -102,9 +97,9 @@ class ThreadDatabase extends LocalDatabase {
     super.exec(sql)
   }
 
-  override rows(sql: string, values?: readonly bigint[]): SqlValue[][] {
+  override rows(sql: string): SqlValue[][] {
     this.thread.checkIdle()
-    return super.rows(sql, values)
+    return super.rows(sql)
   }
 
   override prepare(sql: string): NativeStatement {

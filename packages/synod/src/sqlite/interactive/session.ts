@@ -44,6 +44,8 @@ export class SqlSession {
   temporaryObjects: readonly TemporaryObject[] = []
   /** The temporary objects that went with an earlier connection, and that the program may still rely on. */
   lostObjects: readonly TemporaryObject[] = []
+  /** The highest value that `PRAGMA data_version` may have reported. */
+  highestDataVersion = 0
   /** Once this is set, the storage closes the connection when it is next idle. */
   isClosed = false
   /** See result-size.ts. A query beyond this limit fails, and a write ends its transaction. */

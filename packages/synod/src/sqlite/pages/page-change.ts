@@ -1,20 +1,30 @@
+/**
+ * One transaction of this member. Its job calls the methods of `PageChange` in this order:
+ *
+ * 1. `execute` for each statement, or `executeEach` once for a group. The first call chooses the connection.
+ * 2. `flush`, which really commits to the WAL.
+ * 3. `finish`, which turns that commit into a _pending_ one, whose `pages` go into the log.
+ *
+ * `rollBack` may take the place of any step. On the member's thread, each step completes at once. On another it returns
+ * a promise, so the code uses `andThen` and `orElse` in place of `await` and `catch`.
+ *
+ * @module
+ */
 import { andThen, immediately, inSequence, isPending, orElse, type Eventual } from '../../platform/eventual.ts'
 import { messageOf } from '../../core/index.ts'
-import type { ChangeInputs, InteractiveChange, PageWrites } from '../../machine/index.ts'
+import { StorageFailure, type ChangeInputs, type InteractiveChange, type PageWrites } from '../../machine/index.ts'
 import { SqlError, type SqlArguments, type SqlChange, type SqlContext } from '../interactive/contract.ts'
-import type { SqlFailure, SqlOutcome, SqlResult, SqlStatement } from '../interactive/contract.ts'
-import { integerOf, noResult } from '../interactive/pragmas.ts'
+import type { SqlFailure, SqlOutcome, SqlStatement } from '../interactive/contract.ts'
 import { ResultTooLarge } from '../interactive/result-size.ts'
-import { SqlSession, type TemporaryObject } from '../interactive/session.ts'
-import { connectionSettings, isReadOnly, type Pragma } from '../interactive/statement-kind.ts'
+import { SqlSession } from '../interactive/session.ts'
+import { isReadOnly } from '../interactive/statement-kind.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
-import { alterColumn } from './sql/alter-column.ts'
-import { readOnlyError, reopenedFailure, statementFailureOf } from './sql/failures.ts'
+import { reopenedFailure, statementFailureOf } from './sql/failures.ts'
+import { spoilsGroup } from './sql/grouping.ts'
 import type { Path, PathCounts } from './sql/paths.ts'
-import type { Effects } from './sql/sql-connection.ts'
-import { statementOf, type Statement } from './sql/statement.ts'
-import { checkFiresNoLostTrigger, checkNamesNoLostObject, forgetLostTarget } from './sql/temporary-objects.ts'
+import { StatementRunner } from './sql/statement-runner.ts'
+import { statementOf } from './sql/statement.ts'
 import type { Writer } from './sql/writer.ts'
 import type { Writers } from './sql/writers.ts'
 import type { PendingCommit, PendingCommits } from './state/pending-commits.ts'
@@ -28,6 +38,7 @@ export interface ChangeHost {
   readonly writers: Pick<Writers, 'threadFor'>
   /** Returns the session's connection on this thread, or on the member's, ready for a transaction. */
   writerFor(context: SqlContext, thread: SqlThread | undefined): Writer
+  dataVersionOf(session: SqlSession, seesPending: boolean): bigint
   /** Called when a statement on a thread has ended. */
   statementEnded(): void
   /** Throws a `StorageFailure` if a statement's error is due to a damaged file. */
@@ -38,67 +49,67 @@ export interface ChangeHost {
   undone(): void
 }
 
-/**
- * One transaction of this member. It runs on its client's connection, and `finish` really commits it to the WAL. Its
- * pages then go into the log, and it stays _pending_ until the log has applied it.
- */
 export class PageChange implements SqlChange, InteractiveChange {
-  isRepeatable = true
+  /** Set by `finish`, if the transaction has changed a page. */
   commit: PendingCommit | undefined
-  /** Undefined until the first statement. */
-  writer: Writer | undefined
-  /** The temporary objects that the session had before, if the transaction has written to any. */
-  earlierTemporaryObjects: readonly TemporaryObject[] | undefined
-  /** Whether other connections must load the schema again. */
-  changesSchema = false
   private readonly host: ChangeHost
   private readonly inputs: ChangeInputs
-  private thread: SqlThread | undefined
+  /** It is `refused` if the commit is large, and the disk lacks room for it. */
+  private stage: 'new' | 'open' | 'flushed' | 'committed' | 'refused' | 'rolledBack' = 'new'
+  /** Undefined until the change has a connection. */
+  private runner: StatementRunner | undefined
   private path: Path = 'write_at_once'
   /** Settles when the statement on the thread has ended, and its effects are noted. */
   private running: Promise<unknown> | undefined
   /** Once this is set, no further statement begins. */
   private isStopped = false
+  /** The latest failure. If it `endsTransaction`, the change can only be rolled back. */
+  private failure: SqlFailure | undefined
+  /** The result of `pages`, which may be asked for again. */
   private encoded: Uint8Array | undefined
-  private stage: 'new' | 'open' | 'committed' | 'rolledBack' = 'new'
-  /** Whether a statement has changed the schema with `writable_schema`, which switches SQLite's checks off. */
-  private hasEditedSchema = false
-  /** Whether all its writes are DELETE or DROP. Those may need new pages too, as in a full-text index. */
-  private onlyDeletes = true
-  /** Whether a statement has failed. On a full disk, it may have left frames that have taken all space. */
-  private hasFailed = false
-  /** Whether its commit is large, and was refused for lack of space. */
-  private mayLackRoom = false
-  /** The failure after which the transaction can only be rolled back. */
-  private fatal: SqlFailure | undefined
 
   constructor(host: ChangeHost, inputs: ChangeInputs) {
     this.host = host
     this.inputs = inputs
   }
 
+  get writer(): Writer | undefined {
+    return this.runner?.writer
+  }
+
   /** Whether the transaction may hold SQLite's write lock. */
   get isOpen(): boolean {
-    return this.stage === 'open'
+    return this.stage === 'open' || this.stage === 'flushed'
   }
 
   get isRunning(): boolean {
     return this.running !== undefined
   }
 
+  /** Nothing can undo a committed change to temporary objects, so a second attempt would see the first. */
+  get isRepeatable(): boolean {
+    return this.runner?.earlierTemporaryObjects === undefined && this.runner?.hasDroppedLostObject !== true
+  }
+
+  private get fatal(): SqlFailure | undefined {
+    return this.failure?.endsTransaction === true ? this.failure : undefined
+  }
+
+  // Statements
+
   execute(sql: string, values: SqlArguments, context?: SqlContext): Eventual<SqlOutcome> {
     this.checkConnection()
     if (this.fatal !== undefined) return this.fatal
-    if (this.writer !== undefined) return this.executeOn(this.writer, sql, values)
+    if (this.runner !== undefined) return this.executeOn(this.runner, sql, values)
 
-    return andThen(this.begin(context ?? ownContext(), sql), (writer) => this.executeOn(writer, sql, values))
+    return andThen(this.begin(context ?? ownContext(), sql), (runner) => this.executeOn(runner, sql, values))
   }
 
   describe(sql: string, context: SqlContext): Eventual<SqlOutcome> {
     this.checkConnection()
     if (this.fatal !== undefined) return this.fatal
 
-    return andThen(this.writer ?? this.begin(context, sql), (writer) => {
+    return andThen(this.runner ?? this.begin(context, sql), ({ writer }) => {
       this.checkNotStopped()
       try {
         return writer.describe(statementOf(sql))
@@ -108,40 +119,88 @@ export class PageChange implements SqlChange, InteractiveChange {
     })
   }
 
-  private executeOn(writer: Writer, sql: string, values: SqlArguments): Eventual<SqlOutcome> {
+  /** Tries the statements in one SQLite transaction, which is faster. If that could change a result, each has its own. */
+  executeEach(statements: readonly SqlStatement[], context: SqlContext): Eventual<SqlOutcome[]> {
+    return andThen(this.begin(context, undefined), (runner) => {
+      const { writer } = runner
+      const runOne = ({ sql, values }: SqlStatement): Eventual<SqlOutcome> => this.execute(sql, values)
+      const runSeparately = (): Eventual<SqlOutcome[]> => inSequence(statements, runOne)
+
+      this.checkNotStopped()
+      if (!this.orAbort(() => writer.beginGroup())) return runSeparately()
+      if (this.path === 'write_at_once') this.path = 'write_in_group'
+
+      return andThen(inSequence(statements, runOne, spoilsGroup), (outcomes) => {
+        if (!outcomes.some(spoilsGroup)) return outcomes
+
+        this.startOver(runner, context)
+        return runSeparately()
+      })
+    })
+  }
+
+  /** Takes back all that a group has done, including its effect on the client's counters. */
+  private startOver(runner: StatementRunner, context: SqlContext): void {
+    const { writer } = runner
+    if (this.fatal !== undefined && !writer.db.isOpen) throw new SqlError(this.fatal)
+    this.checkNotStopped()
+
+    this.orAbort(() => {
+      runner.rollBack()
+      context.session.rewind(context)
+      writer.useSessionState()
+    })
+    this.failure &&= { ...this.failure, endsTransaction: false }
+    this.path = 'write_after_group'
+  }
+
+  /** Chooses the connection. `firstSql` is undefined for a group. */
+  private begin(context: SqlContext, firstSql: string | undefined): Eventual<StatementRunner> {
+    const { host, inputs } = this
+    const { session } = context
+    this.stage = 'open'
+
+    return andThen(host.writers.threadFor(session, inputs.mayBeSlow === true), (thread) => {
+      this.checkNotStopped()
+      this.path = this.pathOf(context, firstSql, thread)
+
+      const writer = this.orAbort(() => host.writerFor(context, thread))
+      host.file.writingThread = thread
+      this.runner = new StatementRunner({
+        writer,
+        inputs,
+        extensions: host.file.extensions,
+        dataVersion: () => host.dataVersionOf(session, true),
+        checkNotStopped: () => this.checkNotStopped(),
+      })
+
+      if (!context.isAutocommit) this.orAbort(() => writer.db.rows('BEGIN'))
+      return this.runner
+    })
+  }
+
+  private pathOf(context: SqlContext, firstSql: string | undefined, thread: SqlThread | undefined): Path {
+    if (context.stateAtStart !== undefined) return 'write_repeated'
+    if (this.inputs.mustBeSmall === true) return 'write_as_guest'
+    if (context.isAutocommit && firstSql !== undefined && isReadOnly(firstSql)) return 'query_as_write'
+    return thread === undefined ? 'write_at_once' : 'write_on_thread'
+  }
+
+  private executeOn(runner: StatementRunner, sql: string, values: SqlArguments): Eventual<SqlOutcome> {
     this.checkNotStopped()
     this.host.paths.add(this.path)
-    const wasInTransaction = writer.db.isTransaction
 
-    const outcome = orElse<SqlOutcome>(
-      () => this.run(writer, statementOf(sql), values),
-      (error) => {
-        const failure = this.noteFailure(error, !writer.db.isOpen || (wasInTransaction && !writer.db.isTransaction))
+    const { db } = runner.writer
+    const wasInTransaction = db.isTransaction
 
-        // SQLite makes all of a statement's changes before it returns the first row, so the caller must undo them.
-        const hasUnreportedChanges = error instanceof ResultTooLarge && statementOf(sql).kind === 'write'
-        return hasUnreportedChanges ? { ...failure, endsTransaction: true } : failure
-      },
-    )
-    return this.whileRunning(outcome)
-  }
+    const failed = (error: unknown): SqlFailure => {
+      const failure = this.noteFailure(error, !db.isOpen || (wasInTransaction && !db.isTransaction))
 
-  /** Ends the transaction if its connection had to be closed, because another program has reset the WAL index. */
-  private checkConnection(): void {
-    const { writer, host } = this
-    if (writer === undefined || this.isStopped) return
-
-    orFail(() => host.file.checkIndex())
-    if (!writer.db.isOpen) this.fatal ??= reopenedFailure
-  }
-
-  private noteFailure(error: unknown, endsTransaction: boolean): SqlFailure {
-    if (!this.isStopped) this.host.checkDamage(error)
-
-    const failure = statementFailureOf(error, endsTransaction)
-    this.hasFailed = true
-    if (endsTransaction) this.fatal = failure
-    return failure
+      // SQLite makes all of a statement's changes before it returns the first row, so the caller must undo them.
+      const hasUnreportedChanges = error instanceof ResultTooLarge && statementOf(sql).kind === 'write'
+      return hasUnreportedChanges ? { ...failure, endsTransaction: true } : failure
+    }
+    return this.whileRunning(orElse<SqlOutcome>(() => runner.run(statementOf(sql), values), failed))
   }
 
   private whileRunning<Result>(work: Eventual<Result>): Eventual<Result> {
@@ -155,185 +214,116 @@ export class PageChange implements SqlChange, InteractiveChange {
     return running
   }
 
+  // Failures
+
+  /** Ends the transaction if its connection had to be closed, because another program has reset the WAL index. */
+  private checkConnection(): void {
+    const { writer, host } = this
+    if (writer === undefined || this.isStopped) return
+
+    orFail(() => host.file.checkIndex())
+    if (!writer.db.isOpen && this.fatal === undefined) this.failure = reopenedFailure
+  }
+
+  private noteFailure(error: unknown, endsTransaction: boolean): SqlFailure {
+    if (!this.isStopped) this.host.checkDamage(error)
+
+    this.failure = statementFailureOf(error, endsTransaction)
+    return this.failure
+  }
+
+  /**
+   * Runs Synod's own SQL on the client's connection. The client's settings or its schema can make that fail, so an error
+   * ends only this transaction. It stops the member only if the file is damaged.
+   */
+  private orAbort<Result>(work: () => Result): Result {
+    try {
+      return work()
+    } catch (error) {
+      throw new SqlError(this.noteFailure(error, true))
+    }
+  }
+
   /** The job has given this change up, and ignores the error. */
   private checkNotStopped(): void {
     if (this.isStopped) throw new Error('the transaction was rolled back')
   }
 
-  executeEach(statements: readonly SqlStatement[], context: SqlContext): Eventual<SqlOutcome[]> {
-    const runAll = (): Eventual<SqlOutcome[]> =>
-      inSequence(statements, ({ sql, values }) => this.execute(sql, values, context))
-
-    return andThen(this.begin(context, ''), (writer) => {
-      this.checkNotStopped()
-      if (!writer.db.isTransaction && writer.allowsGrouping) writer.db.rows('BEGIN')
-      if (writer.db.isTransaction && this.path === 'write_at_once') this.path = 'write_in_group'
-
-      return andThen(runAll(), (outcomes) => {
-        if (this.fatal === undefined) return outcomes
-        if (!writer.db.isOpen) throw new SqlError(this.fatal)
-        this.checkNotStopped()
-
-        // A statement has rolled back the others too, as with OR ROLLBACK, so each needs a transaction of its own.
-        this.fatal = undefined
-        this.path = 'write_after_group'
-        orFail(() => {
-          writer.saveState()
-          this.host.writerFor(context, this.thread)
-        })
-        return runAll()
-      })
-    })
-  }
-
-  private begin(context: SqlContext, firstSql: string): Eventual<Writer> {
-    const { host } = this
-    this.stage = 'open'
-
-    const beginOn = (thread: SqlThread | undefined): Writer => {
-      this.path = this.pathOf(context, firstSql, thread)
-      const writer = host.writerFor(context, thread)
-      this.writer = writer
-      this.thread = thread
-      host.file.writingThread = thread
-
-      // An edit of the schema table needs a second statement in its transaction. See `flush`.
-      const mayEditSchema = writer.session.state.settings.has('writable_schema') && !/^\s*vacuum\b/i.test(firstSql)
-      if (!context.isAutocommit || mayEditSchema) writer.db.rows('BEGIN')
-      return writer
-    }
-
-    return andThen(host.writers.threadFor(context.session, this.inputs.mayBeSlow === true), (thread) => {
-      this.checkNotStopped()
-      return orFail(() => beginOn(thread))
-    })
-  }
-
-  private pathOf(context: SqlContext, firstSql: string, thread: SqlThread | undefined): Path {
-    if (context.stateAtStart !== undefined) return 'write_repeated'
-    if (this.inputs.mustBeSmall === true) return 'write_as_guest'
-    if (context.isAutocommit && firstSql !== '' && isReadOnly(firstSql)) return 'query_as_write'
-    return thread === undefined ? 'write_at_once' : 'write_on_thread'
-  }
-
-  private run(writer: Writer, statement: Statement, values: SqlArguments): Eventual<SqlResult> {
-    const { session } = writer
-    if (statement.pragma !== undefined) checkPragma(writer, statement.pragma)
-
-    if (session.lostObjects.length > 0) {
-      checkNamesNoLostObject(session, statement)
-
-      // SQLite would drop the table of the same name that the temporary one has hidden.
-      const isDropped = forgetLostTarget(session, statement) && statement.verb === 'DROP'
-      if (isDropped) this.isRepeatable = false
-      if (isDropped) return noResult
-    }
-
-    if (statement.columnChange !== undefined) {
-      const run = (sql: string, given: SqlArguments = []): Eventual<SqlResult> => {
-        this.checkNotStopped()
-        return this.run(writer, statementOf(sql), given)
-      }
-      return alterColumn(statement.columnChange, { writer, extensions: this.host.file.extensions, run })
-    }
-
-    const check = ({ writtenTables, optimizes }: Effects): void => {
-      if (session.isReadOnly && optimizes) throw readOnlyError()
-      checkFiresNoLostTrigger(session, writtenTables)
-    }
-
-    writer.db.useInputs(this.inputs)
-    const running = orElse(
-      () => writer.run(statement, values, session.resultBytesMax, check),
-      (error) => {
-        if (writer.db.isOpen) this.followEffects(writer, statement)
-        throw error
-      },
-    )
-
-    return andThen(running, (result) => {
-      if (!writer.db.isOpen) throw new Error("the statement's connection was closed")
-
-      if (statement.pragma !== undefined) this.followPragma(writer, statement, statement.pragma)
-      this.followEffects(writer, statement)
-      return result
-    })
-  }
-
-  private followPragma(writer: Writer, { sql }: Statement, { name, value }: Pragma): void {
-    if (name === 'optimize' || (name === 'schema_version' && value !== undefined)) this.changesSchema = true
-    if (value === undefined || !connectionSettings.has(name)) return
-
-    const { session } = writer
-    const settings = new Map(session.state.settings).set(name, sql)
-    if (name === 'writable_schema' && writer.pragma(name) === 0n) settings.delete(name)
-
-    session.state = { ...session.state, settings }
-    writer.noteSettings(settings)
-  }
-
-  private followEffects(writer: Writer, { kind, verb }: Statement): void {
-    const { writesCatalog, writesTemporary, optimizes } = writer.effects
-    const { session } = writer
-
-    this.onlyDeletes &&= verb === 'DELETE' || verb === 'DROP' || kind === 'query' || kind === 'savepoint'
-    this.changesSchema ||= kind === 'schema' || verb === 'VACUUM' || writesCatalog || optimizes
-    this.hasEditedSchema ||= writesCatalog && session.state.settings.has('writable_schema')
-
-    const mayChangeSchema = kind === 'schema' || (verb === 'ROLLBACK' && this.changesSchema)
-    if (mayChangeSchema) writer.forgetStatements()
-
-    // ALTER TABLE looks through the temporary schema even if that is empty.
-    const before = session.temporaryObjects
-    const mayChangeObjects = mayChangeSchema && (writesTemporary || this.earlierTemporaryObjects !== undefined)
-    if (mayChangeObjects) writer.saveTemporaryObjects()
-    if (writesTemporary && before.length + session.temporaryObjects.length > 0) this.earlierTemporaryObjects ??= before
-  }
+  // The commit
 
   /** Commits in SQLite, which may take a while. `finish` reports a failure. */
   flush(): Eventual<unknown> {
-    const { writer } = this
+    const { runner } = this
+    this.checkConnection()
 
     // The change is about to be undone. Or it has been, and the connection's transaction is another change's.
-    this.checkConnection()
-    if (this.isStopped || this.fatal !== undefined || writer?.db.isTransaction !== true) return undefined
+    if (this.isStopped) return undefined
+    if (runner === undefined || this.stage !== 'open' || this.fatal !== undefined) return undefined
+    this.stage = 'flushed'
 
+    const { writer } = runner
     const commit = (): Eventual<unknown> => {
       // Without a new version, the connections of other programs would keep the old schema.
-      if (this.hasEditedSchema) writer.db.exec(`PRAGMA schema_version = ${writer.pragma('schema_version') + 1n}`)
-      return writer.db.commit()
+      if (runner.hasEditedSchema) writer.db.exec(`PRAGMA schema_version = ${writer.pragma('schema_version') + 1n}`)
+      return writer.db.isTransaction ? writer.db.commit() : undefined
     }
     return this.whileRunning(orElse(commit, (error) => this.noteFailure(error, true)))
   }
 
   /** Commits. Throws a `SqlError` if SQLite or Synod refuses that, and `rollBack` must then follow. */
   finish(): void {
+    const { host, writer } = this
     this.checkNotStopped()
     immediately(this.flush())
     if (this.fatal !== undefined) throw new SqlError(this.fatal)
 
+    this.orAbort(() => writer?.saveSessionState())
     orFail(() => {
-      this.writer?.saveState()
-      this.commit = this.host.pending.capture(this.changesSchema, true)
-      if (this.hasFailed) this.host.file.trimWal()
+      this.capture(true)
+
+      // On a full disk, a statement that has failed may have left frames that have taken all space.
+      if (this.failure !== undefined) host.file.trimWal()
     })
-    this.host.file.writingThread = undefined
+    host.file.writingThread = undefined
     this.stage = 'committed'
-    if (this.earlierTemporaryObjects !== undefined) this.isRepeatable = false
 
     // If the capture has closed the connection, it has also dropped the commit.
-    if (this.writer?.db.isOpen === false) throw new SqlError(reopenedFailure)
+    if (writer?.db.isOpen === false) throw new SqlError(reopenedFailure)
+    if (this.commit !== undefined) this.checkCommit(this.commit)
+  }
 
-    const { commit } = this
-    if (commit === undefined) return
+  /** Makes a pending commit of what the connection has committed. `isNeeded` is false if that will be undone. */
+  private capture(isNeeded: boolean): void {
+    const { host, writer } = this
+    const changesSchema = this.runner?.changesSchema === true
 
-    if (this.hasEditedSchema) this.checkSchemaLoads()
-    if (commit.parts > 1 && this.inputs.mustBeSmall === true) throw new Error('the transaction needs several parts')
+    this.commit = host.pending.capture(changesSchema, isNeeded)
+    writer?.noteOwnCommit(host.file.header, changesSchema || this.failure !== undefined)
+  }
 
-    // Undoing a large commit in the usual way needs as much space again.
-    this.mayLackRoom = commit.parts > 1
-    this.host.checkDiskSpace(commit, this.onlyDeletes)
-    this.mayLackRoom = false
+  private checkCommit(commit: PendingCommit): void {
+    const isLarge = commit.parts > 1
+    if (this.runner?.hasEditedSchema === true) this.checkSchemaLoads()
+    if (isLarge && this.inputs.mustBeSmall === true) throw new Error('the transaction needs several parts')
+
+    try {
+      this.host.checkDiskSpace(commit, this.runner?.onlyDeletes !== false)
+    } catch (error) {
+      if (isLarge) this.stage = 'refused'
+      throw error
+    }
+  }
+
+  private checkSchemaLoads(): void {
+    const db = this.orAbort(() => this.host.file.connect({ readOnly: true }))
+    try {
+      db.exec('SELECT 1 FROM sqlite_master LIMIT 1')
+    } catch (error) {
+      const message = `the transaction was rolled back, because SQLite cannot load its schema: ${messageOf(error)}`
+      throw new SqlError(statementFailureOf(new Error(message), true))
+    } finally {
+      db.close()
+    }
   }
 
   /** The pages of a change that is finished. A large one has them encoded later, one part at a time. */
@@ -346,72 +336,59 @@ export class PageChange implements SqlChange, InteractiveChange {
     return { parts: 0, bytes: this.encoded }
   }
 
-  private checkSchemaLoads(): void {
-    const db = orFail(() => this.host.file.connect({ readOnly: true }))
-    try {
-      db.exec('SELECT 1 FROM sqlite_master LIMIT 1')
-    } catch (error) {
-      const message = `the transaction was rolled back, because SQLite cannot load its schema: ${messageOf(error)}`
-      throw new SqlError(statementFailureOf(new Error(message), true))
-    } finally {
-      db.close()
-    }
-  }
+  // Undoing
 
-  /** Lets no further statement begin. If one is running that cannot be interrupted, `rollBack` must wait for the result. */
+  /** Lets no further statement begin. One that is running cannot be interrupted, so `rollBack` must wait for the result. */
   stop(): Promise<unknown> | undefined {
     this.isStopped = true
-    return this.running === undefined || this.thread?.interrupt() === true ? undefined : this.running
+    return this.running
   }
 
   /** Undoes the transaction, whose `pages` nobody has asked for. */
   rollBack(): void {
-    const { writer, host } = this
-    if (this.stage === 'rolledBack') return
+    const { host, stage } = this
+    if (stage === 'rolledBack') return
     this.stage = 'rolledBack'
     this.isStopped = true
     host.file.writingThread = undefined
 
-    const wasInTransaction = writer?.db.isOpen === true && (writer.db.isTransaction || this.fatal !== undefined)
-    if (wasInTransaction) this.rollBackInSqlite(writer)
-    else this.undoCommit()
+    // Outside a transaction, SQLite has committed each statement as soon as it has run.
+    const isCaptured = stage === 'committed' || stage === 'refused'
+    if (!isCaptured) {
+      this.rollBackInSqlite()
+      this.capture(false)
+    }
 
-    if (host.file.isOpen) host.file.trimWal()
-  }
-
-  private undoCommit(): void {
-    const { host, writer } = this
-
-    // A repetition sets the connection's counters back only if it knows that they have changed.
-    if (writer?.db.isOpen === true) writer.saveState()
-
-    // A single statement is committed as soon as it has run.
-    this.commit ??= host.pending.capture(this.changesSchema, false)
     if (this.commit !== undefined) {
-      if (this.mayLackRoom && host.file.canShow(this.commit.headerBefore)) host.pending.eraseNewest()
+      // Undoing a large commit in the usual way needs as much space again.
+      if (stage === 'refused' && host.file.canShow(this.commit.headerBefore)) host.pending.eraseNewest()
       else host.pending.undoNewest()
       host.undone()
     }
     this.commit = undefined
+
     this.dropConnectionIfChanged()
+    if (host.file.isOpen) host.file.trimWal()
   }
 
-  private rollBackInSqlite(writer: Writer): void {
-    if (writer.db.isTransaction) writer.db.exec('ROLLBACK')
-    writer.saveState()
+  private rollBackInSqlite(): void {
+    const { runner } = this
+    if (runner?.writer.db.isOpen !== true) return
+    if (!runner.writer.db.isTransaction && this.fatal === undefined) return
 
-    if (this.changesSchema) writer.reloadSchema()
-    if (this.earlierTemporaryObjects !== undefined) writer.saveTemporaryObjects()
-    this.earlierTemporaryObjects = undefined
+    try {
+      runner.rollBack()
+    } catch (error) {
+      if (error instanceof StorageFailure) throw error
+
+      // The caller already has an error. Closing the connection rolls back too, whatever the client has set.
+      runner.writer.close()
+    }
   }
 
-  /** Called when the commit is undone. Its changes to temporary objects cannot be, so all of those are given up. */
+  /** Called when the commit is undone. */
   dropConnectionIfChanged(): void {
-    const { writer, earlierTemporaryObjects } = this
-    if (writer === undefined || earlierTemporaryObjects === undefined) return
-
-    writer.giveUp(earlierTemporaryObjects)
-    this.earlierTemporaryObjects = undefined
+    this.runner?.dropConnectionIfChanged()
   }
 }
 
@@ -419,14 +396,4 @@ function ownContext(): SqlContext {
   const session = new SqlSession()
   session.isClosed = true
   return { session, hasForeignKeys: true, isAutocommit: false }
-}
-
-/** A connection that has seen an earlier schema with the same version would go on using that. */
-function checkPragma(writer: Writer, { name, value }: Pragma): void {
-  if (name !== 'schema_version' || value === undefined) return
-
-  const current = writer.pragma('schema_version')
-  const wanted = integerOf(value)
-  if (wanted <= current || wanted >= 2n ** 31n)
-    throw new Error(`PRAGMA schema_version can only be raised, and is ${current}`)
 }

@@ -8,6 +8,7 @@ import { newImage } from './file/page.ts'
 import type { IndexHeader } from './file/wal-index.ts'
 import { PageChange, type ChangeHost } from './page-change.ts'
 import { PageDraft } from './page-draft.ts'
+import { DataVersions } from './sql/data-versions.ts'
 import { isSchemaError, schemaAdvice } from './sql/failures.ts'
 import type { PathCounts } from './sql/paths.ts'
 import { Plans } from './sql/plans.ts'
@@ -61,6 +62,7 @@ export class PageDatabase implements ChangeHost {
   abandoned: Abandoned | undefined
   private readonly parts: PageDatabaseParts
   private readonly newestPlans: Plans
+  private readonly dataVersions = new DataVersions()
   private draft: PageDraft | undefined
   private large: LargeTransaction | undefined
   /** These identify the schema of the applied state, and that after the pending commits. No ID is used for two. */
@@ -81,7 +83,7 @@ export class PageDatabase implements ChangeHost {
     this.paths = parts.paths
     this.pending = new PendingCommits(file, applied)
     this.readers = new Readers(file, this.pending)
-    this.writers = new Writers(file, threads)
+    this.writers = new Writers(file, threads, parts.log)
     this.newestPlans = new Plans(file, () => orFail(() => applied.publish()))
     this.statementEnded = parts.statementEnded
     file.afterMove = (reason) => this.connectionsClosed(reason)
@@ -150,10 +152,12 @@ export class PageDatabase implements ChangeHost {
   }
 
   readerFor(session: SqlSession | undefined): SqlConnection {
+    const state = session?.state ?? initialSessionState
+    this.readers.closeUnfit(state.settings)
+
     const reader = this.tryReader()
     if (reader === undefined) throw new NeedsTransaction('the query must wait for a statement on a thread')
 
-    const state = session?.state ?? initialSessionState
     this.readers.counters = state
     reader.useSettings(state.settings)
     return reader
@@ -166,20 +170,14 @@ export class PageDatabase implements ChangeHost {
     return reader
   }
 
-  /** Whether a client's connection and its counters may show a transaction that a query must not see. */
-  get areSessionsAhead(): boolean {
-    return !this.isInDraft && (this.draft?.isEmpty === false || this.abandoned !== undefined)
+  /** Whether the client's connection and its counters may show a transaction that a query must not see. */
+  isAhead(session: SqlSession): boolean {
+    return !this.isInDraft && (this.draft?.hasWorkOf(session) === true || this.abandoned !== undefined)
   }
 
-  /** The session's own connection shows what is not replicated yet, so it serves only if there is nothing of that kind. */
-  writerForQuery({ session, hasForeignKeys }: SqlContext): Writer {
-    if (this.areSessionsAhead || this.writers.isTiedToThread(session))
-      throw new NeedsTransaction("the query needs its client's connection, which is in use")
-
-    const writer = this.writers.connectionOf(session)
-    orFail(() => writer.prepareFor(this.newestSchemaId, hasForeignKeys, 'query'))
-    writer.db.useInputs(undefined)
-    return writer
+  dataVersionOf(session: SqlSession, seesPending: boolean): bigint {
+    const pendingCommits = seesPending ? (this.draft?.commitsOfOthers(session) ?? 0) : 0
+    return this.dataVersions.of(session, this.parts.applied.changes + pendingCommits)
   }
 
   /** SQLite reports damage in the same way whether the disk has caused it or a statement, as with `writable_schema`. */
@@ -231,15 +229,16 @@ export class PageDatabase implements ChangeHost {
   writerFor(context: SqlContext, thread: SqlThread | undefined): Writer {
     const { file } = this
     context.session.rewind(context)
-    file.checkUnchanged()
 
-    // SQLite would begin a WAL that its recovery can find.
-    if (file.writesIndex && file.frames === 0) this.parts.applied.rewrite([])
-    this.readers.keepCurrentCommit()
+    orFail(() => {
+      file.checkUnchanged()
 
-    const writer = this.writers.forTransaction(context.session, thread)
-    writer.prepareFor(this.newestSchemaId, context.hasForeignKeys, 'transaction')
-    return writer
+      // SQLite would begin a WAL that its recovery can find.
+      if (file.writesIndex && file.frames === 0) this.parts.applied.rewrite([])
+      this.readers.keepCurrentCommit()
+    })
+
+    return this.writers.forTransaction(context, thread, this.newestSchemaId)
   }
 
   checkDiskSpace({ pages, pageCount, pageCountBefore }: PendingCommit, onlyDeletes: boolean): void {
@@ -268,6 +267,7 @@ export class PageDatabase implements ChangeHost {
 
     if (change?.commit !== undefined) {
       this.pending.keepOldest()
+      if (change.writer !== undefined) this.dataVersions.noteOwnCommit(change.writer.session)
       this.appliedSchemaId = this.schemaIds.get(change) ?? this.appliedSchemaId
     }
     this.parts.settled()

@@ -1,5 +1,6 @@
 import { assert, present, Queue } from '../../core/index.ts'
 import type { Draft } from '../../machine/index.ts'
+import type { SqlSession } from '../interactive/session.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { PageChange } from './page-change.ts'
 import type { Writer } from './sql/writer.ts'
@@ -29,9 +30,19 @@ export class PageDraft implements Draft {
     this.host = host
   }
 
-  /** Whether no transaction is open or in flight. */
-  get isEmpty(): boolean {
-    return !this.isOpen || (this.current === undefined && this.runs.length === 0)
+  /** Whether one of the session's transactions is open or in flight. */
+  hasWorkOf(session: SqlSession): boolean {
+    if (!this.isOpen) return false
+
+    for (const { change } of this.runs) if (change?.writer?.session === session) return true
+    return this.current?.writer?.session === session
+  }
+
+  /** Counts the pending commits of all other sessions. */
+  commitsOfOthers(session: SqlSession): number {
+    if (!this.isOpen) return 0
+    return [...this.runs].filter(({ change }) => change?.commit !== undefined && change.writer?.session !== session)
+      .length
   }
 
   /** Whether a transaction that is open or in flight has run on this connection. */

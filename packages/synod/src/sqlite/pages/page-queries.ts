@@ -1,16 +1,29 @@
+/**
+ * Runs this member's queries. Inside the draft, a query sees the pending commits, and otherwise the applied state.
+ *
+ * A short query runs at once, on a _reader_ that all clients share. Any other gets a view of the same state, and then
+ * waits for a thread. A query that needs its client's own connection runs there, or becomes a transaction if that is in
+ * use. The table of paths in README.md has the details.
+ *
+ * @module
+ */
 import { andThen, immediately, orElse, type Eventual } from '../../platform/eventual.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import { NeedsTransaction, ViewEnded, type SqlArguments, type SqlContext } from '../interactive/contract.ts'
 import type { SqlOutcome, SqlResult, SqlStatement, SqlView } from '../interactive/contract.ts'
+import { settingOf } from '../interactive/pragmas.ts'
 import type { SqlSession } from '../interactive/session.ts'
 import { orFail } from '../node-sqlite.ts'
-import type { IndexHeader } from './file/wal-index.ts'
 import type { PageDatabase } from './page-database.ts'
 import type { CounterValues } from './sql/counters.ts'
+import { asksDataVersion } from './sql/data-versions.ts'
 import { statementFailureOf } from './sql/failures.ts'
+import { defersForeignKeys } from './sql/paths.ts'
 import type { Effects, SqlConnection } from './sql/sql-connection.ts'
 import { statementOf, tryStatementOf, type Statement } from './sql/statement.ts'
 import { checkNamesNoLostObject, mayUseTemporaryObjects } from './sql/temporary-objects.ts'
+import type { Writer } from './sql/writer.ts'
+import type { DatabaseState } from './sql/writers.ts'
 import { ReadPool } from './threads/read-pool.ts'
 import type { Threads } from './threads/threads.ts'
 import type { View, Views } from './views.ts'
@@ -21,21 +34,27 @@ interface PageQueriesParts {
   readonly threads: Threads
 }
 
-/** What the queries of a view know about their client's connection. */
+interface Query {
+  readonly statement: Statement
+  readonly values: SqlArguments
+  readonly context: SqlContext
+}
+
+/** What a view has noted about its client when it was opened. */
 interface ClientState {
-  readonly hasForeignKeys: boolean
   /** Undefined if they may come from a transaction that is not replicated. */
   readonly counters: CounterValues | undefined
+  readonly dataVersion: bigint
 }
 
 const disturbed = "another program has run a checkpoint, or this process has lost SQLite's locks"
 
-const wrongConnection = new NeedsTransaction("the query needs its client's connection")
-
 /**
- * Runs this member's queries. A short one runs at once. Any other gets a view of the same state, and then waits for a
- * thread. Inside the draft, that state has the pending commits, and otherwise it is the applied one.
+ * Keeps a reader from running a query that asks about its client's connection. A view in the schema can hide that, so
+ * it shows only once SQLite has prepared the query. Throwing is the only way to stop there.
  */
+const wrongConnection = new Error("the query needs its client's connection")
+
 export class PageQueries {
   readonly pool: ReadPool
   private readonly parts: PageQueriesParts
@@ -49,14 +68,14 @@ export class PageQueries {
     this.pool = new ReadPool(parts.threads, parts.database.file)
   }
 
-  // On the member's thread
+  // Queries that run at once
 
   query(sql: string, values: SqlArguments, context: SqlContext | undefined): SqlOutcome {
     this.prepare()
     const { interferences } = this.database.file
 
     try {
-      const result = immediately(this.queryNow(statementOf(sql), values, context))
+      const result = immediately(this.queryAtOnce(statementOf(sql), values, context))
       if (!this.wasDisturbedSince(interferences)) return result
     } catch (error) {
       if (error instanceof StorageFailure || !this.wasDisturbedSince(interferences)) return this.failureOf(error)
@@ -78,9 +97,11 @@ export class PageQueries {
 
     try {
       const statement = statementOf(sql)
-      const needsWriter = this.usesTemporaryObjects(context.session, statement)
-      const connection = needsWriter ? database.writerForQuery(context) : database.readerFor(context.session)
-      return connection.describe(statement)
+      const describeOn = (connection: SqlConnection): SqlResult => connection.describe(statement)
+
+      return this.usesTemporaryObjects(context.session, statement)
+        ? this.onOwnConnection(context, database.visibleState, describeOn)
+        : describeOn(database.readerFor(context.session))
     } catch (error) {
       return this.failureOf(error)
     }
@@ -91,36 +112,74 @@ export class PageQueries {
     this.database.prepareForQuery()
   }
 
-  private queryNow(statement: Statement, values: SqlArguments, context: SqlContext | undefined): Eventual<SqlResult> {
+  private queryAtOnce(
+    statement: Statement,
+    values: SqlArguments,
+    context: SqlContext | undefined,
+  ): Eventual<SqlResult> {
     const { database } = this
     if (context === undefined) return database.readerFor(undefined).query(statement, values, Infinity)
 
-    // Directly behind a write, its connection has the pages in its cache, and a reader would have none.
+    const query = { statement, values, context }
     const { session } = context
-    const bytesMax = session.resultBytesMax
-    const needsWriter = this.usesTemporaryObjects(session, statement)
-    if (needsWriter || (database.isInDraft && database.writers.isWarm(session)))
-      return this.queryOnOwnConnection(statement, values, context)
+    if (defersForeignKeys(session)) throw new NeedsTransaction('the query may switch `defer_foreign_keys` off')
+    if (asksDataVersion(statement))
+      return settingOf('data_version', database.dataVersionOf(session, database.isInDraft))
+
+    // Directly behind a write, its connection has the pages in its cache, and a reader would have none.
+    const followsOwnWrite = database.isInDraft && database.writers.isWarm(session)
+    if (this.usesTemporaryObjects(session, statement) || followsOwnWrite)
+      return this.queryOnOwnConnection(query, database.visibleState)
+
+    const check = (effects: Effects): void => {
+      const hasCounters = effects.readCounters.size === 0 || !database.isAhead(session)
+      checkReaderCanAnswer(effects, hasCounters)
+      database.paths.add('query_at_once')
+    }
 
     try {
-      const reader = database.readerFor(session)
-      database.paths.add('query_at_once')
-      return reader.query(
-        statement,
-        values,
-        bytesMax,
-        database.areSessionsAhead ? refuseReadOfConnection : refuseReadOfForeignKeys,
-      )
+      return database.readerFor(session).query(statement, values, session.resultBytesMax, check)
     } catch (error) {
-      if (error === wrongConnection) return this.queryOnOwnConnection(statement, values, context)
-      throw error
+      if (error !== wrongConnection) throw error
+      return this.queryOnOwnConnection(query, database.visibleState)
     }
   }
 
-  private queryOnOwnConnection(statement: Statement, values: SqlArguments, context: SqlContext): Eventual<SqlResult> {
-    const writer = this.database.writerForQuery(context)
-    this.database.paths.add('query_on_own_connection')
-    return writer.query(statement, values, context.session.resultBytesMax)
+  // The client's own connection
+
+  private queryOnOwnConnection({ statement, values, context }: Query, state: DatabaseState): SqlResult {
+    const { session } = context
+
+    return this.onOwnConnection(context, state, (writer) => {
+      // The connection may just have been replaced.
+      if (session.lostObjects.length > 0) checkNamesNoLostObject(session, statement)
+
+      this.database.paths.add('query_on_own_connection')
+      return immediately(writer.query(statement, values, session.resultBytesMax))
+    })
+  }
+
+  /** Calls `use` while the client's connection shows this state. Throws `NeedsTransaction` if that is not possible now. */
+  private onOwnConnection(context: SqlContext, state: DatabaseState, use: (writer: Writer) => SqlResult): SqlResult {
+    const { database } = this
+    const { file, writers } = database
+    const { session } = context
+
+    // Its counters and temporary tables would show a transaction that is not replicated.
+    const isInUse = database.isAhead(session) || writers.isTiedToThread(session)
+    const canShowState = file.canShow(state.header) && !this.isThreadWriting
+    if (isInUse || !canShowState) throw new NeedsTransaction("the query needs its client's connection, which is in use")
+
+    const writer = writers.forQuery(context, state, database.isWriting)
+    try {
+      return use(writer)
+    } finally {
+      writer.endRead()
+    }
+  }
+
+  private get isThreadWriting(): boolean {
+    return this.database.file.writingThread?.statement !== undefined
   }
 
   /** Throws if the statement needs one that is lost. */
@@ -146,6 +205,7 @@ export class PageQueries {
   viewIfSlow(statements: readonly SqlStatement[], context: SqlContext): SqlView | undefined {
     const { database } = this
     if (!this.parts.threads.canStart && database.file.writingThread === undefined) return undefined
+    if (defersForeignKeys(context.session)) return undefined
     this.prepare()
 
     const { schemaId } = database.visibleState
@@ -158,6 +218,8 @@ export class PageQueries {
       if (plan.readsConnection || mayUseTemporaryObjects(context.session, statement)) return undefined
       isShort &&= database.isShortOn(schemaId, statement, context.hasForeignKeys)
     }
+
+    database.readers.closeUnfit(context.session.state.settings)
     return isShort && database.canReadNow() ? undefined : this.newView(context, false)
   }
 
@@ -185,9 +247,12 @@ export class PageQueries {
     }
     views.add(view)
 
-    const counters = this.database.areSessionsAhead ? undefined : session.state
+    const client: ClientState = {
+      counters: this.database.isAhead(session) ? undefined : session.state,
+      dataVersion: this.database.dataVersionOf(session, this.database.isInDraft),
+    }
     const query = (sql: string, values: SqlArguments): Eventual<SqlResult> =>
-      this.queryIn(view, statementOf(sql), values, { hasForeignKeys: context.hasForeignKeys, counters })
+      this.queryIn(view, { statement: statementOf(sql), values, context }, client)
 
     return {
       query: (sql, values) => this.unlessDisturbed(view, () => orElse(() => query(sql, values), this.recover)),
@@ -224,33 +289,58 @@ export class PageQueries {
 
   private readonly recover = (error: unknown): SqlOutcome => this.failureOf(error)
 
-  private queryIn(view: View, statement: Statement, values: SqlArguments, client: ClientState): Eventual<SqlResult> {
+  private queryIn(view: View, query: Query, client: ClientState): Eventual<SqlResult> {
+    if (asksDataVersion(query.statement)) return settingOf('data_version', client.dataVersion)
+    if (this.usesTemporaryObjects(view.session, query.statement)) return this.queryInOnOwnConnection(view, query)
+
+    return orElse(
+      () => this.queryInOnReader(view, query, client),
+      (error) => {
+        if (error !== wrongConnection) throw error
+        return this.queryInOnOwnConnection(view, query)
+      },
+    )
+  }
+
+  /** To become a transaction would take the write lock, so this waits for another client's statement on the thread. */
+  private queryInOnOwnConnection(view: View, query: Query): Eventual<SqlResult> {
+    this.checkUsable(view)
+    if (!this.isThreadWriting) return this.queryOnOwnConnection(query, view)
+
+    return this.unlessClosed(this.parts.views.changed.then(() => this.queryInOnOwnConnection(view, query)))
+  }
+
+  private queryInOnReader(view: View, { statement, values, context }: Query, client: ClientState): Eventual<SqlResult> {
     const { database } = this
-    const { counters, hasForeignKeys } = client
-    const bytesMax = view.session.resultBytesMax
-    if (this.usesTemporaryObjects(view.session, statement)) throw wrongConnection
+    const { readers } = database
 
     const run = (reader: SqlConnection): Eventual<SqlResult> => {
-      database.paths.add(database.readers.has(reader) ? 'query_on_view' : 'query_on_thread')
+      const isOnThread = !readers.has(reader)
       reader.useSchema(view.schemaId)
       reader.useSettings(view.settings)
-      if (counters === undefined || !database.readers.has(reader))
-        return reader.query(statement, values, bytesMax, refuseReadOfConnection)
 
-      database.readers.counters = counters
-      return reader.query(statement, values, bytesMax, refuseReadOfForeignKeys)
+      // A reader on a thread has SQLite's own functions for the counters.
+      const counters = isOnThread ? undefined : client.counters
+      if (counters !== undefined) readers.counters = counters
+
+      return reader.query(statement, values, view.session.resultBytesMax, (effects) => {
+        checkReaderCanAnswer(effects, counters !== undefined)
+        database.paths.add(isOnThread ? 'query_on_thread' : 'query_on_view')
+      })
     }
 
-    const isShort = database.isShortOn(view.schemaId, statement, hasForeignKeys)
-    const reader = isShort ? this.readerAt(view.header) : undefined
+    const isShort = database.isShortOn(view.schemaId, statement, context.hasForeignKeys)
+    const reader = isShort ? this.readerAt(view) : undefined
     return reader === undefined ? this.unlessClosed(this.runWhenPossible(view, isShort, run)) : run(reader)
   }
 
-  private readerAt(header: IndexHeader): SqlConnection | undefined {
+  private readerAt({ header, settings }: View): SqlConnection | undefined {
     const { readers, isWriting } = this.database
+    readers.closeUnfit(settings)
     return orFail(() => readers.at(header, isWriting))
   }
 
+  /** Waits for a thread unless the query is short, and until a read can begin at the view's commit. */
   private async runWhenPossible(
     view: View,
     isShort: boolean,
@@ -266,7 +356,7 @@ export class PageQueries {
         this.checkUsable(view)
         const isHeld = lent !== undefined && view.header === views.heldHeader
         const begin = (): SqlConnection | undefined =>
-          lent === undefined ? this.readerAt(view.header) : lent.at(view.header, this.database.isWriting)
+          lent === undefined ? this.readerAt(view) : lent.at(view.header, view.settings, this.database.isWriting)
 
         const reader = isHeld ? undefined : orFail(begin)
         view.isRunning = reader !== undefined
@@ -294,12 +384,7 @@ export class PageQueries {
   }
 }
 
-/** SQLite's authorizer also notices what a query asks about its connection through an SQL view. */
-function refuseReadOfConnection(effects: Effects): void {
-  if (effects.readCounters.size > 0) throw wrongConnection
-  refuseReadOfForeignKeys(effects)
-}
-
-function refuseReadOfForeignKeys({ readsForeignKeys }: Effects): void {
-  if (readsForeignKeys) throw wrongConnection
+/** `hasCounters` says whether the reader has been given the client's counters. */
+function checkReaderCanAnswer({ readCounters, readsForeignKeys }: Effects, hasCounters: boolean): void {
+  if (readsForeignKeys || (readCounters.size > 0 && !hasCounters)) throw wrongConnection
 }

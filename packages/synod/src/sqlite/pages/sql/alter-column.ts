@@ -65,8 +65,8 @@ export function alterColumn(change: ColumnChange, { writer, extensions, run }: A
     throw error
   }
 
-  db.exec('SAVEPOINT alter_column')
-  const editing = orElse(() => inSequence(steps, (step) => step()), undo)
+  const edit = (): Eventual<unknown> => orElse(() => inSequence(steps, (step) => step()), undo)
+  const editing = andThen(run('SAVEPOINT alter_column'), edit)
   return andThen(editing, () => run('RELEASE alter_column'))
 }
 

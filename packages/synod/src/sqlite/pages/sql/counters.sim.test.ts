@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import { rowsOf } from '../../../../test/fixtures/sqlite/interactive.ts'
-import { contextOf, PagePair } from '../../../../test/fixtures/sqlite/page-members.ts'
+import { contextOf, PagePair, type PageMember } from '../../../../test/fixtures/sqlite/page-members.ts'
 import { present } from '../../../core/index.ts'
-import { NeedsTransaction } from '../../interactive/contract.ts'
-import { SqlSession } from '../../interactive/session.ts'
+import type { SqlValue } from '../../database.ts'
+import { NeedsTransaction, SqlError } from '../../interactive/contract.ts'
+import { initialSessionState, SqlSession } from '../../interactive/session.ts'
 
 // Goal: a client's counters follow it from one connection to the next, without repeating the work that they count.
 // Method: the session has counters that no connection has, and that are far too large to restore by writing rows.
@@ -79,4 +80,85 @@ test('the counters of a pending commit reach neither a query nor a read transact
 
   expect(() => maker.select(selectCounters, contextOf(session))).toThrow(NeedsTransaction)
   expect(() => view.query(selectCounters, [])).toThrow(NeedsTransaction)
+})
+
+/** Returns the rows of a query at the start of a transaction. */
+function selectInTransaction(maker: PageMember, sql: string, session: SqlSession): SqlValue[][] {
+  const change = maker.begin()
+  const rows = rowsOf(maker.enter(() => change.execute(sql, [], contextOf(session))))
+  maker.apply([maker.rollBack()])
+  return rows
+}
+
+test('a query in a transaction gets large counters at once', () => {
+  const { maker } = new PagePair()
+
+  const rows = selectInTransaction(maker, `${selectCounters} ORDER BY changes()`, sessionWith(trillion, 2n * trillion))
+
+  expect(rows).toEqual([[77n, trillion, 2n * trillion]])
+})
+
+test("a query in a transaction gets a total that is lower than its connection's", () => {
+  const { maker, write } = new PagePair()
+  const session = new SqlSession()
+  write('INSERT INTO t VALUES (1), (2)', contextOf(session))
+
+  session.state = initialSessionState
+
+  expect(selectInTransaction(maker, selectCounters, session)).toEqual([[0n, 0n, 0n]])
+})
+
+test('a view in a transaction gets the counters, or fails if that would take too long', () => {
+  const { maker, write } = new PagePair()
+  write(`CREATE VIEW counters AS ${selectCounters}`)
+  const select = (session: SqlSession): SqlValue[][] => selectInTransaction(maker, 'SELECT * FROM counters', session)
+
+  expect(select(sessionWith(1500n, 4000n))).toEqual([[77n, 1500n, 4000n]])
+  expect(() => select(sessionWith(0n, 10_000_001n))).toThrow('call the function in the statement itself')
+})
+
+test('a default gets a small number of changes', () => {
+  const { maker, write } = new PagePair()
+  write('CREATE TABLE log (n DEFAULT (changes()))')
+
+  write('INSERT INTO log DEFAULT VALUES', contextOf(sessionWith(5n, 5n)))
+
+  expect(maker.value('SELECT n FROM log')).toBe(5n)
+})
+
+test("the counters are restored on a connection that another client's `query_only` has used", () => {
+  const { maker, write } = new PagePair()
+  const shared = new SqlSession()
+  write('PRAGMA query_only = ON', contextOf(shared))
+
+  shared.state = sessionWith(1n, 1n).state
+  write('INSERT INTO t VALUES (last_insert_rowid())', contextOf(shared))
+
+  expect(maker.value('SELECT v FROM t')).toBe(77n)
+})
+
+test("restoring the counters leaves the client's settings in force", () => {
+  const { maker, write } = new PagePair()
+  const session = sessionWith(1n, 1n)
+  write('PRAGMA query_only = ON', contextOf(session))
+
+  const rows = selectInTransaction(
+    maker,
+    'SELECT last_insert_rowid(), * FROM pragma_query_only, pragma_writable_schema',
+    session,
+  )
+
+  expect(rows).toEqual([[77n, 1n, 0n]])
+})
+
+test("an error of Synod's own SQL on a client's connection fails only that transaction", () => {
+  const { maker, write } = new PagePair()
+  const session = new SqlSession()
+  session.state = { ...session.state, settings: new Map([['query_only', 'PRAGMA nowhere.query_only = ON']]) }
+
+  expect(() => write('INSERT INTO t VALUES (1)', contextOf(session))).toThrow(SqlError)
+  maker.apply([maker.rollBack()])
+
+  write('INSERT INTO t VALUES (2)')
+  expect(maker.select('SELECT v FROM t')).toEqual([[2n]])
 })

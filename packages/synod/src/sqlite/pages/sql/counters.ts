@@ -1,14 +1,19 @@
 /**
  * A client's statements may run on several connections: its own, one on a thread, and one on the leader. Each must give
- * the same `last_insert_rowid()`, `changes()` and `total_changes()` as a single connection would.
+ * the same `last_insert_rowid()`, `changes()` and `total_changes()` as a single connection would, but SQLite has no
+ * statement that sets these _counters_.
  *
- * Only a write can set those, and its time grows with the number of changes. So large numbers are only noted, until a
- * write asks for them. A query on a reading connection gets them from functions that replace SQLite's.
+ * - On a connection that only reads, functions of the same names return the client's values.
+ * - On a connection that writes, SQLite's own functions must stay, because nothing else counts the work of triggers. If
+ *   their values are not the client's, each call in the statement's text is replaced with the client's value.
+ * - That leaves the last rowid, which every write reports, and calls in triggers, views and defaults. For those, Synod
+ *   writes rows and rolls them back. The counters survive that, and nothing else does.
  *
  * @module
  */
 import type { DatabaseSync } from 'node:sqlite'
 import type { SessionState } from '../../interactive/session.ts'
+import { foldCase, scanTokens } from '../../statements/sql-tokens.ts'
 import type { Database } from './database.ts'
 
 export type CounterValues = Omit<SessionState, 'settings'>
@@ -21,62 +26,76 @@ export const counterFunctions: ReadonlyMap<string, Counter> = new Map([
   ['total_changes', 'totalChanges'],
 ])
 
-export const allCounters: ReadonlySet<Counter> = new Set(counterFunctions.values())
-export const onlyRowid: ReadonlySet<Counter> = new Set(['lastInsertRowid'])
-
 /** Replaces SQLite's functions on a connection that cannot write, where no statement changes a counter. */
 export function answerCounters(db: DatabaseSync, values: () => CounterValues): void {
   for (const [name, counter] of counterFunctions) db.function(name, () => values()[counter])
 }
 
-/** Making this many changes takes about as long as the rest of a restore. */
-const eagerChangesMax = 1000n
+/**
+ * Replaces the calls of `changes()` and `total_changes()` in a statement's text with these values. The last rowid
+ * changes with each row of an INSERT, so its calls stay.
+ */
+export function withCountsInlined(sql: string, values: CounterValues): string {
+  const tokens = [...scanTokens(sql)]
+  let inlined = ''
+  let copiedUntil = 0
 
-const writeRows = `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ?)
-  REPLACE INTO synod_counters.synod_rowids SELECT ? FROM numbers`
+  for (const [at, token] of tokens.entries()) {
+    const counter = counterFunctions.get(foldCase(token.name))
+    const closing = tokens[at + 2]
+    const isCall = tokens[at + 1]?.word === '(' && closing?.word === ')'
+    if (!isCall || counter === undefined || counter === 'lastInsertRowid') continue
 
+    // After ORDER BY, a plain integer would be the number of a column.
+    inlined += `${sql.slice(copiedUntil, token.start)}(0 + ${values[counter]})`
+    copiedUntil = closing.end
+  }
+  return inlined + sql.slice(copiedUntil)
+}
+
+/** Tracks a client's counters on a connection that can write, whose own counters may have other values. */
 export class Counters {
-  /** Whether the table to which `restore` writes is sure to exist. A rollback removes one that a transaction created. */
-  hasTable = false
-  /** Whether the connection has the database in memory that holds this table. Attaching that is slow. */
-  private isAttached = false
   private readonly db: Database
   /** What the client's statements should see. */
   private wanted: CounterValues = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n }
   /** What SQLite's connection had at the same moment. */
   private actual: CounterValues = this.wanted
-  /** Whether a statement has set `changes()` since then. */
-  private hasWritten = false
-  /** Whether the open transaction, or the last one, has written to the attached database. */
-  private isInUse = false
+  /** What has run since that moment. A `write` has certainly set `changes()`, even if to the same value. */
+  private sinceThen: 'nothing' | 'statement' | 'write' = 'nothing'
 
   constructor(db: Database) {
     this.db = db
   }
 
-  /** Notes the values that the client expects. No transaction may be open. */
+  /** Notes the values that the client expects. */
   expect(wanted: CounterValues): void {
+    this.update()
     this.wanted = wanted
-    this.isInUse = false
   }
 
-  noteWrite(): void {
-    this.hasWritten = true
+  /** Called before each of the client's statements. */
+  noteStatement(isWrite: boolean): void {
+    if (this.sinceThen !== 'write') this.sinceThen = isWrite ? 'write' : 'statement'
   }
 
-  /** Returns the values after the statements that have run since `expect`. */
+  /** Returns the client's values after the statements that have run since `expect`. */
   read(): CounterValues {
+    this.update()
+    return this.wanted
+  }
+
+  private update(): void {
+    if (this.sinceThen === 'nothing') return
     const { wanted, actual: before } = this
     const now = this.select()
 
     this.wanted = {
       lastInsertRowid: now.lastInsertRowid === before.lastInsertRowid ? wanted.lastInsertRowid : now.lastInsertRowid,
-      changes: this.hasWritten || now.changes !== before.changes ? now.changes : wanted.changes,
+      changes: this.sinceThen === 'write' || now.changes !== before.changes ? now.changes : wanted.changes,
       totalChanges: wanted.totalChanges + now.totalChanges - before.totalChanges,
     }
     this.actual = now
-    this.hasWritten = false
-    return this.wanted
+    this.sinceThen = 'nothing'
   }
 
   private select(): CounterValues {
@@ -85,54 +104,60 @@ export class Counters {
     return { lastInsertRowid, changes, totalChanges }
   }
 
-  /** Whether SQLite's connection would return a wrong value for one of these. */
-  lacks(counters: ReadonlySet<Counter>): boolean {
-    const { wanted, actual } = this
+  /** Whether SQLite's function would return another value than the client's. */
+  isWrong(counter: Counter): boolean {
+    // A value that was right stays right, so the usual case needs no query.
+    if (this.wanted[counter] === this.actual[counter]) return false
 
-    // A total cannot be lowered.
-    if (counters.has('totalChanges') && wanted.totalChanges > actual.totalChanges) return true
-    if (counters.has('changes') && wanted.changes !== actual.changes) return true
-    return counters.has('lastInsertRowid') && wanted.lastInsertRowid !== actual.lastInsertRowid
+    this.update()
+    return this.wanted[counter] !== this.actual[counter]
   }
 
-  /** Whether all counters can be restored quickly. */
-  get isNear(): boolean {
-    const { wanted, actual } = this
-    return wanted.changes <= eagerChangesMax && wanted.totalChanges - actual.totalChanges <= eagerChangesMax
+  /**
+   * Returns the SQL that gives the connection the client's last rowid and the counters in `calls`, or undefined if it
+   * has them. `restored` must follow that SQL. Throws if the counters are out of reach.
+   */
+  restoringSql(calls: ReadonlySet<Counter>): string | undefined {
+    const needsTotal = calls.has('totalChanges') && this.isWrong('totalChanges')
+
+    // The authorizer does not report a call in a default, so a small count is restored in any case.
+    const needsChanges = (): boolean => needsTotal || calls.has('changes') || this.wanted.changes <= fewRows
+    const hasWrongChanges = this.isWrong('changes') && needsChanges()
+    if (!needsTotal && !hasWrongChanges && !this.isWrong('lastInsertRowid')) return undefined
+
+    // The last write sets `changes()`. An earlier one makes up the total, or sets the rowid if the last has no rows.
+    const { lastInsertRowid, changes, totalChanges } = this.read()
+    const lastRows = needsChanges() ? changes : 0n
+    const rowsForRowid = lastRows === 0n && this.isWrong('lastInsertRowid') ? 1n : 0n
+    const firstRows = needsTotal ? totalChanges - this.actual.totalChanges - lastRows : rowsForRowid
+    if (firstRows < rowsForRowid || lastRows < 0n || firstRows + lastRows > rowsMax) throw outOfReach()
+
+    const first = firstRows > 0n ? writeRows(firstRows, lastInsertRowid) : ''
+    return `SAVEPOINT synod_counters; ${first} ${writeRows(lastRows, lastInsertRowid)}
+      ROLLBACK TO synod_counters; RELEASE synod_counters`
   }
 
-  /** Gives SQLite's connection at least these counters. Only the last rowid can be set without the others. */
-  restore(counters: ReadonlySet<Counter>): void {
-    const { db } = this
-    const { lastInsertRowid, changes, totalChanges } = this.wanted
-
-    if (!this.isAttached) db.exec("ATTACH ':memory:' AS synod_counters")
-    this.isAttached = true
-
-    if (!this.hasTable) db.exec('CREATE TABLE IF NOT EXISTS synod_counters.synod_rowids (id INTEGER PRIMARY KEY)')
-    this.hasTable ||= !db.isTransaction
-    this.isInUse ||= db.isTransaction
-
-    // The last write sets `changes()`, and an earlier one makes up the total. The rowid needs at least one row.
-    const isComplete = counters.has('changes') || counters.has('totalChanges')
-    const lastRows = isComplete ? changes : 0n
-    const rowsForTotal = isComplete ? totalChanges - this.actual.totalChanges - lastRows : 0n
-    const rowsForRowid = this.lacks(onlyRowid) && lastRows === 0n ? 1n : 0n
-    const firstRows = rowsForTotal > rowsForRowid ? rowsForTotal : rowsForRowid
-
-    if (firstRows > 0n) db.rows(writeRows, [firstRows, lastInsertRowid])
-    db.rows(writeRows, [lastRows, lastInsertRowid])
-
-    this.actual = { lastInsertRowid, changes: lastRows, totalChanges: this.actual.totalChanges + firstRows + lastRows }
+  restored(): void {
+    this.actual = this.select()
   }
+}
 
-  /** Removes the database to which `restore` writes, unless the open transaction has used it. */
-  detach(): void {
-    this.isInUse &&= this.db.isTransaction
-    if (!this.isAttached || this.isInUse) return
+const fewRows = 1000n
+/** Writing this many rows blocks the member for a few seconds. */
+const rowsMax = 10_000_000n
 
-    this.db.exec('DETACH synod_counters')
-    this.isAttached = false
-    this.hasTable = false
-  }
+/** Every connection has this table, so no statement of the user can notice anything. It needs `writable_schema`. */
+function writeRows(count: bigint, rowid: bigint): string {
+  if (count === 0n) return 'DELETE FROM temp.sqlite_master WHERE 0;'
+  if (count === 1n) return `REPLACE INTO temp.sqlite_master (rowid) VALUES (${rowid});`
+
+  return `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ${count})
+    REPLACE INTO temp.sqlite_master (rowid) SELECT ${rowid} FROM numbers;`
+}
+
+function outOfReach(): Error {
+  return new Error(
+    "a view or a trigger calls changes() or total_changes(), and this connection cannot be given the client's " +
+      'count: call the function in the statement itself, or use `rowsAffected`',
+  )
 }

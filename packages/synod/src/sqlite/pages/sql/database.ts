@@ -1,9 +1,10 @@
 import type { DatabaseSync, StatementResultingChanges, StatementSync } from 'node:sqlite'
 import type { Eventual } from '../../../platform/eventual.ts'
+import { isPlainObject } from '../../../core/index.ts'
 import type { ChangeInputs } from '../../../machine/index.ts'
 import type { SqlValue } from '../../database.ts'
 import { prepareOne } from '../../interactive/one-statement.ts'
-import type { nativeArgumentsOf } from '../../interactive/parameters.ts'
+import { bytesOf, type nativeArgumentsOf } from '../../interactive/parameters.ts'
 import { rowsWithin } from '../../interactive/result-size.ts'
 import { RepeatableInputs } from './repeatable-inputs.ts'
 
@@ -32,7 +33,7 @@ export interface Database {
   /** Runs some of Synod's own statements. */
   exec(sql: string): void
   /** Runs one of Synod's own statements, and keeps it prepared. */
-  rows(sql: string, values?: readonly bigint[]): SqlValue[][]
+  rows(sql: string): SqlValue[][]
   /** Throws if another statement follows the first. */
   prepare(sql: string): NativeStatement
   commit(): Eventual<unknown>
@@ -70,13 +71,13 @@ export class LocalDatabase implements Database {
     this.db.exec(sql)
   }
 
-  rows(sql: string, values: readonly bigint[] = []): SqlValue[][] {
+  rows(sql: string): SqlValue[][] {
     let native = this.ownStatements.get(sql)
     if (native === undefined) {
       native = withPlainRows(this.db.prepare(sql))
       this.ownStatements.set(sql, native)
     }
-    return native.all(...values) as unknown as SqlValue[][]
+    return native.all() as unknown as SqlValue[][]
   }
 
   prepare(sql: string): NativeStatement {
@@ -86,11 +87,21 @@ export class LocalDatabase implements Database {
     return {
       columns: described.map(({ name }) => name),
       columnTypes: described.map(({ type }) => type ?? ''),
-      all: (parameters, bytesMax) =>
-        bytesMax === Infinity
-          ? (native.all(...parameters) as unknown as SqlValue[][])
-          : rowsWithin(bytesMax, native.iterate(...parameters) as unknown as IterableIterator<SqlValue[]>),
-      run: (parameters) => native.run(...parameters),
+      all: (parameters, bytesMax) => {
+        try {
+          if (bytesMax === Infinity) return native.all(...parameters) as unknown as SqlValue[][]
+          return rowsWithin(bytesMax, native.iterate(...parameters) as unknown as IterableIterator<SqlValue[]>)
+        } finally {
+          releaseParameters(native, parameters)
+        }
+      },
+      run: (parameters) => {
+        try {
+          return native.run(...parameters)
+        } finally {
+          releaseParameters(native, parameters)
+        }
+      },
     }
   }
 
@@ -101,6 +112,15 @@ export class LocalDatabase implements Database {
   close(): void {
     this.db.close()
   }
+}
+
+/** A cached statement may keep positional parameters of this total length. */
+const keptBytesMax = 1024
+
+/** SQLite keeps a copy of the parameters until the next call. An iterator that never steps binds none in their place. */
+function releaseParameters(native: StatementSync, parameters: NativeArguments): void {
+  const hasNames = isPlainObject(parameters[0])
+  if (hasNames || bytesOf(parameters) > keptBytesMax) native.iterate().return?.()
 }
 
 function withPlainRows(native: StatementSync): StatementSync {

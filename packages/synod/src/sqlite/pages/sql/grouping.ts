@@ -3,13 +3,31 @@
  *
  * @module
  */
+import type { SqlOutcome } from '../../interactive/contract.ts'
 import type { Database } from './database.ts'
 
-/** A deferred foreign key is checked only at a commit, and a virtual table may keep a part of a statement that fails. */
+/**
+ * A deferred foreign key is checked only at a commit, and a virtual table may keep a part of a statement that fails.
+ * LIKE would depend on the client's `case_sensitive_like`.
+ */
 const selectObstacle = `SELECT 1 FROM (SELECT * FROM sqlite_master UNION ALL SELECT * FROM sqlite_temp_master)
-  WHERE type = 'table' AND (rootpage = 0 OR sql LIKE '%INITIALLY%DEFERRED%') LIMIT 1`
+  WHERE type = 'table' AND (rootpage = 0 OR upper(sql) GLOB '*INITIALLY*DEFERRED*') LIMIT 1`
 
-/** Whether an INSERT, UPDATE or DELETE does the same inside a transaction as outside, unless it ends that transaction. */
+/** The first of these settings lasts for one transaction, and with the second, a statement may edit the schema. */
+export const groupObstacles: readonly string[] = ['defer_foreign_keys', 'writable_schema']
+
+/** Whether an INSERT, UPDATE or DELETE does the same inside a transaction as outside, unless it fails. */
 export function allowsGrouping(db: Database): boolean {
   return db.rows(selectObstacle).length === 0
+}
+
+/** SQLITE_CONSTRAINT_CHECK, _FOREIGNKEY, _NOTNULL, _PRIMARYKEY and _UNIQUE. */
+const journaledCodes = new Set([275, 787, 1299, 1555, 2067])
+
+/**
+ * Whether a shared transaction must be rolled back after this outcome. Inside a transaction, SQLite undoes a statement
+ * that fails only if it has opened a journal for it. It does so for constraints, but not for a type error, for example.
+ */
+export function spoilsGroup(outcome: SqlOutcome): boolean {
+  return outcome.type === 'failure' && (outcome.endsTransaction || !journaledCodes.has(outcome.code))
 }

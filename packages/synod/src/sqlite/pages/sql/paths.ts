@@ -1,3 +1,7 @@
+import type { SqlSession } from '../../interactive/session.ts'
+import { tryStatementOf } from './statement.ts'
+import { mayUseTemporaryObjects } from './temporary-objects.ts'
+
 /** The paths that a statement can take. The table in ../README.md says which statement takes which. */
 const paths = [
   'query_at_once',
@@ -22,4 +26,17 @@ export class PathCounts {
   add(path: Path): void {
     this.byPath.set(path, (this.byPath.get(path) ?? 0) + 1)
   }
+}
+
+/** On a file, the next query that reads a table would end this setting. Only a transaction can record that. */
+export function defersForeignKeys({ state }: SqlSession): boolean {
+  return state.settings.has('defer_foreign_keys')
+}
+
+/** Whether a query may need its client's own connection, as far as that shows without the schema. */
+export function mayNeedOwnConnection(session: SqlSession, sql: string): boolean {
+  const statement = tryStatementOf(sql)
+  if (statement === undefined) return false
+
+  return statement.mayNeedConnection || mayUseTemporaryObjects(session, statement) || defersForeignKeys(session)
 }

@@ -13,13 +13,14 @@ import { sqliteConstants } from '../../node-sqlite.ts'
 import { scanTokens } from '../../statements/sql-tokens.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import { counterFunctions } from './counters.ts'
-import { addToCache, cachedLengthMax, isLiteral, type Statement } from './statement.ts'
+import { cachedLengthMax, StatementCache } from './statement-cache.ts'
+import { isLiteral, type Statement } from './statement.ts'
 import { dateFunctions, mayUseTimeZone } from './time-zone.ts'
 
 export interface Plan {
   /** Whether its time depends only on its text and its parameters, and not on the size of any table. */
   readonly isShort: boolean
-  /** Whether it calls `changes()` or a similar function, which only its client's connection can answer. */
+  /** Whether it calls `changes()` or a similar function, or `optimize()`. A reader on a thread cannot run those. */
   readonly readsConnection: boolean
   /** The functions that it calls. Undefined if it has no bytecode, or if SQLite refuses it. */
   readonly functions: ReadonlySet<string> | undefined
@@ -61,8 +62,8 @@ export class Plans {
   private readonly publish: () => void
   private db: DatabaseSync | undefined
   private schemaId: number | undefined
-  private readonly withForeignKeys = new Map<string, Plan>()
-  private readonly withoutForeignKeys = new Map<string, Plan>()
+  private readonly withForeignKeys = new StatementCache<Plan>()
+  private readonly withoutForeignKeys = new StatementCache<Plan>()
   private schema: SchemaFacts | undefined
   private additions: Additions | undefined
   /** Whether the last statement that SQLite has prepared has a recursive query. */
@@ -120,7 +121,7 @@ export class Plans {
 
   private cached(key: string, statement: Statement, hasForeignKeys: boolean): Plan {
     const cache = hasForeignKeys ? this.withForeignKeys : this.withoutForeignKeys
-    return cache.get(key) ?? addToCache(cache, key, this.explain(statement, hasForeignKeys))
+    return cache.get(key) ?? cache.add(key, this.explain(statement, hasForeignKeys))
   }
 
   /** Undefined if SQLite cannot read the schema. */
@@ -165,9 +166,10 @@ export class Plans {
     }
 
     const functions = functionsIn(program)
+    const callsConnection = [...functions].some((name) => counterFunctions.has(name) || name === 'optimize')
     return {
       isShort: !this.isRecursive && !visitsManyRows(program, facts),
-      readsConnection: names.has('pragma_foreign_keys') || [...functions].some((name) => counterFunctions.has(name)),
+      readsConnection: callsConnection || names.has('pragma_foreign_keys') || names.has('pragma_optimize'),
       functions,
     }
   }

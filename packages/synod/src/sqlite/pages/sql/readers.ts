@@ -1,4 +1,4 @@
-import { initialSessionState } from '../../interactive/session.ts'
+import { initialSessionState, type SessionState } from '../../interactive/session.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import type { IndexHeader } from '../file/wal-index.ts'
 import type { PendingCommits } from '../state/pending-commits.ts'
@@ -59,7 +59,17 @@ export class Readers {
 
     const reader = this.takeIdle()
     this.reading.set(header, reader)
-    return file.beginRead(reader.db, header, isWriting) ? reader : undefined
+    if (!file.beginRead(reader.db, header, isWriting)) return undefined
+    if (reader.sees(header)) return reader
+
+    reader.close()
+    return this.at(header, isWriting)
+  }
+
+  /** Closes the connections on which another client's settings have left a trace that these settings must not have. */
+  closeUnfit(wanted: SessionState['settings']): void {
+    for (const reader of this.reading.values()) if (!reader.canServe(wanted)) reader.close()
+    for (const reader of this.idle) if (!reader.canServe(wanted)) reader.close()
   }
 
   /** Whether this connection is one that `at` has returned. */
@@ -88,7 +98,7 @@ export class Readers {
     this.reading.delete(header)
     if (reader?.db.isOpen !== true) return
 
-    if (reader.db.isTransaction) reader.db.exec('COMMIT')
+    reader.endRead()
     this.idle.push(reader)
   }
 

@@ -1,17 +1,21 @@
 import { andThen, orElse, type Eventual } from '../../../platform/eventual.ts'
+import { messageOf } from '../../../core/index.ts'
 import type { SqlValue } from '../../database.ts'
 import { NeedsTransaction, type SqlArguments, type SqlResult } from '../../interactive/contract.ts'
 import { nativeArgumentsOf, slotValuesOf } from '../../interactive/parameters.ts'
 import { ignorePragma, noResult } from '../../interactive/pragmas.ts'
 import { initialSessionState, type SessionState } from '../../interactive/session.ts'
 import { connectionSettings, hasEffect } from '../../interactive/statement-kind.ts'
-import { failureOf, isCorruption, sqliteConstants } from '../../node-sqlite.ts'
+import { isCorruption, sqliteConstants } from '../../node-sqlite.ts'
 import { foldCase } from '../../statements/sql-tokens.ts'
+import { showSameCommit, type IndexHeader } from '../file/wal-index.ts'
 import { counterFunctions, type Counter } from './counters.ts'
 import type { Database, NativeStatement } from './database.ts'
-import { allowsGrouping } from './grouping.ts'
+import { refreshFullTextTables } from './full-text.ts'
+import { allowsGrouping, groupObstacles } from './grouping.ts'
 import { reachesSqlite, refusalOf } from './rules.ts'
-import { addToCache, type Statement } from './statement.ts'
+import { StatementCache } from './statement-cache.ts'
+import type { Statement } from './statement.ts'
 
 /** What SQLite's authorizer has reported about a statement, including its triggers. */
 export interface Effects {
@@ -28,7 +32,11 @@ export interface Effects {
   readonly writtenTables: Set<string>
 }
 
-const integrityChecks = ['integrity_check', 'quick_check', 'pragma_integrity_check', 'pragma_quick_check']
+/**
+ * A pragma cannot undo all that these settings do. After the first, an index may no longer use LIKE. The second may have
+ * been set for the temporary database, and with the third, SQLite may have loaded only a part of the schema.
+ */
+const lastingSettings = ['case_sensitive_like', 'max_page_count', 'writable_schema']
 
 const noEffects = (): Effects => ({
   writesTemporary: false,
@@ -39,7 +47,7 @@ const noEffects = (): Effects => ({
   writtenTables: new Set(),
 })
 
-interface Prepared extends Effects {
+export interface Prepared extends Effects {
   readonly native: NativeStatement
 }
 
@@ -48,14 +56,20 @@ export class SqlConnection {
   readonly db: Database
   /** Those of the last statement, even if it has failed. */
   effects: Effects = noEffects()
-  private readonly prepared = new Map<string, Prepared>()
+  /** Whether SQLite cannot load the schema, because that uses a function which this connection has replaced. */
+  rejectsDefinition = false
+  private readonly prepared = new StatementCache<Prepared>()
   private settings: SessionState['settings'] = initialSessionState.settings
   /** Identifies the schema that the connection has last used. */
   private schemaId: number | undefined
   /** The user's statement that SQLite is preparing or running. Synod's own SQL may do anything. */
   private current: Statement | undefined
   private refusal: string | undefined
+  private ignoresPragma = false
   private isSchemaPlain: boolean | undefined
+  /** The commit that the connection has last seen, and SQLite's `data_version` for it. */
+  private lastSeen: { readonly header: IndexHeader; readonly dataVersion: bigint } | undefined
+  private hasRunSinceSeen = false
 
   constructor(db: Database) {
     this.db = db
@@ -74,8 +88,8 @@ export class SqlConnection {
     if (action === codes.SQLITE_FUNCTION) this.noteCall(foldCase(second ?? ''))
 
     // Some pragmas take effect while they are prepared. One that Synod answers by itself only has its syntax checked.
-    if (action === codes.SQLITE_PRAGMA && current.pragma !== undefined && !reachesSqlite(current.pragma))
-      return codes.SQLITE_IGNORE
+    const isOwnPragma = action === codes.SQLITE_PRAGMA && current.pragma !== undefined
+    if (isOwnPragma && (this.ignoresPragma || !reachesSqlite(current.pragma))) return codes.SQLITE_IGNORE
 
     const isWrite = action === codes.SQLITE_INSERT || action === codes.SQLITE_UPDATE || action === codes.SQLITE_DELETE
     if (isWrite) this.effects.writtenTables.add(foldCase(first ?? ''))
@@ -99,31 +113,90 @@ export class SqlConnection {
     if (counter !== undefined) this.effects.readCounters.add(counter)
   }
 
+  // The state that the connection sees
+
+  /**
+   * Whether the connection sees this commit, at which a read of it must begin or have begun. It does not if a virtual
+   * table or an extension has left an earlier read open, as R*Tree can after a rollback. SQLite then keeps showing the
+   * old state without any error, but also keeps the connection's `data_version`.
+   */
+  sees(header: IndexHeader): boolean {
+    const { lastSeen } = this
+    if (lastSeen !== undefined && isSameHeader(lastSeen.header, header)) return true
+
+    const dataVersion = this.pragma('data_version')
+    if (dataVersion === lastSeen?.dataVersion) return showSameCommit(lastSeen.header, header)
+
+    this.lastSeen = { header, dataVersion }
+    this.hasRunSinceSeen = false
+    return true
+  }
+
+  /** Whether a statement has run since `sees` has last proved that no read was open. */
+  get mayHaveOpenRead(): boolean {
+    return this.hasRunSinceSeen && this.db.isOpen
+  }
+
+  /**
+   * Called after the connection's transaction, which leaves its `data_version` as it is. `isUnusual` says that SQLite
+   * may have changed that all the same, as it does in a VACUUM and after an I/O error.
+   */
+  noteOwnCommit(header: IndexHeader, isUnusual: boolean): void {
+    const { lastSeen } = this
+    if (lastSeen === undefined || !this.db.isOpen) return
+
+    this.lastSeen = { header, dataVersion: isUnusual ? this.pragma('data_version') : lastSeen.dataVersion }
+  }
+
+  endRead(): void {
+    if (this.db.isOpen && this.db.isTransaction) this.db.exec('COMMIT')
+  }
+
+  close(): void {
+    if (this.db.isOpen) this.db.close()
+  }
+
+  /** Returns the value of a pragma that reports a number. */
+  pragma(name: string): bigint {
+    return this.db.rows(`PRAGMA ${name}`)[0]?.[0] as bigint
+  }
+
+  // The schema
+
   /**
    * Makes SQLite load the schema again if it may have changed. SQLite's own check is not enough: it compares a number
    * that an undone transaction may have used too, and it does not notice new statistics.
    */
   useSchema(schemaId: number): void {
-    if (this.schemaId !== undefined && this.schemaId !== schemaId) this.reloadSchema()
+    if (this.schemaId !== schemaId) this.reloadSchema()
     this.schemaId = schemaId
   }
 
+  /** Loads all of the schema or none, even if the client has switched `writable_schema` on. */
   reloadSchema(): void {
     this.forgetStatements()
+    this.rejectsDefinition = false
 
-    // This also switches the setting off.
-    this.db.exec(`PRAGMA writable_schema = RESET; ${this.settings.get('writable_schema') ?? ''}`)
+    try {
+      // RESET also switches the setting off.
+      this.db.exec('PRAGMA writable_schema = RESET; SELECT 1 FROM sqlite_master LIMIT 0')
+    } catch (error) {
+      // Each statement that needs the schema will report this error.
+      if (!isCorruption(error)) throw error
+      this.rejectsDefinition = messageOf(error).includes('non-deterministic')
+    }
+
+    const writableSchema = this.settings.get('writable_schema')
+    if (writableSchema !== undefined) this.db.exec(writableSchema)
   }
 
-  /** See grouping.ts. */
-  get allowsGrouping(): boolean {
-    try {
-      this.isSchemaPlain ??= allowsGrouping(this.db)
-    } catch (error) {
-      // The statements will report that themselves.
-      if (!isCorruption(error)) throw failureOf(error)
-    }
-    return this.isSchemaPlain === true
+  /** Begins a transaction for a group of single statements, unless that could change a result. See grouping.ts. */
+  beginGroup(): boolean {
+    if (groupObstacles.some((name) => this.settings.has(name))) return false
+
+    this.isSchemaPlain ??= allowsGrouping(this.db)
+    if (this.isSchemaPlain) this.db.rows('BEGIN')
+    return this.isSchemaPlain
   }
 
   /** Needed whenever the columns of a prepared statement may have changed. */
@@ -132,21 +205,47 @@ export class SqlConnection {
     this.isSchemaPlain = undefined
   }
 
+  // Settings
+
+  /** Whether `useSettings` can give the connection these settings. Otherwise it must be replaced with a new one. */
+  canServe(settings: SessionState['settings']): boolean {
+    const { settings: current } = this
+    return (
+      current === settings ||
+      lastingSettings.every((name) => !current.has(name) || current.get(name) === settings.get(name))
+    )
+  }
+
   useSettings(settings: SessionState['settings']): void {
     if (settings === this.settings) return
 
     for (const [name, defaultValue] of connectionSettings) {
       const pragma = settings.get(name)
-      if (pragma !== this.settings.get(name)) this.db.exec(pragma ?? `PRAGMA ${name} = ${defaultValue}`)
+      if (pragma !== this.settings.get(name)) this.applySetting(pragma ?? `PRAGMA ${name} = ${defaultValue}`)
     }
     this.noteSettings(settings)
   }
 
+  private applySetting(pragma: string): void {
+    try {
+      this.db.exec(pragma)
+    } catch (error) {
+      // The connection now has a mixture of two clients' settings.
+      this.close()
+      throw error
+    }
+  }
+
   /** Called when a statement has changed a setting. */
   noteSettings(settings: SessionState['settings']): void {
+    // SQLite may have skipped a part of the schema meanwhile.
+    if (this.settings.has('writable_schema') && !settings.has('writable_schema')) this.schemaId = undefined
+
     this.settings = settings
     this.forgetStatements()
   }
+
+  // Statements
 
   /**
    * Runs a statement outside any transaction of the draft, where a commit would never be replicated. The arguments are
@@ -159,9 +258,6 @@ export class SqlConnection {
     check?: (effects: Effects) => void,
   ): Eventual<SqlResult> {
     if (!isQuery(statement)) throw new NeedsTransaction('a read cannot change the database')
-
-    // FTS5 would check its index against the structure that it has cached before another connection's commit.
-    if (integrityChecks.some((name) => statement.names.has(name))) this.reloadSchema()
 
     return this.run(statement, given, bytesMax, (effects) => {
       if (effects.optimizes) throw new NeedsTransaction('the query writes to the database')
@@ -183,13 +279,15 @@ export class SqlConnection {
     const values = slotValuesOf(statement.slots, given)
 
     const runChecked = (): Eventual<SqlResult> => {
-      this.beforePreparing(statement)
       const prepared = this.prepare(statement)
       check(prepared)
-      this.beforeRunning(statement, prepared)
-      return andThen(this.runPrepared(statement, prepared.native, values, bytesMax), this.succeeded)
+      if (statement.checksIntegrity) this.aside(() => refreshFullTextTables(this.db))
+
+      const { native } = this.withClientsCounters(statement, prepared)
+      return andThen(this.runPrepared(statement, native, values, bytesMax), this.succeeded)
     }
 
+    this.hasRunSinceSeen = true
     this.current = statement
     this.refusal = undefined
     return orElse(runChecked, this.failed)
@@ -202,7 +300,6 @@ export class SqlConnection {
     this.current = statement
     this.refusal = undefined
     try {
-      this.beforePreparing(statement)
       const { columns, columnTypes } = this.prepare(statement).native
       return this.succeeded({ ...noResult, columns, columnTypes })
     } catch (error) {
@@ -210,17 +307,17 @@ export class SqlConnection {
     }
   }
 
-  protected beforePreparing(_statement: Statement): void {}
-
-  /** Called once the user's statement is prepared, and allowed. */
-  protected beforeRunning(_statement: Statement, _effects: Effects): void {}
+  /** Returns what runs in place of a statement that is prepared and allowed. A reader's functions need no help. */
+  protected withClientsCounters(_statement: Statement, prepared: Prepared): Prepared {
+    return prepared
+  }
 
   /** Lets `work` run Synod's own SQL, to which the rules do not apply, although a user's statement is under way. */
-  protected aside(work: () => void): void {
+  protected aside<Result>(work: () => Result): Result {
     const { current } = this
     this.current = undefined
     try {
-      work()
+      return work()
     } finally {
       this.current = current
     }
@@ -237,18 +334,33 @@ export class SqlConnection {
   }
 
   private prepare(statement: Statement): Prepared {
-    const { sql, kind } = statement
+    const { sql, kind, pragma } = statement
     const cached = this.prepared.get(sql)
     if (cached !== undefined) {
       this.effects = cached
       return cached
     }
 
-    this.effects = noEffects()
-    const prepared = Object.assign(this.effects, { native: this.db.prepare(sql) })
+    if (pragma !== undefined && hasEffect(pragma)) this.checkSyntax(sql)
+    const prepared = this.prepareText(sql)
 
     const isReusable = kind === 'query' || kind === 'write' || kind === 'savepoint'
-    return isReusable ? addToCache(this.prepared, sql, prepared) : prepared
+    return isReusable ? this.prepared.add(sql, prepared) : prepared
+  }
+
+  /** A setting takes effect before SQLite has parsed the rest of its pragma. If that failed, nobody would note it. */
+  private checkSyntax(sql: string): void {
+    this.ignoresPragma = true
+    try {
+      this.prepareText(sql)
+    } finally {
+      this.ignoresPragma = false
+    }
+  }
+
+  protected prepareText(sql: string): Prepared {
+    this.effects = noEffects()
+    return Object.assign(this.effects, { native: this.db.prepare(sql) })
   }
 
   private runPrepared(
@@ -283,6 +395,10 @@ export class SqlConnection {
       }
     })
   }
+}
+
+function isSameHeader(a: IndexHeader, b: IndexHeader): boolean {
+  return a === b || a.every((word, at) => word === b[at])
 }
 
 function isQuery({ kind, pragma }: Statement): boolean {

@@ -8,6 +8,8 @@ import { slotsOf, type Slots } from '../../interactive/parameters.ts'
 import { kindOf, parsePragma, verbOf, type Pragma, type StatementKind } from '../../interactive/statement-kind.ts'
 import { foldCase, type Token } from '../../statements/sql-tokens.ts'
 import { parseColumnChange, type ColumnChange } from './column-change.ts'
+import { counterFunctions } from './counters.ts'
+import { StatementCache } from './statement-cache.ts'
 import { mayUseTimeZone } from './time-zone.ts'
 
 export interface Statement {
@@ -29,28 +31,26 @@ export interface Statement {
   readonly shape: string
   /** See time-zone.ts. */
   readonly usesTimeZone: boolean
+  readonly checksIntegrity: boolean
+  /** Whether its words suggest that a shared reader cannot run it, even if it is a query. */
+  readonly mayNeedConnection: boolean
 }
 
-/** A longer statement probably has its values in its text, and would only fill the cache's memory. */
-export const cachedLengthMax = 100_000
-const cachedMax = 1000
 const nameLengthMax = 1000
+const integrityChecks = ['integrity_check', 'quick_check', 'pragma_integrity_check', 'pragma_quick_check']
+/** A query with one of these names may ask about its connection, or write. */
+const connectionNames = [...counterFunctions.keys(), 'pragma_foreign_keys', 'optimize', 'pragma_optimize']
 
-const statements = new Map<string, Statement>()
-
-/** Adds to a cache of statements, and drops the oldest if it is full. */
-export function addToCache<Value>(cache: Map<string, Value>, sql: string, value: Value): Value {
-  if (sql.length > cachedLengthMax) return value
-
-  const [oldest] = cache.keys()
-  if (cache.size >= cachedMax && oldest !== undefined) cache.delete(oldest)
-  cache.set(sql, value)
-  return value
-}
+const statements = new StatementCache<Statement>()
 
 /** Throws if the text is not one statement. This does not check the syntax. */
 export function statementOf(sql: string): Statement {
-  return statements.get(sql) ?? addToCache(statements, sql, parse(sql))
+  const cached = statements.get(sql)
+  if (cached !== undefined) return cached
+
+  // A text that was cut from a script would keep the whole script in memory.
+  const copy = structuredClone(sql)
+  return statements.add(copy, parse(copy))
 }
 
 /** Returns undefined instead of throwing. Such a statement reports its error when it runs. */
@@ -70,7 +70,8 @@ function parse(sql: string): Statement {
   const kind = endsTransaction ? 'other' : kindOf(tokens.length === 0 ? undefined : verb)
 
   const names = new Set<string>()
-  for (const { name } of tokens) if (name.length <= nameLengthMax && !/^\d+$/.test(name)) names.add(foldCase(name))
+  for (const { name, word } of tokens)
+    if (name.length <= nameLengthMax && !/^\d+$/.test(word)) names.add(foldCase(name))
 
   return {
     sql: sql.slice(tokens[0]?.start),
@@ -83,6 +84,8 @@ function parse(sql: string): Statement {
     target: verb === 'CREATE' || verb === 'DROP' ? targetOf(tokens) : undefined,
     shape: shapeOf(tokens),
     usesTimeZone: mayUseTimeZone(tokens),
+    checksIntegrity: integrityChecks.some((name) => names.has(name)),
+    mayNeedConnection: connectionNames.some((name) => names.has(name)),
   }
 }
 

@@ -1,8 +1,9 @@
+import type { ChangeInputs } from '../../../machine/index.ts'
 import type { SessionState, SqlSession, TemporaryObject } from '../../interactive/session.ts'
 import { foldCase } from '../../statements/sql-tokens.ts'
-import { allCounters, Counters, onlyRowid, type Counter } from './counters.ts'
+import { Counters, withCountsInlined, type Counter } from './counters.ts'
 import type { Database } from './database.ts'
-import { SqlConnection, type Effects } from './sql-connection.ts'
+import { SqlConnection, type Prepared } from './sql-connection.ts'
 import type { Statement } from './statement.ts'
 import { loseTemporaryObjects } from './temporary-objects.ts'
 
@@ -10,106 +11,127 @@ import { loseTemporaryObjects } from './temporary-objects.ts'
 const settings = `PRAGMA writable_schema = ON; PRAGMA synchronous = OFF; PRAGMA wal_autocheckpoint = 0;
   PRAGMA cache_size = -${32 * 1024}; PRAGMA writable_schema = RESET`
 
-/** The user's settings could forbid the write that restores the counters, and an unreadable schema must not. */
-const settingsForCounters = new Map([['writable_schema', 'PRAGMA writable_schema = ON']])
-
-const listsOfDatabases = ['pragma_database_list', 'pragma_table_list']
+/** SQLite switches this setting off at the end of any transaction, including those of Synod's own queries. */
+const deferral = 'defer_foreign_keys'
 
 /** A client's own connection, on which its transactions run. */
 export class Writer extends SqlConnection {
   readonly session: SqlSession
   private readonly counters: Counters
+  /** Whether SQLite's functions for the time and for random numbers are replaced. See repeatable-inputs.ts. */
+  private readonly repeatsInputs: boolean
   private hasForeignKeys = true
 
   /** `db` is a new connection that can write. */
-  constructor(db: Database, session: SqlSession) {
+  constructor(db: Database, session: SqlSession, repeatsInputs: boolean) {
     super(db)
     this.session = session
     this.counters = new Counters(db)
+    this.repeatsInputs = repeatsInputs
     loseTemporaryObjects(session, session.temporaryObjects)
 
+    this.useInputs(undefined)
     db.exec(settings)
   }
 
-  /** Gives the connection its session's state. No transaction may be open. */
-  prepareFor(schemaId: number, hasForeignKeys: boolean, purpose: 'query' | 'transaction'): void {
-    const { counters } = this
-    const { state } = this.session
-    this.useSchema(schemaId)
+  useInputs(inputs: ChangeInputs | undefined): void {
+    if (this.repeatsInputs) this.db.useInputs(inputs)
+  }
 
-    // Every write reports the last rowid.
-    counters.expect(state)
-    const needed = counters.isNear ? allCounters : onlyRowid
-    if (purpose === 'transaction' && counters.lacks(needed)) {
-      if (!counters.hasTable || state.settings.size > 0) this.useSettings(settingsForCounters)
-      counters.restore(needed)
-    }
+  /** No transaction may be open. */
+  useForeignKeys(isOn: boolean): void {
+    if (isOn !== this.hasForeignKeys) this.db.exec(`PRAGMA foreign_keys = ${isOn ? 'ON' : 'OFF'}`)
+    this.hasForeignKeys = isOn
+  }
+
+  /** Gives the connection its session's settings and counters. */
+  useSessionState(): void {
+    const { state } = this.session
+    this.counters.expect(state)
     this.useSettings(state.settings)
 
-    if (hasForeignKeys !== this.hasForeignKeys) this.db.exec(`PRAGMA foreign_keys = ${hasForeignKeys ? 'ON' : 'OFF'}`)
-    this.hasForeignKeys = hasForeignKeys
-  }
-
-  override reloadSchema(): void {
-    this.aside(() => this.counters.detach())
-    super.reloadSchema()
-  }
-
-  /** Only these statements could notice another database. */
-  protected override beforePreparing({ kind, names }: Statement): void {
-    const isPlain = (kind === 'query' || kind === 'write') && !listsOfDatabases.some((name) => names.has(name))
-    if (!isPlain) this.aside(() => this.counters.detach())
-  }
-
-  protected override beforeRunning({ kind }: Statement, { readCounters }: Effects): void {
-    if (readCounters.size > 0 && this.counters.lacks(readCounters)) this.restoreCounters(readCounters)
-    if (kind === 'write') this.counters.noteWrite()
-  }
-
-  /** A transaction may be open, so no setting that belongs to it may change. */
-  private restoreCounters(needed: ReadonlySet<Counter>): void {
-    const { counters, session } = this
-    const queryOnly = session.state.settings.get('query_only')
-
-    this.aside(() => {
-      counters.read()
-      if (!counters.lacks(needed)) return
-
-      this.db.exec('PRAGMA query_only = OFF')
-      counters.restore(needed)
-      if (queryOnly !== undefined) this.db.exec(queryOnly)
-    })
+    const deferring = state.settings.get(deferral)
+    if (deferring !== undefined) this.db.exec(deferring)
   }
 
   /** Records in the session what a transaction has left behind. */
-  saveState(): void {
-    const { counters, session } = this
-    const { lastInsertRowid, changes, totalChanges } = counters.read()
-
-    session.state = { settings: this.remainingSettings(), lastInsertRowid, changes, totalChanges }
+  saveSessionState(): void {
+    const { lastInsertRowid, changes, totalChanges } = this.counters.read()
+    this.session.state = { settings: this.remainingSettings(), lastInsertRowid, changes, totalChanges }
   }
 
   private remainingSettings(): SessionState['settings'] {
     const { settings: current } = this.session.state
-    const name = 'defer_foreign_keys'
-    if (!current.has(name) || this.pragma(name) === 1n) return current
+    if (!current.has(deferral) || this.pragma(deferral) === 1n) return current
 
     const remaining = new Map(current)
-    remaining.delete(name)
+    remaining.delete(deferral)
     this.noteSettings(remaining)
     return remaining
   }
 
-  /** Returns the value of a pragma that reports a number. */
-  pragma(name: string): bigint {
-    return this.db.rows(`PRAGMA ${name}`)[0]?.[0] as bigint
+  /** See counters.ts. */
+  protected override withClientsCounters(statement: Statement, original: Prepared): Prepared {
+    const { kind } = statement
+    const prepared = this.inlineCounts(statement, original)
+
+    const reportsRowid = kind !== 'query' && kind !== 'explain' && kind !== 'pragma'
+    if (reportsRowid || prepared.readCounters.size > 0) this.restoreCounters(countersNeeded(statement, prepared))
+
+    this.counters.noteStatement(kind === 'write')
+    return prepared
+  }
+
+  private inlineCounts({ kind, sql }: Statement, original: Prepared): Prepared {
+    const { readCounters } = original
+    if (readCounters.size === 0 || (kind !== 'query' && kind !== 'write')) return original
+
+    const isWrong = (counter: Counter): boolean => readCounters.has(counter) && this.counters.isWrong(counter)
+    const values = this.aside(() => (isWrong('changes') || isWrong('totalChanges') ? this.counters.read() : undefined))
+    if (values === undefined) return original
+
+    // The names of columns come from the text.
+    const { columns, columnTypes } = original.native
+    const inlined = this.prepareText(withCountsInlined(sql, values))
+    return { ...inlined, native: { ...inlined.native, columns, columnTypes } }
+  }
+
+  private restoreCounters(calls: ReadonlySet<Counter>): void {
+    this.aside(() => {
+      const sql = this.counters.restoringSql(calls)
+      if (sql === undefined) return
+
+      this.execAsOwner(sql)
+      this.counters.restored()
+    })
+  }
+
+  /** Runs SQL that writes to the temporary schema table, whatever the client's settings are. */
+  private execAsOwner(sql: string): void {
+    const { settings: current } = this.session.state
+    const valueOf = (name: string): bigint => (current.has(name) ? this.pragma(name) : 0n)
+
+    // These pragmas take effect when they are prepared. To run them would make SQLite prepare all statements again.
+    const set = (name: string, value: bigint): string => `EXPLAIN PRAGMA ${name} = ${value};`
+    const others = ['query_only', deferral].filter((name) => current.has(name))
+    const lift = set('writable_schema', 1n) + (current.has('query_only') ? set('query_only', 0n) : '')
+    const putBack = ['writable_schema', ...others].map((name) => set(name, valueOf(name))).join('')
+
+    try {
+      // The schema is loaded first, because `writable_schema` would make SQLite skip what it cannot read.
+      this.db.exec(`SELECT 1 FROM temp.sqlite_master LIMIT 0; ${lift} ${sql}; ${putBack}`)
+    } catch (error) {
+      // Nobody knows which settings and savepoints the connection has now.
+      this.close()
+      throw error
+    }
   }
 
   /** Closes the connection. The program may expect both these temporary objects and the current ones. */
   giveUp(earlierObjects: readonly TemporaryObject[]): void {
     loseTemporaryObjects(this.session, this.session.temporaryObjects)
     loseTemporaryObjects(this.session, earlierObjects)
-    if (this.db.isOpen) this.db.close()
+    this.close()
   }
 
   /** Records in the session which temporary objects it has. */
@@ -121,4 +143,10 @@ export class Writer extends SqlConnection {
       table: type === 'trigger' ? foldCase(String(table)) : undefined,
     }))
   }
+}
+
+/** The total is often out of reach, and the manual allows it to be inexact in a write. */
+function countersNeeded({ kind }: Statement, { readCounters }: Prepared): ReadonlySet<Counter> {
+  if (kind === 'query' || !readCounters.has('totalChanges')) return readCounters
+  return new Set([...readCounters].filter((counter) => counter !== 'totalChanges'))
 }

@@ -23,8 +23,7 @@ export interface ThreadData {
 
 export type Request = { readonly connection: number } & (
   | { readonly type: 'open'; readonly path: string; readonly options: object; readonly extensions: Extensions }
-  | { readonly type: 'exec' | 'prepare'; readonly sql: string }
-  | { readonly type: 'rows'; readonly sql: string; readonly values: readonly bigint[] }
+  | { readonly type: 'exec' | 'prepare' | 'rows'; readonly sql: string }
   | { readonly type: 'run'; readonly sql: string; readonly parameters: NativeArguments }
   /** The response has no value if the rows exceed `bytesMax`. */
   | { readonly type: 'all'; readonly sql: string; readonly parameters: NativeArguments; readonly bytesMax: number }
@@ -149,7 +148,7 @@ export const program: string = `
       connections.set(connection, { db, statements: new Map(), cachedLength: 0 })
     },
     exec: ({ db }, { sql }) => db.exec(sql),
-    rows: (connection, { sql, values }) => statementOf(connection, sql).all(...values),
+    rows: (connection, { sql }) => statementOf(connection, sql).all(),
     prepare(connection, { sql }) {
       const statement = prepare(connection, sql)
       return { length: statement.sourceSQL.length, columns: statement.columns() }
@@ -182,6 +181,9 @@ export const program: string = `
     } catch ({ message, code, errcode }) {
       response.error = { message, code, errcode }
     }
+
+    // SQLite would keep a copy of the parameters for as long as the statement is cached. See database.ts.
+    if (request.parameters?.length > 0) connection?.statements.get(request.sql)?.iterate().return()
 
     response.isTransaction = connection?.db.isOpen === true && connection.db.isTransaction
     if (request.isSilent !== true) send(response)

@@ -1,4 +1,5 @@
 import { Queue } from '../../../core/index.ts'
+import type { SessionState } from '../../interactive/session.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import type { IndexHeader } from '../file/wal-index.ts'
 import { newReader } from '../sql/readers.ts'
@@ -30,14 +31,19 @@ export class ReadThread {
   }
 
   /** Returns a connection that sees this commit, or undefined if the file cannot show it at the moment. */
-  at(header: IndexHeader, isWriting: boolean): SqlConnection | undefined {
+  at(header: IndexHeader, settings: SessionState['settings'], isWriting: boolean): SqlConnection | undefined {
+    if (this.reader?.canServe(settings) === false) this.reader.close()
     if (this.reader?.db.isOpen !== true) this.reader = newReader(this.file.connectOn(this.thread, { readOnly: true }))
     const { reader } = this
     if (this.header === header && reader.db.isTransaction) return reader
 
     this.endRead()
     this.header = header
-    return this.file.beginRead(reader.db, header, isWriting) ? reader : undefined
+    if (!this.file.beginRead(reader.db, header, isWriting)) return undefined
+    if (reader.sees(header)) return reader
+
+    reader.close()
+    return this.at(header, settings, isWriting)
   }
 
   /** Whether a query is running here, on the member's current files. */
@@ -46,12 +52,11 @@ export class ReadThread {
   }
 
   endRead(): void {
-    const db = this.reader?.db
-    if (db?.isOpen === true && db.isTransaction && !this.isReading) db.exec('COMMIT')
+    if (!this.isReading) this.reader?.endRead()
   }
 
   stop(): void {
-    if (this.reader?.db.isOpen === true) this.reader.db.close()
+    this.reader?.close()
     this.thread.stop()
   }
 }

@@ -51,8 +51,8 @@ export class RemoteDatabase implements Database {
     this.call({ type: 'exec', connection: this.connection, sql })
   }
 
-  rows(sql: string, values: readonly bigint[] = []): SqlValue[][] {
-    return this.call({ type: 'rows', connection: this.connection, sql, values }) as SqlValue[][]
+  rows(sql: string): SqlValue[][] {
+    return this.call({ type: 'rows', connection: this.connection, sql }) as SqlValue[][]
   }
 
   prepare(sql: string): NativeStatement {
@@ -83,7 +83,7 @@ export class RemoteDatabase implements Database {
 
   commit(): Promise<unknown> {
     const sql = 'COMMIT'
-    return this.start({ type: 'rows', connection: this.connection, sql, values: [] }, sql)
+    return this.start({ type: 'rows', connection: this.connection, sql }, sql)
   }
 
   /** If a statement is running on the thread, the connection stays open until that has ended. */

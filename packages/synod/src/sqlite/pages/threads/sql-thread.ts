@@ -15,8 +15,6 @@ export interface SqlThread {
   readonly statement: { readonly sql: string; readonly since: number } | undefined
   /** `options` are those of `DatabaseSync`. */
   connect(path: string, options: object, extensions: Extensions): Database
-  /** Makes the running statement fail at once, and returns true, if that is possible. */
-  interrupt(): boolean
   /** Ends the thread once its statement has ended. Its connections must be closed. */
   stop(): void
 }
@@ -155,11 +153,6 @@ export class WorkerThread implements SqlThread {
 
     const message = `the statement's thread has ended, because ${reason}: select fewer rows at a time`
     this.respond({ error: { message, code: undefined, errcode: outOfMemoryCode }, isTransaction: false, actions: [] })
-  }
-
-  /** `node:sqlite` has no way to do that. */
-  interrupt(): boolean {
-    return false
   }
 
   stop(): void {

@@ -1,0 +1,279 @@
+import { describe, expect, test } from 'vitest'
+import { column, open } from '../../test/fixtures/libsql/members.ts'
+import { folder } from '../../test/fixtures/sqlite-store.ts'
+import type { Client } from '../api/libsql.ts'
+import { silent } from '../replicate/options.ts'
+
+// Goal: a statement has the result that it has on a file, whichever connection runs it, and whatever other clients do.
+// Method: real members. A statement that scans a table runs on a thread, and so on another connection than its neighbors.
+
+/** Returns two clients of one new member, whose database has this schema. */
+async function twoClients(...schema: string[]): Promise<[Client, Client]> {
+  const data = folder()
+  const clients: [Client, Client] = [open({ data }), open({ data })]
+  for (const sql of schema) await clients[0].execute(sql)
+  return clients
+}
+
+/** Makes all calls before any has ended, and returns whether each has succeeded. */
+async function together(client: Client, ...statements: string[]): Promise<boolean[]> {
+  const outcomes = await Promise.allSettled(statements.map(async (sql) => client.execute(sql)))
+  return outcomes.map(({ status }) => status === 'fulfilled')
+}
+
+async function inTransaction(client: Client, sql: string): Promise<unknown[]> {
+  const transaction = await client.transaction('write')
+  const values = await column(transaction, sql)
+  await transaction.commit()
+  return values
+}
+
+describe('a statement that fails', () => {
+  const prices = ['CREATE TABLE prices (cents INTEGER) STRICT', 'CREATE TABLE visits (page)']
+  const failsAtSecondRow = "INSERT INTO prices VALUES (7), ('n/a')"
+  const visit = "INSERT INTO visits VALUES ('/')"
+
+  test('changes nothing in a group, whose other statements count once', async () => {
+    const [client] = await twoClients(...prices)
+
+    expect(await together(client, visit, failsAtSecondRow, visit)).toEqual([true, false, true])
+
+    expect(await column(client, 'SELECT * FROM prices')).toEqual([])
+    expect(await column(client, 'SELECT count(*) FROM visits UNION ALL SELECT total_changes()')).toEqual([2, 2])
+  })
+
+  test('changes nothing with `writable_schema`', async () => {
+    const [client] = await twoClients(...prices, 'PRAGMA writable_schema = ON')
+
+    await expect(client.execute(failsAtSecondRow)).rejects.toThrow('cannot store')
+
+    expect(await column(client, 'SELECT * FROM prices')).toEqual([])
+  })
+
+  test('changes nothing in a script, which keeps only what precedes it', async () => {
+    const [client] = await twoClients(...prices)
+    const script = [visit, visit, failsAtSecondRow, visit].join(';')
+
+    const [, visits] = await Promise.all([
+      expect(client.executeMultiple(script)).rejects.toThrow('cannot store'),
+      column(client, 'SELECT count(*) FROM visits UNION ALL SELECT total_changes()'),
+    ])
+
+    expect(visits).toEqual([2, 2])
+    expect(await column(client, 'SELECT * FROM prices')).toEqual([])
+  })
+
+  const deferredKey = [
+    'create table users (id integer primary key)',
+    'create table posts (user references users deferrable initially deferred)',
+  ]
+
+  test("ends a script before its later pragmas, even if only the script's commit has shown that", async () => {
+    const [client] = await twoClients(...deferredKey)
+
+    const running = client.executeMultiple('INSERT INTO posts VALUES (7); PRAGMA recursive_triggers = ON')
+
+    await expect(running).rejects.toThrow('FOREIGN KEY')
+    expect(await column(client, 'PRAGMA recursive_triggers')).toEqual([0])
+  })
+
+  test('at a deferred key fails alone, even with `case_sensitive_like`', async () => {
+    const [client] = await twoClients(...deferredKey, 'PRAGMA case_sensitive_like = ON')
+
+    expect(await together(client, 'INSERT INTO posts VALUES (8)', 'INSERT INTO users VALUES (8)')).toEqual([
+      false,
+      true,
+    ])
+  })
+
+  test('is the only one of its group that `defer_foreign_keys` applies to', async () => {
+    const tables = ['CREATE TABLE users (id INTEGER PRIMARY KEY)', 'CREATE TABLE posts (user REFERENCES users)']
+    const [client] = await twoClients(...tables, 'PRAGMA defer_foreign_keys = ON')
+
+    expect(await together(client, 'INSERT INTO posts VALUES (8)', 'INSERT INTO users VALUES (8)')).toEqual([
+      false,
+      true,
+    ])
+  })
+
+  test('leaves no setting behind if it is a pragma with a syntax error', async () => {
+    const [client] = await twoClients('CREATE TABLE t (v)')
+
+    await expect(client.execute('PRAGMA query_only = ON please')).rejects.toThrow('syntax error')
+
+    expect((await client.execute('INSERT INTO t VALUES (1)')).rowsAffected).toBe(1)
+  })
+})
+
+describe("a client's settings", () => {
+  const likeIndex = ['CREATE TABLE users (mail)', "CREATE INDEX staff ON users (mail) WHERE mail LIKE '%@a'"]
+
+  test("do not break another client's queries", async () => {
+    const [client, other] = await twoClients(...likeIndex, "INSERT INTO users VALUES ('x')")
+    const reads = async (reader: Client): Promise<unknown[]> => [
+      ...(await column(reader, 'SELECT mail FROM users WHERE rowid = 1')),
+      ...(await column(reader, 'SELECT max(mail) FROM users')),
+    ]
+    await other.execute('PRAGMA case_sensitive_like = ON')
+    expect(await reads(other)).toEqual(['x', 'x'])
+
+    await client.execute('CREATE TABLE visits (page)')
+
+    expect(await reads(client)).toEqual(['x', 'x'])
+  })
+
+  test('do not stop the member if they make a rollback fail', async () => {
+    const [client, other] = await twoClients(...likeIndex, 'PRAGMA case_sensitive_like = ON')
+    const transaction = await client.transaction('write')
+    await transaction.execute('CREATE TEMP TABLE scratch (v)')
+
+    await transaction.rollback()
+
+    expect((await other.execute("INSERT INTO users VALUES ('x')")).rowsAffected).toBe(1)
+  })
+
+  test('lose `defer_foreign_keys` at the next query of a table', async () => {
+    const [client] = await twoClients('CREATE TABLE t (v)', 'PRAGMA defer_foreign_keys = ON')
+    expect(await column(client, 'PRAGMA defer_foreign_keys')).toEqual([1])
+
+    await client.execute('SELECT * FROM t')
+
+    expect(await column(client, 'PRAGMA defer_foreign_keys')).toEqual([0])
+  })
+})
+
+describe('the schema', () => {
+  test('may have an index that calls unixepoch(), which every write maintains', async () => {
+    const warnings: string[] = []
+    const client = open({ data: folder(), log: { ...silent, warn: (message) => warnings.push(message) } })
+    await client.execute('CREATE TABLE bans (user, until)')
+    await client.execute('CREATE UNIQUE INDEX current ON bans (user) WHERE until IS NULL OR until > unixepoch()')
+
+    await client.execute('INSERT INTO bans VALUES (1, NULL)')
+    await client.execute('UPDATE bans SET until = NULL')
+    await client.execute('INSERT INTO bans VALUES (2, NULL)')
+
+    await expect(client.execute('INSERT INTO bans VALUES (1, NULL)')).rejects.toThrow('UNIQUE')
+    expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
+    expect(warnings).toEqual([expect.stringContaining('PRAGMA integrity_check')])
+  })
+
+  test('can be changed after pragma_table_info, and shows nothing of Synod', async () => {
+    const [client] = await twoClients(
+      'CREATE TABLE t (v)',
+      'INSERT INTO t VALUES (1), (2)',
+      'UPDATE t SET v = 0 WHERE v > 1',
+    )
+
+    const results = await client.batch([
+      'INSERT INTO t VALUES (3)',
+      "SELECT name FROM pragma_table_info('t')",
+      'ALTER TABLE t ADD COLUMN w',
+      "SELECT name FROM pragma_table_list WHERE name NOT LIKE 'sqlite%' UNION ALL SELECT name FROM sqlite_temp_master",
+    ])
+
+    expect(results.at(-1)?.rows.map(({ name }) => name)).toEqual(['t'])
+  })
+
+  test('has a temporary table whose name is a number hide the main one', async () => {
+    const [client] = await twoClients('CREATE TABLE "2024" (v)', 'CREATE TEMP TABLE "2024" AS SELECT 1 AS v')
+
+    expect(await column(client, 'SELECT v FROM "2024"')).toEqual([1])
+  })
+})
+
+describe('a transaction', () => {
+  test('sees the newest commit, although R*Tree has left a read open on its connection', async () => {
+    const [client, other] = await twoClients(
+      'CREATE VIRTUAL TABLE places USING rtree(id, low, high)',
+      'CREATE TABLE orders (id INTEGER PRIMARY KEY)',
+    )
+    await other.batch(['INSERT INTO places VALUES (1, 0, 1)', 'INSERT INTO orders VALUES (1)'])
+    const aborted = await client.transaction('write')
+    await expect(aborted.execute('INSERT INTO places VALUES (1, 0, 7)')).rejects.toThrow('UNIQUE')
+    await aborted.execute('SELECT * FROM places WHERE high > 0')
+    await expect(aborted.execute('INSERT OR ROLLBACK INTO orders VALUES (1)')).rejects.toThrow('UNIQUE')
+
+    const [, counts] = await Promise.all([
+      other.execute('INSERT INTO orders VALUES (2)'),
+      inTransaction(client, 'SELECT count(*) FROM orders'),
+    ])
+
+    expect(counts).toEqual([2])
+  })
+
+  test('finds a full-text index sound that another connection has rebuilt', async () => {
+    const [client, other] = await twoClients(
+      'CREATE VIRTUAL TABLE docs USING fts5(text)',
+      "INSERT INTO docs VALUES ('fox')",
+    )
+    await inTransaction(client, "SELECT * FROM docs('fox')")
+    await other.execute("INSERT INTO docs VALUES ('dog')")
+    await other.execute("INSERT INTO docs (docs) VALUES ('optimize')")
+
+    expect(await inTransaction(client, 'PRAGMA integrity_check')).toEqual(['ok'])
+  })
+
+  const sales = [
+    'CREATE TABLE sales (n)',
+    'INSERT INTO sales VALUES (3)',
+    'CREATE TEMP VIEW total AS SELECT sum(n) FROM sales',
+  ]
+
+  test('of the mode `read` takes no lock for a temporary view or a counter, and keeps its state', async () => {
+    const [client, other] = await twoClients(...sales)
+    const writing = await other.transaction('write')
+    await writing.execute('INSERT INTO sales VALUES (4)')
+    const report = await client.transaction('read')
+
+    const before = await column(report, 'SELECT * FROM total UNION ALL SELECT last_insert_rowid()')
+    await writing.commit()
+    const after = await column(report, 'SELECT * FROM total UNION ALL SELECT last_insert_rowid()')
+
+    expect([before, after]).toEqual([
+      [3, 1],
+      [3, 1],
+    ])
+    expect(await column(client, 'SELECT * FROM total')).toEqual([7])
+  })
+
+  test('of the mode `read` can write after it has read a temporary view, if that still has the same rows', async () => {
+    const [client, other] = await twoClients(...sales)
+    const report = await client.transaction('read')
+    await report.execute('SELECT * FROM total')
+    await other.execute('INSERT INTO sales VALUES (0)')
+
+    await report.execute('INSERT INTO sales VALUES (4)')
+    await report.commit()
+
+    expect(await column(client, 'SELECT * FROM total')).toEqual([7])
+  })
+})
+
+describe('a query', () => {
+  test("does not see its client's next write, although it has to become a transaction", async () => {
+    const [client] = await twoClients('CREATE TEMP TABLE outbox (v)', 'INSERT INTO outbox VALUES (1)')
+    const transaction = await client.transaction('write')
+    await transaction.execute('SELECT 1')
+
+    const reading = column(client, 'SELECT v FROM outbox')
+    const deleting = client.execute('DELETE FROM outbox')
+    await column(client, 'SELECT 1')
+    await Promise.all([transaction.commit(), deleting])
+
+    expect(await reading).toEqual([1])
+  })
+
+  test("of data_version changes with other clients' commits, and not with its own", async () => {
+    const [client, other] = await twoClients('CREATE TABLE t (v)')
+    const first = await column(client, 'PRAGMA data_version')
+
+    await client.execute('INSERT INTO t VALUES (1)')
+    await client.execute('UPDATE t SET v = 2')
+    expect(await column(client, 'PRAGMA data_version')).toEqual(first)
+    expect(await inTransaction(client, 'PRAGMA data_version')).toEqual(first)
+
+    await other.execute('INSERT INTO t VALUES (3)')
+    expect(await column(client, 'PRAGMA data_version')).not.toEqual(first)
+  })
+})

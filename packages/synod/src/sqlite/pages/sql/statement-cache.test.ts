@@ -1,0 +1,24 @@
+import { DatabaseSync } from 'node:sqlite'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { LocalDatabase, type NativeArguments } from './database.ts'
+import { cachedLengthMax, StatementCache } from './statement-cache.ts'
+
+test('a cache of statements keeps only the latest of many long texts', () => {
+  const cache = new StatementCache<number>()
+  const texts = Array.from({ length: 20 }, (_, at) => String(at).padEnd(cachedLengthMax))
+
+  for (const [at, sql] of texts.entries()) cache.add(sql, at)
+
+  expect(texts.flatMap((sql) => cache.get(sql) ?? [])).toEqual([10, 11, 12, 13, 14, 15, 16, 17, 18, 19])
+})
+
+test('a prepared statement does not keep large parameters', () => {
+  const db = new DatabaseSync(':memory:')
+  onTestFinished(() => db.close())
+  const prepare = vi.spyOn(db, 'prepare')
+  const statement = new LocalDatabase(db).prepare('SELECT length(?)')
+
+  expect(statement.all(['x'.repeat(2000)] as NativeArguments, Infinity)).toEqual([[2000n]])
+
+  expect(prepare.mock.results[0]?.value.expandedSQL).toBe('SELECT length(NULL)')
+})

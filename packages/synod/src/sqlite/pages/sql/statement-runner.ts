@@ -1,0 +1,157 @@
+import { andThen, orElse, type Eventual } from '../../../platform/eventual.ts'
+import type { ChangeInputs } from '../../../machine/index.ts'
+import type { Extensions } from '../../extensions.ts'
+import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
+import { integerOf, noResult, settingOf } from '../../interactive/pragmas.ts'
+import type { TemporaryObject } from '../../interactive/session.ts'
+import { connectionSettings, type Pragma } from '../../interactive/statement-kind.ts'
+import { alterColumn } from './alter-column.ts'
+import { asksDataVersion } from './data-versions.ts'
+import { readOnlyError } from './failures.ts'
+import type { Effects } from './sql-connection.ts'
+import { statementOf, type Statement } from './statement.ts'
+import { checkFiresNoLostTrigger, checkNamesNoLostObject, forgetLostTarget } from './temporary-objects.ts'
+import type { Writer } from './writer.ts'
+
+interface RunnerParts {
+  readonly writer: Writer
+  readonly inputs: ChangeInputs
+  readonly extensions: Extensions
+  readonly dataVersion: () => bigint
+  /** Throws once the transaction was given up. */
+  readonly checkNotStopped: () => void
+}
+
+/** Runs the statements of one transaction, and notes what its commit or its rollback must know about them. */
+export class StatementRunner {
+  readonly writer: Writer
+  /** Whether other connections must load the schema again. */
+  changesSchema = false
+  /** Whether a statement has changed the schema with `writable_schema`, which switches SQLite's checks off. */
+  hasEditedSchema = false
+  /** Whether all writes are DELETE or DROP. Those may need new pages too, as in a full-text index. */
+  onlyDeletes = true
+  /** Whether a statement has dropped a temporary object that was lost. A repetition would drop another of its name. */
+  hasDroppedLostObject = false
+  /** The temporary objects that the session had before, if the transaction has written to any. */
+  earlierTemporaryObjects: readonly TemporaryObject[] | undefined
+  private readonly parts: RunnerParts
+
+  constructor(parts: RunnerParts) {
+    this.parts = parts
+    this.writer = parts.writer
+  }
+
+  /** Throws if the statement fails. */
+  run(statement: Statement, values: SqlArguments): Eventual<SqlResult> {
+    const { writer } = this
+    const { session } = writer
+    if (statement.pragma !== undefined) checkPragma(writer, statement.pragma)
+    if (asksDataVersion(statement)) return settingOf('data_version', this.parts.dataVersion())
+
+    if (session.lostObjects.length > 0) {
+      checkNamesNoLostObject(session, statement)
+
+      // SQLite would drop the table of the same name that the temporary one has hidden.
+      const isDropped = forgetLostTarget(session, statement) && statement.verb === 'DROP'
+      this.hasDroppedLostObject ||= isDropped
+      if (isDropped) return noResult
+    }
+
+    if (statement.columnChange === undefined) return this.runInSqlite(statement, values)
+    return alterColumn(statement.columnChange, { writer, extensions: this.parts.extensions, run: this.runStep })
+  }
+
+  /** Runs one of the statements that make up an ALTER COLUMN. */
+  private readonly runStep = (sql: string, values: SqlArguments = []): Eventual<SqlResult> => {
+    this.parts.checkNotStopped()
+    return this.run(statementOf(sql), values)
+  }
+
+  private runInSqlite(statement: Statement, values: SqlArguments): Eventual<SqlResult> {
+    const { writer } = this
+    writer.useInputs(this.parts.inputs)
+
+    // A statement that fails may have had effects too.
+    const running = orElse(
+      () => writer.run(statement, values, writer.session.resultBytesMax, this.checkEffects),
+      (error) => {
+        if (writer.db.isOpen) this.noteEffects(statement)
+        throw error
+      },
+    )
+
+    return andThen(running, (result) => {
+      if (!writer.db.isOpen) throw new Error("the statement's connection was closed")
+
+      if (statement.pragma !== undefined) this.notePragma(statement, statement.pragma)
+      this.noteEffects(statement)
+      return result
+    })
+  }
+
+  private readonly checkEffects = ({ writtenTables, optimizes }: Effects): void => {
+    const { session } = this.writer
+    if (session.isReadOnly && optimizes) throw readOnlyError()
+    checkFiresNoLostTrigger(session, writtenTables)
+  }
+
+  private notePragma({ sql }: Statement, { name, value }: Pragma): void {
+    if (name === 'optimize' || (name === 'schema_version' && value !== undefined)) this.changesSchema = true
+    if (value === undefined || !connectionSettings.has(name)) return
+
+    const { writer } = this
+    const { session } = writer
+    const settings = new Map(session.state.settings).set(name, sql)
+    if (name === 'writable_schema' && writer.pragma(name) === 0n) settings.delete(name)
+
+    session.state = { ...session.state, settings }
+    writer.noteSettings(settings)
+  }
+
+  private noteEffects({ kind, verb }: Statement): void {
+    const { writer } = this
+    const { writesCatalog, writesTemporary, optimizes } = writer.effects
+    const { session } = writer
+
+    this.onlyDeletes &&= verb === 'DELETE' || verb === 'DROP' || kind === 'query' || kind === 'savepoint'
+    this.changesSchema ||= kind === 'schema' || verb === 'VACUUM' || writesCatalog || optimizes
+    this.hasEditedSchema ||= writesCatalog && session.state.settings.has('writable_schema')
+
+    const mayChangeSchema = kind === 'schema' || (verb === 'ROLLBACK' && this.changesSchema)
+    if (mayChangeSchema) writer.forgetStatements()
+
+    // ALTER TABLE looks through the temporary schema even if that is empty.
+    const before = session.temporaryObjects
+    const mayChangeObjects = mayChangeSchema && (writesTemporary || this.earlierTemporaryObjects !== undefined)
+    if (mayChangeObjects) writer.saveTemporaryObjects()
+    if (writesTemporary && before.length + session.temporaryObjects.length > 0) this.earlierTemporaryObjects ??= before
+  }
+
+  /** Ends SQLite's transaction, unless a statement has done that, and brings the session up to date. */
+  rollBack(): void {
+    const { writer } = this
+    if (writer.db.isTransaction) writer.db.exec('ROLLBACK')
+    writer.saveSessionState()
+
+    if (this.changesSchema) writer.reloadSchema()
+    if (this.earlierTemporaryObjects !== undefined) writer.saveTemporaryObjects()
+    this.earlierTemporaryObjects = undefined
+  }
+
+  /** Called when the commit is undone. Its changes to temporary objects cannot be, so all of those are given up. */
+  dropConnectionIfChanged(): void {
+    if (this.earlierTemporaryObjects !== undefined) this.writer.giveUp(this.earlierTemporaryObjects)
+    this.earlierTemporaryObjects = undefined
+  }
+}
+
+/** A connection that has seen an earlier schema with the same version would go on using that. */
+function checkPragma(writer: Writer, { name, value }: Pragma): void {
+  if (name !== 'schema_version' || value === undefined) return
+
+  const current = writer.pragma('schema_version')
+  const wanted = integerOf(value)
+  if (wanted <= current || wanted >= 2n ** 31n)
+    throw new Error(`PRAGMA schema_version can only be raised, and is ${current}`)
+}
