@@ -126,7 +126,8 @@ async function checkSettings(from: string, to: string): Promise<void> {
   const insert = 'INSERT INTO crossings DEFAULT VALUES RETURNING rowid'
   const [rowid] = await stream.run(from, insert, 'PRAGMA foreign_keys = OFF', 'PRAGMA recursive_triggers = ON')
 
-  const counters = ['SELECT last_insert_rowid()', 'SELECT changes()', 'SELECT total_changes()']
+  // The total may include the changes of earlier streams, because SQLite cannot lower it on a connection that is reused.
+  const counters = ['SELECT last_insert_rowid()', 'SELECT changes()', 'SELECT total_changes() >= 1']
   const found = await stream.run(to, ...counters, 'PRAGMA foreign_keys', 'PRAGMA recursive_triggers')
 
   assert.deepEqual(found, [rowid, '1', '1', '0', '1'], `${to} has lost the counters or settings of a stream`)
@@ -142,7 +143,8 @@ async function checkTransaction(from: string, to: string): Promise<void> {
   await stream.run(to, increment, 'COMMIT')
 
   // The owner no longer knows this baton, so only the baton itself says that its stream was in a transaction.
-  await new Stream(spentBaton).send(to, [increment])
+  const [outcome] = await new Stream(spentBaton).send(to, [increment])
+  assert.equal(outcome?.error?.code, 'SQLITE_BUSY', `${to} does not know that a lost stream had a transaction`)
 
   const [updates] = await new Stream().run(to, `SELECT updates FROM crossings WHERE rowid = ${rowid}`)
   assert.equal(updates, '1', `${to} has lost a transaction of ${from}, or has run one of its statements outside it`)
