@@ -72,6 +72,17 @@ test('a metric counts the statements on each path', async () => {
     expect(metrics).toContain(`synod_sql_statements_total{path="${path}"} ${count}\n`)
 })
 
+test('a member that has stopped does not lead', async () => {
+  const client = open({ data: folder() })
+  await client.execute('CREATE TABLE t (v)')
+  const member = await client.member
+  expect(member.leads).toBe(true)
+
+  await client.close()
+
+  expect(member.leads).toBe(false)
+})
+
 test('a read between two statements keeps them apart', async () => {
   const client = open({ data: folder() })
   await client.execute('CREATE TABLE t (v)')

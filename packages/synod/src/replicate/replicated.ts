@@ -222,7 +222,10 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
 
   /** Whether this member is the leader, as far as it knows. */
   get leads(): boolean {
-    return this.replica.member.status.leading
+    const { local } = this.replica
+
+    // The engine of a member that has stopped keeps its last status.
+    return local.refusal === undefined && local.status.leading
   }
 
   /**
@@ -357,10 +360,10 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   /** Returns a few of this member's counters and gauges as numbers. `prometheusMetrics` has more. */
   metrics(): ReplicatedMetrics {
     const { local, machine, proposer } = this.replica
-    const { term, leading, decided } = local.status
+    const { term, decided } = local.status
     return {
       term,
-      leads: leading ? 1 : 0,
+      leads: this.leads ? 1 : 0,
       decidedIndex: decided,
       commands: machine.state.commands,
       sessions: machine.state.sessions.count,
