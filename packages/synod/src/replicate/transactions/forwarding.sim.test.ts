@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { firstColumn, insert, namesOn, withClients } from '../../../test/fixtures/libsql/simulated-clients.ts'
 import type { ClientCluster } from '../../../test/fixtures/libsql/simulated-clients.ts'
 import type { InStatement } from '../../libsql/client/client-interface.ts'
+import { LibsqlClient } from '../../libsql/client/client.ts'
 import { replicaOf } from '../replicated.ts'
 
 // Goal: a write that the leader runs for another member behaves like one that the member runs itself.
@@ -24,6 +25,23 @@ async function readBetweenWrites({ on }: ClientCluster): Promise<unknown[]> {
   const [, read] = await Promise.all(calls)
   return Array.from(read?.rows[0] ?? [])
 }
+
+test('the leader runs a write after it has refused one of another client, which has set `query_only`', async () => {
+  await withClients({}, async (cluster) => {
+    const reporter = new LibsqlClient(cluster.transactionsOf('b'), { close: async () => undefined })
+    await reporter.execute('PRAGMA query_only = ON')
+    await cluster.on('b').execute(insert('first'))
+
+    await rivalWrites(cluster)
+    await expect(reporter.execute(insert('refused'))).rejects.toThrow('readonly')
+    await rivalWrites(cluster)
+    const guestsBefore = cluster.guests.length
+    await cluster.on('b').execute(insert('second'))
+
+    expect(cluster.guests).toHaveLength(guestsBefore + 1)
+    expect(await namesOn(cluster.on('a'))).toEqual(['first', 'second'])
+  })
+})
 
 describe('results', () => {
   const values = [2n ** 60n, -0, 1.5, 'é', null, Uint8Array.of(0, 255)]

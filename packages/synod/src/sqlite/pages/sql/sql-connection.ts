@@ -139,7 +139,8 @@ export class SqlConnection {
 
   /**
    * Called after the connection's transaction, which leaves its `data_version` as it is. `isUnusual` says that SQLite
-   * may have changed that all the same, as it does in a VACUUM and after an I/O error.
+   * may have changed that all the same, as it does in a VACUUM and after an I/O error. To ask for it then also ends the
+   * read that R*Tree leaves open after a failure, so the connection need not be replaced.
    */
   noteOwnCommit(header: IndexHeader, isUnusual: boolean): void {
     const { lastSeen } = this
