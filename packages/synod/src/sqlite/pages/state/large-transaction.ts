@@ -1,18 +1,29 @@
+/**
+ * Applies another member's large transaction, whose parts are staged in a file. That takes too long for one step:
+ *
+ * 1. The constructor takes SQLite's write lock.
+ * 2. Each `writeNextPart` appends some pages to the WAL as uncommitted frames, and the member does other work between
+ *    the calls. Queries and snapshots still see the earlier state.
+ * 3. `commit` checks the result, and makes all frames visible at once.
+ *
+ * @module
+ */
 import { present } from '../../../core/index.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import { hashOfPage, lockPage, newImage } from '../file/page.ts'
 import { differsFromLog, type AppliedPages } from './applied-pages.ts'
 import { PartDecoder, type PartHeader } from './page-codec.ts'
 
-/** Applies another member's staged transaction, one part at a time. Nobody sees its pages before `commit`. */
 export class LargeTransaction {
   private readonly file: DatabaseFile
   private readonly applied: AppliedPages
   private readonly parts: Iterator<Uint8Array, undefined>
   private readonly image = newImage()
+  /** These three have one element for each page that is written: its number, its frame in the WAL, and its hash. */
   private readonly pages: number[] = []
   private readonly frames: number[] = []
   private readonly hashes: number[] = []
+  /** The last part says how large the database is after the transaction, and what its checksum is. */
   private lastHeader: PartHeader | undefined
 
   constructor(file: DatabaseFile, applied: AppliedPages, parts: Iterator<Uint8Array, undefined>) {
@@ -20,30 +31,39 @@ export class LargeTransaction {
     this.applied = applied
     this.parts = parts
 
+    // Earlier transactions may have pages that are only in memory. Those must precede this one's in the WAL.
     applied.publish()
     file.beginFrames()
   }
 
   /** Writes the pages of the next part to the WAL. Returns false if there is none. */
   writeNextPart(): boolean {
-    const { applied, image } = this
     const part = this.parts.next().value
     if (part === undefined) return false
 
     const decoder = new PartDecoder(part)
-    while (decoder.next()) {
-      const { page, kind } = decoder
-      applied.preserve(page, kind === 'changed' ? applied.readExisting(page, image) : undefined)
-      if (kind === 'removed') continue
-
-      decoder.patch(image)
-      this.pages.push(page)
-      this.hashes.push(hashOfPage(page, image))
-      this.frames.push(page === lockPage ? 0 : this.file.addFrame(page, image))
-    }
+    while (decoder.next()) this.writePage(decoder)
 
     this.lastHeader = decoder.header
     return true
+  }
+
+  private writePage(decoder: PartDecoder): void {
+    const { applied, image } = this
+    const { page, kind } = decoder
+
+    // A changed page is logged as a difference from its old content. The undo log and open snapshots need that too.
+    const oldContent = kind === 'changed' ? applied.readExisting(page, image) : undefined
+    applied.preserve(page, oldContent)
+    if (kind === 'removed') return
+
+    // SQLite never stores the page that has its locks.
+    decoder.patch(image)
+    const frame = page === lockPage ? 0 : this.file.addFrame(page, image)
+
+    this.pages.push(page)
+    this.frames.push(frame)
+    this.hashes.push(hashOfPage(page, image))
   }
 
   commit(): PartHeader {
@@ -51,7 +71,10 @@ export class LargeTransaction {
     const header = present(this.lastHeader, 'a large transaction has parts')
     if (this.sumAfter(header.pageCount) !== header.sum) throw differsFromLog()
 
+    // From here on, Synod's own reads find the pages in their new frames.
     applied.adopt({ ...header, pages, frames, hashes })
+
+    // The old contents must be in the undo log's file before SQLite can see the new ones.
     applied.flushPreservers()
     this.file.commitFrames(header.pageCount)
     return header
