@@ -1,10 +1,12 @@
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
+import { changeLetter } from '../../test/fixtures/sqlite/file-damage.ts'
 import { databaseName } from '../sqlite/database-name.ts'
 import { withDatabase } from '../sqlite/node-sqlite.ts'
+import { DatabaseFile } from '../sqlite/pages/file/database-file.ts'
 
 // Goal: what a user sees of the replication of pages beyond the results of SQL. Method: real members on loopback.
 
@@ -93,4 +95,27 @@ test('a read between two statements keeps them apart', async () => {
   await Promise.all([first, second])
 
   expect(await between).toEqual([1])
+})
+
+test.each([
+  { size: 'small', bytes: 100 },
+  { size: 'large', bytes: largeBytes },
+])("a $size write that its member's disk damages is rejected, and reaches nobody", async ({ bytes }) => {
+  const { a, b, c } = await clusterOf('a', 'b', 'c')
+  const [maker, ...peers] = [open(a), open(b), open(c)]
+  await maker.execute('CREATE TABLE t (v)')
+
+  // The disk changes a letter between SQLite's commit and Synod's read.
+  const followCommits = Reflect.get(DatabaseFile.prototype, 'followCommits')
+  const spy = vi.spyOn(DatabaseFile.prototype, 'followCommits').mockImplementationOnce(function (this: DatabaseFile) {
+    changeLetter(`${this.path}-wal`)
+    return followCommits.call(this)
+  })
+  onTestFinished(() => spy.mockRestore())
+
+  const transaction = await maker.transaction('write')
+  await transaction.execute(`INSERT INTO t VALUES (zeroblob(${bytes}) || 'precious')`)
+
+  await expect(transaction.commit()).rejects.toMatchObject({ code: 'CLIENT_CLOSED' })
+  for (const peer of peers) expect(await column(peer, 'SELECT count(*) FROM t')).toEqual([0])
 })

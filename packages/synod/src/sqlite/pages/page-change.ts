@@ -2,7 +2,7 @@
  * One transaction of this member. Its job calls the methods of `PageChange` in this order:
  *
  * 1. `execute` for each statement, or `executeEach` once for a group. The first call chooses the connection.
- * 2. `flush`, which really commits to the WAL.
+ * 2. `flush`, which really commits to the WAL, and checks the tables that it may have copied.
  * 3. `finish`, which turns that commit into a _pending_ one, whose `pages` go into the log.
  *
  * `rollBack` may take the place of any step. On the member's thread, each step completes at once. On another it returns
@@ -20,9 +20,11 @@ import { SqlSession } from '../interactive/session.ts'
 import { isReadOnly } from '../interactive/statement-kind.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
+import { SourceCheck } from './source-check.ts'
 import { reopenedFailure, statementFailureOf } from './sql/failures.ts'
 import { spoilsGroup } from './sql/grouping.ts'
 import type { Path, PathCounts } from './sql/paths.ts'
+import type { Plans } from './sql/plans.ts'
 import { StatementRunner } from './sql/statement-runner.ts'
 import { statementOf } from './sql/statement.ts'
 import type { Writer } from './sql/writer.ts'
@@ -35,6 +37,9 @@ export interface ChangeHost {
   readonly file: DatabaseFile
   readonly pending: PendingCommits
   readonly paths: PathCounts
+  readonly plans: Plans
+  /** False in a simulation, where nothing may wait for the event loop. */
+  readonly isRealTime: boolean
   readonly writers: Pick<Writers, 'threadFor'>
   /** Returns the session's connection on this thread, or on the member's, ready for a transaction. */
   writerFor(context: SqlContext, thread: SqlThread | undefined): Writer
@@ -54,6 +59,7 @@ export class PageChange implements SqlChange, InteractiveChange {
   commit: PendingCommit | undefined
   private readonly host: ChangeHost
   private readonly inputs: ChangeInputs
+  private readonly sources: SourceCheck
   /** It is `refused` if the commit is large, and the disk lacks room for it. */
   private stage: 'new' | 'open' | 'flushed' | 'committed' | 'refused' | 'rolledBack' = 'new'
   /** Undefined until the change has a connection. */
@@ -71,6 +77,7 @@ export class PageChange implements SqlChange, InteractiveChange {
   constructor(host: ChangeHost, inputs: ChangeInputs) {
     this.host = host
     this.inputs = inputs
+    this.sources = new SourceCheck(host)
   }
 
   get writer(): Writer | undefined {
@@ -200,7 +207,12 @@ export class PageChange implements SqlChange, InteractiveChange {
       const hasUnreportedChanges = error instanceof ResultTooLarge && statementOf(sql).kind === 'write'
       return hasUnreportedChanges ? { ...failure, endsTransaction: true } : failure
     }
-    return this.whileRunning(orElse<SqlOutcome>(() => runner.run(statementOf(sql), values), failed))
+    const run = (): Eventual<SqlOutcome> => {
+      const statement = statementOf(sql)
+      this.sources.note(statement)
+      return runner.run(statement, values)
+    }
+    return this.whileRunning(orElse(run, failed))
   }
 
   private whileRunning<Result>(work: Eventual<Result>): Eventual<Result> {
@@ -267,7 +279,17 @@ export class PageChange implements SqlChange, InteractiveChange {
       if (runner.hasEditedSchema) writer.db.exec(`PRAGMA schema_version = ${writer.pragma('schema_version') + 1n}`)
       return writer.db.isTransaction ? writer.db.commit() : undefined
     }
-    return this.whileRunning(orElse(commit, (error) => this.noteFailure(error, true)))
+    const committed = orElse(commit, (error) => this.noteFailure(error, true))
+    return this.whileRunning(andThen(committed, () => this.checkSources()))
+  }
+
+  private checkSources(): Eventual<void> {
+    const { host } = this
+    if (this.isStopped || this.fatal !== undefined) return undefined
+
+    // The caller of a change on a thread expects promises.
+    const mayPause = host.file.writingThread !== undefined && host.isRealTime
+    return this.sources.run(mayPause ? () => this.isStopped : undefined)
   }
 
   /** Commits. Throws a `SqlError` if SQLite or Synod refuses that, and `rollBack` must then follow. */

@@ -31,6 +31,7 @@ interface PageDatabaseParts {
   readonly staged: StagedParts
   readonly threads: Threads
   readonly paths: PathCounts
+  readonly isRealTime: boolean
   /** Undefined in a simulation, which must not depend on the real disk. */
   readonly reserve: DiskReserve | undefined
   /** Called when a pending commit was kept or undone, or a transaction has ended without one. */
@@ -56,6 +57,7 @@ export class PageDatabase implements ChangeHost {
   readonly readers: Readers
   readonly writers: Writers
   readonly paths: PathCounts
+  readonly isRealTime: boolean
   readonly statementEnded: () => void
   /** Counts how often pending commits were taken back. */
   undoCount = 0
@@ -81,6 +83,7 @@ export class PageDatabase implements ChangeHost {
     this.parts = parts
     this.file = file
     this.paths = parts.paths
+    this.isRealTime = parts.isRealTime
     this.pending = new PendingCommits(file, applied)
     this.readers = new Readers(file, this.pending)
     this.writers = new Writers(file, threads, parts.log)

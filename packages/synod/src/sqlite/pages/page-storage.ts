@@ -11,7 +11,7 @@ import type { SqlState } from '../interactive/contract.ts'
 import { damaged, failureOf, orFail } from '../node-sqlite.ts'
 import { queryInChildProcess } from '../operator/query.ts'
 import { DatabaseFile } from './file/database-file.ts'
-import { newImage, pageBytes } from './file/page.ts'
+import { freePagesIn, newImage, pageBytes } from './file/page.ts'
 import { obstacleToWritingIndex } from './file/probe.ts'
 import { PageDatabase } from './page-database.ts'
 import { PageQueries } from './page-queries.ts'
@@ -61,8 +61,6 @@ export interface PageStorageOptions extends StatementOptions {
 const idleTicks = 20
 /** The file shrinks only if its free pages exceed both this number, and this share of all pages. */
 const spare = { pages: 1024, share: 0.25 }
-/** Where the number of free pages is in the first page. */
-const freePagesOffset = 36
 const pollMs = 5
 /** A small entry can change or remove many pages, so the log's own limits do not keep the undo log short. */
 const undoBytesMax = 128 * 2 ** 20
@@ -131,6 +129,7 @@ export class PageStorage {
         staged,
         threads,
         paths: options.paths ?? new PathCounts(),
+        isRealTime: isDurable,
         reserve: this.reserve,
         log,
         settled: () => this.checkpoints.review(),
@@ -282,8 +281,7 @@ export class PageStorage {
     const { applied } = this
     if (!applied.isShared) return true
 
-    const header = orFail(() => applied.read(1, newImage()))
-    const freePages = new DataView(header.buffer).getUint32(freePagesOffset)
+    const freePages = freePagesIn(orFail(() => applied.read(1, newImage())))
     return freePages > spare.pages && freePages > spare.share * applied.pageCount
   }
 

@@ -25,7 +25,7 @@ import { frameBytes, frameHeaderBytes, frameOffsetInWal, FrameWriter, invertSalt
 import { isStillAt, readAt } from './io.ts'
 import { beginReadSql, lockWaitMs, open, type Opened } from './opened.ts'
 import { busyCode, hasOtherConnection, replaceWithCopy } from './other-connections.ts'
-import { lockPage, pageBytes } from './page.ts'
+import { lockPage, newImage, pageBytes } from './page.ts'
 import { ReadAhead } from './read-ahead.ts'
 import { copyWal } from './wal-copy.ts'
 import { field, framesIn, showSameCommit, type IndexChange, type IndexHeader } from './wal-index.ts'
@@ -195,9 +195,15 @@ export class DatabaseFile {
     this.header = header
   }
 
-  /** The number of frames that the member's own connections have committed since the last `followCommits`. */
-  get newFrames(): number {
-    return framesIn(this.opened.index.readHeader(this.header)) - this.frames
+  /** Describes what `followCommits` would find, without a check. `firstPage` is undefined unless that has changed. */
+  peekCommits(): { readonly frames: number; readonly pageCount: number; readonly firstPage: Uint8Array | undefined } {
+    const { index } = this.opened
+    const newest = index.readHeader(this.header)
+    const pages = index.pagesIn(this.frames + 1, framesIn(newest))
+
+    const at = pages.lastIndexOf(1)
+    const firstPage = at < 0 ? undefined : this.read(1, this.frames + 1 + at, newImage())
+    return { frames: pages.length, pageCount: newest[field.pageCount] as number, firstPage }
   }
 
   /**

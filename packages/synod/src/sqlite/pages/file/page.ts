@@ -25,6 +25,16 @@ export function hashOfPage(page: number, image: Uint8Array): number {
   return (hash ^ (hash >>> 16)) >>> 0
 }
 
+/** Returns the number of free pages, from the database's first page. */
+export function freePagesIn(firstPage: Uint8Array): number {
+  return new DataView(firstPage.buffer, firstPage.byteOffset).getUint32(36)
+}
+
+/** Returns the size of a page without the bytes that an imported database may reserve at its end. */
+export function usableBytesIn(firstPage: Uint8Array): number {
+  return pageBytes - (firstPage[20] as number)
+}
+
 /** Returns the only page of a new database. SQLite would put its own version there, which differs between members. */
 export function emptyDatabase(): Uint8Array {
   const image = Buffer.alloc(pageBytes)

@@ -15,6 +15,7 @@ import type { DatabaseFile } from '../file/database-file.ts'
 import { counterFunctions } from './counters.ts'
 import { cachedLengthMax, StatementCache } from './statement-cache.ts'
 import { isLiteral, type Statement } from './statement.ts'
+import { TableTrees } from './table-trees.ts'
 import { dateFunctions, mayUseTimeZone } from './time-zone.ts'
 
 export interface Plan {
@@ -41,6 +42,7 @@ interface SchemaFacts {
   readonly usesTimeZone: boolean
   /** Whether a partial index, or one on an expression, has a literal that a statement must repeat to use it. */
   readonly hasIndexWithLiteral: boolean
+  readonly trees: TableTrees
 }
 
 /** Each of these may visit every row of a table. */
@@ -125,6 +127,11 @@ export class Plans {
   }
 
   /** Undefined if SQLite cannot read the schema. */
+  get trees(): TableTrees | undefined {
+    return this.facts?.trees
+  }
+
+  /** Undefined if SQLite cannot read the schema. */
   private get facts(): SchemaFacts | undefined {
     if (this.schema !== undefined) return this.schema
 
@@ -177,13 +184,14 @@ export class Plans {
 
 function factsOf(db: DatabaseSync): SchemaFacts {
   const sequence = db.prepare("SELECT rootpage FROM sqlite_master WHERE name = 'sqlite_sequence'").get()
-  const rows = db.prepare('SELECT type, sql FROM sqlite_master WHERE sql IS NOT NULL').all()
-  const definitions = rows.map(({ type, sql }) => ({ type, tokens: [...scanTokens(String(sql))] }))
+  const rows = db.prepare('SELECT type, name, tbl_name, rootpage, sql FROM sqlite_master').all()
+  const definitions = rows.map(({ type, sql }) => ({ type, tokens: [...scanTokens(String(sql ?? ''))] }))
 
   return {
     smallTables: new Set([1, Number(sequence?.['rootpage'])]),
     usesTimeZone: definitions.some(({ tokens }) => mayUseTimeZone(tokens)),
     hasIndexWithLiteral: definitions.some(({ type, tokens }) => type === 'index' && tokens.some(isLiteral)),
+    trees: new TableTrees(rows),
   }
 }
 

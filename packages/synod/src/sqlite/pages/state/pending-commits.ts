@@ -61,6 +61,22 @@ export class PendingCommits {
     return header === this.file.header || [...this.commits].some(({ headerBefore }) => headerBefore === header)
   }
 
+  /** The size of the database after the newest commit. */
+  get pageCount(): number {
+    return this.newest?.pageCount ?? this.applied.pageCount
+  }
+
+  /** Fills `into` with a page as it is after the newest commit, which must be small and encoded. Throws if it is damaged. */
+  readNewest(page: number, into: Uint8Array): Uint8Array {
+    const { frame, hash } = this.versionOf(page)
+    return this.applied.readChecked(page, frame, hash, into)
+  }
+
+  private versionOf(page: number): PageVersion {
+    const { applied } = this
+    return this.changed.get(page) ?? { frame: applied.frames.get(page) ?? 0, hash: applied.sums.hashOf(page) }
+  }
+
   /** The pages that the commits have changed or removed. */
   *pages(): Generator<number> {
     for (const commit of this.commits) yield* commit.pages
@@ -76,7 +92,7 @@ export class PendingCommits {
     const isWhole = newest === undefined && !applied.isShared && (isNeeded || written.size > 0)
     if (written.size === 0 && !isWhole) return undefined
 
-    const pageCountBefore = newest?.pageCount ?? applied.pageCount
+    const pageCountBefore = this.pageCount
     const pageCount = written.size === 0 ? pageCountBefore : file.pageCount
     const pages = changedPages(written, isWhole ? 0 : Math.min(pageCountBefore, pageCount), pageCountBefore, pageCount)
 
@@ -128,7 +144,7 @@ export class PendingCommits {
   private encodePage(commit: PendingCommit, at: number): void {
     const { file, applied, encoder } = this
     const page = commit.pages[at] as number
-    const old = this.changed.get(page) ?? { frame: applied.frames.get(page) ?? 0, hash: applied.sums.hashOf(page) }
+    const old = this.versionOf(page)
     const hasExisted = page <= commit.pageCountBefore
 
     // SQLite may have read a page that the disk has damaged. This finds that out before the damage is replicated.
