@@ -17,6 +17,9 @@ const v8Flags = [
 
 const seed = testSeed()
 
+/** `npm run test:slower-way` leaves out the tests with this tag. */
+export const linuxTag = 'linux'
+
 const cpuTimeSetup = 'scripts/vitest/cpu-time-setup.ts'
 
 /** The settings that all tests share. */
@@ -27,6 +30,7 @@ export const commonSettings: InlineConfig = {
   execArgv: ['-C', sourceCondition, ...v8Flags],
   sequence: { shuffle: { tests: true }, seed },
   setupFiles: [cpuTimeSetup],
+  tags: [{ name: linuxTag, description: 'Needs the threads or views that `synod/libsql` has only on Linux' }],
   // These limits only end a test that hangs. A shared machine may be several times slower than on another day.
   testTimeout: 100_000,
   hookTimeout: 100_000,

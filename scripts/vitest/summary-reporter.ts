@@ -1,5 +1,6 @@
-import type { Reporter, TestModule } from 'vitest/node'
+import type { Reporter, TestCase, TestModule } from 'vitest/node'
 import { testSeed } from '../seed.ts'
+import { linuxTag } from './settings.ts'
 
 /** In CI, a run of more files than this lists as many: those that have used the most CPU time. */
 const listedFiles = 40
@@ -28,7 +29,8 @@ function countTests(modules: readonly TestModule[]): Record<'passed' | 'failed' 
   const count = { passed: 0, failed: 0, skipped: 0, pending: 0 }
 
   for (const module of modules) {
-    const states = [...module.children.allTests()].map((test) => test.result().state)
+    const tests = [...module.children.allTests()].filter((test) => !isLeftOut(test))
+    const states = tests.map((test) => test.result().state)
     for (const state of states) count[state]++
 
     // The file could not be loaded, or one of its hooks has failed.
@@ -36,6 +38,11 @@ function countTests(modules: readonly TestModule[]): Record<'passed' | 'failed' 
   }
 
   return count
+}
+
+/** Such a test does not apply to this run, and counts in another. */
+function isLeftOut(test: TestCase): boolean {
+  return test.result().state === 'skipped' && test.tags.includes(linuxTag)
 }
 
 function printExpensiveFiles(modules: readonly TestModule[]): void {

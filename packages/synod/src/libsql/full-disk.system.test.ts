@@ -64,29 +64,33 @@ test('a deletion may use the reserve for new pages, but not all of it', async ()
   expect(await column(client, 'SELECT v FROM t')).toEqual([2])
 })
 
-test('a large transaction that is refused leaves nothing in the WAL, and all members go on', async () => {
-  const volume = smallVolume()
-  const { a, b } = await clusterOf('a', 'b')
-  const [maker, follower] = [open(a), open(b)]
-  await maker.execute('CREATE TABLE t (v)')
+test(
+  'a large transaction that is refused leaves nothing in the WAL, and all members go on',
+  { tags: 'linux' },
+  async () => {
+    const volume = smallVolume()
+    const { a, b } = await clusterOf('a', 'b')
+    const [maker, follower] = [open(a), open(b)]
+    await maker.execute('CREATE TABLE t (v)')
 
-  // This keeps a checkpoint from emptying the WAL.
-  const reading = await maker.transaction('read')
-  await maker.execute('INSERT INTO t VALUES (1)')
+    // This keeps a checkpoint from emptying the WAL.
+    const reading = await maker.transaction('read')
+    await maker.execute('INSERT INTO t VALUES (1)')
 
-  volume.freeMebibytes = 30
-  await expect(maker.execute(`INSERT INTO t VALUES (randomblob(${10 * mebibyte}))`)).rejects.toMatchObject(full)
-  const walBytes = statSync(join(a.data, `${databaseName}-wal`)).size
-  await follower.execute('INSERT INTO t VALUES (2)')
-  await maker.execute('INSERT INTO t VALUES (3)')
+    volume.freeMebibytes = 30
+    await expect(maker.execute(`INSERT INTO t VALUES (randomblob(${10 * mebibyte}))`)).rejects.toMatchObject(full)
+    const walBytes = statSync(join(a.data, `${databaseName}-wal`)).size
+    await follower.execute('INSERT INTO t VALUES (2)')
+    await maker.execute('INSERT INTO t VALUES (3)')
 
-  expect(walBytes).toBeLessThan(mebibyte)
-  expect((await reading.execute('SELECT v FROM t')).rows).toEqual([])
-  for (const client of [maker, follower]) {
-    expect(await column(client, 'SELECT v FROM t')).toEqual([1, 2, 3])
-    expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
-  }
-})
+    expect(walBytes).toBeLessThan(mebibyte)
+    expect((await reading.execute('SELECT v FROM t')).rows).toEqual([])
+    for (const client of [maker, follower]) {
+      expect(await column(client, 'SELECT v FROM t')).toEqual([1, 2, 3])
+      expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
+    }
+  },
+)
 
 test('the journal and the WAL stay within the reserve of a small volume', async () => {
   smallVolume()

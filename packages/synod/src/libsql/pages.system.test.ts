@@ -59,7 +59,7 @@ test('statements that wait together share a commit, and each has the outcome tha
   expect(member.metrics().commands - commitsBefore).toBe(1)
 })
 
-test('a metric counts the statements on each path', async () => {
+test('a metric counts the statements on each path', { tags: 'linux' }, async () => {
   const client = open({ data: folder() })
   await client.execute('CREATE TABLE t (id INTEGER PRIMARY KEY)')
 
@@ -98,9 +98,10 @@ test('a read between two statements keeps them apart', async () => {
 })
 
 test.each([
-  { size: 'small', bytes: 100 },
-  { size: 'large', bytes: largeBytes },
-])("a $size write that its member's disk damages is rejected, and reaches nobody", async ({ bytes }) => {
+  { write: 'a small write', value: "'precious'" },
+  { write: 'the first part of a write', value: `'precious' || zeroblob(${largeBytes})` },
+  { write: 'the last part of a write', value: `zeroblob(${largeBytes}) || 'precious'` },
+])("$write that its member's disk damages is rejected, and reaches nobody", async ({ value }) => {
   const { a, b, c } = await clusterOf('a', 'b', 'c')
   const [maker, ...peers] = [open(a), open(b), open(c)]
   await maker.execute('CREATE TABLE t (v)')
@@ -114,7 +115,7 @@ test.each([
   onTestFinished(() => spy.mockRestore())
 
   const transaction = await maker.transaction('write')
-  await transaction.execute(`INSERT INTO t VALUES (zeroblob(${bytes}) || 'precious')`)
+  await transaction.execute(`INSERT INTO t VALUES (${value})`)
 
   await expect(transaction.commit()).rejects.toMatchObject({ code: 'CLIENT_CLOSED' })
   for (const peer of peers) expect(await column(peer, 'SELECT count(*) FROM t')).toEqual([0])

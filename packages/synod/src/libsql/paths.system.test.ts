@@ -143,7 +143,7 @@ describe("a client's settings", () => {
 })
 
 describe('the schema', () => {
-  test('may have an index that calls unixepoch(), which every write maintains', async () => {
+  test('may have an index that calls unixepoch(), which every write maintains', { tags: 'linux' }, async () => {
     const warnings: string[] = []
     const client = open({ data: folder(), log: { ...silent, warn: (message) => warnings.push(message) } })
     await client.execute('CREATE TABLE bans (user, until)')
@@ -220,34 +220,42 @@ describe('a transaction', () => {
     'CREATE TEMP VIEW total AS SELECT sum(n) FROM sales',
   ]
 
-  test('of the mode `read` takes no lock for a temporary view or a counter, and keeps its state', async () => {
-    const [client, other] = await twoClients(...sales)
-    const writing = await other.transaction('write')
-    await writing.execute('INSERT INTO sales VALUES (4)')
-    const report = await client.transaction('read')
+  test(
+    'of the mode `read` takes no lock for a temporary view or a counter, and keeps its state',
+    { tags: 'linux' },
+    async () => {
+      const [client, other] = await twoClients(...sales)
+      const writing = await other.transaction('write')
+      await writing.execute('INSERT INTO sales VALUES (4)')
+      const report = await client.transaction('read')
 
-    const before = await column(report, 'SELECT * FROM total UNION ALL SELECT last_insert_rowid()')
-    await writing.commit()
-    const after = await column(report, 'SELECT * FROM total UNION ALL SELECT last_insert_rowid()')
+      const before = await column(report, 'SELECT * FROM total UNION ALL SELECT last_insert_rowid()')
+      await writing.commit()
+      const after = await column(report, 'SELECT * FROM total UNION ALL SELECT last_insert_rowid()')
 
-    expect([before, after]).toEqual([
-      [3, 1],
-      [3, 1],
-    ])
-    expect(await column(client, 'SELECT * FROM total')).toEqual([7])
-  })
+      expect([before, after]).toEqual([
+        [3, 1],
+        [3, 1],
+      ])
+      expect(await column(client, 'SELECT * FROM total')).toEqual([7])
+    },
+  )
 
-  test('of the mode `read` can write after it has read a temporary view, if that still has the same rows', async () => {
-    const [client, other] = await twoClients(...sales)
-    const report = await client.transaction('read')
-    await report.execute('SELECT * FROM total')
-    await other.execute('INSERT INTO sales VALUES (0)')
+  test(
+    'of the mode `read` can write after it has read a temporary view, if that still has the same rows',
+    { tags: 'linux' },
+    async () => {
+      const [client, other] = await twoClients(...sales)
+      const report = await client.transaction('read')
+      await report.execute('SELECT * FROM total')
+      await other.execute('INSERT INTO sales VALUES (0)')
 
-    await report.execute('INSERT INTO sales VALUES (4)')
-    await report.commit()
+      await report.execute('INSERT INTO sales VALUES (4)')
+      await report.commit()
 
-    expect(await column(client, 'SELECT * FROM total')).toEqual([7])
-  })
+      expect(await column(client, 'SELECT * FROM total')).toEqual([7])
+    },
+  )
 })
 
 describe('a query', () => {

@@ -1,3 +1,4 @@
+/** @module-tag linux */
 import { expect, test } from 'vitest'
 import { clusterOf, column, open, runScript } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'

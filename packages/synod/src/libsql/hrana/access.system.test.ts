@@ -80,17 +80,21 @@ test('a read-only token can read, also in a transaction, and cannot write in any
   expect(await column(embedded, all)).toEqual([])
 })
 
-test("a read-only token's transaction takes no lock, and it cannot continue a writer's", async () => {
-  const { url, embedded } = await servedAlone({ token, readOnlyToken }, { transactionTimeLimit: 600_000 })
-  await new RawStream(url, readOnlyToken).run('BEGIN IMMEDIATE', all, 'SELECT * FROM pragma_optimize')
-  const writer = new RawStream(url, token)
-  await unlessBlocked(writer.run('BEGIN', insert))
+test(
+  "a read-only token's transaction takes no lock, and it cannot continue a writer's",
+  { tags: 'linux' },
+  async () => {
+    const { url, embedded } = await servedAlone({ token, readOnlyToken }, { transactionTimeLimit: 600_000 })
+    await new RawStream(url, readOnlyToken).run('BEGIN IMMEDIATE', all, 'SELECT * FROM pragma_optimize')
+    const writer = new RawStream(url, token)
+    await unlessBlocked(writer.run('BEGIN', insert))
 
-  const reader = Object.assign(new RawStream(url, readOnlyToken), { baton: writer.baton })
+    const reader = Object.assign(new RawStream(url, readOnlyToken), { baton: writer.baton })
 
-  expect(await reader.run(insert, 'COMMIT')).toEqual(['SQLITE_READONLY', 'SQLITE_READONLY'])
-  expect(await column(embedded, all)).toEqual([])
-})
+    expect(await reader.run(insert, 'COMMIT')).toEqual(['SQLITE_READONLY', 'SQLITE_READONLY'])
+    expect(await column(embedded, all)).toEqual([])
+  },
+)
 
 test('a forged baton cannot carry SQL, nor make the member contact a stranger', async () => {
   const { url } = await servedAlone()

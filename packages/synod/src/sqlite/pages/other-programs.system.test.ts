@@ -139,7 +139,21 @@ describe('a process that has copied its directory', () => {
     expect(maker.problems).toEqual([expect.stringContaining("this process has lost SQLite's locks")])
   })
 
-  test('leaves a program behind that is still connected', async () => {
+  test('leaves a program behind that has the old WAL, and that later runs a checkpoint', async () => {
+    const { maker, write } = pairWithWal()
+    await using viewer = await startViewer(maker)
+    copyDirectory(maker)
+    maker.files.verify?.()
+    write("UPDATE t SET v = 'later'")
+    const replicated = maker.finalBytes()
+
+    viewer.endInput()
+    await viewer.succeeded()
+
+    expect(readFileSync(maker.path).equals(replicated)).toBe(true)
+  })
+
+  test('goes on beside a program that has reset the index, and stays connected', async () => {
     const pair = pairWithWal()
     copyDirectory(pair.maker)
     await using viewer = await startViewer(pair.maker)
