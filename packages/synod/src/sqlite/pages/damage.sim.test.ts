@@ -41,7 +41,7 @@ describe('a damaged page', () => {
 
     const propose = (): unknown => maker.propose("UPDATE t SET v = v || '!'")
 
-    expect(propose).toThrow(expect.objectContaining({ code: 'corrupt' }))
+    expect(propose).toThrow('does not match its checksum')
     expect(maker.pending).toEqual([])
   })
 

@@ -1,7 +1,7 @@
-import { cpSync, readFileSync, rmSync } from 'node:fs'
+import { copyFileSync, cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
-import { GatedThreads } from '../../../test/fixtures/sqlite/gated-threads.ts'
+import { GatedThreads, skipTime } from '../../../test/fixtures/sqlite/gated-threads.ts'
 import { runOutsideNow, startViewer } from '../../../test/fixtures/sqlite/other-programs.ts'
 import { contextOf, forbidWritingIndex, insertPages, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
 import { rowsIn, type PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
@@ -9,6 +9,7 @@ import { immediately } from '../../platform/eventual.ts'
 import { ViewEnded } from '../interactive/contract.ts'
 import { SqlSession } from '../interactive/session.ts'
 import { removeWal } from './file/database-file.ts'
+import { pageBytes } from './file/page.ts'
 import { reopenedFailure } from './sql/failures.ts'
 
 // Goal: a program that only looks at a member's file harms nobody. See "Other programs" in README.md.
@@ -137,6 +138,38 @@ describe('a process that has copied its directory', () => {
 
     expect(maker.value(value)).toBe('new')
     expect(maker.problems).toEqual([expect.stringContaining("this process has lost SQLite's locks")])
+  })
+
+  test('takes the locks again before its next query', () => {
+    const { maker } = pairWithWal()
+    copyDirectory(maker)
+    skipTime(10)
+
+    maker.value(value)
+
+    expect(maker.problems).toEqual([expect.stringContaining("this process has lost SQLite's locks")])
+  })
+
+  test('goes on although a checkpoint has copied the first page, and not yet the new ones', () => {
+    const pair = pairWithWal()
+    pair.write(insertPages(100))
+    const firstPage = pair.follower.finalBytes().subarray(0, pageBytes)
+
+    writeFileSync(pair.maker.path, firstPage, { flag: 'r+' })
+
+    skipTime(10)
+    expect(pair.maker.value('SELECT count(v) FROM t')).toBe(101n)
+    expect(pair.maker.problems).toHaveLength(1)
+  })
+
+  test('stops if its database was replaced as well', () => {
+    const { maker } = pairWithWal()
+    copyFileSync(maker.path, `${maker.path}-copy`)
+    renameSync(`${maker.path}-copy`, maker.path)
+    skipTime(10)
+
+    expect(() => maker.value(value)).toThrow('the database was deleted or replaced')
+    expect(() => maker.files.verify?.()).toThrow('the database was deleted or replaced')
   })
 
   test('leaves a program behind that has the old WAL, and that later runs a checkpoint', async () => {

@@ -132,7 +132,7 @@ export class PageDatabase implements ChangeHost {
   /** Must precede a query, and the choice of its state. */
   prepareForQuery(): void {
     orFail(() => {
-      this.file.checkIndex()
+      this.file.checkBeforeUse()
       this.parts.applied.publish()
     })
 

@@ -8,7 +8,7 @@ import { limitOn, volumeOf } from '../../runtime/index.ts'
 import { BackgroundScan } from '../checksums/background-scan.ts'
 import type { Extensions } from '../extensions.ts'
 import type { SqlState } from '../interactive/contract.ts'
-import { damaged, failureOf, orFail } from '../node-sqlite.ts'
+import { failureOf, orFail } from '../node-sqlite.ts'
 import { queryInChildProcess } from '../operator/query.ts'
 import { DatabaseFile } from './file/database-file.ts'
 import { freePagesIn, newImage, pageBytes } from './file/page.ts'
@@ -323,7 +323,6 @@ export class PageStorage {
     this.reviewThreads()
     if (checkpoints.stage === 'running') return
 
-    if (file.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
     file.checkFiles()
     if (database.isPreparing) return
 
@@ -425,16 +424,12 @@ export class PageStorage {
   }
 
   private checkFiles(): void {
-    try {
-      if (!this.file.isOpen) return
+    const { file } = this
+    if (!file.isOpen) return
 
-      // A running checkpoint needs its files as they are.
-      if (this.checkpoints.stage === 'running') this.file.checkIndex()
-      else this.file.checkFiles()
-    } catch (error) {
-      this.fail(error)
-      throw error
-    }
+    // A running checkpoint needs its files as they are.
+    if (this.checkpoints.stage === 'running') file.checkIndex()
+    else file.checkFiles()
   }
 
   // Snapshots

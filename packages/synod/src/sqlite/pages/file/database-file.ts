@@ -18,7 +18,7 @@ import { messageOf } from '../../../core/index.ts'
 import { StorageFailure } from '../../../machine/index.ts'
 import { syncDirectory } from '../../../runtime/index.ts'
 import { openWithExtensions, type Extensions } from '../../extensions.ts'
-import { codeOf } from '../../node-sqlite.ts'
+import { codeOf, damaged } from '../../node-sqlite.ts'
 import { CommittedFrames } from './committed-frames.ts'
 import { closeDatabaseDescriptor } from './database-descriptor.ts'
 import { frameBytes, frameHeaderBytes, frameOffsetInWal, FrameWriter, invertSalt } from './frame-writer.ts'
@@ -45,6 +45,9 @@ interface Thread<Db = Connection> {
 }
 
 const lostWal = 'another program has deleted it'
+const lostLocks = "this process has lost SQLite's locks"
+/** Another program needs longer than this to start. */
+const lockCheckMs = 1
 
 /** The files that are open in this process. */
 const openFiles = new Set<DatabaseFile>()
@@ -80,6 +83,9 @@ export class DatabaseFile {
   private readonly committed: CommittedFrames
   /** SQLite would read wrong pages at a header with fewer frames, because another program has run a checkpoint. */
   private shownFramesMin = 0
+  private locksCheckedAt = 0
+  /** Set if the WAL could not be replaced. The descriptors may then be closed. */
+  private failure: StorageFailure | undefined
   /** The frame at which `hideFromRecovery` has cut the WAL off. */
   private firstHiddenFrame: number | undefined
   private readsAhead = false
@@ -131,6 +137,8 @@ export class DatabaseFile {
   private track<Db extends Connection>(thread: Thread | undefined, connect: () => Db): Db {
     for (const other of this.connections.keys()) if (!other.isOpen) this.connections.delete(other)
 
+    if (this.failure !== undefined) throw this.failure
+
     // A new connection would share the old index, but create another WAL.
     if (this.hasLostWal) this.moveToNewWal(lostWal)
 
@@ -171,7 +179,7 @@ export class DatabaseFile {
 
   /** Throws if another program has written to the database. */
   checkUnchanged(): void {
-    this.checkIndex()
+    this.checkBeforeUse()
     if (this.writingThread !== undefined || !this.hasNewCommit) return
 
     // Such a program takes the write lock. Without it, this may have read half of a header that was being rebuilt.
@@ -487,6 +495,8 @@ export class DatabaseFile {
    * index, and compare `interferences` after another call to learn whether a result can be trusted.
    */
   checkIndex(): void {
+    if (this.failure !== undefined) throw this.failure
+
     const { index } = this.opened
     const change: IndexChange = this.writesIndex ? index.changeSince(this.header) : 'none'
     if (change === 'none') return
@@ -503,8 +513,22 @@ export class DatabaseFile {
   checkFiles(): void {
     this.checkIndex()
 
+    if (this.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
     if (this.hasLostWal) this.moveToNewWal(lostWal)
-    else if (this.opened.locks?.areLost === true) this.moveToNewWal("this process has lost SQLite's locks")
+    else if (this.opened.locks?.areLost === true) this.moveToNewWal(lostLocks)
+  }
+
+  /** Like `checkIndex`, for the start of a query or a transaction. A busy member thus regains its locks quickly. */
+  checkBeforeUse(): void {
+    this.checkIndex()
+
+    const now = performance.now()
+    if (now - this.locksCheckedAt < lockCheckMs) return
+    this.locksCheckedAt = now
+
+    // A checkpoint needs the files as they are.
+    const { guard, locks } = this.opened
+    if (guard.isTransaction && locks?.areLost === true) this.moveToNewWal(lostLocks)
   }
 
   /** Closes all connections, and continues with a copy of the WAL, a new index and new locks. Every frame keeps its number. */
@@ -512,11 +536,13 @@ export class DatabaseFile {
     this.interferences++
 
     try {
+      if (this.hasLostDatabase) throw new Error('the database was deleted or replaced')
       if (!this.opened.guard.isTransaction) throw new Error('a checkpoint was running')
       this.replaceWal()
     } catch (cause) {
       const problem = `${this.path}-wal cannot be used, because ${reason}, and cannot be replaced (${messageOf(cause)})`
-      throw new StorageFailure(`${problem}: restart this member`, { cause })
+      this.failure = new StorageFailure(`${problem}: restart this member`, { cause })
+      throw this.failure
     }
     this.afterMove(reason)
   }
@@ -550,7 +576,7 @@ export class DatabaseFile {
     const { header, frames } = this
     const emptyHeader = index.readHeader()
 
-    this.lock()
+    // The keeper may not take the write lock yet. If a checkpoint is incomplete, it would correct the size in the file's header.
     const needsCopy = isAddingFrames || frames > 0
     const copied = needsCopy ? copyWal(oldWal, walFile, isAddingFrames ? this.frameWriter.frames : frames) : []
     const pages = copied.slice(0, frames)
@@ -563,7 +589,6 @@ export class DatabaseFile {
     if (this.writesIndex) {
       index.addFrames(1, pages)
       index.writeHeader(header)
-      this.unlock()
       this.placeAnchor()
     } else {
       const { firstHiddenFrame } = this
@@ -587,7 +612,7 @@ export class DatabaseFile {
     return !isStillAt(walFile, `${this.path}-wal`) || !isStillAt(indexFile, `${this.path}-shm`)
   }
 
-  get hasLostDatabase(): boolean {
+  private get hasLostDatabase(): boolean {
     return !isStillAt(this.descriptor, this.path)
   }
 
@@ -619,7 +644,8 @@ export class DatabaseFile {
   }
 
   private closeAllButWal(): void {
-    const { keeper, guard, anchor, databaseFile, indexFile } = this.opened
+    const { keeper, guard, anchor, databaseFile, indexFile, locks } = this.opened
+    locks?.close()
 
     // The guard is last, because a connection that cannot write runs no checkpoint.
     for (const db of [...this.connections.keys(), keeper, anchor, guard]) if (db.isOpen) db.close()

@@ -46,12 +46,15 @@ export function open(path: string, writesIndex: boolean): Opened {
   }
 
   try {
-    const guard = new DatabaseSync(path, { readOnly: true, timeout: lockWaitMs })
+    const guard = new DatabaseSync(path, { readOnly: true, timeout: lockWaitMs, defensive: false })
     closers.unshift(() => guard.close())
     const anchor = new DatabaseSync(path, { readOnly: true, timeout: lockWaitMs })
     closers.unshift(() => anchor.close())
     const keeper = new DatabaseSync(path, { timeout: lockWaitMs, defensive: false })
     closers.unshift(() => keeper.close())
+
+    // After an incomplete checkpoint, the file by itself can be shorter than its header says. SQLite then ignores that.
+    guard.exec('PRAGMA writable_schema = ON')
 
     // From here on, the keeper must not wait: a checkpoint would wait for every reader.
     keeper.exec(`${keeperSettings}; PRAGMA schema_version; PRAGMA busy_timeout = 0`)

@@ -4,16 +4,18 @@
  *
  * @module
  */
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { closeSync, openSync, readdirSync, readlinkSync, readSync } from 'node:fs'
 
 /** The last byte of the lock that SQLite holds on each file for as long as a connection is open. */
 const lastLockedByte = { database: 2 ** 30 + 511, index: 128 }
 
 interface HeldLock {
-  /** Where Linux lists the locks that were taken through SQLite's descriptor. */
-  readonly infoPath: string
+  /** The open file in /proc that lists the locks that were taken through one of SQLite's descriptors. */
+  readonly infoFile: number
   readonly pattern: RegExp
 }
+
+const info = Buffer.alloc(4096)
 
 /** It notices nothing where /proc does not show locks. */
 export class ProcessLocks {
@@ -27,17 +29,28 @@ export class ProcessLocks {
     ])
     if (lastByteByPath.has(undefined)) return
 
-    for (const file of readdirSync('/proc/self/fd')) {
+    for (const file of unlessMissing(() => readdirSync('/proc/self/fd')) ?? []) {
       const lastByte = lastByteByPath.get(pathOf(Number(file)))
-      if (lastByte === undefined) continue
-
-      const lock = { infoPath: `/proc/self/fdinfo/${file}`, pattern: new RegExp(`^lock:.* ${lastByte}$`, 'm') }
-      if (isHeld(lock)) this.held.push(lock)
+      if (lastByte !== undefined) this.watchIfHeld(file, lastByte)
     }
   }
 
+  private watchIfHeld(file: string, lastByte: number): void {
+    const infoFile = unlessMissing(() => openSync(`/proc/self/fdinfo/${file}`, 'r'))
+    if (infoFile === undefined) return
+
+    const lock = { infoFile, pattern: new RegExp(`^lock:.* ${lastByte}$`, 'm') }
+    if (isHeld(lock)) this.held.push(lock)
+    else closeSync(infoFile)
+  }
+
+  /** It costs a few microseconds. */
   get areLost(): boolean {
     return !this.held.every(isHeld)
+  }
+
+  close(): void {
+    for (const { infoFile } of this.held.splice(0)) closeSync(infoFile)
   }
 }
 
@@ -45,12 +58,13 @@ function pathOf(file: number): string | undefined {
   return unlessMissing(() => readlinkSync(`/proc/self/fd/${file}`))
 }
 
-function isHeld({ infoPath, pattern }: HeldLock): boolean {
-  return pattern.test(unlessMissing(() => readFileSync(infoPath, 'latin1')) ?? '')
+function isHeld({ infoFile, pattern }: HeldLock): boolean {
+  const length = unlessMissing(() => readSync(infoFile, info, 0, info.length, 0)) ?? 0
+  return pattern.test(info.toString('latin1', 0, length))
 }
 
 /** The descriptor may have been closed by now, and /proc may be absent or forbidden. */
-function unlessMissing(read: () => string): string | undefined {
+function unlessMissing<Result>(read: () => Result): Result | undefined {
   try {
     return read()
   } catch (error) {
