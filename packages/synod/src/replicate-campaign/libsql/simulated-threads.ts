@@ -5,6 +5,7 @@
  * @module
  */
 import { assert } from '../../core/index.ts'
+import { withResolvers } from '../../platform/with-resolvers.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
 import { nodeSqlite } from '../../sqlite/node-sqlite.ts'
 import { LocalDatabase, type Database, type NativeStatement } from '../../sqlite/pages/sql/database.ts'
@@ -36,6 +37,7 @@ export class SimulatedThread implements SqlThread {
   isAlive = true
   statement: SqlThread['statement']
   private readonly world: ThreadsWorld
+  private dueWork: (() => void) | undefined
 
   constructor(world: ThreadsWorld) {
     this.world = world
@@ -58,14 +60,31 @@ export class SimulatedThread implements SqlThread {
 
     // Only the warning about a statement's real time reads `since`, and a simulated storage gives none.
     this.statement = { sql, since: 0 }
-    if (!runsFirst) await this.world.sleep(milliseconds)
 
-    try {
-      return await work()
-    } finally {
-      if (runsFirst) await this.world.sleep(milliseconds)
-      this.statement = undefined
+    const { promise: outcome, resolve, reject } = withResolvers<Result>()
+    const settled = Promise.allSettled([outcome])
+    this.dueWork = () => {
+      try {
+        resolve(work())
+      } catch (error) {
+        reject(error)
+      }
     }
+
+    if (runsFirst) this.doDueWork()
+    await this.world.sleep(milliseconds)
+    this.doDueWork()
+
+    await settled
+    this.statement = undefined
+    return await outcome
+  }
+
+  /** Lets SQLite run the statement now, unless it has already. */
+  doDueWork(): void {
+    const { dueWork } = this
+    this.dueWork = undefined
+    dueWork?.()
   }
 
   stop(): void {
@@ -76,6 +95,7 @@ export class SimulatedThread implements SqlThread {
   kill(): void {
     this.stop()
     this.statement = undefined
+    this.dueWork = undefined
   }
 }
 
@@ -90,6 +110,12 @@ class ThreadDatabase extends LocalDatabase {
 
   override get isTransaction(): boolean {
     return this.isOpen && super.isTransaction
+  }
+
+  /** A real thread closes a connection only after its statement has ended. */
+  override close(): void {
+    this.thread.doDueWork()
+    super.close()
   }
 
   override exec(sql: string): void {

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { expect, test } from 'vitest'
 import { testSeed } from '../../../../../scripts/seed.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
-import { pagesPlanOf, type PagesPlan } from './plan.ts'
+import { accidents, pagesPlanOf, type PagesPlan } from './plan.ts'
 import { runPagesPlan } from './run.ts'
 
 // Goal: three members that replicate pages have the results of plain SQLite, and end with identical, intact files.
@@ -20,7 +20,8 @@ function freshPlan(kind: Partial<PagesPlan>): PagesPlan {
 const isLinux = process.platform === 'linux'
 
 test.runIf(isLinux).each([
-  { title: 'without threads', kind: { writesIndex: true, beginsWithReplay: false, shareOnThread: 0 } },
+  { title: 'with large transactions', kind: { writesIndex: true, hasLargeTransactions: true } },
+  { title: 'with all accidents', kind: { writesIndex: true, accidents } },
   { title: 'with threads and a switch', kind: { writesIndex: true, beginsWithReplay: true, shareOnThread: 0.7 } },
   { title: 'in the slower way', kind: { writesIndex: false } },
 ])('a fresh seed $title violates no guarantee', async ({ kind }) => {
@@ -33,7 +34,7 @@ test.runIf(isLinux).each([
 })
 
 test.runIf(isLinux)('a seed repeats its run, and leaves no files', async () => {
-  const plan = freshPlan({ shareOnThread: 0.2 })
+  const plan = freshPlan({ shareOnThread: 0.2, hasLargeTransactions: false, accidents })
   const scratch = folder()
 
   const first = await runPagesPlan(plan, { scratch })

@@ -3,8 +3,7 @@
  *
  * @module
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readdirSync } from 'node:fs'
 import { choose } from '../../core/index.ts'
 import { pick, within } from '../../simulator/index.ts'
 import { databaseName } from '../../sqlite/database-name.ts'
@@ -25,7 +24,7 @@ export function maybeChangeCommit(host: Host, start: number): void {
   const isLarge = host.walBytes - start > 2 ** 20
   if (!oneIn(trial, isLarge ? 3 : commitsPerChange)) return
 
-  const bytes = read(host, walName)
+  const bytes = host.volume.read(walName)
   const position = usedByteFrom(bytes, within(trial.random, start, bytes.length - 1))
   changeByte(host, walName, bytes, position)
 
@@ -40,7 +39,7 @@ export function changeAnyByte(host: Host): void {
 
   const names = readdirSync(host.volume.path).filter((name) => !name.endsWith('-shm') && !name.endsWith('-aside'))
   const name = pick(random, names.toSorted())
-  const bytes = read(host, name)
+  const bytes = host.volume.read(name)
   if (bytes.length === 0) return
 
   changeByte(host, name, bytes, usedByteFrom(bytes, choose(random, bytes.length)))
@@ -54,7 +53,7 @@ export function changeValue(host: Host): void {
   if (!host.mayMeet('changed bytes')) return
 
   const name = pick(random, [databaseName, walName])
-  const bytes = read(host, name)
+  const bytes = host.volume.read(name)
   const searchStart = choose(random, bytes.length + 1)
   const runStart = runsOfLetters.map((run) => bytes.indexOf(run, searchStart)).find((position) => position >= 0)
   if (runStart === undefined) return
@@ -64,10 +63,6 @@ export function changeValue(host: Host): void {
   checks.count('bytes that changed in a file')
 }
 
-function read({ volume }: Host, name: string): Buffer {
-  return readFileSync(join(volume.path, name))
-}
-
 /** Most pages are mostly empty, and no query would show a change there. */
 function usedByteFrom(bytes: Buffer, start: number): number {
   const distance = bytes.subarray(start).findIndex((byte) => byte !== 0)
@@ -75,7 +70,6 @@ function usedByteFrom(bytes: Buffer, start: number): number {
 }
 
 function changeByte(host: Host, name: string, bytes: Buffer, position: number): void {
-  bytes.writeUInt8(bytes.readUInt8(position) ^ 2, position)
-  writeFileSync(join(host.volume.path, name), bytes, { flag: 'r+' })
+  host.volume.writeByte(name, position, bytes.readUInt8(position) ^ 2)
   host.noteFault(`has a changed byte in ${name}, at ${position}`)
 }

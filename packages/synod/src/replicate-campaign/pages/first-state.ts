@@ -9,6 +9,7 @@ import { pick } from '../../simulator/index.ts'
 import type { Host } from './host.ts'
 import { restart, survives } from './restarts.ts'
 import { insertPages, schemaOf } from './scripts.ts'
+import { chunksOf } from './storage-driver.ts'
 import { oneIn, type PagesTrial } from './trial.ts'
 
 export function startMembers(trial: PagesTrial, hosts: readonly Host[]): void {
@@ -20,6 +21,8 @@ export function startMembers(trial: PagesTrial, hosts: readonly Host[]): void {
     // One entry stands for all that the members have replayed, and for the switch.
     log.add({ type: 'run', stamp: log.nextStamp(), pages: undefined })
     for (const host of hosts) switchFromReplay(host, statements)
+
+    log.firstSnapshot = chunksOf(pick(random, hosts).member.storage.snapshot())
     return
   }
 

@@ -48,8 +48,9 @@ export interface Attempt {
  * - `value`: a letter of a long value has changed. No statement of the workload computes anything from it.
  * - `byte`: any byte has changed.
  * - `wal`: another program has deleted the WAL or rebuilt its index.
+ * - `undo`: another program's checkpoint has copied pages that the undo log may lack.
  */
-export type Damage = 'value' | 'byte' | 'wal'
+export type Damage = 'value' | 'byte' | 'wal' | 'undo'
 
 interface OutgoingSnapshot {
   readonly source: SnapshotSource
@@ -82,6 +83,8 @@ export class Host {
   isSwitching = false
   /** Undefined while its files are intact. */
   damage: Damage | undefined
+  /** Whether the database file may have pages that the undo log has not synced. See `runOutsideCheckpoint`. */
+  isAheadOfUndoLog = false
   outsideReader: DatabaseSync | undefined
   snapshot: OutgoingSnapshot | undefined
   private readonly threads: SimulatedThread[] = []

@@ -9,6 +9,8 @@ export class Log {
   lastRunIndex = 0
   /** The runs that a damaged member has made. */
   readonly suspectRuns: Set<Entry> = new Set()
+  /** After a switch from the replay, the first entry has no pages. An empty member installs this in its place. */
+  firstSnapshot: readonly Uint8Array[] | undefined
   private readonly reference: Reference
   /** It begins with the state before the first entry. */
   private readonly states: State[]

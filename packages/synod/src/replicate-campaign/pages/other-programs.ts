@@ -3,10 +3,11 @@
  *
  * @module
  */
-import { copyFileSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { closeSync, copyFileSync, existsSync, openSync, readFileSync } from 'node:fs'
+import { rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pick } from '../../simulator/index.ts'
-import { nodeSqlite, withDatabase } from '../../sqlite/node-sqlite.ts'
+import { isCorruption, nodeSqlite, withDatabase } from '../../sqlite/node-sqlite.ts'
 import { removeWal } from '../../sqlite/pages/file/database-file.ts'
 import type { Host } from './host.ts'
 
@@ -21,7 +22,7 @@ export function toggleOutsideReader(host: Host): void {
 
 /** Runs a checkpoint, as far as the member's locks allow. That is no damage, so the member must go on. */
 export function runOutsideCheckpoint(host: Host): void {
-  const { random, checks } = host.trial
+  const { plan, random, checks } = host.trial
   if (!host.mayMeet('outside checkpoints')) return
 
   const copiedFrames = checkpoint(host.member.path, pick(random, ['PASSIVE', 'TRUNCATE']))
@@ -29,6 +30,9 @@ export function runOutsideCheckpoint(host: Host): void {
 
   host.noteFault(`has ${copiedFrames} frames copied by another program's checkpoint`)
   checks.count('checkpoints of another program that copied frames')
+
+  // In the slower way, the read that holds checkpoints off begins again at each commit. That is a known limit.
+  if (!plan.writesIndex) host.isAheadOfUndoLog = true
 }
 
 /** Returns how many frames of the WAL the database file has afterward. */
@@ -40,9 +44,41 @@ function checkpoint(path: string, mode: string): number {
   })
 }
 
+/** Opens the database of a member that is down. On closing, SQLite runs a checkpoint of whatever it has found. */
+export function lookAfterCrash(host: Host): void {
+  const { plan, checks } = host.trial
+  if (!host.mayMeet('outside checkpoints') || !existsSync(host.member.path)) return
+
+  host.noteFault('is opened by another program while it is down')
+  checks.count('databases that another program opened after a crash')
+  try {
+    withDatabase(host.member.path, (db) => db.exec('PRAGMA synchronous = OFF; PRAGMA schema_version'))
+  } catch (error) {
+    // The power may have failed before the pages of a checkpoint were synced.
+    if (!isCorruption(error)) throw error
+  }
+
+  // Only a member that writes the index can hide its WAL from such a program.
+  if (!plan.writesIndex) host.damage = 'undo'
+}
+
+/** A process loses its locks on a file when it closes any descriptor of it, as after copying it. That is no damage. */
+export function loseLocks(host: Host): void {
+  if (!host.mayMeet('lost WALs')) return
+
+  host.closeOutsideReader()
+  host.noteFault('has lost all locks')
+  host.trial.checks.count('lost locks')
+  for (const suffix of ['', '-shm']) releaseLocksOn(host.member.path + suffix)
+}
+
+function releaseLocksOn(path: string): void {
+  closeSync(openSync(path, 'r'))
+}
+
 /**
- * A process loses its locks on a file when it closes any descriptor of it, as after copying it. The next program that
- * reads the database then believes that it is alone. SQLite shares locks within one process, so this imitates it.
+ * After a member has lost its locks, the next program that reads the database believes that it is alone. SQLite keeps
+ * track of the connections within one process, so such a program has to be imitated.
  */
 export function loseWal(host: Host): void {
   const { path } = host.member
@@ -58,6 +94,7 @@ export function loseWal(host: Host): void {
 /** The locks on the WAL index still hold, so the program's last checkpoint is incomplete. */
 function deleteWalInUse(host: Host, path: string): void {
   host.noteFault('has lost its lock on the database, and another program deletes the WAL')
+  releaseLocksOn(path)
   checkpoint(path, 'PASSIVE')
   removeWal(path)
 }

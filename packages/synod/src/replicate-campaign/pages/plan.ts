@@ -9,6 +9,8 @@ export interface PagesPlan {
   readonly beginsWithReplay: boolean
   /** Without virtual tables and deferred keys, the statements of a group share a transaction. */
   readonly hasPlainSchema: boolean
+  /** Whether some transactions are staged in parts. A database of that size makes a run several times slower. */
+  readonly hasLargeTransactions: boolean
   /** The share of the transactions that run on a thread. */
   readonly shareOnThread: number
   readonly limits: Limits
@@ -26,7 +28,7 @@ interface Limits {
 
 export type Accident = 'changed bytes' | 'lost WALs' | 'outside checkpoints'
 
-const accidents: readonly Accident[] = []
+export const accidents: readonly Accident[] = ['changed bytes', 'lost WALs', 'outside checkpoints']
 
 const kibibyte = 2 ** 10
 const mebibyte = 2 ** 20
@@ -41,6 +43,7 @@ export function pagesPlanOf(seed: number): PagesPlan {
     writesIndex,
     beginsWithReplay: chance(stream, 0.3),
     hasPlainSchema: chance(stream, 0.25),
+    hasLargeTransactions: chance(stream, 0.3),
     shareOnThread: writesIndex ? shareOnThread : 0,
     limits: {
       checkpointFrames: pick(stream, [16, 128, 1024, writesIndex ? 8192 : 512]),
@@ -58,6 +61,7 @@ export function pagesPlanText(plan: PagesPlan): string {
   const parts = [plan.writesIndex ? 'pages through the WAL index' : 'pages in the slower way']
   if (plan.beginsWithReplay) parts.push('a switch from the replay')
   if (plan.hasPlainSchema) parts.push('no virtual tables')
+  if (plan.hasLargeTransactions) parts.push('large transactions')
   if (plan.shareOnThread > 0) parts.push(`${100 * plan.shareOnThread}% of the writes on a thread`)
 
   parts.push(`a checkpoint at ${checkpointFrames} frames`, `an undo log of ${undoLogBytes / kibibyte} KiB`)

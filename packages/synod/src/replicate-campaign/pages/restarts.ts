@@ -9,6 +9,7 @@ import { syncDirectory } from '../../runtime/index.ts'
 import { databaseName } from '../../sqlite/database-name.ts'
 import { Violation } from '../guarantees.ts'
 import type { Host } from './host.ts'
+import { lookAfterCrash } from './other-programs.ts'
 import { recordsAt } from './storage-driver.ts'
 import { demandEqual, oneIn } from './trial.ts'
 
@@ -98,6 +99,7 @@ export function restart(host: Host, losesPower: boolean = oneIn(host.trial, 2)):
   const { member } = host
   host.endProcess()
   if (losesPower) losePower(host)
+  if (!host.isSwitching && oneIn(host.trial, 4)) lookAfterCrash(host)
 
   // SQLite syncs the directory of a new WAL before the conversion changes anything, which the volume cannot see.
   if (host.isSwitching) syncDirectory(member.directory)
@@ -109,14 +111,20 @@ export function restart(host: Host, losesPower: boolean = oneIn(host.trial, 2)):
       return restart(host)
     }
   } catch (error) {
+    // The undo log takes back whatever has happened to the WAL, unless another program could read that.
+    const isWalHidden = host.damage === 'wal' && host.trial.plan.writesIndex
+    if (isWalHidden) host.damage = undefined
+
     demandDamage(host, error)
     host.note(`cannot start: ${messageOf(error)}`)
+    host.trial.checks.count('damaged members that were repaired')
     return startEmpty(host)
   }
 
   host.note(`starts at index ${member.index}`)
   checkProgress(host)
   host.isSwitching = false
+  host.isAheadOfUndoLog = false
 
   // A start checks or replaces all files but the staged parts.
   if (host.damage !== 'byte' || !host.hasStagedParts) host.damage = undefined
@@ -131,6 +139,7 @@ function losePower(host: Host): void {
   // Until the switch is complete, SQLite syncs its own files, which node:fs does not notice.
   const isSynced = (name: string): boolean => host.isSwitching && [databaseName, `${databaseName}-wal`].includes(name)
   host.volume.losePower(random, isSynced)
+  if (host.isAheadOfUndoLog) host.damage ??= 'undo'
 }
 
 function checkProgress(host: Host): void {
@@ -153,11 +162,15 @@ function checkProgress(host: Host): void {
 
 /** Replaces the member's directory with an empty one, as a repair does. The log or a snapshot then fills it. */
 export function startEmpty(host: Host): void {
+  const { member, volume, trial } = host
+  const { firstSnapshot } = trial.log
+
   host.endProcess()
-  host.volume.wipe()
-  host.member.start()
+  volume.wipe()
+  member.start()
+  if (firstSnapshot !== undefined) member.install(firstSnapshot, 1)
 
   host.damage = undefined
-  host.durableIndex = 0
-  host.trial.checks.count('damaged members that were repaired')
+  host.isAheadOfUndoLog = false
+  host.durableIndex = member.index
 }

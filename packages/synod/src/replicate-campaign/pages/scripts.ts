@@ -1,5 +1,6 @@
 import { choose, type RandomState } from '../../core/index.ts'
 import { pick } from '../../simulator/index.ts'
+import type { PagesPlan } from './plan.ts'
 import { initialSchema, randomTransaction, type RandomStatement } from './statements.ts'
 
 /** What becomes one run. The statements of a `group` are single writes that have waited together. */
@@ -60,15 +61,15 @@ function scriptOf(kind: Script['kind'], texts: readonly string[]): Script {
   return { kind, statements: texts.map((sql) => ({ sql, values: [] })), hasForeignKeys: true }
 }
 
-/** Without virtual tables and deferred keys, the statements of a group share a transaction. */
-export function randomScript(random: RandomState, hasPlainSchema: boolean): Script {
+export function randomScript(random: RandomState, { hasPlainSchema, hasLargeTransactions }: PagesPlan): Script {
   const fill = (templates: readonly string[]): string =>
     pick(random, templates).replaceAll('$N', () => String(choose(random, 3)))
   const some = (templates: readonly string[]): string[] =>
     Array.from({ length: 2 + choose(random, 4) }, () => fill(templates))
 
   const dice = choose(random, 100)
-  if (dice < 2) return scriptOf('commit', ['DELETE FROM t', insertPages(1100, pick(random, ['x', 'y', 'z']))])
+  const refilledPages = hasLargeTransactions ? 1100 : 60
+  if (dice < 3) return scriptOf('commit', ['DELETE FROM t', insertPages(refilledPages, pick(random, ['x', 'y', 'z']))])
   if (dice < 40) return scriptOf('single', [fill(singles)])
   if (dice < 55) return scriptOf('group', some(grouped))
 

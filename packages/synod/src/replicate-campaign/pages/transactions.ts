@@ -33,7 +33,7 @@ export function mayWrite(host: Host): boolean {
 
 function newJob(host: Host): Job {
   const { trial } = host
-  const script = randomScript(trial.random, trial.plan.hasPlainSchema)
+  const script = randomScript(trial.random, trial.plan)
 
   host.client ??= { session: new SqlSession(), reference: trial.reference.connect() }
   const { client } = host
@@ -72,16 +72,20 @@ function* runJob(host: Host, job: Job, change: PageChange): Steps<Ended | undefi
   const walBytesBefore = host.walBytes
   const observed: Observed[] = []
 
+  // Plain SQLite neither loses temporary objects, nor has a damaged file. A DROP of a lost object forgets it.
+  const hasLostObjects = (): boolean => context.session.lostObjects.length > 0 || !change.isRepeatable
+  const isExcused = (outcome: SqlOutcome): boolean => hasLostObjects() || host.isFailureOfDamage(outcome)
+
   if (script.kind === 'group') {
     const outcomes = yield* resultOf(member.enter(() => change.executeEach(script.statements, context)))
-    if (outcomes.some((outcome) => isExcused(host, job, outcome))) return undefined
+    if (outcomes.some(isExcused)) return undefined
 
     observed.push(...outcomes.map((outcome, at) => observe(script.statements[at]?.sql ?? '', outcome)))
   }
 
   for (const { sql, values } of script.statements.slice(observed.length)) {
     const outcome = yield* resultOf(member.enter(() => change.execute(sql, values, context)))
-    if (isExcused(host, job, outcome)) return undefined
+    if (isExcused(outcome)) return undefined
 
     observed.push(observe(sql, outcome))
     if (outcome.type === 'failure' && outcome.endsTransaction) return { run: member.rollBack(), observed }
@@ -98,15 +102,10 @@ function* runJob(host: Host, job: Job, change: PageChange): Steps<Ended | undefi
     return { run: member.finish(change), observed }
   } catch (error) {
     if (!(error instanceof SqlError)) throw error
-    if (isExcused(host, job, error.failure)) return undefined
+    if (isExcused(error.failure)) return undefined
 
     return { run: member.rollBack(), observed: [...observed, observe('COMMIT', error.failure)] }
   }
-}
-
-/** Plain SQLite neither loses temporary objects, nor has a damaged file. */
-function isExcused(host: Host, { client }: Job, outcome: SqlOutcome): boolean {
-  return client.session.lostObjects.length > 0 || host.isFailureOfDamage(outcome)
 }
 
 /** Undoes the client's transactions that are not in the log. The next job gets a new client. */
@@ -153,6 +152,7 @@ export function send(host: Host): void {
 
   checks.count('transactions that were committed')
   if (parts > 0) checks.count('large transactions that were committed')
+  if (parts > 0) host.note(`commits a large transaction at index ${log.entries.length}`)
   if (host.damage === undefined) return
 
   checks.count('transactions of a damaged member that were committed')

@@ -5,6 +5,8 @@ import { Volume } from './volume.ts'
 
 const { renameSync } = fs
 
+type SyncCallback = (error: Error | null) => void
+
 /** Replaces the syncs of node:fs until `restore`, so that each volume knows what a power failure may leave of it. */
 export class VolatileDisk {
   private readonly volumes: Volume[] = []
@@ -14,7 +16,7 @@ export class VolatileDisk {
     const syncNow = (descriptor: number): void => this.syncNow(descriptor)
 
     const blockingCalls = {
-      fdatasync: (descriptor: number, done: (error: null) => void) => this.syncLater(descriptor, () => done(null)),
+      fdatasync: (descriptor: number, done: SyncCallback) => this.syncLater(descriptor, done),
       fdatasyncSync: syncNow,
       fsyncSync: syncNow,
       renameSync: (from: string, to: string) => this.rename(from, to),
@@ -53,15 +55,15 @@ export class VolatileDisk {
     volume?.beginSync(ino)()
   }
 
-  private syncLater(descriptor: number, done: () => void): void {
+  private syncLater(descriptor: number, done: SyncCallback): void {
     const { ino } = fs.fstatSync(descriptor)
     const volume = this.volumeOf(ino)
-    if (volume === undefined) return done()
+    if (volume === undefined) return done(null)
 
     const makeDurable = volume.beginSync(ino)
-    volume.syncs.push(() => {
-      makeDurable()
-      done()
+    volume.syncs.push((error) => {
+      if (error === undefined) makeDurable()
+      done(error ?? null)
     })
   }
 
@@ -80,7 +82,10 @@ export class VolatileDisk {
     const volume = this.volumeOf(fs.fstatSync(descriptor).ino)
     volume?.handles.add(descriptor)
 
-    const sync = async (): Promise<void> => new Promise((resolve) => this.syncLater(descriptor, resolve))
+    const sync = async (): Promise<void> =>
+      new Promise((resolve, reject) =>
+        this.syncLater(descriptor, (error) => (error === null ? resolve() : reject(error))),
+      )
     const close = async (): Promise<void> => {
       // The volume has closed it if its process has ended.
       const isOpen = volume?.handles.delete(descriptor) ?? true

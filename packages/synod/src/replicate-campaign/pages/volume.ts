@@ -29,8 +29,8 @@ export class Volume {
   readonly path: string
   /** How many more blocking syncs and renames succeed. */
   callsLeft: number = Infinity
-  /** Each of these completes a sync that does not block. */
-  syncs: (() => void)[] = []
+  /** Each of these ends a sync that does not block. With an error, it makes nothing durable. */
+  readonly syncs: ((error?: Error) => void)[] = []
   /** The descriptors of the process's open `FileHandle`s. */
   readonly handles: Set<number> = new Set()
   private readonly inode: number
@@ -52,7 +52,7 @@ export class Volume {
 
       const path = join(this.path, entry.name)
       const { ino } = fs.statSync(path)
-      const file = this.files.get(ino) ?? { descriptor: fs.openSync(path, 'r'), durable: Buffer.alloc(0), version: 0 }
+      const file = this.files.get(ino) ?? { descriptor: fs.openSync(path, 'r+'), durable: Buffer.alloc(0), version: 0 }
       this.files.set(ino, file)
       listing.set(entry.name, file)
     }
@@ -64,6 +64,20 @@ export class Volume {
   has(inode: number): boolean {
     if (inode === this.inode || this.files.has(inode)) return true
     return fs.readdirSync(this.path).some((name) => fs.statSync(join(this.path, name)).ino === inode)
+  }
+
+  /** Reads a file without closing a descriptor of it, which would release SQLite's locks. */
+  read(name: string): Buffer {
+    return contentOf(this.descriptorOf(name))
+  }
+
+  /** Like `read`, it keeps SQLite's locks. */
+  writeByte(name: string, position: number, value: number): void {
+    fs.writeSync(this.descriptorOf(name), Uint8Array.of(value), 0, 1, position)
+  }
+
+  private descriptorOf(name: string): number {
+    return present(this.noteListing().get(name), 'the directory has this file').descriptor
   }
 
   countCall(): void {
@@ -86,8 +100,10 @@ export class Volume {
 
   /** Called when the process has ended. What it has written stays in the cache. */
   endProcess(): void {
-    this.syncs = []
     this.callsLeft = Infinity
+
+    // The storage keeps a descriptor open until its sync has ended.
+    for (const end of this.syncs.splice(0)) end(new Error(deathMessage))
 
     for (const descriptor of this.handles) fs.closeSync(descriptor)
     this.handles.clear()

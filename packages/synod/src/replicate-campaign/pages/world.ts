@@ -3,11 +3,11 @@ import { choose } from '../../core/index.ts'
 import { pick } from '../../simulator/index.ts'
 import { changeAnyByte, changeValue } from './changed-bytes.ts'
 import type { Host } from './host.ts'
-import { loseWal, runOutsideCheckpoint, toggleOutsideReader } from './other-programs.ts'
+import { loseLocks, loseWal, runOutsideCheckpoint, toggleOutsideReader } from './other-programs.ts'
 import { beginReadTransaction, beginSlowQuery, checkData, checkSession, continueRead } from './reads.ts'
 import { act, crash, stop, sync } from './restarts.ts'
 import { readSnapshot } from './snapshots.ts'
-import { catchUp, discardDraft, mayWrite, send, work } from './transactions.ts'
+import { catchUp, discardDraft, giveUpClient, mayWrite, send, work } from './transactions.ts'
 import { oneIn, type PagesTrial } from './trial.ts'
 
 /** How often something happens, and whether to the maker or to any member. */
@@ -43,13 +43,14 @@ export class World {
 
     return [
       [280, 'maker', work],
-      [10, 'any', work],
-      [130, 'maker', send],
+      [6, 'any', work],
+      [170, 'maker', send],
       [10, 'any', send],
       [200, 'any', (host) => catchUp(host, 1 + choose(random, 6))],
-      [100, 'maker', (host) => catchUp(host, 3)],
-      [12, 'any', (host) => (this.maker = host)],
-      [8, 'any', discardDraft],
+      [120, 'maker', (host) => catchUp(host, 10)],
+      [8, 'any', (host) => (this.maker = host)],
+      [5, 'any', discardDraft],
+      [4, 'maker', giveUpClient],
 
       [25, 'any', checkData],
       [10, 'any', checkSession],
@@ -61,13 +62,15 @@ export class World {
       [30, 'any', sync],
       [150, 'any', ({ volume }) => volume.syncs.splice(choose(random, 2), 1)[0]?.()],
       [25, 'any', ({ member }) => member.idle()],
-      [20, 'any', (host) => readSnapshot(host, this.hosts)],
+      [14, 'any', (host) => readSnapshot(host, this.hosts)],
 
-      [2, 'any', stop],
-      [7, 'any', crash],
+      [1, 'any', stop],
+      [5, 'any', crash],
       [12, 'any', toggleOutsideReader],
       [15, 'any', runOutsideCheckpoint],
-      [2, 'any', loseWal],
+      [3, 'any', loseLocks],
+      [1, 'any', loseWal],
+      [2, 'maker', loseWal],
       [2, 'any', changeAnyByte],
       [2, 'any', changeValue],
     ]
