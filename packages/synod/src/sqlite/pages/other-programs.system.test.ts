@@ -306,3 +306,21 @@ describe("after a reader has obstructed the member's checkpoint, another program
     expectEqualFiles(pair)
   })
 })
+
+test('in the slower way, a look during a large commit does not hide that commit from later queries', () => {
+  forbidWritingIndex()
+  const pair = pairWithWal()
+  const { maker } = pair
+  const change = maker.begin()
+  immediately(maker.enter(() => change.execute(insertPages(1100), [], contextOf())))
+  const run = maker.finish(change)
+
+  // The commit is hidden from recovery until its last part is encoded, so the rebuilt index lacks it.
+  copyDirectory(maker)
+  runOutsideNow(maker, look)
+  const parts = Array.from({ length: run.pages?.parts ?? 0 }, (_, position) => maker.partOf(run, position))
+  pair.commit([...parts, run])
+
+  expect(maker.value('SELECT count(*) FROM t')).toBe(1101n)
+  expectEqualFiles(pair)
+})

@@ -498,7 +498,7 @@ export class DatabaseFile {
     if (this.failure !== undefined) throw this.failure
 
     const { index } = this.opened
-    const change: IndexChange = this.writesIndex ? index.changeSince(this.header) : 'none'
+    const change: IndexChange = this.writesIndex ? index.changeSince(this.header) : this.changeOfRebuiltIndex
     if (change === 'none') return
     if (change === 'reset') return this.moveToNewWal('another program has reset its index')
 
@@ -507,6 +507,15 @@ export class DatabaseFile {
     index.watchCheckpoints()
     this.shownFramesMin = framesIn(index.readHeader())
     this.checkFiles()
+  }
+
+  /** Without `writesIndex`, another program's rebuild finds all frames, except those that `hideFromRecovery` has cut off. */
+  private get changeOfRebuiltIndex(): IndexChange {
+    const { index, guard } = this.opened
+
+    // The guard has no transaction during the member's own checkpoint, which empties the index.
+    const lacksFrames = guard.isTransaction && framesIn(index.readHeader(this.header)) < this.frames
+    return lacksFrames ? 'reset' : 'none'
   }
 
   /** Like `checkIndex`, but also notices what has not done harm yet. Call it periodically. */
