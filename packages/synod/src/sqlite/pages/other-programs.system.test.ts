@@ -324,3 +324,17 @@ test('in the slower way, a look during a large commit does not hide that commit 
   expect(maker.value('SELECT count(*) FROM t')).toBe(1101n)
   expectEqualFiles(pair)
 })
+
+test('a statement that finds the WAL deleted while it is planned fails with SQLITE_BUSY', () => {
+  const { maker } = pairWithWal()
+  maker.stop()
+  maker.start()
+  const change = maker.begin()
+  immediately(maker.enter(() => change.execute('DELETE FROM t', [], contextOf())))
+
+  // The plan of a statement that copies rows needs a new connection.
+  rmSync(`${maker.path}-wal`)
+  const outcome = maker.enter(() => change.execute('INSERT INTO t SELECT 1', []))
+
+  expect(outcome).toEqual(reopenedFailure)
+})

@@ -60,6 +60,8 @@ export class PageChange implements SqlChange, InteractiveChange {
   private readonly host: ChangeHost
   private readonly inputs: ChangeInputs
   private readonly sources: SourceCheck
+  /** The file's count of `interferences` when the change began. */
+  private readonly earlierInterferences: number
   /** It is `refused` if the commit is large, and the disk lacks room for it. */
   private stage: 'new' | 'open' | 'flushed' | 'committed' | 'refused' | 'rolledBack' = 'new'
   /** Undefined until the change has a connection. */
@@ -78,6 +80,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     this.host = host
     this.inputs = inputs
     this.sources = new SourceCheck(host)
+    this.earlierInterferences = host.file.interferences
   }
 
   get writer(): Writer | undefined {
@@ -240,7 +243,11 @@ export class PageChange implements SqlChange, InteractiveChange {
   private noteFailure(error: unknown, endsTransaction: boolean): SqlFailure {
     if (!this.isStopped) this.host.checkDamage(error)
 
-    this.failure = statementFailureOf(error, endsTransaction)
+    const failure = statementFailureOf(error, endsTransaction)
+
+    // The move to a new WAL closes all connections, also in the middle of a statement.
+    const wasReopened = this.writer?.db.isOpen === false && this.host.file.interferences !== this.earlierInterferences
+    this.failure = wasReopened ? reopenedFailure : failure
     return this.failure
   }
 
