@@ -7,6 +7,7 @@ import type { SqlContext, SqlOutcome } from '../../sqlite/interactive/contract.t
 import type { SqlSession } from '../../sqlite/interactive/session.ts'
 import { isLocalError } from '../../sqlite/node-sqlite.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
+import { reopenedFailure } from '../../sqlite/pages/sql/failures.ts'
 import { simulatedThreads, type SimulatedThread, type StatementTiming } from '../libsql/simulated-threads.ts'
 import type { Accident } from './plan.ts'
 import type { Observed } from './reference.ts'
@@ -45,7 +46,7 @@ export interface Attempt {
 /**
  * What has happened to a member's files:
  *
- * - `value`: a letter of a long value has changed. No statement of the workload computes anything from it.
+ * - `value`: a letter of a long value has changed. Only a rebuild of its table copies it to another page.
  * - `byte`: any byte has changed.
  * - `wal`: another program has deleted the WAL or rebuilt its index.
  * - `undo`: another program's checkpoint has copied pages that the undo log may lack.
@@ -83,6 +84,8 @@ export class Host {
   isSwitching = false
   /** Undefined while its files are intact. */
   damage: Damage | undefined
+  /** Whether its process has lost SQLite's locks at some time. */
+  hasLostLocks = false
   /** Whether the database file may have pages that the undo log has not synced. See `runOutsideCheckpoint`. */
   isAheadOfUndoLog = false
   outsideReader: DatabaseSync | undefined
@@ -153,9 +156,11 @@ export class Host {
     return this.trial.log.entries[this.member.index - 1]?.type === 'part'
   }
 
-  /** Whether a statement has failed with an error that the damage to the member's files explains. */
-  isFailureOfDamage(outcome: SqlOutcome): boolean {
-    if (this.damage === undefined || outcome.type !== 'failure') return false
+  /** Whether a statement has failed with an error that an accident of this member explains. */
+  isDueToAccident(outcome: SqlOutcome): boolean {
+    if (outcome.type !== 'failure') return false
+    if (this.damage === undefined) return this.hasLostLocks && outcome.message === reopenedFailure.message
+
     return isLocalError(Object.assign(new Error(outcome.message), { errcode: outcome.code }))
   }
 
@@ -198,6 +203,7 @@ export class Host {
     this.dropClient()
     this.reads.clear()
     this.syncError = undefined
+    this.hasLostLocks = false
     this.isPreparing = false
   }
 }

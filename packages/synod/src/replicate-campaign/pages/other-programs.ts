@@ -67,6 +67,7 @@ export function loseLocks(host: Host): void {
   if (!host.mayMeet('lost WALs')) return
 
   host.closeOutsideReader()
+  host.hasLostLocks = true
   host.noteFault('has lost all locks')
   host.trial.checks.count('lost locks')
   for (const suffix of ['', '-shm']) releaseLocksOn(host.member.path + suffix)

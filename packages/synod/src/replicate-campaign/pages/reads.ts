@@ -45,7 +45,7 @@ interface Query {
 }
 
 function checkOutcome(host: Host, guarantee: PagesGuarantee, { index, outcome, expected }: Query): void {
-  if (host.hasChangedBytes || host.isFailureOfDamage(outcome)) return
+  if (host.hasChangedBytes || host.isDueToAccident(outcome)) return
 
   const found = observe(expected.sql, outcome)
   demandEqual(host.trial, guarantee, { subject: `${host.name}, at index ${index},`, found, expected })

@@ -72,9 +72,10 @@ function* runJob(host: Host, job: Job, change: PageChange): Steps<Ended | undefi
   const walBytesBefore = host.walBytes
   const observed: Observed[] = []
 
-  // Plain SQLite neither loses temporary objects, nor has a damaged file. A DROP of a lost object forgets it.
-  const hasLostObjects = (): boolean => context.session.lostObjects.length > 0 || !change.isRepeatable
-  const isExcused = (outcome: SqlOutcome): boolean => hasLostObjects() || host.isFailureOfDamage(outcome)
+  // Plain SQLite neither loses temporary objects, nor has accidents.
+  const hasLostObjects = (): boolean => context.session.lostObjects.length > 0
+  const isExcused = (outcome: SqlOutcome): boolean => hasLostObjects() || host.isDueToAccident(outcome)
+  if (hasLostObjects()) return undefined
 
   if (script.kind === 'group') {
     const outcomes = yield* resultOf(member.enter(() => change.executeEach(script.statements, context)))
