@@ -135,8 +135,11 @@ export class PageDatabase implements ChangeHost {
       this.file.checkBeforeUse()
       this.parts.applied.publish()
     })
+    this.keepAppliedStateInReach()
+  }
 
-    // Undoing the pending commits makes the applied state the newest.
+  /** Undoes the pending commits if no reader can see the applied state behind them. That makes it the newest. */
+  private keepAppliedStateInReach(): void {
     if (!this.isInDraft && !this.readers.canSee(this.pending.appliedHeader)) this.discardDraft()
   }
 
@@ -156,7 +159,10 @@ export class PageDatabase implements ChangeHost {
 
   readerFor(session: SqlSession | undefined): SqlConnection {
     const state = session?.state ?? initialSessionState
+
+    // In the slower way, this may close the only connection that sees the applied state.
     this.readers.closeUnfit(state.settings)
+    this.keepAppliedStateInReach()
 
     const reader = this.tryReader()
     if (reader === undefined) throw new NeedsTransaction('the query must wait for a statement on a thread')

@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
-import { forbidWritingIndex, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
+import { contextOf, forbidWritingIndex, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
+import { SqlSession } from '../interactive/session.ts'
 import { nodeSqlite } from '../node-sqlite.ts'
 import { obstacleToWritingIndex } from './file/probe.ts'
 import { WalIndex } from './file/wal-index.ts'
@@ -44,6 +45,20 @@ test('outside Linux, the WAL index is not even written for a query that has lost
 
   expect(maker.select('SELECT v FROM t')).toEqual([[1n]])
   expect(writeHeader).not.toHaveBeenCalled()
+})
+
+test("outside Linux, a member goes on if a client's setting has spoiled the only reader of the applied state", () => {
+  forbidWritingIndex()
+  const { maker, write } = new PagePair()
+  const session = new SqlSession()
+  write('PRAGMA case_sensitive_like = ON', contextOf(session, true))
+  maker.propose('INSERT INTO t VALUES (1)')
+  maker.select('SELECT 1', contextOf(session))
+
+  // The member reads the new schema with the default settings, for which it closes that reader.
+  maker.files.verify?.()
+
+  expect(maker.select('SELECT v FROM t')).toEqual([])
 })
 
 test('a member applies pages beside another connection, which keeps SQLite from rebuilding the index', () => {
