@@ -33,34 +33,25 @@ export function createClient(config: Config): Client {
   return new MemberClient(readConfig(config))
 }
 
-/**
- * Hot reloading drops clients without closing them, so their SQLite connections would pile up. The member keeps running,
- * because a program may start one only to serve its peers.
- */
-const droppedClients = new FinalizationRegistry<Attachment>(({ client }) => client.releaseConnection())
-
 /** Uses the member that this process already runs in the directory, or else starts one. */
-function attach(owner: Client, settings: Settings): Attachment {
+function attach(settings: Settings): Attachment {
   const running = memberToShare(settings.member.data, settings.optionTexts)
-  const attachment = running?.attach?.(settings) ?? new Incarnation(settings).attach(settings)
-
-  droppedClients.unregister(owner)
-  droppedClients.register(owner, attachment, owner)
-  return attachment
+  return running?.attach?.(settings) ?? new Incarnation(settings).attach(settings)
 }
 
 /** Passes each call to the member's latest incarnation. */
 class MemberClient implements Client {
   readonly #settings: Settings
+  readonly #onAbort = (): void => void this.close()
   #attachment: Attachment
 
   constructor(settings: Settings) {
     this.#settings = settings
-    this.#attachment = attach(this, settings)
+    this.#attachment = attach(settings)
 
     const { signal } = settings
     if (signal?.aborted === true) void this.close()
-    else signal?.addEventListener('abort', () => void this.close(), { once: true })
+    else signal?.addEventListener('abort', this.#onAbort)
   }
 
   get member(): Promise<ClientMember> {
@@ -100,13 +91,17 @@ class MemberClient implements Client {
   }
 
   reconnect(): void {
-    this.#settings.signal?.throwIfAborted()
+    const { signal } = this.#settings
+    signal?.throwIfAborted()
+    signal?.addEventListener('abort', this.#onAbort)
 
-    if (this.#attachment.hasEnded) this.#attachment = attach(this, this.#settings)
+    if (this.#attachment.hasEnded) this.#attachment = attach(this.#settings)
     else this.#attachment.callersClient.reconnect()
   }
 
   close(): Promise<void> {
+    // The signal may last as long as the process, and would keep every closed client in memory.
+    this.#settings.signal?.removeEventListener('abort', this.#onAbort)
     return this.#attachment.client.close()
   }
 }

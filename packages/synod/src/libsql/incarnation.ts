@@ -51,6 +51,10 @@ export class Incarnation implements Claimant {
   private readonly log: Logger
   /** One for each client that is open. */
   private readonly gates = new Set<Gate>()
+  /** Reports the gates of the clients that the program has dropped without closing them. */
+  private readonly unusedGates = new FinalizationRegistry<Gate>((gate) => this.forgetGate(gate))
+  /** Whether one such gate stays in `gates`. */
+  private keepsUnusedGate = false
   /** Undefined without the option `http`. Its gate is no client's, and so does not keep the member running. */
   private readonly url: UrlService | undefined
   /** For all the code that `setup` calls, this holds clients that bypass the gates, and replace the usual ones. */
@@ -102,7 +106,10 @@ export class Incarnation implements Claimant {
     // The program need not await `member`, and `reportFailedStart` logs the error.
     member.catch(() => undefined)
 
-    const client = new LibsqlClient(pendingCalls.trackSource(gate), { intMode, close: () => this.detach(gate) })
+    const source = pendingCalls.trackSource(gate)
+    this.unusedGates.register(source, gate, gate)
+
+    const client = new LibsqlClient(source, { intMode, close: () => this.detach(gate) })
     return {
       client,
       member,
@@ -128,7 +135,17 @@ export class Incarnation implements Claimant {
   private dropClient(gate: Gate, error: unknown): void {
     gate.shut(error)
     this.gates.delete(gate)
+    this.unusedGates.unregister(gate)
     if (this.gates.size === 0) this.stop(error)
+  }
+
+  /** A dropped client keeps the member running, because a program may start one only to serve its peers. One is enough. */
+  private forgetGate(gate: Gate): void {
+    // Any other gate may have calls that wait, or a setup that is yet to fail.
+    if (!gate.isOpen) return
+
+    if (this.keepsUnusedGate) this.gates.delete(gate)
+    this.keepsUnusedGate = true
   }
 
   /** Fails the calls that have not reached the member with `error`, and begins to close the member. */
@@ -251,7 +268,7 @@ export class Incarnation implements Claimant {
       })
 
       // A setup that never ends must not outlast the member.
-      await Promise.race([finished, this.stopRequest.promise])
+      await this.unlessStopped(finished)
       this.open([...openGates, gate], running)
     } catch (cause) {
       const error = setupError(cause)
@@ -267,6 +284,20 @@ export class Incarnation implements Claimant {
       clearInterval(quorumCheck)
       // On some runtimes, a storage slows down every promise in the process until it is disabled.
       this.setupClients.disable()
+    }
+  }
+
+  /** A race with the promise of `stopRequest` would stay in memory until the member stops. */
+  private async unlessStopped(work: Promise<unknown>): Promise<void> {
+    const { signal } = this.startCanceler
+    const stopped = withResolvers<void>()
+    const onStop = (): void => stopped.resolve()
+
+    signal.addEventListener('abort', onStop)
+    try {
+      await Promise.race([work, stopped.promise])
+    } finally {
+      signal.removeEventListener('abort', onStop)
     }
   }
 

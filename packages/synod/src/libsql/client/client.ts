@@ -1,3 +1,4 @@
+import { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { SqlSource } from '../source.ts'
 import type {
   Client,
@@ -38,7 +39,7 @@ export class LibsqlClient implements Client {
     this.#source = source
     this.#intMode = intMode
     this.#close = close
-    this.#connection = new Connection(source, intMode)
+    this.#connection = connect(source, intMode)
   }
 
   get closed(): boolean {
@@ -85,7 +86,7 @@ export class LibsqlClient implements Client {
 
   reconnect(): void {
     this.#connection.close()
-    this.#connection = new Connection(this.#source, this.#intMode)
+    this.#connection = connect(this.#source, this.#intMode)
     this.#isClosed = false
   }
 
@@ -103,6 +104,21 @@ export class LibsqlClient implements Client {
   #checkOpen(): void {
     if (this.#isClosed) throw clientClosedError()
   }
+}
+
+/**
+ * Hot reloading drops clients without closing them, so their SQLite connections would pile up. The registry holds only
+ * the session. Anything that has an error would keep the client alive, because a stack trace refers to its callers.
+ */
+const droppedConnections = new FinalizationRegistry<SqlSession>((session) => {
+  session.isClosed = true
+})
+
+function connect(source: SqlSource, intMode: IntMode): Connection {
+  const session = new SqlSession()
+  const connection = new Connection(source, intMode, session)
+  droppedConnections.register(connection, session)
+  return connection
 }
 
 function checkMode(mode: unknown): void {

@@ -1,6 +1,6 @@
 import type { DatabaseSync, StatementResultingChanges, StatementSync } from 'node:sqlite'
 import type { Eventual } from '../../../platform/eventual.ts'
-import { isPlainObject } from '../../../core/index.ts'
+import { isPlainObject, present } from '../../../core/index.ts'
 import type { ChangeInputs } from '../../../machine/index.ts'
 import type { SqlValue } from '../../database.ts'
 import { prepareOne } from '../../interactive/one-statement.ts'
@@ -45,6 +45,8 @@ export class LocalDatabase implements Database {
   private readonly db: DatabaseSync
   private readonly ownStatements = new Map<string, StatementSync>()
   private inputs: RepeatableInputs | undefined
+  /** Keeps the authorizer alive. See `weakly`. */
+  authorize: Authorizer | undefined
 
   constructor(db: DatabaseSync) {
     this.db = db
@@ -59,7 +61,8 @@ export class LocalDatabase implements Database {
   }
 
   setAuthorizer(authorize: Authorizer): void {
-    this.db.setAuthorizer(authorize)
+    this.authorize = authorize
+    this.db.setAuthorizer(weakly(new WeakRef(authorize)))
   }
 
   useInputs(inputs: ChangeInputs | undefined): void {
@@ -112,6 +115,14 @@ export class LocalDatabase implements Database {
   close(): void {
     this.db.close()
   }
+}
+
+/**
+ * Even after `close`, Node.js keeps a connection in memory while one of its statements is, and the authorizer with it.
+ * An authorizer that refers to the connection's owner, and so to its statements, would keep all of them forever.
+ */
+function weakly(authorizer: WeakRef<Authorizer>): Authorizer {
+  return (...action) => present(authorizer.deref(), 'a connection that is in use has its authorizer')(...action)
 }
 
 /** A cached statement may keep positional parameters of this total length. */

@@ -58,6 +58,9 @@ export class Writer extends SqlConnection {
   saveSessionState(): void {
     const { lastInsertRowid, changes, totalChanges } = this.counters.read()
     this.session.state = { settings: this.remainingSettings(), lastInsertRowid, changes, totalChanges }
+
+    // The inputs refer to the transaction's client, which must be collected if the program drops it.
+    this.useInputs(undefined)
   }
 
   private remainingSettings(): SessionState['settings'] {
