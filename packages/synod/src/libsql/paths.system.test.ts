@@ -132,6 +132,40 @@ describe("a client's settings", () => {
     expect((await other.execute("INSERT INTO users VALUES ('x')")).rowsAffected).toBe(1)
   })
 
+  test('for the names of columns do not fail a group', async () => {
+    const fullNames = ['PRAGMA short_column_names = OFF', 'PRAGMA full_column_names = ON']
+    const [client] = await twoClients('CREATE TABLE t (v)', ...fullNames)
+
+    expect(await together(client, 'INSERT INTO t VALUES (1)', 'INSERT INTO t VALUES (2)')).toEqual([true, true])
+  })
+
+  test('may become `query_only` after an edit of the schema, and before its commit', async () => {
+    const [client] = await twoClients('CREATE TABLE t (v)', 'PRAGMA writable_schema = ON')
+
+    await client.batch(["UPDATE sqlite_master SET sql = 'CREATE TABLE t (w)'", 'PRAGMA query_only = ON'])
+
+    expect(await column(client, "SELECT name FROM pragma_table_info('t')")).toEqual(['w'])
+    await expect(client.execute('INSERT INTO t VALUES (1)')).rejects.toMatchObject({ code: 'SQLITE_READONLY' })
+  })
+
+  test('do not raise the schema version for an edit that `query_only` has refused', async () => {
+    const [client] = await twoClients('CREATE TABLE t (v)', 'PRAGMA writable_schema = ON', 'PRAGMA query_only = ON')
+
+    await expect(client.execute('CREATE TABLE t (v)')).rejects.toThrow('already exists')
+
+    expect(await column(client, 'PRAGMA schema_version')).toEqual([1])
+  })
+
+  test('may need the schema, although an index in it calls unixepoch()', async () => {
+    const [client] = await twoClients(
+      'CREATE TABLE bans (user, until)',
+      'CREATE INDEX current ON bans (user) WHERE until IS NULL OR until > unixepoch()',
+    )
+    await client.batch(['PRAGMA max_page_count = 100000', 'DELETE FROM bans'])
+
+    expect((await client.execute('INSERT INTO bans VALUES (1, NULL)')).rowsAffected).toBe(1)
+  })
+
   test('lose `defer_foreign_keys` at the next query of a table', async () => {
     const [client] = await twoClients('CREATE TABLE t (v)', 'PRAGMA defer_foreign_keys = ON')
     expect(await column(client, 'PRAGMA defer_foreign_keys')).toEqual([1])
@@ -270,6 +304,15 @@ describe('a query', () => {
     await Promise.all([transaction.commit(), deleting])
 
     expect(await reading).toEqual([1])
+  })
+
+  test('of total_changes() does not count the restoring of the last rowid', async () => {
+    const [client] = await twoClients('CREATE TABLE t (id INTEGER PRIMARY KEY)')
+    await expect(client.execute('INSERT INTO t VALUES (7), (7)')).rejects.toThrow('UNIQUE')
+
+    const [total] = await client.batch(['SELECT total_changes()', 'UPDATE t SET id = id + 1'])
+
+    expect(total?.rows[0]?.[0]).toBe(0)
   })
 
   test("of data_version changes with other clients' commits, and not with its own", async () => {

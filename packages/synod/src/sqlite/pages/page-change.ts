@@ -283,7 +283,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     const { writer } = runner
     const commit = (): Eventual<unknown> => {
       // Without a new version, the connections of other programs would keep the old schema.
-      if (runner.hasEditedSchema) writer.db.exec(`PRAGMA schema_version = ${writer.pragma('schema_version') + 1n}`)
+      if (runner.hasEditedSchema) writer.raiseSchemaVersion()
       return writer.db.isTransaction ? writer.db.commit() : undefined
     }
     const committed = orElse(commit, (error) => this.noteFailure(error, true))

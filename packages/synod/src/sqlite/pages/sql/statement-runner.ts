@@ -116,7 +116,9 @@ export class StatementRunner {
 
     this.onlyDeletes &&= verb === 'DELETE' || verb === 'DROP' || kind === 'query' || kind === 'savepoint'
     this.changesSchema ||= kind === 'schema' || verb === 'VACUUM' || writesCatalog || optimizes
-    this.hasEditedSchema ||= writesCatalog && session.state.settings.has('writable_schema')
+
+    const mayEditSchema = writesCatalog && session.state.settings.has('writable_schema')
+    this.hasEditedSchema ||= mayEditSchema && writer.pragma('query_only') === 0n
 
     const mayChangeSchema = kind === 'schema' || (verb === 'ROLLBACK' && this.changesSchema)
     if (mayChangeSchema) writer.forgetStatements()

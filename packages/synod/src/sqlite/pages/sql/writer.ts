@@ -89,8 +89,10 @@ export class Writer extends SqlConnection {
     const { readCounters } = original
     if (readCounters.size === 0 || (kind !== 'query' && kind !== 'write')) return original
 
-    const isWrong = (counter: Counter): boolean => readCounters.has(counter) && this.counters.isWrong(counter)
-    const values = this.aside(() => (isWrong('changes') || isWrong('totalChanges') ? this.counters.read() : undefined))
+    // A total that is right may not stay so, because restoring another counter adds to it.
+    const isNeeded = (): boolean =>
+      readCounters.has('totalChanges') || (readCounters.has('changes') && this.counters.isWrong('changes'))
+    const values = this.aside(() => (isNeeded() ? this.counters.read() : undefined))
     if (values === undefined) return original
 
     // The names of columns come from the text.
@@ -127,6 +129,17 @@ export class Writer extends SqlConnection {
       // Nobody knows which settings and savepoints the connection has now.
       this.close()
       throw error
+    }
+  }
+
+  /** The client may have set `query_only` after its edit of the schema. */
+  raiseSchemaVersion(): void {
+    const version = this.pragma('schema_version') + 1n
+    const queryOnly = this.pragma('query_only')
+    try {
+      this.db.exec(`PRAGMA query_only = OFF; PRAGMA schema_version = ${version}`)
+    } finally {
+      this.db.exec(`PRAGMA query_only = ${queryOnly}`)
     }
   }
 

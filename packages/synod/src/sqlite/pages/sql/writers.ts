@@ -102,13 +102,16 @@ export class Writers {
     { header, schemaId }: DatabaseState,
     beginRead?: (writer: Writer) => void,
   ): Writer {
-    const prepare = (writer: Writer): boolean => {
+    const isUsable = (writer: Writer, isLastResort = false): boolean => {
       try {
         writer.useForeignKeys(hasForeignKeys)
         beginRead?.(writer)
         if (!writer.canServe(session.state.settings) || !writer.sees(header)) return false
 
+        // A setting such as `max_page_count` would fail without the schema.
         writer.useSchema(schemaId)
+        if (writer.rejectsDefinition && !isLastResort) return false
+
         writer.useSessionState()
         return true
       } catch (error) {
@@ -117,7 +120,6 @@ export class Writers {
         throw error
       }
     }
-    const isUsable = (writer: Writer): boolean => prepare(writer) && !writer.rejectsDefinition
 
     const existing = this.connectionOf(session, thread)
     if (isUsable(existing)) return existing
@@ -127,7 +129,7 @@ export class Writers {
 
     // An index or a generated column may call SQLite's own `unixepoch()`, but not the one that replaces it.
     const plain = this.open(session, thread, false)
-    if (isUsable(plain)) this.warnOfSkippedIndex()
+    if (isUsable(plain, true) && !plain.rejectsDefinition) this.warnOfSkippedIndex()
     return plain
   }
 
