@@ -306,6 +306,17 @@ describe('a query', () => {
     expect(await reading).toEqual([1])
   })
 
+  test("on a thread does not see a temporary table that its client's next call creates", async () => {
+    const [client] = await twoClients('CREATE TABLE t (v)', 'INSERT INTO t VALUES (1)')
+
+    const [results] = await Promise.all([
+      client.batch(['SELECT max(v) FROM t', 'SELECT min(v) FROM t']),
+      client.execute('CREATE TEMP TABLE t (v)'),
+    ])
+
+    expect(results.map(({ rows }) => rows[0]?.[0])).toEqual([1, 1])
+  })
+
   test('of total_changes() does not count the restoring of the last rowid', async () => {
     const [client] = await twoClients('CREATE TABLE t (id INTEGER PRIMARY KEY)')
     await expect(client.execute('INSERT INTO t VALUES (7), (7)')).rejects.toThrow('UNIQUE')

@@ -291,7 +291,10 @@ export class PageQueries {
 
   private queryIn(view: View, query: Query, client: ClientState): Eventual<SqlResult> {
     if (asksDataVersion(query.statement)) return settingOf('data_version', client.dataVersion)
-    if (this.usesTemporaryObjects(view.session, query.statement)) return this.queryInOnOwnConnection(view, query)
+
+    // Outside a transaction, a query gets a view only if it needs no temporary object. Any such object is from a later call.
+    const usesTemporaryObjects = this.usesTemporaryObjects(view.session, query.statement)
+    if (usesTemporaryObjects && view.isTransaction) return this.queryInOnOwnConnection(view, query)
 
     return orElse(
       () => this.queryInOnReader(view, query, client),
