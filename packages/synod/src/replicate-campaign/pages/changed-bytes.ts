@@ -52,7 +52,8 @@ export function changeValue(host: Host): void {
   const { random, checks } = host.trial
   if (!host.mayMeet('changed bytes')) return
 
-  const name = pick(random, [databaseName, walName])
+  // After a partial checkpoint, SQLite reads pages from the database file, but the member checks their copies in the WAL.
+  const name = host.walBytes === 0 ? databaseName : walName
   const bytes = host.volume.read(name)
   const searchStart = choose(random, bytes.length + 1)
   const runStart = runsOfLetters.map((run) => bytes.indexOf(run, searchStart)).find((position) => position >= 0)

@@ -10,10 +10,16 @@ import { pick } from '../../simulator/index.ts'
 import { isCorruption, nodeSqlite, withDatabase } from '../../sqlite/node-sqlite.ts'
 import { removeWal } from '../../sqlite/pages/file/database-file.ts'
 import type { Host } from './host.ts'
+import { checkData, continueRead } from './reads.ts'
 
 /** Begins a read transaction, or ends it. In the slower way, a member relies on closing all connections of its process. */
 export function toggleOutsideReader(host: Host): void {
-  if (host.outsideReader !== undefined) return host.closeOutsideReader()
+  if (host.outsideReader !== undefined) {
+    host.closeOutsideReader()
+
+    // A checkpoint gets furthest now, if that reader has obstructed the member's own.
+    return runOutsideCheckpoint(host)
+  }
   if (!host.trial.plan.writesIndex || host.damage !== undefined) return
 
   host.outsideReader = new (nodeSqlite().DatabaseSync)(host.member.path, { readOnly: true })
@@ -33,6 +39,10 @@ export function runOutsideCheckpoint(host: Host): void {
 
   // In the slower way, the read that holds checkpoints off begins again at each commit. That is a known limit.
   if (!plan.writesIndex) host.isAheadOfUndoLog = true
+
+  // The member's next checkpoint would remove any trace, so its reads go on at once.
+  for (let read = 0; read < host.reads.size; read++) continueRead(host)
+  checkData(host)
 }
 
 /** Returns how many frames of the WAL the database file has afterward. */

@@ -13,7 +13,7 @@ import type { Host } from './host.ts'
 import { executeIn, observe, type Observed, type State } from './reference.ts'
 import { resultOf, type Steps } from './steps.ts'
 import { contextOf } from './storage-driver.ts'
-import { demandEqual } from './trial.ts'
+import { demandEqual, oneIn } from './trial.ts'
 
 const readsMax = 3
 
@@ -79,7 +79,7 @@ export function beginReadTransaction(host: Host): void {
 
 /** Returns one query, or all of them. */
 function someOf({ trial }: Host, state: State): State {
-  return choose(trial.random, 4) === 0 ? state : [pick(trial.random, state)]
+  return oneIn(trial, 2) ? state : [pick(trial.random, state)]
 }
 
 /** Begins a single query, if that is one for a thread. */
@@ -94,7 +94,7 @@ export function beginSlowQuery(host: Host): void {
 
 /** Runs the queries of each batch one after another, and pauses between the batches. */
 function* readIn(host: Host, view: SqlView, index: number, batches: readonly State[]): Steps {
-  const { checks, log } = host.trial
+  const { checks, log, random } = host.trial
 
   try {
     for (const batch of batches) {
@@ -106,7 +106,10 @@ function* readIn(host: Host, view: SqlView, index: number, batches: readonly Sta
         checkOutcome(host, 'a view keeps its state', { index, outcome, expected })
         if (log.stateAt(host.member.index) !== log.stateAt(index)) checks.count('queries on a view of an earlier state')
       }
-      yield
+
+      // Some programs keep their read transaction open across several writes.
+      const pauses = oneIn(host.trial, 3) ? choose(random, 12) : 0
+      for (let pause = 0; pause <= pauses; pause++) yield
     }
   } catch (error) {
     if (!(error instanceof ViewEnded)) throw error

@@ -58,12 +58,12 @@ const grouped = [
 ]
 
 /** Copies the long values to other pages, and frees the old ones without changing them. */
-const rebuild = [
+export const rebuildScript: Script = scriptOf('commit', [
   'CREATE TABLE old_t AS SELECT * FROM t',
   'DROP TABLE t',
   'CREATE TABLE t AS SELECT * FROM old_t',
   'DROP TABLE old_t',
-]
+])
 
 function scriptOf(kind: Script['kind'], texts: readonly string[]): Script {
   return { kind, statements: texts.map((sql) => ({ sql, values: [] })), hasForeignKeys: true }
@@ -78,7 +78,7 @@ export function randomScript(random: RandomState, { hasPlainSchema, hasLargeTran
   const dice = choose(random, 100)
   const refilledPages = hasLargeTransactions ? 1100 : 60
   if (dice < 3) return scriptOf('commit', ['DELETE FROM t', insertPages(refilledPages, pick(random, ['x', 'y', 'z']))])
-  if (dice < 5) return scriptOf('commit', rebuild)
+  if (dice < 4) return rebuildScript
   if (dice < 40) return scriptOf('single', [fill(singles)])
   if (dice < 55) return scriptOf('group', some(grouped))
 

@@ -11,7 +11,7 @@ import { maybeChangeCommit } from './changed-bytes.ts'
 import type { Attempt, Ended, Host, Job } from './host.ts'
 import { checkData } from './reads.ts'
 import { observe, runScriptIn, type Observed } from './reference.ts'
-import { randomScript } from './scripts.ts'
+import { randomScript, rebuildScript } from './scripts.ts'
 import { resultOf, type Steps } from './steps.ts'
 import { demandEqual, oneIn } from './trial.ts'
 
@@ -33,7 +33,10 @@ export function mayWrite(host: Host): boolean {
 
 function newJob(host: Host): Job {
   const { trial } = host
-  const script = randomScript(trial.random, trial.plan)
+
+  // A changed value is soon overwritten or found, so a rebuild would rarely meet it by chance.
+  const rebuilds = host.damage === 'value' && oneIn(trial, 3)
+  const script = rebuilds ? rebuildScript : randomScript(trial.random, trial.plan)
 
   host.client ??= { session: new SqlSession(), reference: trial.reference.connect() }
   const { client } = host

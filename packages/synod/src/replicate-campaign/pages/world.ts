@@ -66,13 +66,14 @@ export class World {
 
       [1, 'any', stop],
       [5, 'any', crash],
-      [12, 'any', toggleOutsideReader],
-      [15, 'any', runOutsideCheckpoint],
+      [8, 'any', toggleOutsideReader],
+      [16, 'maker', toggleOutsideReader],
+      [8, 'any', runOutsideCheckpoint],
       [3, 'any', loseLocks],
       [1, 'any', loseWal],
       [2, 'maker', loseWal],
       [2, 'any', changeAnyByte],
-      [2, 'any', changeValue],
+      [4, 'maker', changeValue],
     ]
   }
 
