@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
-import type { Client } from '../api/libsql.ts'
+import type { Client, Transaction } from '../api/libsql.ts'
 import { silent } from '../replicate/options.ts'
 
 // Goal: a statement has the result that it has on a file, whichever connection runs it, and whatever other clients do.
@@ -42,6 +42,21 @@ describe('a statement that fails', () => {
     expect(await column(client, 'SELECT count(*) FROM visits UNION ALL SELECT total_changes()')).toEqual([2, 2])
   })
 
+  test('at a foreign key with CASCADE changes nothing in a group', async () => {
+    const [client] = await twoClients(
+      ...prices,
+      'CREATE TABLE users (id INTEGER PRIMARY KEY)',
+      'CREATE TABLE posts (user REFERENCES users ON DELETE CASCADE)',
+      'CREATE TRIGGER keep BEFORE DELETE ON posts BEGIN SELECT RAISE(IGNORE); END',
+      'INSERT INTO users VALUES (1)',
+      'INSERT INTO posts VALUES (1)',
+    )
+
+    expect(await together(client, visit, 'DELETE FROM users WHERE id = 1', visit)).toEqual([true, false, true])
+
+    expect(await column(client, 'SELECT id FROM users')).toEqual([1])
+  })
+
   test('changes nothing with `writable_schema`', async () => {
     const [client] = await twoClients(...prices, 'PRAGMA writable_schema = ON')
 
@@ -61,6 +76,15 @@ describe('a statement that fails', () => {
 
     expect(visits).toEqual([2, 2])
     expect(await column(client, 'SELECT * FROM prices')).toEqual([])
+  })
+
+  test('in a script leaves the temporary tables, even behind a setting that cannot be taken back', async () => {
+    const [client] = await twoClients(...prices, 'CREATE TEMP TABLE scratch AS SELECT 1')
+
+    const running = client.executeMultiple(`PRAGMA case_sensitive_like = ON; ${failsAtSecondRow}`)
+
+    await expect(running).rejects.toThrow('cannot store')
+    expect(await column(client, "SELECT * FROM scratch UNION ALL SELECT 'a' LIKE 'A'")).toEqual([1, 0])
   })
 
   const deferredKey = [
@@ -166,13 +190,111 @@ describe("a client's settings", () => {
     expect((await client.execute('INSERT INTO bans VALUES (1, NULL)')).rowsAffected).toBe(1)
   })
 
-  test('lose `defer_foreign_keys` at the next query of a table', async () => {
-    const [client] = await twoClients('CREATE TABLE t (v)', 'PRAGMA defer_foreign_keys = ON')
-    expect(await column(client, 'PRAGMA defer_foreign_keys')).toEqual([1])
+  test.each(['SELECT * FROM t', 'SELECT * FROM t WHERE rowid = 1'])(
+    'lose `defer_foreign_keys` at the next query of a table: %s',
+    async (query) => {
+      const [client, other] = await twoClients('CREATE TABLE t (v)', 'PRAGMA defer_foreign_keys = ON')
+      await client.execute('SELECT 1')
+      await other.execute('INSERT INTO t VALUES (1)')
+      expect(await column(client, 'PRAGMA defer_foreign_keys')).toEqual([1])
 
-    await client.execute('SELECT * FROM t')
+      await client.execute(query)
+
+      expect(await column(client, 'PRAGMA defer_foreign_keys')).toEqual([0])
+    },
+  )
+})
+
+describe("a client's query does not wait for an open transaction", () => {
+  /** Returns a query's values from before the commit of a transaction that has inserted a row. */
+  async function countDuring(transaction: Transaction, client: Client): Promise<unknown[]> {
+    // A query that waited would end only with the transaction's time limit, and the commit would then fail.
+    const counts = await column(client, 'SELECT count(*) FROM t')
+    await transaction.commit()
+    return counts
+  }
+
+  async function beginInsert(client: Client): Promise<Transaction> {
+    const transaction = await client.transaction('write')
+    await transaction.execute('INSERT INTO t VALUES (1)')
+    return transaction
+  }
+
+  test('of its own with `defer_foreign_keys`, and leaves that on', async () => {
+    const [client] = await twoClients('CREATE TABLE t (v)')
+    const transaction = await beginInsert(client)
+    await transaction.execute('PRAGMA defer_foreign_keys = ON')
+
+    expect(await column(client, 'SELECT count(*) FROM t')).toEqual([0])
+
+    expect(await column(transaction, 'PRAGMA defer_foreign_keys')).toEqual([1])
+    await transaction.commit()
+  })
+
+  test('of another client, and ends its own `defer_foreign_keys`', async () => {
+    const [client, other] = await twoClients('CREATE TABLE t (v)', 'PRAGMA defer_foreign_keys = ON')
+
+    expect(await countDuring(await beginInsert(other), client)).toEqual([0])
 
     expect(await column(client, 'PRAGMA defer_foreign_keys')).toEqual([0])
+  })
+
+  test('for which its script waits', async () => {
+    const [client, other] = await twoClients('CREATE TABLE t (v)')
+    const transaction = await beginInsert(other)
+
+    const script = client.executeMultiple('INSERT INTO t VALUES (2); INSERT INTO t VALUES (3)')
+
+    expect(await countDuring(transaction, client)).toEqual([0])
+    await script
+    expect(await column(client, 'SELECT v FROM t')).toEqual([1, 2, 3])
+  })
+})
+
+describe('the counters', () => {
+  // The updates run on a thread, so the next statement's connection has not counted their rows.
+  const updates = [
+    'CREATE TABLE t (v)',
+    'INSERT INTO t VALUES (1), (2), (3), (4), (5)',
+    'UPDATE t SET v = v WHERE v = 1',
+    'UPDATE t SET v = v WHERE v < 5',
+  ]
+  const insert = 'INSERT INTO t VALUES (6), (7), (8)'
+
+  test('are exact in a view', async () => {
+    const [client] = await twoClients(...updates, insert, 'CREATE TEMP VIEW total AS SELECT total_changes()')
+
+    expect(await column(client, 'SELECT * FROM total')).toEqual([13])
+    expect(await inTransaction(client, 'SELECT * FROM total')).toEqual([13])
+  })
+
+  test('may be called with a star', async () => {
+    const [client] = await twoClients(...updates)
+    await together(client, insert, 'INSERT INTO t VALUES (json(1 || char(1)))')
+
+    expect(await inTransaction(client, 'SELECT total_changes(*)')).toEqual([13])
+  })
+
+  test("give a subquery's column its name", async () => {
+    const [client] = await twoClients(...updates)
+
+    expect(await inTransaction(client, 'SELECT [changes()] FROM (SELECT changes())')).toEqual([4])
+  })
+
+  test('leave a deferred violation in place when they are restored', async () => {
+    const [client] = await twoClients(
+      'CREATE VIEW total AS SELECT total_changes()',
+      'CREATE TABLE posts (id INTEGER PRIMARY KEY, parent REFERENCES posts DEFERRABLE INITIALLY DEFERRED)',
+      ...updates,
+      'WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 2000) INSERT INTO t SELECT i FROM n',
+    )
+    const transaction = await client.transaction('write')
+    await transaction.execute('PRAGMA defer_foreign_keys = OFF')
+    await transaction.execute('INSERT INTO posts VALUES (1, 9)')
+
+    await transaction.execute('SELECT * FROM total')
+
+    await expect(transaction.commit()).rejects.toThrow('FOREIGN KEY')
   })
 })
 
@@ -190,6 +312,18 @@ describe('the schema', () => {
     await expect(client.execute('INSERT INTO bans VALUES (1, NULL)')).rejects.toThrow('UNIQUE')
     expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
     expect(warnings).toEqual([expect.stringContaining('PRAGMA integrity_check')])
+  })
+
+  test('keeps the table behind a lost temporary one that a failing script drops', { tags: 'linux' }, async () => {
+    const [client, other] = await twoClients('CREATE TABLE t AS SELECT 1 AS v', 'CREATE TEMP TABLE t (v)')
+    // This index makes the member replace the client's connection.
+    await other.execute('CREATE TABLE bans (until)')
+    await other.execute('CREATE INDEX current ON bans (until) WHERE until > unixepoch()')
+    await expect(client.execute('SELECT * FROM t')).rejects.toThrow('is lost')
+
+    await expect(client.executeMultiple('DROP TABLE t; SELECT 1; SELECT * FROM missing')).rejects.toThrow('missing')
+
+    expect(await column(client, 'SELECT v FROM t')).toEqual([1])
   })
 
   test('can be changed after pragma_table_info, and shows nothing of Synod', async () => {
@@ -324,6 +458,12 @@ describe('a query', () => {
     const [total] = await client.batch(['SELECT total_changes()', 'UPDATE t SET id = id + 1'])
 
     expect(total?.rows[0]?.[0]).toBe(0)
+  })
+
+  test('of data_version has its syntax checked', async () => {
+    const [client] = await twoClients()
+
+    await expect(client.execute('PRAGMA data_version please')).rejects.toThrow('syntax error')
   })
 
   test("of data_version changes with other clients' commits, and not with its own", async () => {

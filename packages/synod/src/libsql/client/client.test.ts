@@ -37,7 +37,7 @@ describe('the order of calls', () => {
       client.execute('SELECT 1'),
       client.batch(['SELECT 1', 'SELECT 2']),
       client.batch(['SELECT 1', 'INSERT 2']),
-      client.executeMultiple('BEGIN; INSERT 3; INSERT 4; COMMIT'),
+      client.executeMultiple('INSERT 3; INSERT 4'),
       client.executeMultiple('BEGIN; INSERT 5; COMMIT'),
       client.migrate(['DROP t']),
       client.transaction(),

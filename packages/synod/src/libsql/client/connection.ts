@@ -6,12 +6,13 @@ import {
   type SqlChange,
   type SqlContext,
   SqlError,
+  type SqlFailure,
   type SqlOutcome,
   type SqlState,
   type SqlView,
   ViewEnded,
 } from '../../sqlite/interactive/contract.ts'
-import { SqlSession, type SessionNotes } from '../../sqlite/interactive/session.ts'
+import { SqlSession } from '../../sqlite/interactive/session.ts'
 import { isReadOnly, mayCreateTemporaryObject } from '../../sqlite/interactive/statement-kind.ts'
 import { mayNeedOwnConnection } from '../../sqlite/pages/sql/paths.ts'
 import type { SqlSource } from '../source.ts'
@@ -26,11 +27,11 @@ import {
   failureOf,
   firstFailureOf,
   foreignKeysResult,
-  type IndexedFailure,
   needsWriteLock,
   nestedBegin,
   outcomeOf,
   readResultOf,
+  scriptFailureOf,
   throwFailure,
   unlessFatal,
   untilFailure,
@@ -50,23 +51,12 @@ interface SqlTransaction {
 /** The message of the error whose stack says where a transaction began. */
 export const originMessage = 'the transaction began here'
 
-/** These match the writes that can make a later query need its client's own connection. */
+/** These match the writes that can make `mayNeedOwnConnection` true for a later query. */
 const changesQueryPaths = /defer_foreign_keys/i
 const changesQueryPathsWithTemporaryObjects = /defer_foreign_keys|\b(?:create|alter)\b/i
 
 /** Thrown to undo a transaction that a script rolls back. */
 const scriptRollback = new Error('the script has rolled back its transaction')
-
-/** Thrown to undo a script's statements that have shared a transaction. */
-class FailedPart extends Error {
-  /** The number of statements before the one that has failed. */
-  readonly succeeded: number
-
-  constructor(succeeded: number) {
-    super('a statement of the script has failed')
-    this.succeeded = succeeded
-  }
-}
 
 /** Thrown to undo a batch. The last outcome is its failure. */
 class FailedBatch extends Error {
@@ -529,18 +519,13 @@ export class Connection {
       hasCommitted = current?.extent.ending === 'commit'
 
       let maxAutocommits = Infinity
-      let undone: SessionNotes = {}
       while (completed < script.length) {
         const part = partAt(script, completed, maxAutocommits)
-        const context = { ...this.#context(part.type === 'autocommit' && !isShared(part)), ...undone }
-        const running = this.#runPart(part, context)
-        if (part.end === script.length && !isShared(part)) release()
+        const running = this.#runPart(part)
+        if (part.end === script.length) release()
 
-        // With these notes, the next part takes the place of this one, and so does not see its settings or counters.
-        const sharedMax = await running
-        undone = sharedMax === undefined ? {} : { position: context.position, stateAtStart: context.stateAtStart }
-        if (sharedMax !== undefined) {
-          maxAutocommits = sharedMax
+        if ((await running) === 'split') {
+          maxAutocommits = 1
           continue
         }
         hasCommitted ||= part.type === 'autocommit' || part.type === 'commit'
@@ -553,39 +538,31 @@ export class Connection {
     }
   }
 
-  /**
-   * Submits a part at once. If it had to be undone, this returns how many of its statements may share a transaction
-   * in the next try.
-   */
-  async #runPart(part: ScriptPart, context: SqlContext): Promise<number | undefined> {
-    const { type, statements } = part
+  /** Submits a part at once. Returns `split` if it had no effect, and its statements must be submitted one by one. */
+  async #runPart({ type, statements }: ScriptPart): Promise<'done' | 'split'> {
     if (type === 'alone') {
       throwFailure(await this.#runAlone(present(statements[0], 'a part has a statement')))
-      return undefined
+      return 'done'
     }
 
-    const conclude = (failed: IndexedFailure | undefined): SqlOutcome | undefined => {
-      // Inside a transaction, SQLite may keep a part of the statement, or undo the earlier ones too.
-      if (failed !== undefined && isShared(part)) throw new FailedPart(failed.index)
-      if (type === 'autocommit') return unlessFatal(failed?.failure)
-
-      if (failed !== undefined) throw new SqlError(failed.failure)
+    const context = this.#context(type === 'autocommit')
+    const endTransaction = (failure: SqlFailure | undefined): undefined => {
+      if (failure !== undefined) throw new SqlError(failure)
       if (type === 'rollback' || type === 'unfinished') throw scriptRollback
-      return undefined
     }
-    const work = (change: SqlChange): Eventual<SqlOutcome | undefined> =>
-      andThen(firstFailureOf(change, statements, context), conclude)
+    const work = (change: SqlChange): Eventual<SqlFailure | undefined> =>
+      type === 'autocommit'
+        ? andThen(scriptFailureOf(change, statements, context), unlessFatal)
+        : andThen(firstFailureOf(change, statements, context), endTransaction)
 
     try {
       throwFailure(await this.#write(statements, work, this.#planOf(statements, context)))
     } catch (error) {
-      if (error instanceof FailedPart) return Math.max(1, error.succeeded)
-
-      // The commit has failed, as for a deferred constraint, which does not say whose statement has violated it.
-      if (error instanceof SqlError && isShared(part)) return 1
+      // The storage has undone the whole write, as for a full disk, although the first statements may succeed.
+      if (error instanceof SqlError && type === 'autocommit' && statements.length > 1) return 'split'
       if (error !== scriptRollback) throw error
     }
-    return undefined
+    return 'done'
   }
 }
 
@@ -593,11 +570,6 @@ function doNothing(): void {}
 
 function isRead(statement: Statement): boolean {
   return statement.control === undefined && isReadOnly(statement.sql)
-}
-
-/** Whether the part has several statements that a file would commit one by one. */
-function isShared({ type, statements }: ScriptPart): boolean {
-  return type === 'autocommit' && statements.length > 1
 }
 
 function onlyOf(outcomes: readonly SqlOutcome[]): SqlOutcome {

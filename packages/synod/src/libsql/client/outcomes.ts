@@ -74,26 +74,27 @@ export function outcomeOf(change: SqlChange, statement: Statement, context: SqlC
   }
 }
 
-export interface IndexedFailure {
-  /** The statement's position. */
-  readonly index: number
-  readonly failure: SqlFailure
-}
-
 /** Runs statements until one fails, and returns that failure. */
 export function firstFailureOf(
   change: SqlChange,
   statements: readonly Statement[],
   context: SqlContext,
-): Eventual<IndexedFailure | undefined> {
+): Eventual<SqlFailure | undefined> {
   const failureOfOne = (statement: Statement): Eventual<SqlFailure | undefined> =>
     andThen(outcomeOf(change, statement, context), (outcome) => (outcome.type === 'failure' ? outcome : undefined))
 
   const failures = inSequence(statements, failureOfOne, (failure) => failure !== undefined)
-  return andThen(failures, (all) => {
-    const failure = all.at(-1)
-    return failure === undefined ? undefined : { index: all.length - 1, failure }
-  })
+  return andThen(failures, (all) => all.at(-1))
+}
+
+/** Like `firstFailureOf`, for a script's statements outside any transaction. Those before the failure remain. */
+export function scriptFailureOf(
+  change: SqlChange,
+  statements: readonly Statement[],
+  context: SqlContext,
+): Eventual<SqlFailure | undefined> {
+  if (change.executeScript === undefined) return firstFailureOf(change, statements, context)
+  return change.executeScript(statements, context)
 }
 
 /** Runs statements up to the first that fails. One also fails if the results so far exceed the session's limit. */

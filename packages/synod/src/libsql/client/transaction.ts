@@ -66,7 +66,7 @@ export class LibsqlTransaction implements Transaction {
 
     const runBody = async (body: readonly Statement[]): Promise<void> => {
       const failure = await this.#open.perform((change) =>
-        andThen(firstFailureOf(change, body, this.#context), (failed) => unlessFatal(failed?.failure)),
+        andThen(firstFailureOf(change, body, this.#context), unlessFatal),
       )
       throwFailure(failure)
     }

@@ -92,6 +92,11 @@ export interface SqlChange {
    * that the change runs. Only a storage that replicates pages has this.
    */
   executeEach?(statements: readonly SqlStatement[], context: SqlContext): Eventual<SqlOutcome[]>
+  /**
+   * Runs a script's statements until one fails, and returns that failure. The earlier ones remain. They are all that the
+   * change runs. Only a storage that replicates pages has this.
+   */
+  executeScript?(statements: readonly SqlStatement[], context: SqlContext): Eventual<SqlFailure | undefined>
   /** Like `SqlState.describe`, on the schema that the transaction sees. */
   describe?(sql: string, context: SqlContext): Eventual<SqlOutcome>
   /** Does the slow part of `finish`, which must wait for that. */

@@ -1,7 +1,7 @@
 /**
  * One transaction of this member. Its job calls the methods of `PageChange` in this order:
  *
- * 1. `execute` for each statement, or `executeEach` once for a group. The first call chooses the connection.
+ * 1. `execute` for each statement, or one call of `executeEach` or `executeScript`. That chooses the connection.
  * 2. `flush`, which really commits to the WAL, and checks the tables that it may have copied.
  * 3. `finish`, which turns that commit into a _pending_ one, whose `pages` go into the log.
  *
@@ -22,7 +22,6 @@ import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
 import { SourceCheck } from './source-check.ts'
 import { reopenedFailure, statementFailureOf } from './sql/failures.ts'
-import { spoilsGroup } from './sql/grouping.ts'
 import type { Path, PathCounts } from './sql/paths.ts'
 import type { Plans } from './sql/plans.ts'
 import { StatementRunner } from './sql/statement-runner.ts'
@@ -140,8 +139,8 @@ export class PageChange implements SqlChange, InteractiveChange {
       if (!this.orAbort(() => writer.beginGroup())) return runSeparately()
       if (this.path === 'write_at_once') this.path = 'write_in_group'
 
-      return andThen(inSequence(statements, runOne, spoilsGroup), (outcomes) => {
-        if (!outcomes.some(spoilsGroup)) return outcomes
+      return andThen(inSequence(statements, runOne, isFailure), (outcomes) => {
+        if (!outcomes.some(isFailure)) return outcomes
 
         this.startOver(runner, context)
         return runSeparately()
@@ -149,7 +148,57 @@ export class PageChange implements SqlChange, InteractiveChange {
     })
   }
 
-  /** Takes back all that a group has done, including its effect on the client's counters. */
+  /** The statements before the first failure share a transaction, which is faster. Any others each have their own. */
+  executeScript(statements: readonly SqlStatement[], context: SqlContext): Eventual<SqlFailure | undefined> {
+    const shared = andThen(this.begin(context, undefined), (runner) => this.commitTogether(runner, statements, context))
+    const rest = andThen(shared, (committed) => this.executeUntilFailure(statements.slice(committed)))
+    return andThen(rest, (failures) => failures.at(-1))
+  }
+
+  /** Commits the statements that precede the first failure in one transaction. Returns how many it has committed. */
+  private commitTogether(
+    runner: StatementRunner,
+    statements: readonly SqlStatement[],
+    context: SqlContext,
+  ): Eventual<number> {
+    if (statements.length < 2) return 0
+    const { db } = runner.writer
+
+    const retryFirst = (count: number): Eventual<number> => {
+      this.startOver(runner, context)
+      return this.commitTogether(runner, statements.slice(0, count), context)
+    }
+
+    this.checkNotStopped()
+    this.orAbort(() => db.rows('BEGIN'))
+
+    return andThen(this.executeUntilFailure(statements), (failures) => {
+      if (failures.at(-1) !== undefined) return retryFirst(failures.length - 1)
+
+      // A commit that fails, as for a deferred key, does not say which statement is to blame.
+      this.checkNotStopped()
+      const committing = this.whileRunning(
+        orElse(
+          () => db.commit(),
+          (error) => this.noteFailure(error, true),
+        ),
+      )
+      return andThen(committing, () => (this.fatal === undefined ? statements.length : retryFirst(0)))
+    })
+  }
+
+  /** Returns undefined for each statement that has succeeded, followed by the failure if there is one. */
+  private executeUntilFailure(statements: readonly SqlStatement[]): Eventual<(SqlFailure | undefined)[]> {
+    const failureOf = ({ sql, values }: SqlStatement): Eventual<SqlFailure | undefined> =>
+      andThen(this.execute(sql, values), (outcome) => (isFailure(outcome) ? outcome : undefined))
+
+    return inSequence(statements, failureOf, (failure) => failure !== undefined)
+  }
+
+  /**
+   * Takes back a shared transaction after a failure, including its effect on the client's settings and counters. Inside
+   * a transaction, SQLite undoes a failed statement only if it has opened a journal for it, and no error code shows that.
+   */
   private startOver(runner: StatementRunner, context: SqlContext): void {
     const { writer } = runner
     if (this.fatal !== undefined && !writer.db.isOpen) throw new SqlError(this.fatal)
@@ -164,7 +213,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     this.path = 'write_after_group'
   }
 
-  /** Chooses the connection. `firstSql` is undefined for a group. */
+  /** Chooses the connection. `firstSql` is undefined for a group or a script. */
   private begin(context: SqlContext, firstSql: string | undefined): Eventual<StatementRunner> {
     const { host, inputs } = this
     const { session } = context
@@ -396,7 +445,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     }
     this.commit = undefined
 
-    this.dropConnectionIfChanged()
+    this.noteUndone()
     if (host.file.isOpen) host.file.trimWal()
   }
 
@@ -416,9 +465,13 @@ export class PageChange implements SqlChange, InteractiveChange {
   }
 
   /** Called when the commit is undone. */
-  dropConnectionIfChanged(): void {
-    this.runner?.dropConnectionIfChanged()
+  noteUndone(): void {
+    this.runner?.noteUndone()
   }
+}
+
+function isFailure(outcome: SqlOutcome): outcome is SqlFailure {
+  return outcome.type === 'failure'
 }
 
 function ownContext(): SqlContext {

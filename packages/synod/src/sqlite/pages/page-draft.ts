@@ -99,7 +99,7 @@ export class PageDraft implements Draft {
 
     orFail(() => {
       this.host.undoPending()
-      while (this.runs.length > 0) this.runs.shift()?.change?.dropConnectionIfChanged()
+      while (this.runs.length > 0) this.runs.shift()?.change?.noteUndone()
     })
   }
 }

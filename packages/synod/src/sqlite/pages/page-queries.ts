@@ -17,8 +17,8 @@ import { orFail } from '../node-sqlite.ts'
 import type { PageDatabase } from './page-database.ts'
 import type { CounterValues } from './sql/counters.ts'
 import { asksDataVersion } from './sql/data-versions.ts'
+import { defersForeignKeys, withoutDeferral } from './sql/deferral.ts'
 import { statementFailureOf } from './sql/failures.ts'
-import { defersForeignKeys } from './sql/paths.ts'
 import type { Effects, SqlConnection } from './sql/sql-connection.ts'
 import { statementOf, tryStatementOf, type Statement } from './sql/statement.ts'
 import { checkNamesNoLostObject, mayUseTemporaryObjects } from './sql/temporary-objects.ts'
@@ -76,11 +76,26 @@ export class PageQueries {
 
     try {
       const result = immediately(this.queryAtOnce(statementOf(sql), values, context))
+      if (context !== undefined) this.endDeferral(sql, context)
       if (!this.wasDisturbedSince(interferences)) return result
     } catch (error) {
       if (error instanceof StorageFailure || !this.wasDisturbedSince(interferences)) return this.failureOf(error)
     }
     return this.query(sql, values, context)
+  }
+
+  /** See deferral.ts. A query beside its client's open transaction leaves the setting to that transaction. */
+  private endDeferral(sql: string, { session, hasForeignKeys }: SqlContext): void {
+    const { database } = this
+    if (!defersForeignKeys(session) || database.isAhead(session)) return
+
+    const statement = tryStatementOf(sql)
+    if (statement === undefined) return
+
+    // A plan does not know the temporary tables.
+    const namesTemporaryObject = session.temporaryObjects.some(({ name }) => statement.names.has(name))
+    if (namesTemporaryObject || database.plans.of(statement, hasForeignKeys).usesDatabase)
+      session.state = { ...session.state, settings: withoutDeferral(session.state.settings) }
   }
 
   /** Whether another program may have made SQLite read wrong pages since the file had this many `interferences`. */
@@ -122,7 +137,6 @@ export class PageQueries {
 
     const query = { statement, values, context }
     const { session } = context
-    if (defersForeignKeys(session)) throw new NeedsTransaction('the query may switch `defer_foreign_keys` off')
     if (asksDataVersion(statement))
       return settingOf('data_version', database.dataVersionOf(session, database.isInDraft))
 
@@ -205,7 +219,6 @@ export class PageQueries {
   viewIfSlow(statements: readonly SqlStatement[], context: SqlContext): SqlView | undefined {
     const { database } = this
     if (!this.parts.threads.canStart && database.file.writingThread === undefined) return undefined
-    if (defersForeignKeys(context.session)) return undefined
     this.prepare()
 
     const { schemaId } = database.visibleState
@@ -220,7 +233,11 @@ export class PageQueries {
     }
 
     database.readers.closeUnfit(context.session.state.settings)
-    return isShort && database.canReadNow() ? undefined : this.newView(context, false)
+    if (isShort && database.canReadNow()) return undefined
+
+    const view = this.newView(context, false)
+    for (const { sql } of statements) this.endDeferral(sql, context)
+    return view
   }
 
   /** See `SqlState`. */

@@ -42,7 +42,7 @@ export function withCountsInlined(sql: string, values: CounterValues): string {
 
   for (const [at, token] of tokens.entries()) {
     const counter = counterFunctions.get(foldCase(token.name))
-    const closing = tokens[at + 2]
+    const closing = tokens[at + 2]?.word === '*' ? tokens[at + 3] : tokens[at + 2]
     const isCall = tokens[at + 1]?.word === '(' && closing?.word === ')'
     if (!isCall || counter === undefined || counter === 'lastInsertRowid') continue
 
@@ -51,6 +51,11 @@ export function withCountsInlined(sql: string, values: CounterValues): string {
     copiedUntil = closing.end
   }
   return inlined + sql.slice(copiedUntil)
+}
+
+/** Whether one of a statement's names may be that of a subquery's column which is named after such a call. */
+export function namesCountColumn(names: ReadonlySet<string>): boolean {
+  return [...names].some((name) => /changes\W*\(/.test(name))
 }
 
 /** Tracks a client's counters on a connection that can write, whose own counters may have other values. */
@@ -115,26 +120,41 @@ export class Counters {
 
   /**
    * Returns the SQL that gives the connection the client's last rowid and the counters in `calls`, or undefined if it
-   * has them. `restored` must follow that SQL. Throws if the counters are out of reach.
+   * has them. `restored` must follow that SQL.
+   *
+   * Writing rows can only raise the total, and by at least the value that it gives `changes()`. So this throws if
+   * `calls` has a total that is not that far ahead of the connection's, and also if too many rows would be needed.
    */
   restoringSql(calls: ReadonlySet<Counter>): string | undefined {
     const needsTotal = calls.has('totalChanges') && this.isWrong('totalChanges')
+    if (needsTotal || this.isTotalCheap()) {
+      const { changes, lastInsertRowid } = this.read()
+      return writeAndRollBack(this.missingTotal - changes, changes, lastInsertRowid)
+    }
 
-    // The authorizer does not report a call in a default, so a small count is restored in any case.
-    const needsChanges = (): boolean => needsTotal || calls.has('changes') || this.wanted.changes <= fewRows
-    const hasWrongChanges = this.isWrong('changes') && needsChanges()
-    if (!needsTotal && !hasWrongChanges && !this.isWrong('lastInsertRowid')) return undefined
+    const hasWrongRowid = this.isWrong('lastInsertRowid')
+    if (!hasWrongRowid && !(this.isWrong('changes') && this.needsChanges(calls))) return undefined
 
-    // The last write sets `changes()`. An earlier one makes up the total, or sets the rowid if the last has no rows.
-    const { lastInsertRowid, changes, totalChanges } = this.read()
-    const lastRows = needsChanges() ? changes : 0n
-    const rowsForRowid = lastRows === 0n && this.isWrong('lastInsertRowid') ? 1n : 0n
-    const firstRows = needsTotal ? totalChanges - this.actual.totalChanges - lastRows : rowsForRowid
-    if (firstRows < rowsForRowid || lastRows < 0n || firstRows + lastRows > rowsMax) throw outOfReach()
+    // It takes at least one row to set the rowid.
+    const { changes, lastInsertRowid } = this.read()
+    const lastRows = this.needsChanges(calls) ? changes : 0n
+    return writeAndRollBack(hasWrongRowid && lastRows === 0n ? 1n : 0n, lastRows, lastInsertRowid)
+  }
 
-    const first = firstRows > 0n ? writeRows(firstRows, lastInsertRowid) : ''
-    return `SAVEPOINT synod_counters; ${first} ${writeRows(lastRows, lastInsertRowid)}
-      ROLLBACK TO synod_counters; RELEASE synod_counters`
+  /** The authorizer does not report a call in a default, so a small count is restored in any case. */
+  private needsChanges(calls: ReadonlySet<Counter>): boolean {
+    return calls.has('changes') || this.wanted.changes <= fewRows
+  }
+
+  /** The rows that the client has changed on other connections. Statements on this one leave that number as it is. */
+  private get missingTotal(): bigint {
+    return this.wanted.totalChanges - this.actual.totalChanges
+  }
+
+  /** Whether a few rows restore the total. That is done even if nothing calls it, as it may be impossible later. */
+  private isTotalCheap(): boolean {
+    if (this.wanted.totalChanges <= this.actual.totalChanges) return false
+    return this.missingTotal <= fewRows && this.missingTotal >= this.read().changes
   }
 
   restored(): void {
@@ -146,6 +166,15 @@ const fewRows = 1000n
 /** Writing this many rows blocks the member for a few seconds. */
 const rowsMax = 10_000_000n
 
+/** Two writes, both of which add to the total. The last one sets `changes()`, and any row sets the last rowid. */
+function writeAndRollBack(firstRows: bigint, lastRows: bigint, rowid: bigint): string {
+  if (firstRows < 0n || lastRows < 0n || firstRows + lastRows > rowsMax) throw cannotRestore()
+
+  const first = firstRows > 0n ? writeRows(firstRows, rowid) : ''
+  return `SAVEPOINT synod_counters; ${first} ${writeRows(lastRows, rowid)}
+    ROLLBACK TO synod_counters; RELEASE synod_counters`
+}
+
 /** Every connection has this table, so no statement of the user can notice anything. It needs `writable_schema`. */
 function writeRows(count: bigint, rowid: bigint): string {
   if (count === 0n) return 'DELETE FROM temp.sqlite_master WHERE 0;'
@@ -155,7 +184,7 @@ function writeRows(count: bigint, rowid: bigint): string {
     REPLACE INTO temp.sqlite_master (rowid) SELECT ${rowid} FROM numbers;`
 }
 
-function outOfReach(): Error {
+function cannotRestore(): Error {
   return new Error(
     "a view or a trigger calls changes() or total_changes(), and this connection cannot be given the client's " +
       'count: call the function in the statement itself, or use `rowsAffected`',

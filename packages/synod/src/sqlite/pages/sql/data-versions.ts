@@ -1,14 +1,15 @@
 /**
  * Answers `PRAGMA data_version`, whose value must change when another client has committed, and only then. SQLite's own
- * value belongs to one connection, for which the client's other connections and Synod's checkpoints are strangers too.
+ * value belongs to one connection, so it also changes with commits on the client's other connections, and with checkpoints.
  *
  * @module
  */
 import type { SqlSession } from '../../interactive/session.ts'
 import type { Statement } from './statement.ts'
 
+/** Anything behind the pragma's name is left to SQLite, which checks the syntax. */
 export function asksDataVersion({ pragma }: Statement): boolean {
-  return pragma?.name === 'data_version' && (pragma.schema ?? 'main') === 'main'
+  return pragma?.name === 'data_version' && pragma.value === undefined && (pragma.schema ?? 'main') === 'main'
 }
 
 export class DataVersions {

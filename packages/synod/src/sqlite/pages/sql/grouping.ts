@@ -3,7 +3,6 @@
  *
  * @module
  */
-import type { SqlOutcome } from '../../interactive/contract.ts'
 import type { Database } from './database.ts'
 
 /**
@@ -20,15 +19,4 @@ export const groupObstacles: readonly string[] = ['defer_foreign_keys', 'writabl
 /** Whether an INSERT, UPDATE or DELETE does the same inside a transaction as outside, unless it fails. */
 export function allowsGrouping(db: Database): boolean {
   return db.rows(selectObstacle).length === 0
-}
-
-/** SQLITE_CONSTRAINT_CHECK, _FOREIGNKEY, _NOTNULL, _PRIMARYKEY and _UNIQUE. */
-const journaledCodes = new Set([275, 787, 1299, 1555, 2067])
-
-/**
- * Whether a shared transaction must be rolled back after this outcome. Inside a transaction, SQLite undoes a statement
- * that fails only if it has opened a journal for it. It does so for constraints, but not for a type error, for example.
- */
-export function spoilsGroup(outcome: SqlOutcome): boolean {
-  return outcome.type === 'failure' && (outcome.endsTransaction || !journaledCodes.has(outcome.code))
 }

@@ -1,4 +1,5 @@
 import type { SqlSession } from '../../interactive/session.ts'
+import { defersForeignKeys } from './deferral.ts'
 import { tryStatementOf } from './statement.ts'
 import { mayUseTemporaryObjects } from './temporary-objects.ts'
 
@@ -28,12 +29,10 @@ export class PathCounts {
   }
 }
 
-/** On a file, the next query that reads a table would end this setting. Only a transaction can record that. */
-export function defersForeignKeys({ state }: SqlSession): boolean {
-  return state.settings.has('defer_foreign_keys')
-}
-
-/** Whether a query may need its client's own connection, as far as that shows without the schema. */
+/**
+ * Whether a query may need its client's own connection, as far as that shows without the schema, or may end a setting of
+ * that connection. The client's later calls must then wait for it.
+ */
 export function mayNeedOwnConnection(session: SqlSession, sql: string): boolean {
   const statement = tryStatementOf(sql)
   if (statement === undefined) return false

@@ -9,6 +9,7 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import { additionsOf, type Additions } from '../../extensions.ts'
+import { connectionSettings } from '../../interactive/statement-kind.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import { scanTokens } from '../../statements/sql-tokens.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
@@ -23,6 +24,8 @@ export interface Plan {
   readonly isShort: boolean
   /** Whether it calls `changes()` or a similar function, or `optimize()`. A reader on a thread cannot run those. */
   readonly readsConnection: boolean
+  /** Whether it begins a transaction, which `SELECT 1` does not. */
+  readonly usesDatabase: boolean
   /** The functions that it calls. Undefined if it has no bytecode, or if SQLite refuses it. */
   readonly functions: ReadonlySet<string> | undefined
 }
@@ -54,7 +57,9 @@ const fullTextCommands = ['delete-all', 'integrity-check', 'merge', 'optimize', 
 /** OPFLAG_P2ISREG, which is set for a table that the statement itself creates. */
 const rootIsInRegister = 0x10
 
-const short: Plan = { isShort: true, readsConnection: false, functions: undefined }
+const short: Plan = { isShort: true, readsConnection: false, usesDatabase: true, functions: undefined }
+/** For a statement that SQLite refuses, and for a pragma that concerns only its connection. */
+const idle: Plan = { ...short, usesDatabase: false }
 const slow: Plan = { ...short, isShort: false }
 
 /** The plans for one schema at a time. They come from a connection of their own, which runs nothing. */
@@ -89,6 +94,7 @@ export class Plans {
 
   of(statement: Statement, hasForeignKeys: boolean): Plan {
     const { kind, verb, pragma, shape, names } = statement
+    if (kind === 'none' || (pragma !== undefined && connectionSettings.has(pragma.name))) return idle
     if (pragma !== undefined) return slowPragmas.has(pragma.name) ? slow : short
     if (kind !== 'query' && kind !== 'write' && kind !== 'schema') return verb === 'VACUUM' ? slow : short
     if (shape.length > cachedLengthMax || statement.columnChange !== undefined) return slow
@@ -169,7 +175,7 @@ export class Plans {
       program = db.prepare(`EXPLAIN ${sql}`).all() as unknown as Instruction[]
     } catch {
       // The statement will report its error when it runs.
-      return short
+      return idle
     }
 
     const functions = functionsIn(program)
@@ -177,6 +183,7 @@ export class Plans {
     return {
       isShort: !this.isRecursive && !visitsManyRows(program, facts),
       readsConnection: callsConnection || names.has('pragma_foreign_keys') || names.has('pragma_optimize'),
+      usesDatabase: program.some(({ opcode }) => opcode === 'Transaction'),
       functions,
     }
   }

@@ -60,7 +60,7 @@ export class Readers {
     const reader = this.takeIdle()
     this.reading.set(header, reader)
     if (!file.beginRead(reader.db, header, isWriting)) return undefined
-    if (reader.sees(header)) return reader
+    if (reader.tryAdvanceTo(header)) return reader
 
     reader.close()
     return this.at(header, isWriting)

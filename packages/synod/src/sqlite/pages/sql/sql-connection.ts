@@ -11,6 +11,7 @@ import { foldCase } from '../../statements/sql-tokens.ts'
 import { showSameCommit, type IndexHeader } from '../file/wal-index.ts'
 import { counterFunctions, type Counter } from './counters.ts'
 import type { Database, NativeStatement } from './database.ts'
+import { deferral } from './deferral.ts'
 import { refreshFullTextTables } from './full-text.ts'
 import { allowsGrouping, groupObstacles } from './grouping.ts'
 import { reachesSqlite, refusalOf } from './rules.ts'
@@ -116,11 +117,11 @@ export class SqlConnection {
   // The state that the connection sees
 
   /**
-   * Whether the connection sees this commit, at which a read of it must begin or have begun. It does not if a virtual
-   * table or an extension has left an earlier read open, as R*Tree can after a rollback. SQLite then keeps showing the
-   * old state without any error, but also keeps the connection's `data_version`.
+   * Notes that the connection has moved on to this commit, at which a read of it must begin or have begun. Returns false
+   * if it has not, because a virtual table or an extension has left an earlier read open, as R*Tree can after a rollback.
+   * SQLite then keeps showing the old state without any error, but also keeps the connection's `data_version`.
    */
-  sees(header: IndexHeader): boolean {
+  tryAdvanceTo(header: IndexHeader): boolean {
     const { lastSeen } = this
     if (lastSeen !== undefined && isSameHeader(lastSeen.header, header)) return true
 
@@ -132,7 +133,7 @@ export class SqlConnection {
     return true
   }
 
-  /** Whether a statement has run since `sees` has last proved that no read was open. */
+  /** Whether a statement has run since `tryAdvanceTo` has last proved that no read was open. */
   get mayHaveOpenRead(): boolean {
     return this.hasRunSinceSeen && this.db.isOpen
   }
@@ -150,7 +151,10 @@ export class SqlConnection {
   }
 
   endRead(): void {
-    if (this.db.isOpen && this.db.isTransaction) this.db.exec('COMMIT')
+    if (!this.db.isOpen || !this.db.isTransaction) return
+
+    this.db.exec('COMMIT')
+    this.renewDeferral()
   }
 
   close(): void {
@@ -225,6 +229,12 @@ export class SqlConnection {
       if (pragma !== this.settings.get(name)) this.applySetting(pragma ?? `PRAGMA ${name} = ${defaultValue}`)
     }
     this.noteSettings(settings)
+  }
+
+  /** Synod's own transactions switch the client's `defer_foreign_keys` off too. */
+  protected renewDeferral(): void {
+    const pragma = this.settings.get(deferral)
+    if (pragma !== undefined) this.db.exec(pragma)
   }
 
   private applySetting(pragma: string): void {

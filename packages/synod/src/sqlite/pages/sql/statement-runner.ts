@@ -10,7 +10,12 @@ import { asksDataVersion } from './data-versions.ts'
 import { readOnlyError } from './failures.ts'
 import type { Effects } from './sql-connection.ts'
 import { statementOf, type Statement } from './statement.ts'
-import { checkFiresNoLostTrigger, checkNamesNoLostObject, forgetLostTarget } from './temporary-objects.ts'
+import {
+  addLostObjects,
+  checkFiresNoLostTrigger,
+  checkNamesNoLostObject,
+  forgetLostTarget,
+} from './temporary-objects.ts'
 import type { Writer } from './writer.ts'
 
 interface RunnerParts {
@@ -35,11 +40,14 @@ export class StatementRunner {
   hasDroppedLostObject = false
   /** The temporary objects that the session had before, if the transaction has written to any. */
   earlierTemporaryObjects: readonly TemporaryObject[] | undefined
+  /** Undoing a statement that has dropped or created one of these makes it lost again. */
+  private readonly earlierLostObjects: readonly TemporaryObject[]
   private readonly parts: RunnerParts
 
   constructor(parts: RunnerParts) {
     this.parts = parts
     this.writer = parts.writer
+    this.earlierLostObjects = parts.writer.session.lostObjects
   }
 
   /** Throws if the statement fails. */
@@ -135,6 +143,7 @@ export class StatementRunner {
     const { writer } = this
     if (writer.db.isTransaction) writer.db.exec('ROLLBACK')
     writer.saveSessionState()
+    this.restoreLostObjects()
 
     if (this.changesSchema) writer.reloadSchema()
     if (this.earlierTemporaryObjects !== undefined) writer.saveTemporaryObjects()
@@ -142,9 +151,14 @@ export class StatementRunner {
   }
 
   /** Called when the commit is undone. Its changes to temporary objects cannot be, so all of those are given up. */
-  dropConnectionIfChanged(): void {
+  noteUndone(): void {
+    this.restoreLostObjects()
     if (this.earlierTemporaryObjects !== undefined) this.writer.giveUp(this.earlierTemporaryObjects)
     this.earlierTemporaryObjects = undefined
+  }
+
+  private restoreLostObjects(): void {
+    addLostObjects(this.writer.session, this.earlierLostObjects)
   }
 }
 

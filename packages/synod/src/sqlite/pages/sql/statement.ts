@@ -38,8 +38,9 @@ export interface Statement {
 
 const nameLengthMax = 1000
 const integrityChecks = ['integrity_check', 'quick_check', 'pragma_integrity_check', 'pragma_quick_check']
-/** A query with one of these names may ask about its connection, or write. */
-const connectionNames = [...counterFunctions.keys(), 'pragma_foreign_keys', 'optimize', 'pragma_optimize']
+/** A query that uses one of these may ask about its connection, or write. */
+const connectionFunctions = [...counterFunctions.keys(), 'optimize']
+const connectionTables = ['pragma_foreign_keys', 'pragma_optimize']
 
 const statements = new StatementCache<Statement>()
 
@@ -85,8 +86,12 @@ function parse(sql: string): Statement {
     shape: shapeOf(tokens),
     usesTimeZone: mayUseTimeZone(tokens),
     checksIntegrity: integrityChecks.some((name) => names.has(name)),
-    mayNeedConnection: connectionNames.some((name) => names.has(name)),
+    mayNeedConnection: connectionTables.some((name) => names.has(name)) || callsAny(connectionFunctions, tokens),
   }
+}
+
+function callsAny(functions: readonly string[], tokens: readonly Token[]): boolean {
+  return tokens.some(({ name }, at) => tokens[at + 1]?.word === '(' && functions.includes(foldCase(name)))
 }
 
 export function isLiteral({ word }: Token): boolean {

@@ -9,12 +9,16 @@ import type { Statement } from './statement.ts'
 
 /** Notes that the session's connection is gone, together with these objects. */
 export function loseTemporaryObjects(session: SqlSession, objects: readonly TemporaryObject[]): void {
+  addLostObjects(session, objects)
+  session.temporaryObjects = []
+}
+
+export function addLostObjects(session: SqlSession, objects: readonly TemporaryObject[]): void {
   // SQLite's own objects, such as `sqlite_sequence`, cannot be created or dropped by name.
   const known = new Set(session.lostObjects.map(({ name }) => name))
   const lost = objects.filter(({ name }) => !known.has(name) && !name.startsWith('sqlite_'))
 
   session.lostObjects = [...session.lostObjects, ...lost]
-  session.temporaryObjects = []
 }
 
 /** Throws if the statement names an object that is lost. It may also refuse one that has a column of that name. */

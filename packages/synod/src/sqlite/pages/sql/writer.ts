@@ -1,8 +1,9 @@
 import type { ChangeInputs } from '../../../machine/index.ts'
 import type { SessionState, SqlSession, TemporaryObject } from '../../interactive/session.ts'
 import { foldCase } from '../../statements/sql-tokens.ts'
-import { Counters, withCountsInlined, type Counter } from './counters.ts'
+import { Counters, namesCountColumn, withCountsInlined, type Counter } from './counters.ts'
 import type { Database } from './database.ts'
+import { deferral, withoutDeferral } from './deferral.ts'
 import { SqlConnection, type Prepared } from './sql-connection.ts'
 import type { Statement } from './statement.ts'
 import { loseTemporaryObjects } from './temporary-objects.ts'
@@ -10,9 +11,6 @@ import { loseTemporaryObjects } from './temporary-objects.ts'
 /** Synod runs the checkpoints, and the log makes commits durable. A negative `cache_size` is in KiB. */
 const settings = `PRAGMA writable_schema = ON; PRAGMA synchronous = OFF; PRAGMA wal_autocheckpoint = 0;
   PRAGMA cache_size = -${32 * 1024}; PRAGMA writable_schema = RESET`
-
-/** SQLite switches this setting off at the end of any transaction, including those of Synod's own queries. */
-const deferral = 'defer_foreign_keys'
 
 /** A client's own connection, on which its transactions run. */
 export class Writer extends SqlConnection {
@@ -49,9 +47,7 @@ export class Writer extends SqlConnection {
     const { state } = this.session
     this.counters.expect(state)
     this.useSettings(state.settings)
-
-    const deferring = state.settings.get(deferral)
-    if (deferring !== undefined) this.db.exec(deferring)
+    this.renewDeferral()
   }
 
   /** Records in the session what a transaction has left behind. */
@@ -67,8 +63,7 @@ export class Writer extends SqlConnection {
     const { settings: current } = this.session.state
     if (!current.has(deferral) || this.pragma(deferral) === 1n) return current
 
-    const remaining = new Map(current)
-    remaining.delete(deferral)
+    const remaining = withoutDeferral(current)
     this.noteSettings(remaining)
     return remaining
   }
@@ -85,9 +80,10 @@ export class Writer extends SqlConnection {
     return prepared
   }
 
-  private inlineCounts({ kind, sql }: Statement, original: Prepared): Prepared {
+  private inlineCounts({ kind, sql, names }: Statement, original: Prepared): Prepared {
     const { readCounters } = original
     if (readCounters.size === 0 || (kind !== 'query' && kind !== 'write')) return original
+    if (namesCountColumn(names)) return original
 
     // A total that is right may not stay so, because restoring another counter adds to it.
     const isNeeded = (): boolean =>
@@ -106,20 +102,23 @@ export class Writer extends SqlConnection {
       const sql = this.counters.restoringSql(calls)
       if (sql === undefined) return
 
-      this.execAsOwner(sql)
+      this.execWithWritableSchema(sql)
       this.counters.restored()
     })
   }
 
   /** Runs SQL that writes to the temporary schema table, whatever the client's settings are. */
-  private execAsOwner(sql: string): void {
+  private execWithWritableSchema(sql: string): void {
     const { settings: current } = this.session.state
     const valueOf = (name: string): bigint => (current.has(name) ? this.pragma(name) : 0n)
 
-    // These pragmas take effect when they are prepared. To run them would make SQLite prepare all statements again.
+    // These pragmas take effect while they are prepared. EXPLAIN skips their bytecode, which would only make SQLite
+    // prepare all of the connection's statements again.
     const set = (name: string, value: bigint): string => `EXPLAIN PRAGMA ${name} = ${value};`
-    const others = ['query_only', deferral].filter((name) => current.has(name))
     const lift = set('writable_schema', 1n) + (current.has('query_only') ? set('query_only', 0n) : '')
+
+    // Setting `defer_foreign_keys` to 0 would make SQLite forget the transaction's violations, even if it is 0 already.
+    const others = ['query_only', deferral].filter((name) => valueOf(name) === 1n)
     const putBack = ['writable_schema', ...others].map((name) => set(name, valueOf(name))).join('')
 
     try {
@@ -161,7 +160,7 @@ export class Writer extends SqlConnection {
   }
 }
 
-/** The total is often out of reach, and the manual allows it to be inexact in a write. */
+/** The total often cannot be restored, and the manual allows it to be inexact in a write. */
 function countersNeeded({ kind }: Statement, { readCounters }: Prepared): ReadonlySet<Counter> {
   if (kind === 'query' || !readCounters.has('totalChanges')) return readCounters
   return new Set([...readCounters].filter((counter) => counter !== 'totalChanges'))

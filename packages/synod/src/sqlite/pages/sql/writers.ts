@@ -18,7 +18,7 @@ export interface DatabaseState {
 const skippedIndexWarning =
   'an index or a generated column calls a date function without arguments, such as unixepoch(). Synod 0.4.0 could ' +
   'skip such an index, so if that release has written to this database, run `PRAGMA integrity_check`. If it reports ' +
-  'an index, drop that, delete any duplicate rows, and create it again with a single `execute`'
+  'an index, drop that, delete any duplicate rows, and create it again with a single `execute` on Linux'
 
 /**
  * The clients' connections. Each client may have one on the member's thread, and one on the thread for slow writes.
@@ -106,7 +106,7 @@ export class Writers {
       try {
         writer.useForeignKeys(hasForeignKeys)
         beginRead?.(writer)
-        if (!writer.canServe(session.state.settings) || !writer.sees(header)) return false
+        if (!writer.canServe(session.state.settings) || !writer.tryAdvanceTo(header)) return false
 
         // A setting such as `max_page_count` would fail without the schema.
         writer.useSchema(schemaId)
@@ -172,7 +172,7 @@ export class Writers {
         if ((!session.isClosed && !mayBeStuck) || isInUse(writer)) continue
 
         if (session.isClosed) writers.delete(session)
-        if (session.isClosed || !writer.sees(header)) writer.close()
+        if (session.isClosed || !writer.tryAdvanceTo(header)) writer.close()
       }
   }
 

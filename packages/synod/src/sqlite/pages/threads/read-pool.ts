@@ -40,7 +40,7 @@ export class ReadThread {
     this.endRead()
     this.header = header
     if (!this.file.beginRead(reader.db, header, isWriting)) return undefined
-    if (reader.sees(header)) return reader
+    if (reader.tryAdvanceTo(header)) return reader
 
     reader.close()
     return this.at(header, settings, isWriting)
