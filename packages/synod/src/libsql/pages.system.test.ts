@@ -117,6 +117,9 @@ test.each([
   const transaction = await maker.transaction('write')
   await transaction.execute(`INSERT INTO t VALUES (${value})`)
 
-  await expect(transaction.commit()).rejects.toMatchObject({ code: 'CLIENT_CLOSED' })
+  await expect(transaction.commit()).rejects.toMatchObject({
+    code: 'CLIENT_CLOSED',
+    message: expect.stringContaining('does not match its checksum'),
+  })
   for (const peer of peers) expect(await column(peer, 'SELECT count(*) FROM t')).toEqual([0])
 })

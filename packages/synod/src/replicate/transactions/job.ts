@@ -65,6 +65,8 @@ export interface JobParts {
   readonly wake: () => void
   /** Returns undefined if the member has no state yet. */
   readonly assess: (plan: Pick<WritePlan<never>, 'assess'>) => WriteKind | undefined
+  /** Why the member takes no calls, once it has stopped. */
+  readonly refusal: () => Rejected | undefined
   readonly now: () => number
   readonly seed: () => string
   /** The work to which the job belongs, if any. */
@@ -270,8 +272,11 @@ export abstract class TransactionJob {
   private forCaller(failure: Failure): Failure {
     if (this.hasWritten || !(failure instanceof Unknown)) return failure
 
-    const code = failure.detail.code === 'stopping' ? 'stopping' : 'no-leader'
-    return new Rejected('the transaction has changed nothing, and its reads could not be confirmed', { code }, failure)
+    const problem = 'the transaction has changed nothing, and its reads could not be confirmed'
+    if (failure.detail.code !== 'stopping') return new Rejected(problem, { code: 'no-leader' }, failure)
+
+    const reason = this.parts.refusal()
+    return new Rejected(reason === undefined ? problem : `${problem}: ${reason.message}`, { code: 'stopping' }, failure)
   }
 
   private end(attempt: number | undefined, settlement: Settlement): void {

@@ -90,6 +90,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       proposer,
       now: member.now,
       seed: () => host.seed(),
+      refusal: () => member.refusal,
       enqueue: (job) => scheduler.add(job),
       wake: scheduler.wake,
       assess: (plan) => (scheduler.canServe ? machine.inspect((current) => plan.assess(current as never)) : undefined),

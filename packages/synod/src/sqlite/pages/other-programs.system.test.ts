@@ -1,14 +1,15 @@
 import { copyFileSync, cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
-import { GatedThreads, skipTime } from '../../../test/fixtures/sqlite/gated-threads.ts'
-import { runOutsideNow, startViewer } from '../../../test/fixtures/sqlite/other-programs.ts'
+import { GatedThreads, skipTime, until } from '../../../test/fixtures/sqlite/gated-threads.ts'
+import { runOutside, runOutsideNow, startViewer } from '../../../test/fixtures/sqlite/other-programs.ts'
 import { contextOf, forbidWritingIndex, insertPages, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
 import { rowsIn, type PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
 import { immediately } from '../../platform/eventual.ts'
 import { ViewEnded } from '../interactive/contract.ts'
 import { SqlSession } from '../interactive/session.ts'
-import { removeWal } from './file/database-file.ts'
+import { withDatabase } from '../node-sqlite.ts'
+import { DatabaseFile, removeWal } from './file/database-file.ts'
 import { pageBytes } from './file/page.ts'
 import { reopenedFailure } from './sql/failures.ts'
 
@@ -31,6 +32,16 @@ function pairWithWal(): PagePair {
 
 function copyDirectory({ directory }: PageMember): void {
   cpSync(directory, folder(), { recursive: true })
+}
+
+function isWriteLocked({ path }: PageMember): boolean {
+  try {
+    withDatabase(path, (db) => db.exec('PRAGMA busy_timeout = 0; BEGIN IMMEDIATE; ROLLBACK'))
+    return false
+  } catch (error) {
+    expect(error).toMatchObject({ errcode: 5 })
+    return true
+  }
 }
 
 function expectEqualFiles({ maker, follower }: PagePair): void {
@@ -265,6 +276,46 @@ describe('a process that has copied its directory', () => {
   })
 })
 
+test('a copy of the directory during a checkpoint does not stop the member', async () => {
+  const { maker, write } = pairWithWal()
+  write(insertPages(4500))
+  const retireFrames = Reflect.get(DatabaseFile.prototype, 'retireFrames')
+  const spy = vi.spyOn(DatabaseFile.prototype, 'retireFrames').mockImplementation(function (this: DatabaseFile) {
+    copyDirectory(maker)
+    return retireFrames.call(this)
+  })
+  onTestFinished(() => spy.mockRestore())
+
+  maker.idle()
+  await maker.whenReady()
+  maker.files.verify?.()
+
+  expect([spy.mock.calls.length, maker.value(value)]).toEqual([1, 'new'])
+})
+
+test("another program's checkpoint that has waited for the member's own does not stop it", async () => {
+  const { maker } = pairWithWal()
+  const checkpoint = runOutside(maker, 'PRAGMA busy_timeout = 60000; PRAGMA wal_checkpoint(TRUNCATE)')
+  await until(() => isWriteLocked(maker))
+
+  maker.idle()
+  await maker.whenReady()
+  await checkpoint
+  maker.files.verify?.()
+
+  expect(maker.value(value)).toBe('new')
+})
+
+test('in the slower way, a commit with which SQLite has started the WAL over does not pass as an empty one', async () => {
+  forbidWritingIndex()
+  const { maker } = pairWithWal()
+  copyDirectory(maker)
+  await using _viewer = await startViewer(maker, 'PRAGMA wal_checkpoint(PASSIVE)')
+
+  // The new WAL has as many frames as the old one.
+  expect(() => maker.propose("UPDATE t SET v = 'lost'")).toThrow('restart this member')
+})
+
 describe("after a reader has obstructed the member's checkpoint, another program's checkpoint", () => {
   /** Returns the function that ends the reader, which then runs that checkpoint. */
   async function obstructCheckpoint({ maker, write }: PagePair): Promise<() => Promise<void>> {
@@ -307,7 +358,7 @@ describe("after a reader has obstructed the member's checkpoint, another program
   })
 })
 
-test('in the slower way, a look during a large commit does not hide that commit from later queries', () => {
+test('in the slower way, a look during a large commit does not hide that commit from later queries', async () => {
   forbidWritingIndex()
   const pair = pairWithWal()
   const { maker } = pair
@@ -317,7 +368,7 @@ test('in the slower way, a look during a large commit does not hide that commit 
 
   // The commit is hidden from recovery until its last part is encoded, so the rebuilt index lacks it.
   copyDirectory(maker)
-  runOutsideNow(maker, look)
+  await using _viewer = await startViewer(maker)
   const parts = Array.from({ length: run.pages?.parts ?? 0 }, (_, position) => maker.partOf(run, position))
   pair.commit([...parts, run])
 

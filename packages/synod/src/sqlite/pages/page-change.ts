@@ -285,7 +285,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     const { writer, host } = this
     if (writer === undefined || this.isStopped) return
 
-    orFail(() => host.file.checkIndex())
+    orFail(() => host.file.checkBeforeUse())
     if (!writer.db.isOpen && this.fatal === undefined) this.failure = reopenedFailure
   }
 

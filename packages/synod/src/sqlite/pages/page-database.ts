@@ -339,8 +339,8 @@ export class PageDatabase implements ChangeHost {
   /** Called when the file has closed all connections, which has rolled back an open transaction. */
   private connectionsClosed(reason: string): void {
     this.parts.log?.warn(
-      `reopening the database with a new WAL, because ${reason}. Do not open or copy the files of ${this.file.path} ` +
-        "in the member's own process: write a backup instead",
+      `reopening the database ${this.file.path} with a new WAL, because ${reason}. Do not delete this member's files, or open or ` +
+        'copy them in its own process',
     )
 
     // Inside the draft, the change finds out by itself, and fails.

@@ -101,7 +101,9 @@ export class PageQueries {
   /** Whether another program may have made SQLite read wrong pages since the file had this many `interferences`. */
   private wasDisturbedSince(interferences: number): boolean {
     const { file } = this.database
-    if (file.isOpen) orFail(() => file.checkIndex())
+
+    // While the WAL is empty, a query does not depend on its index.
+    if (file.frames > 0 && file.isOpen) orFail(() => file.checkIndex())
     return file.interferences !== interferences
   }
 
@@ -295,7 +297,7 @@ export class PageQueries {
   private checkUsable(view: View): void {
     const { file } = this.database
     if (view.endReason !== undefined) throw new ViewEnded(view.endReason)
-    orFail(() => file.checkIndex())
+    orFail(() => file.checkBeforeUse())
 
     // Until an abandoned statement has ended, a new view would have the same commit.
     if (file.canShow(view.header) || this.database.abandoned !== undefined) return

@@ -395,14 +395,14 @@ export class PageStorage {
 
     while (performance.now() < deadline) {
       // Without the member's locks, the other process would reset the index, and so miss the commits in the WAL.
-      this.checkFiles()
+      if (file.isOpen) file.checkFiles()
 
       const { undoCount } = database
       const { interferences } = file
       this.outsideQueries++
       const [outcome] = await Promise.allSettled([queryInChildProcess(file.path, request, signal, file.extensions)])
       this.outsideQueries--
-      this.checkFiles()
+      if (file.isOpen) file.checkFiles()
 
       const isValid = (): boolean =>
         file.isOpen && database.undoCount === undoCount && file.interferences === interferences
@@ -421,15 +421,6 @@ export class PageStorage {
     throw new Error(
       "this member's own writes have kept being repeated during the query: try again, or ask another member",
     )
-  }
-
-  private checkFiles(): void {
-    const { file } = this
-    if (!file.isOpen) return
-
-    // A running checkpoint needs its files as they are.
-    if (this.checkpoints.stage === 'running') file.checkIndex()
-    else file.checkFiles()
   }
 
   // Snapshots

@@ -41,6 +41,12 @@ describe('a damaged page stops the maker', () => {
     },
     { write: 'CREATE TABLE AS', setup: rows, statements: ['CREATE TABLE new AS SELECT * FROM t'] },
     { write: 'CREATE INDEX', setup: rows, statements: ['CREATE INDEX i ON t (v)'] },
+    { write: 'REINDEX', setup: [...rows, 'CREATE INDEX i ON t (v)'], statements: ['REINDEX'] },
+    {
+      write: 'the rebuild of a full-text index',
+      setup: [...rows, 'CREATE VIRTUAL TABLE docs USING fts5(v, content=t)'],
+      statements: ["INSERT INTO docs (docs) VALUES ('rebuild')"],
+    },
     {
       write: 'a copy through a view',
       setup: [...rows, 'CREATE VIEW shown AS SELECT v FROM t'],

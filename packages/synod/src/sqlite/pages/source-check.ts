@@ -13,13 +13,15 @@ import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
 import { readTree, type PageSource } from './file/b-tree.ts'
 import { freePagesIn, newImage, usableBytesIn } from './file/page.ts'
-import type { Plans } from './sql/plans.ts'
+import { fullTextCommands, type Plans } from './sql/plans.ts'
 import type { Statement } from './sql/statement.ts'
 import type { TableTrees } from './sql/table-trees.ts'
 import type { PendingCommits } from './state/pending-commits.ts'
 
 /** Checking this many pages costs about as much as writing and replicating one. */
 const checkedPerWritten = 32
+/** A write without any of these reads little besides the pages that it changes. */
+const copyingWords = ['select', ...fullTextCommands]
 /** One step takes a few milliseconds. */
 const pagesPerStep = 1024
 
@@ -47,13 +49,19 @@ export class SourceCheck {
     this.hasSchemaStatement ||= statement.kind === 'schema'
     if (!this.mayCopyRows(statement)) return
 
-    this.trees ??= this.parts.plans.trees
-    for (const name of statement.names) this.names.add(name)
+    const trees = this.trees ?? this.parts.plans.trees
+    this.trees = trees
+    if (trees === undefined) return
+
+    // REINDEX without a name, or with that of a collation, may read every table.
+    const { names, verb } = statement
+    const readsAll = verb === 'REINDEX' && trees.rootsFor(names).length === 0
+    for (const name of readsAll ? trees.tables : names) this.names.add(name)
   }
 
   private mayCopyRows(statement: Statement): boolean {
     if (statement.kind === 'schema') return true
-    if (statement.kind !== 'write' || !statement.names.has('select')) return false
+    if (statement.kind !== 'write' || !copyingWords.some((word) => statement.names.has(word))) return false
 
     // Plans know neither the transaction's own tables nor temporary ones. For those they have no functions.
     if (this.hasSchemaStatement) return true

@@ -132,8 +132,8 @@ export class CommittedFrames {
   /** A start deletes the WAL, so this does not count as damage to the database. */
   private failure(frame: number, problem: string): StorageFailure {
     return new StorageFailure(
-      `frame ${frame} of ${this.walPath} ${problem}, because the disk or another program has changed that file. ` +
-        'The change was not replicated. Check the disk, and restart this member',
+      `frame ${frame} of ${this.walPath} ${problem}, because the disk or another program has changed that file: ` +
+        'check the disk, and restart this member',
     )
   }
 }

@@ -28,7 +28,7 @@ import { busyCode, hasOtherConnection, replaceWithCopy } from './other-connectio
 import { lockPage, newImage, pageBytes } from './page.ts'
 import { ReadAhead } from './read-ahead.ts'
 import { copyWal } from './wal-copy.ts'
-import { field, framesIn, showSameCommit, type IndexChange, type IndexHeader } from './wal-index.ts'
+import { continuesFrom, field, framesIn, showSameCommit, type IndexChange, type IndexHeader } from './wal-index.ts'
 
 /** A connection on any thread. */
 interface Connection {
@@ -44,10 +44,10 @@ interface Thread<Db = Connection> {
   connect(path: string, options: object, extensions: Extensions): Db
 }
 
-const lostWal = 'another program has deleted it'
+const lostWal = 'another program has deleted it or its index'
 const lostLocks = "this process has lost SQLite's locks"
 /** Another program needs longer than this to start. */
-const lockCheckMs = 1
+const checkIntervalMs = 1
 
 /** The files that are open in this process. */
 const openFiles = new Set<DatabaseFile>()
@@ -83,7 +83,8 @@ export class DatabaseFile {
   private readonly committed: CommittedFrames
   /** SQLite would read wrong pages at a header with fewer frames, because another program has run a checkpoint. */
   private shownFramesMin = 0
-  private locksCheckedAt = 0
+  /** When `checkBeforeUse` has last looked. */
+  private checkedAt = 0
   /** Set if the WAL could not be replaced. The descriptors may then be closed. */
   private failure: StorageFailure | undefined
   /** The frame at which `hideFromRecovery` has cut the WAL off. */
@@ -181,6 +182,7 @@ export class DatabaseFile {
   checkUnchanged(): void {
     this.checkBeforeUse()
     if (this.writingThread !== undefined || !this.hasNewCommit) return
+    this.checkIndex()
 
     // Such a program takes the write lock. Without it, this may have read half of a header that was being rebuilt.
     this.lock()
@@ -228,6 +230,10 @@ export class DatabaseFile {
     const frames = new Map<number, number>()
     this.checkIndex()
     if (this.opened !== opened) return frames
+
+    // SQLite starts the WAL over once another program has copied all its frames. The commit would look like none at all.
+    if (!continuesFrom(before, after))
+      throw new StorageFailure(`another program has run a checkpoint on ${this.path}: restart this member`)
 
     this.header = after
     this.committed.expect({ before, after, pages })
@@ -452,8 +458,16 @@ export class DatabaseFile {
 
   /** Copies the frames into the database file, and empties the WAL. Returns false if another program's read prevents it. */
   checkpoint(): boolean {
-    const isComplete = this.runCheckpoint('TRUNCATE')
+    const hasSucceeded = this.runCheckpoint('TRUNCATE')
+
+    // Another program's checkpoint may have been waiting for the guard. It has the write lock, and may empty the WAL.
+    if (!hasSucceeded) {
+      this.lock()
+      this.unlock()
+    }
     this.header = this.opened.index.readHeader()
+
+    const isComplete = this.frames === 0
     if (isComplete) this.shownFramesMin = 0
     return isComplete
   }
@@ -491,8 +505,8 @@ export class DatabaseFile {
   // Other programs
 
   /**
-   * Repairs what another program has done to the WAL index. It costs one small read. Call it before SQLite uses the
-   * index, and compare `interferences` after another call to learn whether a result can be trusted.
+   * Repairs what another program has done to the WAL index, which may close all connections and replace the files. It
+   * costs one small read. A statement's result counts only if `interferences` has not changed by the end of this call.
    */
   checkIndex(): void {
     if (this.failure !== undefined) throw this.failure
@@ -511,33 +525,41 @@ export class DatabaseFile {
 
   /** Without `writesIndex`, another program's rebuild finds all frames, except those that `hideFromRecovery` has cut off. */
   private get changeOfRebuiltIndex(): IndexChange {
-    const { index, guard } = this.opened
-
-    // The guard has no transaction during the member's own checkpoint, which empties the index.
-    const lacksFrames = guard.isTransaction && framesIn(index.readHeader(this.header)) < this.frames
+    const lacksFrames = !this.isCheckpointing && framesIn(this.opened.index.readHeader(this.header)) < this.frames
     return lacksFrames ? 'reset' : 'none'
   }
 
   /** Like `checkIndex`, but also notices what has not done harm yet. Call it periodically. */
   checkFiles(): void {
     this.checkIndex()
-
     if (this.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
+
+    if (this.isCheckpointing) return
     if (this.hasLostWal) this.moveToNewWal(lostWal)
     else if (this.opened.locks?.areLost === true) this.moveToNewWal(lostLocks)
   }
 
-  /** Like `checkIndex`, for the start of a query or a transaction. A busy member thus regains its locks quickly. */
+  /**
+   * Like `checkFiles`, before a statement. A busy member thus regains its locks before another program can start. It
+   * mostly does nothing, so `checkIndex` must follow the statement if its result is to count.
+   */
   checkBeforeUse(): void {
-    this.checkIndex()
+    if (this.failure !== undefined) throw this.failure
 
     const now = performance.now()
-    if (now - this.locksCheckedAt < lockCheckMs) return
-    this.locksCheckedAt = now
+    if (now - this.checkedAt < checkIntervalMs) return
+    this.checkedAt = now
 
-    // A checkpoint needs the files as they are.
-    const { guard, locks } = this.opened
-    if (guard.isTransaction && locks?.areLost === true) this.moveToNewWal(lostLocks)
+    // Without `writesIndex`, the loss of the WAL is the only sign of lost locks.
+    if (!this.writesIndex) return this.checkFiles()
+
+    this.checkIndex()
+    if (this.opened.locks?.areLost === true && !this.isCheckpointing) this.moveToNewWal(lostLocks)
+  }
+
+  /** Whether the member's own checkpoint is running, which needs the files as they are. */
+  private get isCheckpointing(): boolean {
+    return !this.opened.guard.isTransaction
   }
 
   /** Closes all connections, and continues with a copy of the WAL, a new index and new locks. Every frame keeps its number. */
@@ -546,7 +568,7 @@ export class DatabaseFile {
 
     try {
       if (this.hasLostDatabase) throw new Error('the database was deleted or replaced')
-      if (!this.opened.guard.isTransaction) throw new Error('a checkpoint was running')
+      if (this.isCheckpointing) throw new Error('a checkpoint was running')
       this.replaceWal()
     } catch (cause) {
       const problem = `${this.path}-wal cannot be used, because ${reason}, and cannot be replaced (${messageOf(cause)})`

@@ -53,6 +53,14 @@ export function showSameCommit(a: IndexHeader, b: IndexHeader): boolean {
   return a.subarray(field.frames, field.headerSum).every((word, at) => word === b[field.frames + at])
 }
 
+/** Whether `after` shows the commit of `before`, or a later one in the same WAL. */
+export function continuesFrom(before: IndexHeader, after: IndexHeader): boolean {
+  if (framesIn(before) === 0) return true
+  if (framesIn(after) <= framesIn(before)) return showSameCommit(before, after)
+
+  return after[field.salt] === before[field.salt]
+}
+
 /** Adds a range of words to the two words of `sum`. The WAL and its index use the same checksum. */
 export function addToChecksum(sum: Int32Array, words: Int32Array, start: number, end: number): void {
   let first = sum[0] as number

@@ -53,7 +53,7 @@ const slowOpcodes = new Set(['Clear', 'Count', 'Destroy', 'IntegrityCk', 'SqlExe
 const callOpcodes = new Set(['AggFinal', 'AggStep', 'Function', 'PureFunc'])
 const slowPragmas = new Set(['foreign_key_check', 'incremental_vacuum', 'integrity_check', 'optimize', 'quick_check'])
 /** An INSERT of one of these texts into a full-text table is a command that processes the whole index. */
-const fullTextCommands = ['delete-all', 'integrity-check', 'merge', 'optimize', 'rebuild']
+export const fullTextCommands: readonly string[] = ['delete-all', 'integrity-check', 'merge', 'optimize', 'rebuild']
 /** OPFLAG_P2ISREG, which is set for a table that the statement itself creates. */
 const rootIsInRegister = 0x10
 

@@ -24,6 +24,10 @@ export class TableTrees {
     }))
   }
 
+  get tables(): string[] {
+    return this.objects.map(({ table }) => table)
+  }
+
   /** Returns the root pages of the named tables and their indexes, and of those that views and the like refer to. */
   rootsFor(given: ReadonlySet<string>): number[] {
     const names = new Set(given)
