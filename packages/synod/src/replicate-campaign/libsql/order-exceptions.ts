@@ -1,3 +1,5 @@
+import { overlay } from '../../core/index.ts'
+import type { SqlSource } from '../../libsql/source.ts'
 import type { Replica } from '../../replicate/replica.ts'
 import type { Call } from './history.ts'
 
@@ -14,20 +16,44 @@ export class OrderExceptions {
   private obstructedUntil = 0
   /** When the member last received a snapshot, or one of its calls failed. */
   private disruptedAt = 0
+  /** Whether a transaction has begun here under a ticket without a time limit. Its own ticket follows. */
+  private awaitsTicket = false
+  private readonly machine: Replica['machine']
+  private readonly now: () => number
 
   /** `now` reads the clock of the calls. */
   constructor({ signals, machine }: Replica, now: () => number) {
-    const reviewLock = (): void => {
-      const isObstructed = (machine.state.writeLock.holder?.limit ?? 0) > 0
-      this.obstructedUntil = isObstructed ? Infinity : Math.min(this.obstructedUntil, now())
-    }
-    reviewLock()
-    signals.applied.on(reviewLock)
+    this.machine = machine
+    this.now = now
+
+    this.reviewLock()
+    signals.applied.on(() => this.reviewLock())
 
     signals.replaced.on(() => {
       this.disruptedAt = now()
-      reviewLock()
+      this.reviewLock()
     })
+  }
+
+  private reviewLock(): void {
+    const { holder } = this.machine.state.writeLock
+    const hasTimeLimit = (holder?.limit ?? 0) > 0
+    this.awaitsTicket &&= holder !== undefined && !hasTimeLimit
+
+    const isObstructed = hasTimeLimit || this.awaitsTicket
+    this.obstructedUntil = isObstructed ? Infinity : Math.min(this.obstructedUntil, this.now())
+  }
+
+  /** Returns the source for the incarnation's client, which tells this when a transaction has begun. */
+  watching(source: SqlSource): SqlSource {
+    const begin: SqlSource['begin'] = async (origin) => {
+      const transaction = await source.begin(origin)
+
+      this.awaitsTicket = true
+      this.reviewLock()
+      return transaction
+    }
+    return overlay(source, { begin })
   }
 
   /** Must be called for each of the incarnation's calls, as soon as it has ended. */

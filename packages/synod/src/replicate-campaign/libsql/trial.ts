@@ -143,7 +143,7 @@ export class LibsqlTrial {
     const exceptions = new OrderExceptions(replica, () => this.ticks)
 
     const replicaNamed = (other: string): Replica => replicaOf(replicas.replica(other))
-    const source = countingWrites(gate ?? transactions, { checks, replica, replicaNamed })
+    const source = countingWrites(exceptions.watching(gate ?? transactions), { checks, replica, replicaNamed })
 
     return {
       client: new LibsqlClient(source, { intMode: 'number', close }),
