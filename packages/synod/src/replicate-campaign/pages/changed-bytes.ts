@@ -7,8 +7,6 @@ import { readdirSync } from 'node:fs'
 import { choose } from '../../core/index.ts'
 import { pick, within } from '../../simulator/index.ts'
 import { databaseName } from '../../sqlite/database-name.ts'
-import { frameBytes, frameOffsetInWal } from '../../sqlite/pages/file/frame-writer.ts'
-import { pageBytes } from '../../sqlite/pages/file/page.ts'
 import type { Host } from './host.ts'
 import { oneIn } from './trial.ts'
 
@@ -60,22 +58,9 @@ export function changeValue(host: Host): void {
   const runStart = runsOfLetters.map((run) => bytes.indexOf(run, searchStart)).find((position) => position >= 0)
   if (runStart === undefined) return
 
-  // After a partial checkpoint, SQLite reads a page from the database file, but the member checks its copy in the WAL.
-  const page = Math.floor(runStart / pageBytes) + 1
-  if (name === databaseName && isInWal(host, page)) return
-
   changeByte(host, name, bytes, runStart + 32)
   host.damage = 'value'
   checks.count('bytes that changed in a file')
-}
-
-function isInWal({ volume }: Host, page: number): boolean {
-  const wal = volume.read(walName)
-
-  // A frame begins with the number of its page.
-  for (let start = frameOffsetInWal(1); start + frameBytes <= wal.length; start += frameBytes)
-    if (wal.readUInt32BE(start) === page) return true
-  return false
 }
 
 /** Most pages are mostly empty, and no query would show a change there. */

@@ -1,9 +1,10 @@
-import { readFileSync, writeFileSync } from 'node:fs'
-import { describe, expect, test } from 'vitest'
+import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { changeLetter, shorten } from '../../../test/fixtures/sqlite/file-damage.ts'
-import { chunksOf, insertPages, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
+import { chunksOf, contextOf, insertPages, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import { immediately } from '../../platform/eventual.ts'
+import { nodeSqlite } from '../node-sqlite.ts'
 import { frameBytes } from './file/frame-writer.ts'
 import { addToChecksum } from './file/wal-index.ts'
 
@@ -45,6 +46,23 @@ describe('a damaged page', () => {
     expect(maker.pending).toEqual([])
   })
 
+  test('stops the maker although the WAL has a sound copy, if a checkpoint has made SQLite use the damaged one', async () => {
+    const { maker, write } = new PagePair()
+    write("INSERT INTO t VALUES ('precious')")
+
+    // Closing a descriptor of the file would drop SQLite's locks, and the member would then replace its WAL.
+    const file = openSync(maker.path, 'r+')
+    onTestFinished(() => closeSync(file))
+
+    using reader = new (nodeSqlite().DatabaseSync)(maker.path, { readOnly: true })
+    reader.exec('BEGIN; PRAGMA schema_version')
+    maker.idle()
+    await maker.whenReady()
+    writeSync(file, 'v', readFileSync(file).indexOf('precious') + 3)
+
+    expect(() => maker.propose('INSERT INTO t VALUES (1)')).toThrow('does not match its checksum')
+  })
+
   test('stops a follower that applies a change to that page', () => {
     const { follower, write } = pairWithRow()
     changeLetter(follower.path)
@@ -77,6 +95,23 @@ describe('a damaged page', () => {
 
     expect(idleForTenSeconds).toThrow('does not match its checksum')
   })
+})
+
+test('a page that a partial checkpoint has skipped because of an undone commit does not count as damaged', async () => {
+  const { maker, follower, write, commit } = new PagePair()
+  const kept = maker.propose("INSERT INTO t VALUES ('kept')")
+  using reader = new (nodeSqlite().DatabaseSync)(maker.path, { readOnly: true })
+  reader.exec('BEGIN; PRAGMA schema_version')
+
+  const undone = maker.begin()
+  maker.enter(() => immediately(undone.execute("UPDATE t SET v = 'undone'", [], contextOf(undefined, true))))
+  commit([...kept, maker.rollBack()])
+  maker.idle()
+  await maker.whenReady()
+
+  write("UPDATE t SET v = v || '!'")
+
+  expect(follower.value('SELECT v FROM t')).toBe('kept!')
 })
 
 describe("a change to the maker's WAL", () => {

@@ -310,7 +310,8 @@ test('in the slower way, a commit with which SQLite has started the WAL over doe
   forbidWritingIndex()
   const { maker } = pairWithWal()
   copyDirectory(maker)
-  await using _viewer = await startViewer(maker, 'PRAGMA wal_checkpoint(PASSIVE)')
+  const viewer = await startViewer(maker, 'PRAGMA wal_checkpoint(PASSIVE)')
+  onTestFinished(async () => viewer.kill())
 
   // The new WAL has as many frames as the old one.
   expect(() => maker.propose("UPDATE t SET v = 'lost'")).toThrow('restart this member')
@@ -368,7 +369,8 @@ test('in the slower way, a look during a large commit does not hide that commit 
 
   // The commit is hidden from recovery until its last part is encoded, so the rebuilt index lacks it.
   copyDirectory(maker)
-  await using _viewer = await startViewer(maker)
+  const viewer = await startViewer(maker)
+  onTestFinished(async () => viewer.kill())
   const parts = Array.from({ length: run.pages?.parts ?? 0 }, (_, position) => maker.partOf(run, position))
   pair.commit([...parts, run])
 

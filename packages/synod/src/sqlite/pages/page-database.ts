@@ -241,6 +241,7 @@ export class PageDatabase implements ChangeHost {
 
     orFail(() => {
       file.checkUnchanged()
+      this.pending.noteBeginning()
 
       // SQLite would begin a WAL that its recovery can find.
       if (file.writesIndex && file.frames === 0) this.parts.applied.rewrite([])

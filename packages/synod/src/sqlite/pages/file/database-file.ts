@@ -120,6 +120,11 @@ export class DatabaseFile {
     return this.header[field.pageCount] as number
   }
 
+  /** SQLite reads the pages of this many frames from the database file. It is current directly after `checkUnchanged`. */
+  get copiedFrames(): number {
+    return this.opened.index.copiedFrames
+  }
+
   /** The descriptor of the database file. Closing any descriptor of that file would drop SQLite's locks. */
   get descriptor(): number {
     return this.opened.databaseFile

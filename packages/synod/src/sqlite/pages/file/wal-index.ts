@@ -101,11 +101,11 @@ export class WalIndex {
 
   /** Returns the current header. The result is `known` itself if that is still current. */
   readHeader(known?: IndexHeader): IndexHeader {
-    const { headerWords } = this
-    readAt(this.file, this.header, 0)
+    const { stateWords } = this
+    readAt(this.file, this.state, 0)
 
-    const isKnown = known?.every((word, at) => word === headerWords[at]) === true
-    return isKnown ? known : headerWords.slice()
+    const isKnown = known?.every((word, at) => word === stateWords[at]) === true
+    return isKnown ? known : stateWords.slice(0, headerBytes / 4)
   }
 
   /** Lets `changeSince` notice that the index was reset. */
@@ -136,6 +136,11 @@ export class WalIndex {
 
     const { copied, attempted } = stateWord
     return words[copied] === watched[copied] && words[attempted] === watched[attempted] ? 'none' : 'checkpoint'
+  }
+
+  /** How many frames checkpoints have copied into the database file, as of the last `readHeader` or `changeSince`. */
+  get copiedFrames(): number {
+    return this.stateWords[stateWord.copied] as number
   }
 
   /** Returns the page of each frame from `first` to `last`. Frames are numbered from 1. */

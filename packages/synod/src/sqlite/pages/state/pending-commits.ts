@@ -13,6 +13,8 @@ export interface PendingCommit extends WrittenPages {
   /** Whether it has every page of the database, because the members' files differ. */
   readonly isWhole: boolean
   readonly parts: number
+  /** Undoing a later commit gives a page another frame. */
+  readonly frames: number[]
   /** It grows as the parts are encoded. */
   readonly hashes: number[]
   /** It is right once all parts are encoded. */
@@ -33,6 +35,8 @@ export class PendingCommits {
   private newest: PendingCommit | undefined
   /** The pages that the commits have changed. A commit with several parts is left out, because none follows it. */
   private readonly changed = new Map<number, PageVersion>()
+  /** The file's `copiedFrames` when the newest transaction began. */
+  private copiedFrames = 0
   private readonly encoder = new PartEncoder()
   private readonly before = newImage()
   private readonly unwritten = newImage()
@@ -66,10 +70,17 @@ export class PendingCommits {
     return this.newest?.pageCount ?? this.applied.pageCount
   }
 
-  /** Fills `into` with a page as it is after the newest commit, which must be small and encoded. Throws if it is damaged. */
+  /** Called before each of the member's transactions. */
+  noteBeginning(): void {
+    this.copiedFrames = this.file.copiedFrames
+  }
+
+  /** Fills `into` with a page as the newest transaction has found it, until that is encoded. Throws if it is damaged. */
   readNewest(page: number, into: Uint8Array): Uint8Array {
     const { frame, hash } = this.versionOf(page)
-    return this.applied.readChecked(page, frame, hash, into)
+
+    // A page can be in both files, and it is the copy that SQLite has read that matters.
+    return this.applied.readChecked(page, frame > this.copiedFrames ? frame : 0, hash, into)
   }
 
   private versionOf(page: number): PageVersion {
@@ -148,7 +159,7 @@ export class PendingCommits {
     const hasExisted = page <= commit.pageCountBefore
 
     // SQLite may have read a page that the disk has damaged. This finds that out before the damage is replicated.
-    const before = hasExisted ? applied.readChecked(page, old.frame, old.hash, this.before) : undefined
+    const before = hasExisted ? this.readNewest(page, this.before) : undefined
     applied.preserve(page, this.changed.has(page) ? undefined : before)
 
     let version: PageVersion = { frame: 0, hash: 0 }
@@ -189,7 +200,7 @@ export class PendingCommits {
 
   /** Takes back the newest commit, which has not been encoded. */
   undoNewest(): void {
-    const { file, applied, changed, before } = this
+    const { file, applied, changed } = this
     const commits = [...this.commits]
     const undone = present(commits.pop(), 'a commit is pending')
     if (commits.length === 0) return this.undoAll()
@@ -198,13 +209,26 @@ export class PendingCommits {
     for (const page of new Set([1, ...undone.pages])) {
       if (page > undone.pageCountBefore) continue
 
-      const old = changed.get(page)
-      if (old === undefined) applied.addFrameAgain(page)
-      else file.addFrame(page, applied.readChecked(page, old.frame, old.hash, before))
+      const owner = commits.findLast(({ pages }) => changed.has(page) && pages.includes(page))
+      if (owner === undefined) {
+        changed.delete(page)
+        applied.addFrameAgain(page)
+      } else {
+        this.addFrameAgain(owner, page)
+      }
     }
     applied.flushPreservers()
     file.commitFrames(undone.pageCountBefore)
     this.keepOnly(commits)
+  }
+
+  /** Adds a page as `owner` has left it. SQLite uses the new frame from then on, so that is the one to check. */
+  private addFrameAgain(owner: PendingCommit, page: number): void {
+    const { frame: oldFrame, hash } = this.versionOf(page)
+    const frame = this.file.addFrame(page, this.applied.readChecked(page, oldFrame, hash, this.before))
+
+    this.changed.set(page, { frame, hash })
+    owner.frames[owner.pages.indexOf(page)] = frame
   }
 
   /** Like `undoNewest`, but writes nothing. Another program that is reading the commit may get an error or wrong data. */
