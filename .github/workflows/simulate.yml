@@ -41,6 +41,19 @@ jobs:
           name: replay-${{ matrix.subject }}
           path: synod-*.json
 
+  differential:
+    name: synod/libsql against a local file
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npm run differential -- --minutes 60 --seed ${{ github.run_number }}00000
+
   mutants:
     name: mutants of ${{ matrix.campaign }}
     runs-on: ubuntu-latest
