@@ -45,7 +45,7 @@ export class ReadOrder {
     return this.lastWrite
   }
 
-  /** Holds back the single writes after the job with this order, until the hold is released. */
+  /** Holds back the writes and transactions after the job with this order, until the hold is released. */
   hold(after: number): Hold {
     this.dropReleased()
 

@@ -384,7 +384,7 @@ export class Scheduler {
   }
 
   private isHeldBack(job: TransactionJob): boolean {
-    return !(job instanceof InteractiveJob) && job.attempts === 0 && this.parts.readOrder.holdsBack(job)
+    return job.attempts === 0 && this.parts.readOrder.holdsBack(job)
   }
 
   private workIfPossible(now: number): void {
