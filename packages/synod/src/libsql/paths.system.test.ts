@@ -382,6 +382,19 @@ describe('a transaction', () => {
     expect(await inTransaction(client, 'PRAGMA integrity_check')).toEqual(['ok'])
   })
 
+  test('of the mode `read` may write after a query of a view that calls changes()', { tags: 'linux' }, async () => {
+    const [client, other] = await twoClients('CREATE TABLE t (v)', 'CREATE VIEW last AS SELECT changes() FROM t')
+    await other.execute('CREATE TABLE visits (page)')
+    const transaction = await client.transaction('read')
+    await transaction.execute('SELECT * FROM last')
+    await other.execute("INSERT INTO visits VALUES ('/')")
+
+    await transaction.execute('INSERT INTO t VALUES (1)')
+    await transaction.commit()
+
+    expect(await column(other, 'SELECT v FROM t')).toEqual([1])
+  })
+
   const sales = [
     'CREATE TABLE sales (n)',
     'INSERT INTO sales VALUES (3)',

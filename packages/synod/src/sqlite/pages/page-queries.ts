@@ -277,6 +277,7 @@ export class PageQueries {
       query: (sql, values) => this.unlessDisturbed(view, () => orElse(() => query(sql, values), this.recover)),
       isOpen: () => view.endReason === undefined,
       isCurrent: () => this.database.file.isOpen && this.database.visibleState.changes === changes,
+      hasUsedConnection: () => view.hasUsedConnection === true,
       close: () => views.end(view, 'it was closed'),
     }
   }
@@ -327,6 +328,7 @@ export class PageQueries {
   /** To become a transaction would take the write lock, so this waits for another client's statement on the thread. */
   private queryInOnOwnConnection(view: View, query: Query): Eventual<SqlResult> {
     this.checkUsable(view)
+    view.hasUsedConnection = true
     if (!this.isThreadWriting) return this.queryOnOwnConnection(query, view)
 
     return this.unlessClosed(this.parts.views.changed.then(() => this.queryInOnOwnConnection(view, query)))

@@ -14,6 +14,8 @@ export interface View {
   readonly openedAt: number
   /** Whether one of its queries is running on a thread. */
   isRunning: boolean
+  /** Whether one of its queries has run on the client's own connection. */
+  hasUsedConnection?: boolean
   /** Why it serves no further query. */
   endReason?: string
 }
