@@ -6,6 +6,7 @@ import type { SqlValue } from '../../database.ts'
 import { prepareOne } from '../../interactive/one-statement.ts'
 import { bytesOf, type nativeArgumentsOf } from '../../interactive/parameters.ts'
 import { rowsWithin } from '../../interactive/result-size.ts'
+import { finalize } from './finalize.ts'
 import { RepeatableInputs } from './repeatable-inputs.ts'
 
 export type Authorizer = NonNullable<Parameters<DatabaseSync['setAuthorizer']>[0]>
@@ -18,6 +19,8 @@ export interface NativeStatement {
   /** Fails with `ResultTooLarge` if the rows exceed the limit, which may be infinite. */
   all(parameters: NativeArguments, bytesMax: number): Eventual<SqlValue[][]>
   run(parameters: NativeArguments): Eventual<StatementResultingChanges>
+  /** Frees the statement's memory. It must not run afterward. */
+  close(): void
 }
 
 /**
@@ -104,6 +107,9 @@ export class LocalDatabase implements Database {
         } finally {
           releaseParameters(native, parameters)
         }
+      },
+      close: () => {
+        if (this.db.isOpen) finalize(native)
       },
     }
   }

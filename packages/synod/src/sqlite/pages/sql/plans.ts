@@ -14,6 +14,7 @@ import { sqliteConstants } from '../../node-sqlite.ts'
 import { scanTokens } from '../../statements/sql-tokens.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import { counterFunctions } from './counters.ts'
+import { finalize } from './finalize.ts'
 import { cachedLengthMax, StatementCache } from './statement-cache.ts'
 import { isLiteral, type Statement } from './statement.ts'
 import { TableTrees } from './table-trees.ts'
@@ -172,7 +173,9 @@ export class Plans {
       db.exec(`PRAGMA foreign_keys = ${hasForeignKeys ? 'ON' : 'OFF'}`)
 
       this.isRecursive = false
-      program = db.prepare(`EXPLAIN ${sql}`).all() as unknown as Instruction[]
+      const explanation = db.prepare(`EXPLAIN ${sql}`)
+      program = explanation.all() as unknown as Instruction[]
+      finalize(explanation)
     } catch {
       // The statement will report its error when it runs.
       return idle

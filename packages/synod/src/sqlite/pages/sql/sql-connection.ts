@@ -15,7 +15,7 @@ import { deferral } from './deferral.ts'
 import { refreshFullTextTables } from './full-text.ts'
 import { allowsGrouping, groupObstacles } from './grouping.ts'
 import { reachesSqlite, refusalOf } from './rules.ts'
-import { StatementCache } from './statement-cache.ts'
+import { cachedLengthMax, StatementCache } from './statement-cache.ts'
 import type { Statement } from './statement.ts'
 
 /** What SQLite's authorizer has reported about a statement, including its triggers. */
@@ -59,7 +59,9 @@ export class SqlConnection {
   effects: Effects = noEffects()
   /** Whether SQLite cannot load the schema, because that uses a function which this connection has replaced. */
   rejectsDefinition = false
-  private readonly prepared = new StatementCache<Prepared>()
+  private readonly prepared = new StatementCache<Prepared>(({ native }) => native.close())
+  /** What was prepared for the current statement, and is not cached. */
+  private readonly singleUse: NativeStatement[] = []
   private settings: SessionState['settings'] = initialSessionState.settings
   /** Identifies the schema that the connection has last used. */
   private schemaId: number | undefined
@@ -335,13 +337,18 @@ export class SqlConnection {
   }
 
   private readonly succeeded = (result: SqlResult): SqlResult => {
-    this.current = undefined
+    this.endStatement()
     return result
   }
 
   private readonly failed = (cause: unknown): never => {
-    this.current = undefined
+    this.endStatement()
     throw this.refusal === undefined ? cause : new Error(this.refusal)
+  }
+
+  private endStatement(): void {
+    this.current = undefined
+    while (this.singleUse.length > 0) this.singleUse.pop()?.close()
   }
 
   private prepare(statement: Statement): Prepared {
@@ -353,10 +360,10 @@ export class SqlConnection {
     }
 
     if (pragma !== undefined && hasEffect(pragma)) this.checkSyntax(sql)
-    const prepared = this.prepareText(sql)
 
     const isReusable = kind === 'query' || kind === 'write' || kind === 'savepoint'
-    return isReusable ? this.prepared.add(sql, prepared) : prepared
+    const isCached = isReusable && sql.length <= cachedLengthMax
+    return isCached ? this.prepared.add(sql, this.prepareWithEffects(sql)) : this.prepareText(sql)
   }
 
   /** A setting takes effect before SQLite has parsed the rest of its pragma. If that failed, nobody would note it. */
@@ -369,7 +376,14 @@ export class SqlConnection {
     }
   }
 
+  /** The result is closed when the current statement ends. */
   protected prepareText(sql: string): Prepared {
+    const prepared = this.prepareWithEffects(sql)
+    this.singleUse.push(prepared.native)
+    return prepared
+  }
+
+  private prepareWithEffects(sql: string): Prepared {
     this.effects = noEffects()
     return Object.assign(this.effects, { native: this.db.prepare(sql) })
   }

@@ -9,6 +9,12 @@ const totalLengthMax = 2 ** 20
 export class StatementCache<Value> {
   private readonly entries = new Map<string, Value>()
   private totalLength = 0
+  private readonly release: ((value: Value) => void) | undefined
+
+  /** `release` is called for each value that leaves the cache. */
+  constructor(release?: (value: Value) => void) {
+    this.release = release
+  }
 
   get(sql: string): Value | undefined {
     return this.entries.get(sql)
@@ -19,10 +25,11 @@ export class StatementCache<Value> {
     if (sql.length > cachedLengthMax) return value
     this.totalLength += sql.length
 
-    for (const oldest of this.entries.keys()) {
+    for (const [oldest, dropped] of this.entries) {
       if (this.entries.size < entriesMax && this.totalLength <= totalLengthMax) break
       this.entries.delete(oldest)
       this.totalLength -= oldest.length
+      this.release?.(dropped)
     }
 
     this.entries.set(sql, value)
@@ -30,6 +37,7 @@ export class StatementCache<Value> {
   }
 
   clear(): void {
+    for (const dropped of this.entries.values()) this.release?.(dropped)
     this.entries.clear()
     this.totalLength = 0
   }

@@ -10,6 +10,7 @@ import type { MessagePort } from 'node:worker_threads'
 import { openWithExtensionsCode, type Extensions } from '../../extensions.ts'
 import { bytesPerValue } from '../../interactive/result-size.ts'
 import type { Authorizer, NativeArguments } from '../sql/database.ts'
+import { finalizeCode } from '../sql/finalize.ts'
 
 /** The places of the two counters of messages, in shared memory. Each side sleeps until the other raises its counter. */
 export const counters = { toThread: 0, toMember: 1 } as const
@@ -62,6 +63,7 @@ export const program: string = `
   let rowsLeft = []
   let nextRow = 0
   ${openWithExtensionsCode}
+  ${finalizeCode}
 
   function receive() {
     for (;;) {
@@ -97,6 +99,7 @@ export const program: string = `
 
   function prepare(connection, sql) {
     if (connection.cachedLength > ${cachedLengthMax}) {
+      for (const cached of connection.statements.values()) finalize(cached)
       connection.statements.clear()
       connection.cachedLength = 0
     }
@@ -106,6 +109,7 @@ export const program: string = `
     statement.setReturnArrays(true)
     statement.setAllowBareNamedParameters(false)
 
+    if (connection.statements.has(sql)) finalize(connection.statements.get(sql))
     connection.statements.set(sql, statement)
     connection.cachedLength += sql.length + 1000
     return statement

@@ -66,6 +66,8 @@ export class RemoteDatabase implements Database {
       columnTypes: columns.map(({ type }) => type ?? ''),
       all: (parameters, bytesMax) => this.all(sql, parameters, bytesMax),
       run: (parameters) => this.start<StatementResultingChanges>({ type: 'run', connection, sql, parameters }, sql),
+      // The thread limits its statements by itself.
+      close: () => {},
     }
   }
 
