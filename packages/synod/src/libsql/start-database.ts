@@ -33,14 +33,15 @@ export async function startDatabase(
   try {
     return await importAndStart(settings, log, launch)
   } catch (error) {
-    if (!isChangedOutside(error) || !hasPeers(member)) throw error
+    const change = outsideChangeIn(error)
+    if (change === undefined || !hasPeers(member)) throw error
 
     const oldState = await repairOncePeersAreUp(member, launch.signal).catch((cause: unknown) => {
       log.error(`cannot get the database from the other members: ${messageOf(cause)}`, { error: cause })
       throw error
     })
     log.warn('this member gets the database from its peers, because its own cannot be used', {
-      reason: messageOf(error),
+      reason: change.message,
       oldState,
     })
 
@@ -73,8 +74,10 @@ function mayNeedReplay(member: MemberConfig): boolean {
   return hasPeers(member) || member.archive !== undefined || hasMember(member.data) || existsSync(path)
 }
 
-function isChangedOutside(error: unknown): boolean {
-  return error instanceof ChangedOutside || (isError(error) && isChangedOutside(error.cause))
+/** Searches the error and its causes. The outer errors add advice for a repair by hand. */
+function outsideChangeIn(error: unknown): ChangedOutside | undefined {
+  if (error instanceof ChangedOutside) return error
+  return isError(error) ? outsideChangeIn(error.cause) : undefined
 }
 
 /** If the member founds a cluster, it first imports the file in `url`. */

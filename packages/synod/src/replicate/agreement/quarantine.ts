@@ -24,7 +24,7 @@ type WrongData = Halt & { readonly code: keyof typeof quarantineFiles }
 
 const remedy =
   'This member stays stopped. If a majority of the members is intact, repair it with `repairFromPeers`. Otherwise, ' +
-  'restore a backup, which `backupFromDirectory` can write from the member of your choice'
+  'restore a backup. `backupFromDirectory` can write one from any member whose database is not damaged'
 const reasonBytesMax = 4096
 
 /**

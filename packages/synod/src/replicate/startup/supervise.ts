@@ -20,16 +20,16 @@ export async function supervise(
   const { joinsAutomatically = false, log } = replica.parts
   if (joinsAutomatically) adviseOnReplacement(reason.message, log)
 
-  await keepDivergedState(replica, dataDirectory, log)
+  await keepWrongState(replica, dataDirectory, log)
   await close()
   replica.stopped(reason)
 }
 
 /**
- * If the member has halted because its state differs from the majority's, saves that state for inspection. Replaying
- * the log might not reproduce it.
+ * If the member has halted because its state is damaged or differs from the majority's, saves that state for
+ * inspection. Replaying the log might not reproduce it.
  */
-async function keepDivergedState(
+async function keepWrongState(
   { member, machine, quarantine }: Replica,
   dataDirectory: string,
   log: Logger,
@@ -40,9 +40,9 @@ async function keepDivergedState(
   // A state can be saved only if no log entry is partly applied.
   const isBetweenEntries = !machine.hasHalted && member.state.allows.saving
   if (!isBetweenEntries)
-    return log.warn('the diverged state is not kept, because the member stopped in the middle of a log entry')
+    return log.warn('the latest state is not saved for inspection, because the member stopped during a log entry')
 
   await keepState(dataDirectory, member.applied, machine).catch((error: unknown) =>
-    log.error('cannot keep the diverged state for inspection', { error }),
+    log.error('cannot save the latest state for inspection', { error }),
   )
 }

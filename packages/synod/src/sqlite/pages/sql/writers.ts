@@ -16,9 +16,10 @@ export interface DatabaseState {
 }
 
 const skippedIndexWarning =
-  'an index or a generated column calls a date function without arguments, such as unixepoch(). Synod 0.4.0 could ' +
-  'skip such an index, so if that release has written to this database, run `PRAGMA integrity_check`. If it reports ' +
-  'an index, drop that, delete any duplicate rows, and create it again with a single `execute` on Linux'
+  'an index or a generated column calls a date function without arguments, such as unixepoch(). A new database ' +
+  'needs no action. If an earlier release has written to this one, it may have skipped that index, so run ' +
+  '`PRAGMA integrity_check`. If that reports an index, drop it, delete any duplicate rows, and create it again with ' +
+  'a single `execute` on Linux'
 
 /**
  * The clients' connections. Each client may have one on the member's thread, and one on the thread for slow writes.
