@@ -112,7 +112,7 @@ Examples:
   synod simulate replicate --hours 1                # replicate(), under faults
   synod simulate joining --hours 1                  # join: 'auto', under faults
   synod simulate libsql --hours 1                   # transactions, under faults
-  synod simulate pages --hours 1                    # SQLite's files, under faults
+  synod simulate pages --hours 1                    # files of SQLite
   synod simulate failure-detectors --svg quality.svg
   synod simulate --seed-index 3 --seed-count 1000   # seeds 3001 to 4000
   synod simulate --seed 17                          # one run, in detail
