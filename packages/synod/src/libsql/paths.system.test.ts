@@ -146,6 +146,19 @@ describe("a client's settings", () => {
     expect(await reads(client)).toEqual(['x', 'x'])
   })
 
+  test('do not break its own queries after a change of the schema', async () => {
+    const [client] = await twoClients(...likeIndex, "INSERT INTO users VALUES ('x')", 'PRAGMA case_sensitive_like = ON')
+    const reads = async (): Promise<unknown[]> => [
+      ...(await column(client, "SELECT mail LIKE 'X' FROM users WHERE rowid = 1")),
+      ...(await column(client, "SELECT max(mail LIKE 'X') FROM users")),
+    ]
+    expect(await reads()).toEqual([0, 0])
+
+    await client.execute('CREATE TABLE visits (page)')
+
+    expect(await reads()).toEqual([0, 0])
+  })
+
   test('do not stop the member if they make a rollback fail', async () => {
     const [client, other] = await twoClients(...likeIndex, 'PRAGMA case_sensitive_like = ON')
     const transaction = await client.transaction('write')
@@ -266,6 +279,14 @@ describe('the counters', () => {
 
     expect(await column(client, 'SELECT * FROM total')).toEqual([13])
     expect(await inTransaction(client, 'SELECT * FROM total')).toEqual([13])
+  })
+
+  test('are exact in a view after a group was rolled back', async () => {
+    const [client] = await twoClients('CREATE TABLE t (v UNIQUE)', 'CREATE VIEW total AS SELECT total_changes()')
+
+    expect(await together(client, insert, insert)).toEqual([true, false])
+
+    expect(await inTransaction(client, 'SELECT * FROM total')).toEqual([3])
   })
 
   test('may be called with a star', async () => {

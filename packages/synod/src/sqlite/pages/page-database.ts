@@ -86,7 +86,7 @@ export class PageDatabase implements ChangeHost {
     this.isRealTime = parts.isRealTime
     this.pending = new PendingCommits(file, applied)
     this.readers = new Readers(file, this.pending)
-    this.writers = new Writers(file, threads, parts.log)
+    this.writers = new Writers(file, threads, parts.log, () => this.plans.hasViewWithTotal)
     this.newestPlans = new Plans(file, () => orFail(() => applied.publish()))
     this.statementEnded = parts.statementEnded
     file.afterMove = (reason) => this.connectionsClosed(reason)
@@ -161,7 +161,7 @@ export class PageDatabase implements ChangeHost {
     const state = session?.state ?? initialSessionState
 
     // In the slower way, this may close the only connection that sees the applied state.
-    this.readers.closeUnfit(state.settings)
+    this.readers.closeUnfit(state.settings, this.isInDraft ? this.newestSchemaId : this.appliedSchemaId)
     this.keepAppliedStateInReach()
 
     const reader = this.tryReader()

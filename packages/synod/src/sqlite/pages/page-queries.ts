@@ -234,7 +234,7 @@ export class PageQueries {
       isShort &&= database.isShortOn(schemaId, statement, context.hasForeignKeys)
     }
 
-    database.readers.closeUnfit(context.session.state.settings)
+    database.readers.closeUnfit(context.session.state.settings, schemaId)
     if (isShort && database.canReadNow()) return undefined
 
     const view = this.newView(context, false)
@@ -358,9 +358,9 @@ export class PageQueries {
     return reader === undefined ? this.unlessClosed(this.runWhenPossible(view, isShort, run)) : run(reader)
   }
 
-  private readerAt({ header, settings }: View): SqlConnection | undefined {
+  private readerAt({ header, settings, schemaId }: View): SqlConnection | undefined {
     const { readers, isWriting } = this.database
-    readers.closeUnfit(settings)
+    readers.closeUnfit(settings, schemaId)
     return orFail(() => readers.at(header, isWriting))
   }
 
@@ -380,7 +380,7 @@ export class PageQueries {
         this.checkUsable(view)
         const isHeld = lent !== undefined && view.header === views.heldHeader
         const begin = (): SqlConnection | undefined =>
-          lent === undefined ? this.readerAt(view) : lent.at(view.header, view.settings, this.database.isWriting)
+          lent === undefined ? this.readerAt(view) : lent.at(view.header, view, this.database.isWriting)
 
         const reader = isHeld ? undefined : orFail(begin)
         view.isRunning = reader !== undefined

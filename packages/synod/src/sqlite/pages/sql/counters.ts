@@ -141,6 +141,11 @@ export class Counters {
     return writeAndRollBack(hasWrongRowid && lastRows === 0n ? 1n : 0n, lastRows, lastInsertRowid)
   }
 
+  /** Whether the connection has counted so many rows that `restoringSql` cannot give it the total. Follows `expect`. */
+  get hasCountedTooMany(): boolean {
+    return this.wanted.totalChanges !== this.actual.totalChanges && this.missingTotal < this.wanted.changes
+  }
+
   /** The authorizer does not report a call in a default, so a small count is restored in any case. */
   private needsChanges(calls: ReadonlySet<Counter>): boolean {
     return calls.has('changes') || this.wanted.changes <= fewRows

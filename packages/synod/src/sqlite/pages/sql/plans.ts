@@ -46,6 +46,7 @@ interface SchemaFacts {
   readonly usesTimeZone: boolean
   /** Whether a partial index, or one on an expression, has a literal that a statement must repeat to use it. */
   readonly hasIndexWithLiteral: boolean
+  readonly hasViewWithTotal: boolean
   readonly trees: TableTrees
 }
 
@@ -128,6 +129,11 @@ export class Plans {
     return hasCollations || [...functions].some((name) => name === virtualUpdate || added.has(name.toLowerCase()))
   }
 
+  /** Whether a view may call `total_changes()`. */
+  get hasViewWithTotal(): boolean {
+    return this.facts?.hasViewWithTotal === true
+  }
+
   private cached(key: string, statement: Statement, hasForeignKeys: boolean): Plan {
     const cache = hasForeignKeys ? this.withForeignKeys : this.withoutForeignKeys
     return cache.get(key) ?? cache.add(key, this.explain(statement, hasForeignKeys))
@@ -201,6 +207,7 @@ function factsOf(db: DatabaseSync): SchemaFacts {
     smallTables: new Set([1, Number(sequence?.['rootpage'])]),
     usesTimeZone: definitions.some(({ tokens }) => mayUseTimeZone(tokens)),
     hasIndexWithLiteral: definitions.some(({ type, tokens }) => type === 'index' && tokens.some(isLiteral)),
+    hasViewWithTotal: rows.some(({ type, sql }) => type === 'view' && /total_changes/i.test(String(sql))),
     trees: new TableTrees(rows),
   }
 }

@@ -17,6 +17,11 @@ export function newReader(db: Database): SqlConnection {
   return new SqlConnection(db)
 }
 
+/** A reader that is not fit for a query must be replaced with a new one. */
+export function isFit(reader: SqlConnection, wanted: SessionState['settings'], schemaId: number): boolean {
+  return reader.canServe(wanted) && reader.canUseSchema(schemaId)
+}
+
 /**
  * The connections on which queries run, on the member's thread.
  * Each keeps a read transaction open for as long as its commit is wanted.
@@ -66,10 +71,10 @@ export class Readers {
     return this.at(header, isWriting)
   }
 
-  /** Closes the connections on which another client's settings have left a trace that these settings must not have. */
-  closeUnfit(wanted: SessionState['settings']): void {
-    for (const reader of this.reading.values()) if (!reader.canServe(wanted)) reader.close()
-    for (const reader of this.idle) if (!reader.canServe(wanted)) reader.close()
+  /** Closes the connections on which earlier settings have left a trace that these settings or this schema cannot have. */
+  closeUnfit(wanted: SessionState['settings'], schemaId: number): void {
+    for (const reader of this.reading.values()) if (!isFit(reader, wanted, schemaId)) reader.close()
+    for (const reader of this.idle) if (!isFit(reader, wanted, schemaId)) reader.close()
   }
 
   /** Whether this connection is one that `at` has returned. */

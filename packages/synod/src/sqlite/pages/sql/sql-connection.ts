@@ -50,7 +50,12 @@ const noEffects = (): Effects => ({
 
 export interface Prepared extends Effects {
   readonly native: NativeStatement
+  /** How often SQLite has asked the authorizer while it prepared the statement, with its triggers and views. */
+  readonly actions: number
 }
+
+/** Node.js does not report the size of a statement's bytecode, so each action counts as this many characters of text. */
+const sizeOfAction = 64
 
 /** One of SQLite's connections, on which the user's statements run. Its methods throw for a statement that fails. */
 export class SqlConnection {
@@ -59,7 +64,10 @@ export class SqlConnection {
   effects: Effects = noEffects()
   /** Whether SQLite cannot load the schema, because that uses a function which this connection has replaced. */
   rejectsDefinition = false
-  private readonly prepared = new StatementCache<Prepared>(({ native }) => native.close())
+  private readonly prepared = new StatementCache<Prepared>({
+    extraSizeOf: ({ actions }) => actions * sizeOfAction,
+    release: ({ native }) => native.close(),
+  })
   /** What was prepared for the current statement, and is not cached. */
   private readonly singleUse: NativeStatement[] = []
   private settings: SessionState['settings'] = initialSessionState.settings
@@ -69,6 +77,7 @@ export class SqlConnection {
   private current: Statement | undefined
   private refusal: string | undefined
   private ignoresPragma = false
+  private actions = 0
   private isSchemaPlain: boolean | undefined
   /** The commit that the connection has last seen, and SQLite's `data_version` for it. */
   private lastSeen: { readonly header: IndexHeader; readonly dataVersion: bigint } | undefined
@@ -83,6 +92,7 @@ export class SqlConnection {
     const codes = sqliteConstants()
     const { current } = this
     if (current === undefined) return codes.SQLITE_OK
+    this.actions++
 
     if (action === codes.SQLITE_READ) {
       this.noteRead(foldCase(first ?? ''))
@@ -177,6 +187,11 @@ export class SqlConnection {
   useSchema(schemaId: number): void {
     if (this.schemaId !== schemaId) this.reloadSchema()
     this.schemaId = schemaId
+  }
+
+  /** Once `case_sensitive_like` was set, SQLite refuses to load a schema that has LIKE in an index. */
+  canUseSchema(schemaId: number): boolean {
+    return this.schemaId === schemaId || !this.settings.has('case_sensitive_like')
   }
 
   /** Loads all of the schema or none, even if the client has switched `writable_schema` on. */
@@ -385,7 +400,10 @@ export class SqlConnection {
 
   private prepareWithEffects(sql: string): Prepared {
     this.effects = noEffects()
-    return Object.assign(this.effects, { native: this.db.prepare(sql) })
+    this.actions = 0
+
+    const native = this.db.prepare(sql)
+    return Object.assign(this.effects, { native, actions: this.actions })
   }
 
   private runPrepared(

@@ -1,19 +1,25 @@
 /** A longer statement probably has its values in its text, and would only fill the cache's memory. */
 export const cachedLengthMax = 100_000
 
-/** What is known about a statement grows with its text, so a cache limits both their number and their total length. */
+/** A cache limits both the number of its statements and their total size, which is measured in characters of text. */
 const entriesMax = 1000
-const totalLengthMax = 2 ** 20
+const totalSizeMax = 2 ** 20
+
+interface CacheOptions<Value> {
+  /** For values that may be large although their text is short. */
+  readonly extraSizeOf?: (value: Value) => number
+  /** Called for each value that leaves the cache. */
+  readonly release?: (value: Value) => void
+}
 
 /** Keeps a value for each of the latest statements. */
 export class StatementCache<Value> {
   private readonly entries = new Map<string, Value>()
-  private totalLength = 0
-  private readonly release: ((value: Value) => void) | undefined
+  private readonly options: CacheOptions<Value>
+  private totalSize = 0
 
-  /** `release` is called for each value that leaves the cache. */
-  constructor(release?: (value: Value) => void) {
-    this.release = release
+  constructor(options: CacheOptions<Value> = {}) {
+    this.options = options
   }
 
   get(sql: string): Value | undefined {
@@ -23,22 +29,26 @@ export class StatementCache<Value> {
   /** Adds a text that is not in the cache, and drops the oldest ones to make room. Returns the value. */
   add(sql: string, value: Value): Value {
     if (sql.length > cachedLengthMax) return value
-    this.totalLength += sql.length
+    this.totalSize += this.sizeOf(sql, value)
 
     for (const [oldest, dropped] of this.entries) {
-      if (this.entries.size < entriesMax && this.totalLength <= totalLengthMax) break
+      if (this.entries.size < entriesMax && this.totalSize <= totalSizeMax) break
       this.entries.delete(oldest)
-      this.totalLength -= oldest.length
-      this.release?.(dropped)
+      this.totalSize -= this.sizeOf(oldest, dropped)
+      this.options.release?.(dropped)
     }
 
     this.entries.set(sql, value)
     return value
   }
 
+  private sizeOf(sql: string, value: Value): number {
+    return sql.length + (this.options.extraSizeOf?.(value) ?? 0)
+  }
+
   clear(): void {
-    for (const dropped of this.entries.values()) this.release?.(dropped)
+    for (const dropped of this.entries.values()) this.options.release?.(dropped)
     this.entries.clear()
-    this.totalLength = 0
+    this.totalSize = 0
   }
 }

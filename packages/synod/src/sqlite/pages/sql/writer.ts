@@ -50,6 +50,12 @@ export class Writer extends SqlConnection {
     this.renewDeferral()
   }
 
+  /** Whether only a new connection can have the client's `total_changes()`, as after a group was rolled back. */
+  hasCountedTooMany(): boolean {
+    this.counters.expect(this.session.state)
+    return this.counters.hasCountedTooMany
+  }
+
   /** Records in the session what a transaction has left behind. */
   saveSessionState(): void {
     const { lastInsertRowid, changes, totalChanges } = this.counters.read()

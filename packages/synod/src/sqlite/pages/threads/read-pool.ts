@@ -1,9 +1,9 @@
 import { Queue } from '../../../core/index.ts'
-import type { SessionState } from '../../interactive/session.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import type { IndexHeader } from '../file/wal-index.ts'
-import { newReader } from '../sql/readers.ts'
+import { isFit, newReader } from '../sql/readers.ts'
 import type { SqlConnection } from '../sql/sql-connection.ts'
+import type { View } from '../views.ts'
 import type { SqlThread } from './sql-thread.ts'
 import type { Threads } from './threads.ts'
 
@@ -31,8 +31,8 @@ export class ReadThread {
   }
 
   /** Returns a connection that sees this commit, or undefined if the file cannot show it at the moment. */
-  at(header: IndexHeader, settings: SessionState['settings'], isWriting: boolean): SqlConnection | undefined {
-    if (this.reader?.canServe(settings) === false) this.reader.close()
+  at(header: IndexHeader, view: Pick<View, 'settings' | 'schemaId'>, isWriting: boolean): SqlConnection | undefined {
+    if (this.reader !== undefined && !isFit(this.reader, view.settings, view.schemaId)) this.reader.close()
     if (this.reader?.db.isOpen !== true) this.reader = newReader(this.file.connectOn(this.thread, { readOnly: true }))
     const { reader } = this
     if (this.header === header && reader.db.isTransaction) return reader
@@ -43,7 +43,7 @@ export class ReadThread {
     if (reader.tryAdvanceTo(header)) return reader
 
     reader.close()
-    return this.at(header, settings, isWriting)
+    return this.at(header, view, isWriting)
   }
 
   /** Whether a query is running here, on the member's current files. */
