@@ -193,7 +193,7 @@ describe("a client's settings", () => {
     expect(await column(client, 'PRAGMA schema_version')).toEqual([1])
   })
 
-  test('may need the schema, although an index in it calls unixepoch()', async () => {
+  test('may need the schema, although an index in it calls unixepoch()', { tags: 'linux' }, async () => {
     const [client] = await twoClients(
       'CREATE TABLE bans (user, until)',
       'CREATE INDEX current ON bans (user) WHERE until IS NULL OR until > unixepoch()',
