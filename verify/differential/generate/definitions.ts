@@ -86,7 +86,7 @@ export function createIndexWithClock(context: Context): string {
   return `CREATE ${index} WHERE amount IS NOT 13 OR amount > ${draw.of(['unixepoch()', 'date()'])}`
 }
 
-/** Returns a query with the usual columns. */
+/** Returns a query with the usual columns. It calls no counter, which the manual allows to be out of order in a view. */
 export function viewBody(context: Context): string {
   const { draw } = context
   const table = anyTable(context)
@@ -96,7 +96,6 @@ export function viewBody(context: Context): string {
     `SELECT id, amount, label, parent FROM ${table}`,
     `SELECT id, amount, label, parent FROM ${table} WHERE amount > 3`,
     `SELECT x.id, y.amount, x.label, x.parent FROM ${table} x LEFT JOIN ${anyTable(context)} y ON y.id = x.parent`,
-    `SELECT id, ${draw.of(['changes()', 'last_insert_rowid()'])} AS amount, label, parent FROM ${table}`,
     `SELECT id, ${columnCount} AS amount, label, parent FROM ${table}`,
   ])
 }
