@@ -403,18 +403,24 @@ describe('a transaction', () => {
     expect(await inTransaction(client, 'PRAGMA integrity_check')).toEqual(['ok'])
   })
 
-  test('of the mode `read` may write after a query of a view that calls changes()', { tags: 'linux' }, async () => {
-    const [client, other] = await twoClients('CREATE TABLE t (v)', 'CREATE VIEW last AS SELECT changes() FROM t')
-    await other.execute('CREATE TABLE visits (page)')
-    const transaction = await client.transaction('read')
-    await transaction.execute('SELECT * FROM last')
-    await other.execute("INSERT INTO visits VALUES ('/')")
+  test.each([
+    { path: 'a reader', query: 'SELECT changes()' },
+    { path: 'its own connection', query: 'SELECT * FROM pragma_foreign_keys' },
+  ])(
+    'of the mode `read` may write after a view has asked about the client on $path',
+    { tags: 'linux' },
+    async ({ query }) => {
+      const [client, other] = await twoClients('CREATE TABLE t (v)', `CREATE VIEW last AS ${query}`)
+      const transaction = await client.transaction('read')
+      await transaction.execute('SELECT * FROM last')
+      await other.execute('CREATE TABLE visits (page)')
 
-    await transaction.execute('INSERT INTO t VALUES (1)')
-    await transaction.commit()
+      await transaction.execute('INSERT INTO t VALUES (1)')
+      await transaction.commit()
 
-    expect(await column(other, 'SELECT v FROM t')).toEqual([1])
-  })
+      expect(await column(other, 'SELECT v FROM t')).toEqual([1])
+    },
+  )
 
   const sales = [
     'CREATE TABLE sales (n)',

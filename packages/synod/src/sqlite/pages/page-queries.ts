@@ -348,6 +348,7 @@ export class PageQueries {
       if (counters !== undefined) readers.counters = counters
 
       return reader.query(statement, values, view.session.resultBytesMax, (effects) => {
+        view.hasUsedConnection ||= effects.readCounters.size > 0
         checkReaderCanAnswer(effects, counters !== undefined)
         database.paths.add(isOnThread ? 'query_on_thread' : 'query_on_view')
       })
