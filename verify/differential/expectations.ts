@@ -19,6 +19,11 @@ export interface Expectation {
   readonly afterFailure: Outcomes[]
 }
 
+/** After its own change of the schema, a connection may have other estimates for its plans than a new one would. */
+function changesSchema({ statements }: Call): boolean {
+  return statements.some(({ sql }) => /^(?:CREATE|ALTER|DROP)\b/.test(sql))
+}
+
 export function expectationsOf({ reconnects, calls }: Burst, client: FileClient): Expectation[] {
   if (reconnects) client.reconnect()
   else client.refresh()
@@ -42,6 +47,7 @@ export function expectationsOf({ reconnects, calls }: Burst, client: FileClient)
 
     tryReads()
     expectation.inOrder = client.call(expectation.call, tryReads)
+    if (changesSchema(expectation.call)) client.refresh()
     hasWriteFailed ||= expectation.inOrder.some((outcome) => outcome.includes('fails with'))
   }
 
