@@ -227,14 +227,15 @@ export class DatabaseFile {
    */
   followCommits(): Map<number, number> {
     const { opened, header: before } = this
-    const first = framesIn(before) + 1
-    const after = opened.index.readHeader(before)
-    const pages = opened.index.pagesIn(first, framesIn(after))
 
     // With an index that was reset meanwhile, SQLite would have worked on the wrong pages.
     const frames = new Map<number, number>()
     this.checkIndex()
     if (this.opened !== opened) return frames
+
+    const first = framesIn(before) + 1
+    const after = opened.index.headerAtLastRead(before)
+    const pages = opened.index.pagesIn(first, framesIn(after))
 
     // SQLite starts the WAL over once another program has copied all its frames. The commit would look like none at all.
     if (!continuesFrom(before, after))
@@ -530,7 +531,8 @@ export class DatabaseFile {
 
   /** Without `writesIndex`, another program's rebuild finds all frames, except those that `hideFromRecovery` has cut off. */
   private get changeOfRebuiltIndex(): IndexChange {
-    const lacksFrames = !this.isCheckpointing && framesIn(this.opened.index.readHeader(this.header)) < this.frames
+    const shown = this.opened.index.readHeader(this.header)
+    const lacksFrames = framesIn(shown) < this.frames && !this.isCheckpointing
     return lacksFrames ? 'reset' : 'none'
   }
 

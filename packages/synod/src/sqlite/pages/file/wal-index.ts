@@ -101,9 +101,13 @@ export class WalIndex {
 
   /** Returns the current header. The result is `known` itself if that is still current. */
   readHeader(known?: IndexHeader): IndexHeader {
-    const { stateWords } = this
     readAt(this.file, this.state, 0)
+    return this.headerAtLastRead(known)
+  }
 
+  /** Like `readHeader`, as of the last call of that or of `changeSince`. */
+  headerAtLastRead(known?: IndexHeader): IndexHeader {
+    const { stateWords } = this
     const isKnown = known?.every((word, at) => word === stateWords[at]) === true
     return isKnown ? known : stateWords.slice(0, headerBytes / 4)
   }
