@@ -55,6 +55,9 @@ export const originMessage = 'the transaction began here'
 const changesQueryPaths = /defer_foreign_keys/i
 const changesQueryPathsWithTemporaryObjects = /defer_foreign_keys|\b(?:create|alter)\b/i
 
+/** Matches the settings that change what a query returns. */
+const changesQueryResults = /case_sensitive_like|(?:full|short)_column_names|reverse_unordered_selects/i
+
 /** Thrown to undo a transaction that a script rolls back. */
 const scriptRollback = new Error('the script has rolled back its transaction')
 
@@ -82,6 +85,10 @@ export class Connection {
   #mayHaveTemporaryObjects = false
   /** The number of writes in flight after which any query may need the client's own connection. */
   #pathChanges = 0
+  /** The number of queries that have yet to get their state, and with it the session's settings. */
+  #waitingQueries = 0
+  /** Called whenever that number has reached 0. */
+  #afterQueries: (() => void) | undefined
   /** The value of `PRAGMA foreign_keys`. */
   #hasForeignKeys: boolean
   /** Statements with the same key run on the same session, with the same value of that pragma. */
@@ -304,6 +311,10 @@ export class Connection {
     work: (change: SqlChange) => Eventual<Result>,
     plan: WritePlan<SqlState>,
   ): Promise<Result> {
+    // A session has a new setting from the write's first attempt on, which an earlier query may outlast.
+    const mustWait = this.#waitingQueries > 0 && statements.some(({ sql }) => changesQueryResults.test(sql))
+    if (mustWait && !this.#order.isHeld) return this.#onceQueriesHaveBegun(() => this.#write(statements, work, plan))
+
     const needsLock = this.#needsLock(statements)
     const writing = this.#source.write(work, { needsLock, plan })
 
@@ -312,6 +323,18 @@ export class Connection {
 
     this.#pathChanges++
     return writing.finally(() => this.#pathChanges--)
+  }
+
+  /** The client's later calls wait too, so that they keep their order. */
+  async #onceQueriesHaveBegun<Result>(submit: () => Promise<Result>): Promise<Result> {
+    const release = this.#order.hold()
+    await new Promise<void>((resolve) => (this.#afterQueries = resolve))
+
+    try {
+      return submit()
+    } finally {
+      release()
+    }
   }
 
   /** With `resultOf`, the leader may run the statements. That function then gives the write's result. */
@@ -387,7 +410,13 @@ export class Connection {
       immediately(runAll((sql, values) => state.query(sql, values, context)))
 
     try {
-      const found = await this.#source.read(select)
+      let found: SqlView | SqlOutcome[]
+      this.#waitingQueries++
+      try {
+        found = await this.#source.read(select)
+      } finally {
+        if (--this.#waitingQueries === 0) this.#afterQueries?.()
+      }
       if (Array.isArray(found)) return found
 
       onView()

@@ -43,6 +43,24 @@ test('the leader runs a write after it has refused one of another client, which 
   })
 })
 
+test("a query that overtakes a write does not get the setting of its client's next call", async () => {
+  await withClients({}, async ({ on }) => {
+    await on('b').execute(insert('Ant'))
+
+    // Member b makes its first attempts before it learns that member a has the lock.
+    const beginning = on('a').transaction('write')
+    const like = "SELECT name FROM items WHERE name LIKE 'a%'"
+    const calls = ['DELETE FROM items WHERE id = 0', like, 'PRAGMA case_sensitive_like = ON']
+    const [deleting, reading, setting] = calls.map(async (sql) => on('b').execute(sql))
+    const transaction = await beginning
+    const read = await reading
+    await transaction.commit()
+    await Promise.all([deleting, setting])
+
+    expect(read && firstColumn(read)).toEqual(['Ant'])
+  })
+})
+
 describe('results', () => {
   const values = [2n ** 60n, -0, 1.5, 'é', null, Uint8Array.of(0, 255)]
   const statements: InStatement[] = [
