@@ -140,6 +140,7 @@ describe("a client's settings", () => {
     ]
     await other.execute('PRAGMA case_sensitive_like = ON')
     expect(await reads(other)).toEqual(['x', 'x'])
+    expect(await reads(client)).toEqual(['x', 'x'])
 
     await client.execute('CREATE TABLE visits (page)')
 

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { immediately } from '../../platform/eventual.ts'
 import { Subprocess } from '../../../../../scripts/subprocess.ts'
-import { forbidWritingIndex, insertPages, PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
+import { forbidWritingIndex, insertPages, PageMember, rowsIn } from '../../../test/fixtures/sqlite/page-members.ts'
 import { runOutside, startViewer } from '../../../test/fixtures/sqlite/other-programs.ts'
 import { volatileVolume } from '../../../test/fixtures/sqlite/volatile-disk.ts'
 
@@ -80,10 +80,13 @@ test.each([1, 1200])(
 
 test('another program cannot run a checkpoint while the member runs', async () => {
   const member = memberWithRow()
+  const view = member.beginRead()
   member.propose(update)
 
   await runOutside(member, 'PRAGMA wal_checkpoint(TRUNCATE)')
 
+  // Even a checkpoint that copied only the WAL's first commit would end the view.
+  expect(await rowsIn(view, 'SELECT v FROM t')).toEqual([['replicated']])
   expect(fileHasPendingRow(member)).toBe(false)
   expect(member.value('SELECT v FROM t')).toBe('replicated')
 })
