@@ -27,7 +27,8 @@ function isRecordedIn({ contacts }: Membership, name: string): boolean {
  *
  * The metadata is part of the membership, so the name is in the log and in snapshots. Earlier releases preserve it.
  *
- * The name is recorded only after the recovery, so a crash in between at worst repeats the recovery. A crash can also
+ * The name is recorded only after the recovery, so a crash in between at worst repeats the recovery. The engine takes
+ * no membership change before a quorum has ended its repair, so the remaining repairs need no consent. A crash can still
  * leave the record on only some voters. Members therefore report their progress to each other, and one that has the
  * record may still help to finish that same recovery (`Recovery.canFinishRecordedRecovery`).
  */

@@ -15,6 +15,7 @@ import { noOpsThrough } from './configuration.ts'
 import { becomeFollower } from './following.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { canPropose, followers, isActive, proposeMembership, sendAccept } from './proposing.ts'
+import { awaitsRepairedQuorum } from './recovery.ts'
 import { mostCaughtUp } from './transfer.ts'
 
 /**
@@ -40,6 +41,7 @@ export function change(
     )
   }
   if (!isLastChangeDone(paxos)) return refused('pending', 'the previous membership change has not taken effect yet')
+  if (awaitsRepairedQuorum(paxos)) return refused('too-early', 'too few voters have caught up since the recovery')
 
   const { membership } = state.activeMembership
   // Validate the changes, and compute the new membership. A learner that lags may not be promoted.

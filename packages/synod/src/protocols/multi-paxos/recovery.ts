@@ -1,4 +1,4 @@
-import { isRecoveryTerm, recoveryTermAfter, unanimousResult } from '../../core/index.ts'
+import { isRecoveryTerm, recoveryTermAfter, unanimousResult, voteResult } from '../../core/index.ts'
 import type { Index, NodeId, Term, VoteResult } from '../../core/index.ts'
 import { openElectorates, voteResultOfAll } from './configuration.ts'
 import { acceptedAt, lastIndex } from './log.ts'
@@ -98,4 +98,23 @@ export function endOfOldHistory(state: MultiPaxosState): Index | undefined {
 
   const base = { index: state.decided, term: state.decidedTerm }
   return firstLostSlot(base, (slot) => (slot < state.nextSlot ? acceptedAt(state, slot) : state.adopted[slot]))
+}
+
+/**
+ * Whether this leader has won a recovery election, and the voters that have caught up with it are no quorum yet. Voters
+ * under repair accept values despite the gaps in their logs, so a chosen value does not show that. If they restart
+ * meanwhile, the recovery election must be repeated.
+ *
+ * Until then, the leader changes no membership. That is where the host records a restore as done, which ends the
+ * operator's permission.
+ */
+export function awaitsRepairedQuorum({ state, env }: MultiPaxosContext): boolean {
+  if (!isRecoveryTerm(state.promised.round)) return false
+
+  // A member under repair reports none of its new decisions.
+  const hasCaughtUp: Record<NodeId, boolean> = {}
+  for (const [id, { decided }] of Object.entries(state.progress)) {
+    hasCaughtUp[id] = id === env.self || decided >= state.termStart
+  }
+  return voteResult(state.activeMembership.membership, hasCaughtUp) !== 'won'
 }

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { EngineName } from '../../../src/assembly/names/index.ts'
 import { generationOf, present, type NodeId } from '../../../src/core/index.ts'
 import { restoresIn } from '../../../src/member/membership/contact.ts'
+import { isLearnRequest } from '../../fixtures/member/frames.ts'
 import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 
 // The option `acceptRevertedMajority` may name one restore of the members' volumes. While the name is new, the voters
@@ -266,6 +267,42 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     expect(cluster.takesWrites(5000)).toBe(true)
     cluster.operate(500)
+    expect(recordedAt(cluster, 'a')).toEqual(['first'])
+  })
+})
+
+// In Raft, a voter acknowledges an entry of the new generation only with all earlier ones, which ends its repair.
+describe('multi-paxos, where voters accept new values before they have filled the gaps in their logs', () => {
+  /** Returns a cluster that takes writes after its recovery election, although a and b are still under repair. */
+  function recoveredWithGaps(voters: readonly NodeId[]): VolumeCluster {
+    const cluster = new VolumeCluster({ engine: 'multi-paxos', nodes: voters })
+    cluster.startAll()
+    cluster.copyVolumes(['a', 'b'], { apartMs: 0 })
+    cluster.operate(6000)
+    cluster.restoreVolumes()
+
+    cluster.onFrame = (_from, _to, frame) => !isLearnRequest(frame)
+    cluster.startNaming('first')
+    expect(cluster.takesWrites(5000)).toBe(true)
+    cluster.operate(1000)
+    cluster.onFrame = undefined
+
+    const underRepair = voters.filter((id) => cluster.runningMember(id).status.repairing)
+    expect(underRepair).toEqual(['a', 'b'])
+    return cluster
+  }
+
+  test.each([3, 4])('the recovery continues if two of %d voters restart under repair', (size) => {
+    const cluster = recoveredWithGaps(['a', 'b', 'c', 'd'].slice(0, size))
+
+    // The leader passes on its log before it steps down, but the two have forgotten that they took part in its election.
+    cluster.startNaming('first', ['a', 'b'])
+    cluster.operate(1000)
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    cluster.operate(1000)
+    expect(cluster.runUntilAgreed()).toBe(true)
+    expect(cluster.missingAt('a', cluster.acknowledged)).toEqual([])
     expect(recordedAt(cluster, 'a')).toEqual(['first'])
   })
 })
