@@ -23,7 +23,7 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
   private readonly promises = new Map<string, NodeId>()
   /** The ballots that have won, each as "member round". */
   private readonly winners = new Set<string>()
-  /** The rounds that members under repair have rightly demanded, each as "member round". */
+  /** The rounds that members under repair have rightly demanded, each as "member incarnation round". */
   private readonly demands = new Set<string>()
   /** For each member's timer, its number of starts when that member last sent a part of a promise. */
   private readonly unfinishedPromises = new Map<ElectionTimer, number>()
@@ -62,15 +62,18 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
   }
 
   /** A member under repair may demand a round beyond its forgotten promises only on the word of a quorum. */
-  private whyNoDemand({ id, state }: MultiPaxosNode, { promised }: Of<'refused'>): string | undefined {
-    // It repeats its demand, although the members that have reported may no longer be a quorum by then.
-    const demand = `${id} ${promised.round}`
+  private whyNoDemand(
+    { id, incarnation, state, alpha }: MultiPaxosNode,
+    { promised }: Of<'refused'>,
+  ): string | undefined {
+    // It repeats its demand, although the members that have reported may no longer be a quorum by then. After a restart
+    // it needs new reports, because it may have lost later promises too.
+    const demand = `${id} ${incarnation} ${promised.round}`
     if (this.demands.has(demand)) return undefined
 
+    // Only the voters of the undecided slots can have elected the candidate that holds a forgotten promise.
     const reporters = Object.fromEntries(Object.keys(state.reports ?? {}).map((peer) => [peer, true]))
-    const hasQuorum = state.memberships.some(
-      ({ membership }) => voteResult({ ...membership, outgoing: [] }, reporters) === 'won',
-    )
+    const hasQuorum = openElectorates(state, alpha).every((electorate) => voteResult(electorate, reporters) === 'won')
     if (!hasQuorum) return 'bounds its forgotten promises without the reports of a quorum'
 
     this.demands.add(demand)

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { simpleMembership, type Membership } from '../../core/index.ts'
-import { multiPaxosInvariants, type MultiPaxosNode } from './invariants.ts'
+import { multiPaxosInvariants, promisedByQuorum, type MultiPaxosNode } from './invariants.ts'
 import type { Value } from './messages.ts'
 import { commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 
@@ -100,5 +100,49 @@ describe('a membership that is chosen', () => {
   test('differs from a no-op and from a command', () => {
     for (const value of [{ term: 1 }, commandOf('x')])
       expect(violationIfLeaderProposes(value)).toMatch(/^P2c: in slot 2/)
+  })
+})
+
+describe('a promise that omits a decided slot, from a member that then loses its records', () => {
+  /** The candidate a has b's promise, which omits slot 1. The check has seen b before and after its loss. */
+  function afterLoss(): { a: OneMember; check: (leader: MultiPaxosNode) => string | undefined } {
+    const watch = promisedByQuorum.watch()
+    const b = acceptorOf(change)
+    const showB = (): unknown => watch(nodeOf('b', b), [])
+    b.accept('b', 1, {}, 1)
+    b.timeout('lease')
+    showB()
+
+    const a = new OneMember()
+    a.prepare('b', 1)
+    const ballot = a.campaign()
+    b.prepare('a', ballot.round)
+    showB()
+    a.receive('b', { type: 'promise', ballot, from: 1, through: undefined, accepted: [], decided: 1 })
+
+    // b adopts the same ballot again, with nothing decided.
+    const unreadableRecords = 2
+    b.restart(unreadableRecords)
+    showB()
+    b.receive('c', { type: 'tellPromise', promised: ballot, lastIndex: 2, memberships: [] })
+    showB()
+
+    return { a, check: (leader) => watch(leader, [leader, nodeOf('b', b)]) }
+  }
+
+  test('does not let the candidate lead when that member asks for its report', () => {
+    const { a, check } = afterLoss()
+
+    a.receive('b', { type: 'askPromise' })
+
+    expect(check(nodeOf('a', a))).toBe(undefined)
+  })
+
+  test('is still held against a leader that lacks the slot', () => {
+    const { a, check } = afterLoss()
+
+    const leader: MultiPaxosNode = { ...nodeOf('a', a), state: { ...a.state, role: 'leader' } }
+
+    expect(check(leader)).toMatch(/without slot 1, which the promise of b omits$/)
   })
 })

@@ -3,6 +3,7 @@ import { compare, isLower, isSame } from './ballot.ts'
 import { electorateAt, isSameElectorate, openElectorates } from './configuration.ts'
 import { acceptedAt, isSameValue, lastIndex } from './log.ts'
 import type { Accepted, Ballot, Value } from './messages.ts'
+import { promisedRecoveryRound } from './recovery.ts'
 import type { MultiPaxosState } from './state.ts'
 
 // The safety properties of Multi-Paxos, which the simulator and the model checker check. `multiPaxosInvariants` at the
@@ -345,10 +346,14 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
       // as it starts, with fewer decided slots.
       const isMadeAgain = isLower(durable.promised, state.promised) && state.decided < (lastPromise?.through ?? 0)
 
+      // A member under repair promises only in a recovery election. Otherwise it has lost its ballot or adopted a peer's,
+      // and a candidate may still count the promise that it made before.
+      const mayHavePromised = state.repair === undefined || promisedRecoveryRound(state) === state.promised.round
+
       // Note each new promise. The model checker shows each state without its history, so on the first sight of a node,
       // it is unknown what the node had decided when it promised. Assume that the promise omits nothing.
       if (lastPromise === undefined) omitted.set(id, { ballot: state.promised, through: 0 })
-      else if (!isSame(lastPromise.ballot, state.promised) || isMadeAgain)
+      else if (mayHavePromised && (!isSame(lastPromise.ballot, state.promised) || isMadeAgain))
         omitted.set(id, { ballot: state.promised, through: state.decided })
 
       // Check each leader once per ballot.
