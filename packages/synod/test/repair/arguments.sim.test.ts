@@ -39,36 +39,30 @@ function violatedAfter(space: Space, actions: readonly string[]): string[] {
   return violated.map(({ name }) => name)
 }
 
-/** Both models drop the reports one by one, once the member has stopped asking. */
+/** The model of Multi-Paxos drops the reports one by one, once the member has stopped asking. */
 const dropped = (reports: number): string[] => Array.from({ length: reports }, () => 'a report is dropped')
 
 /** The whole model was searched, no invariant was violated, and a repair can finish. */
 const safe = { complete: true, violated: [], reached: ['repaired'] }
 
 describe('Raft', () => {
-  // With `damagesLeader`, the first leader is the one that loses records. `hasRemoved` adds a member that was removed,
-  // but never learns that.
-  const small = { elections: 1, entries: 1 }
+  // With `damagesLeader`, the first leader is the one that loses records.
   const searches: RaftBounds[] = [
-    { voters: 2, elections: 2, entries: 2 },
-    { voters: 3, elections: 1, entries: 2 },
-    { voters: 3, elections: 2, entries: 1, damagesLeader: true },
-    { voters: 3, ...small, hasRemoved: true },
-    { voters: 4, ...small },
-    { voters: 5, ...small },
+    { voters: 3, elections: 2, entries: 2 },
+    { voters: 3, elections: 2, entries: 2, damagesLeader: true },
+    { voters: 4, elections: 1, entries: 2 },
+    { voters: 5, elections: 1, entries: 2 },
   ]
 
   // These are the rules that the mistakes break:
   //
-  // - The member acknowledges nothing until all peers have reported, or else until the leader has committed an entry
-  //   that is newer than that leader's report.
-  // - The repair ends only when the member has fetched the entries that were reported.
-  // - A removed member need not report, but only if all peers know of its removal. They then refuse to vote for it.
+  // - The member acknowledges nothing until the leader has committed an entry that is newer than that leader's report.
+  // - The repair ends only when the member has fetched the entries that it has lost.
+  const small = { voters: 3, elections: 1, entries: 2 }
   const mistakes: RaftBounds[] = [
-    { voters: 3, ...small, mistake: 'acknowledges without knowing its term' },
-    { voters: 3, ...small, mistake: 'ends without the reported entries' },
-    { voters: 3, ...small, hasRemoved: true, mistake: 'one report excuses a removed member' },
-    { voters: 3, ...small, hasRemoved: true, mistake: 'votes for removed members' },
+    { ...small, mistake: 'acknowledges without knowing its term' },
+    { ...small, mistake: 'the committed entry need not be new' },
+    { ...small, mistake: 'ends without the lost entries' },
   ]
 
   for (const bounds of searches) {
@@ -79,32 +73,9 @@ describe('Raft', () => {
 
   for (const bounds of mistakes) {
     test(`loses a committed entry with this mistake: ${bounds.mistake}`, () => {
-      // These violations take many steps, so a depth-first search finds them sooner.
-      const order = bounds.hasRemoved === true ? 'depth' : 'breadth'
-
-      expect(outcomeOf(raftRepair(bounds), order)).toMatchObject({ violated: ['leader completeness'] })
+      expect(outcomeOf(raftRepair(bounds))).toMatchObject({ violated: ['leader completeness'] })
     })
   }
-
-  // Member 0 votes for 2, forgets that, and stops asking before 2 has reported. Its vote then elects 2, while its
-  // acknowledgement lets the old leader, 1, commit an entry.
-  test.each([
-    {
-      mistake: 'a quorum of reports is enough',
-      asking: ['1 reports', '3 reports', '4 reports', '0 has all reports', ...dropped(3)],
-    },
-    {
-      mistake: 'the committed entry need not be new',
-      asking: ['1 reports', '0 sees a new entry committed', ...dropped(1)],
-    },
-  ] as const)('loses a committed entry with this mistake: $mistake', ({ mistake, asking }) => {
-    const loss = ['2 campaigns in term 2', '0 votes in term 2', '0 loses its vote, and all but 0 entries']
-    const election = ['3 votes in term 2', '2 wins term 2']
-    const commit = ['1 appends entry 1', '0 accepts 1 entries in term 1', '4 accepts 1 entries in term 1']
-    const space = raftRepair({ voters: 5, ...small, mistake })
-
-    expect(violatedAfter(space, [...loss, ...asking, ...election, ...commit])).toEqual(['leader completeness'])
-  })
 })
 
 describe('Multi-Paxos', () => {

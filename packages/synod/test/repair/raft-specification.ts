@@ -4,8 +4,9 @@ import { SpaceWithInterchangeable } from './interchangeable.ts'
 import { remembered } from './remembered.ts'
 
 // A model of how Raft repairs a member that has lost records (see protocols/raft/README.md). arguments.sim.test.ts
-// checks it. Member 0 may lose its vote and the end of its log at any time. It then asks its peers for reports, fetches
-// the entries that it may have acknowledged, and is repaired.
+// checks it. Member 0 may lose the end of its log at any time, with or without its vote. If it has lost the vote, it
+// asks a leader for a report, and waits until a newer entry is committed. It then fetches the entries that it may have
+// acknowledged, and is repaired.
 //
 // The model omits everything else, so that five voters can be searched completely. There are no messages: a request
 // stays available forever, and a response counts forever, even if its sender has forgotten it. Each function that takes
@@ -13,12 +14,9 @@ import { remembered } from './remembered.ts'
 
 /** A rule that can be left out, to show that it is needed. */
 export type Mistake =
-  | 'a quorum of reports is enough'
   | 'the committed entry need not be new'
   | 'acknowledges without knowing its term'
-  | 'ends without the reported entries'
-  | 'one report excuses a removed member'
-  | 'votes for removed members'
+  | 'ends without the lost entries'
 
 export interface Bounds {
   readonly voters: number
@@ -27,8 +25,6 @@ export interface Bounds {
   readonly entries: number
   /** Whether the member that loses its records is the first leader. */
   readonly damagesLeader?: boolean
-  /** Adds a member whose removal is committed, but which never learns that. */
-  readonly hasRemoved?: boolean
   readonly mistake?: Mistake
 }
 
@@ -41,9 +37,6 @@ interface Member {
   /** The election in which it has voted in this term, and its own election. Both are positions in `elections`. */
   readonly vote: number | undefined
   readonly own: number | undefined
-  readonly hasReported: boolean
-  /** It has reported that the removal is committed. */
-  readonly knowsOfRemoval: boolean
   /** Its messages, which no loss takes back: the votes, and the acknowledged index for each election's winner. */
   readonly sentVotes: readonly number[]
   readonly acknowledged: readonly number[]
@@ -54,22 +47,26 @@ interface Election {
   /** The candidate's log. It grows if the election is won. */
   readonly log: Log
   readonly isWon: boolean
-  /** The elections of the damaged member end with its loss. */
-  readonly candidate: 'damaged' | 'removed' | 'other'
+  /** Whether the candidate is the member that will lose its records. Its elections end with that loss. */
+  readonly endsWithLoss: boolean
+}
+
+/** A leader's report. `election` is a position in `elections`. */
+interface Report {
+  readonly election: number
+  readonly lastIndex: number
 }
 
 /** `through` is the index up to which the member must get its log back. */
 type Repair =
   | { readonly stage: 'intact' | 'repaired' }
-  | { readonly stage: 'asking'; readonly through: number; readonly leader?: { election: number; lastIndex: number } }
+  | { readonly stage: 'asking'; readonly report?: Report }
   | { readonly stage: 'fetching'; readonly through: number; readonly term: number }
 
 interface Shared {
   readonly elections: readonly Election[]
   readonly entries: number
   readonly repair: Repair
-  /** The highest term in any report. */
-  readonly reportedTerm: number
 }
 
 type State = Omit<ModelState<Member, Shared, never>, 'messages'>
@@ -82,14 +79,12 @@ interface Step extends State {
 
 /** The member that loses its records. */
 const damaged = 0
-const intact: Repair = { stage: 'intact' }
 
 export function raftRepair(bounds: Bounds): Space {
   const leader = bounds.damagesLeader === true ? damaged : 1
-  const count = bounds.voters + (bounds.hasRemoved === true ? 1 : 0)
-  const processes = Array.from({ length: count }, (_, id) => afterFirstElection(bounds, id === leader))
-  const first = { term: 1, log: [], isWon: true, candidate: kindOf(leader, bounds, intact) }
-  const shared: Shared = { elections: [first], entries: 0, repair: intact, reportedTerm: 0 }
+  const processes = Array.from({ length: bounds.voters }, (_, id) => afterFirstElection(bounds, id === leader))
+  const first = { term: 1, log: [], isWon: true, endsWithLoss: leader === damaged }
+  const shared: Shared = { elections: [first], entries: 0, repair: { stage: 'intact' } }
 
   const model: Model<Member, Shared, never> = {
     initial: [{ processes, shared, messages: [] }],
@@ -103,19 +98,12 @@ export function raftRepair(bounds: Bounds): Space {
   return new SpaceWithInterchangeable(model, { start: leader + 1, end: bounds.voters })
 }
 
-function kindOf(id: number, { voters }: Bounds, { stage }: Repair): Election['candidate'] {
-  if (id === damaged && stage === 'intact') return 'damaged'
-  return id < voters ? 'other' : 'removed'
-}
-
 function afterFirstElection({ elections }: Bounds, isLeader: boolean): Member {
   return {
     term: 1,
     log: [],
     vote: 0,
     own: isLeader ? 0 : undefined,
-    hasReported: false,
-    knowsOfRemoval: false,
     sentVotes: [],
     acknowledged: Array.from({ length: elections + 1 }, () => 0),
   }
@@ -124,12 +112,6 @@ function afterFirstElection({ elections }: Bounds, isLeader: boolean): Member {
 const rememberedLocalActions = remembered<Member, Shared, Step>(takeLocalActions)
 
 function takeActions(step: Step): void {
-  // Once the reports have served their purpose, dropping them before anything else saves most of the states.
-  if (step.shared.repair.stage !== 'asking' && step.processes.some(({ hasReported }) => hasReported)) {
-    dropReports(step)
-    return
-  }
-
   for (const [id, member] of step.processes.entries()) {
     rememberedLocalActions(step, id, member)
     win(step, id, member)
@@ -166,7 +148,8 @@ function campaign({ shared, bounds, take }: Step, id: number, member: Member): v
   if (number > bounds.elections) return
 
   const term = member.term + 1
-  const election = { term, log: member.log, isWon: false, candidate: kindOf(id, bounds, shared.repair) }
+  const endsWithLoss = id === damaged && shared.repair.stage === 'intact'
+  const election = { term, log: member.log, isWon: false, endsWithLoss }
   const candidate = { ...member, term, vote: number, own: number, sentVotes: [...member.sentVotes, number] }
   take(`${id} campaigns in term ${term}`, {
     process: [id, candidate],
@@ -174,13 +157,10 @@ function campaign({ shared, bounds, take }: Step, id: number, member: Member): v
   })
 }
 
-function vote({ shared, bounds, take }: Step, id: number, member: Member): void {
-  if (id >= bounds.voters) return
-
-  for (const [number, { term, log, isWon, candidate }] of shared.elections.entries()) {
+function vote({ shared, take }: Step, id: number, member: Member): void {
+  for (const [number, { term, log, isWon }] of shared.elections.entries()) {
     const isFree = term > member.term || (term === member.term && member.vote === undefined)
-    const isRefused = candidate === 'removed' && member.knowsOfRemoval && bounds.mistake !== 'votes for removed members'
-    if (isWon || !isFree || isRefused || !isUpToDate(log, member.log)) continue
+    if (isWon || !isFree || !isUpToDate(log, member.log)) continue
 
     const sentVotes = [...new Set([...member.sentVotes, number])].toSorted((a, b) => a - b)
     take(`${id} votes in term ${term}`, {
@@ -220,9 +200,9 @@ function append({ shared, bounds, take }: Step, id: number, member: Member): voi
 
 /** Accepts a prefix of any leader's log, unless that leader's term is over for this member. */
 function follow({ shared, take }: Step, id: number, member: Member): void {
-  for (const [number, { term, log, isWon, candidate }] of shared.elections.entries()) {
+  for (const [number, { term, log, isWon, endsWithLoss }] of shared.elections.entries()) {
     if (!isWon || term < member.term || member.own === number) continue
-    const isCounted = candidate !== 'damaged' || shared.repair.stage === 'intact'
+    const isCounted = !endsWithLoss || shared.repair.stage === 'intact'
     const follower = { ...member, term, vote: term === member.term ? member.vote : undefined, own: undefined }
 
     for (let length = commonPrefixLength(member.log, log); length <= log.length; length++) {
@@ -248,72 +228,45 @@ function lose({ shared, take }: Step, member: Member): void {
     const log = member.log.slice(0, kept)
     take(`${damaged} loses its vote, and all but ${kept} entries`, {
       process: [damaged, { ...member, term: log.at(-1) ?? 0, log, vote: undefined, own: undefined }],
-      shared: { ...shared, repair: { stage: 'asking', through: kept } },
+      shared: { ...shared, repair: { stage: 'asking' } },
+    })
+
+    // A readable record after the gap has the term and the vote, and shows how long the log was.
+    const fetching: Repair = { stage: 'fetching', through: member.log.length, term: member.term }
+    take(`${damaged} loses all but ${kept} entries`, {
+      process: [damaged, { ...member, log, own: undefined }],
+      shared: { ...shared, repair: fetching },
     })
   }
 }
 
-function report({ shared, bounds, take }: Step, id: number, member: Member): void {
-  const { repair } = shared
-  if (repair.stage !== 'asking') return
+/** A leader reports once in its term. */
+function report({ shared, take }: Step, id: number, { own, log }: Member): void {
+  const { repair, elections } = shared
+  if (repair.stage !== 'asking' || own === undefined || own === repair.report?.election) return
+  if (!present(elections[own], 'the election').isWon) return
 
-  const reportedTerm = Math.max(shared.reportedTerm, member.term)
-  if (bounds.hasRemoved === true && member.hasReported && id < bounds.voters) {
-    take(`${id} reports the removal`, {
-      process: [id, { ...member, knowsOfRemoval: true }],
-      shared: { ...shared, reportedTerm },
-    })
-  }
-
-  const isFirstInTerm = member.own !== undefined && member.own !== repair.leader?.election
-  if (member.hasReported && !isFirstInTerm) return
-
-  const through = Math.max(repair.through, member.log.length)
-  const leader = isFirstInTerm ? { election: member.own, lastIndex: member.log.length } : repair.leader
-  take(`${id} reports`, {
-    process: [id, { ...member, hasReported: true }],
-    shared: { ...shared, reportedTerm, repair: { stage: 'asking', through, ...(leader && { leader }) } },
-  })
+  const asking: Repair = { stage: 'asking', report: { election: own, lastIndex: log.length } }
+  take(`${id} reports`, { shared: { ...shared, repair: asking } })
 }
 
-function dropReports({ processes, take }: Step): void {
-  for (const [id, member] of processes.entries()) {
-    if (member.hasReported) take('a report is dropped', { process: [id, { ...member, hasReported: false }] })
-  }
-}
-
-/** The two ways in which the member learns that it may acknowledge entries again. */
+/** The member may acknowledge entries again once the leader has committed one beyond its report. */
 function stopAsking(step: Step): void {
   const { processes, shared, bounds, take } = step
-  const { repair } = shared
-  if (repair.stage !== 'asking') return
+  const { repair, elections } = shared
+  if (repair.stage !== 'asking' || repair.report === undefined) return
+
+  const { election, lastIndex } = repair.report
+  const { term } = present(elections[election], 'the election')
   const member = present(processes[damaged], 'the member')
-  const term = Math.max(member.term, shared.reportedTerm)
-
-  const fetch = (why: string, through: number): void =>
-    take(`${damaged} ${why}`, {
-      process: [damaged, { ...member, term }],
-      shared: { ...shared, repair: { stage: 'fetching', through, term }, reportedTerm: 0 },
-    })
-
-  if (haveAllReported(step)) fetch('has all reports', repair.through)
-
-  if (repair.leader === undefined) return
-  const { election, lastIndex } = repair.leader
   const needed = bounds.mistake === 'the committed entry need not be new' ? lastIndex : lastIndex + 1
-  const isCurrent = shared.elections[election]?.term === term && shared.elections[election].isWon
-  if (isCurrent && commitIndexOf(step, bounds, election) >= needed) fetch('sees a new entry committed', lastIndex)
-}
+  if (term < member.term || commitIndexOf(step, bounds, election) < needed) return
 
-function haveAllReported({ processes, bounds: { voters, mistake } }: Step): boolean {
-  const peers = processes.slice(1, voters)
-  const reports = peers.filter(({ hasReported }) => hasReported).length
-  if (reports < (mistake === 'a quorum of reports is enough' ? majority(voters) : peers.length)) return false
-
-  const removed = processes[voters]
-  if (removed === undefined || removed.hasReported) return true
-  const excuses = peers.filter(({ knowsOfRemoval }) => knowsOfRemoval).length
-  return excuses >= (mistake === 'one report excuses a removed member' ? 1 : peers.length)
+  const through = Math.max(member.log.length, lastIndex)
+  take(`${damaged} sees a new entry committed`, {
+    process: [damaged, { ...member, term }],
+    shared: { ...shared, repair: { stage: 'fetching', through, term } },
+  })
 }
 
 function endRepair({ shared, bounds, take }: Step, member: Member): void {
@@ -321,10 +274,10 @@ function endRepair({ shared, bounds, take }: Step, member: Member): void {
   if (repair.stage !== 'fetching') return
   const number = elections.findIndex(({ term, isWon }) => isWon && term === member.term)
   const leader = elections[number]
-  if (leader === undefined || leader.candidate === 'damaged') return
+  if (leader === undefined || leader.endsWithLoss) return
 
   const verified = commonPrefixLength(member.log, leader.log)
-  const reachesEnd = verified >= repair.through || bounds.mistake === 'ends without the reported entries'
+  const reachesEnd = verified >= repair.through || bounds.mistake === 'ends without the lost entries'
   const hasLaterLeader = leader.term > repair.term && member.log[verified - 1] === leader.term
   if (!reachesEnd && !hasLaterLeader) return
 
@@ -365,7 +318,7 @@ function commitIndexOf(state: State, bounds: Bounds, number: number): number {
 }
 
 function isQuorum({ processes }: State, { voters }: Bounds, counts: (member: Member) => boolean): boolean {
-  return processes.slice(0, voters).filter(counts).length >= majority(voters)
+  return processes.filter(counts).length >= majority(voters)
 }
 
 function commonPrefixLength(first: Log, second: Log): number {

@@ -23,6 +23,7 @@ export class RaftMessageRules implements MessageRules<Message, ObservedRaft> {
       return whyNoVote(state, cause, to) ?? this.secondVote(id, cause, to)
     if (message.type === 'requestVote' && cause === undefined) return whyNoCampaign(state, message, isSyncSlow)
     if (message.type === 'appended') return whyNoResponse(state, message, cause)
+    if (message.type === 'tellTerm' && state.role !== 'leader') return 'reports for a repair, although it does not lead'
     return undefined
   }
 
@@ -97,7 +98,7 @@ function unstoredPromise({ message, from, to }: Departure<Message, ObservedRaft>
     if (!isStored) return `sends ${message.type} in term ${message.term}, before its vote is on disk`
   }
 
-  // The asking member relies on this one never to vote for a member that the report omits, not even after a restart.
+  // A member of 0.4.0 relies on this one never to vote for a member that the report omits, not even after a restart.
   if (message.type === 'tellTerm' && disk.repair === undefined) {
     const reported = message.memberships[0]?.index ?? 0
     const stored = Math.max(disk.committed?.index ?? 0, disk.snapshot?.index ?? 0)

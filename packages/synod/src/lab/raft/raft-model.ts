@@ -78,9 +78,7 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
       duplicates,
       ...(damage && { damage }),
       ...(excluded && { excluded }),
-      // How often each timer may fire. The timer `repair` makes a server with a damaged disk repeat its requests for
-      // the records that it has lost.
-      timeouts: { election: elections, repair: bounds.retries ?? 0 },
+      timeouts: { election: elections },
       inputs: raftInputs(nodes, bounds),
       // The search stops at a server that is beyond the bounds.
       within: ({ currentTerm, round, compacted, log }) =>

@@ -3,8 +3,8 @@ import type { RepairView } from '../log-engine/checks/repair-view.ts'
 
 /**
  * Tells the repair invariants of simulated runs how to read Raft's state. A member needs a repair when its disk has
- * lost records. The repair has two stages. First the member is `asking`: it may have forgotten a vote, so it collects
- * reports from its peers until that vote can no longer elect anyone. Then it is `fetching` the entries that it lost.
+ * lost records. The repair has two stages. First the member is `asking`: it may have forgotten a vote, so it waits
+ * until that vote can no longer elect anyone. Then it is `fetching` the entries that it lost.
  */
 export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }> = {
   stage: ({ repair }) => {
@@ -12,7 +12,7 @@ export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }
     // `hardState` is true once the member has recovered its term and vote.
     return repair.hardState ? 'fetching' : 'asking'
   },
-  // The peers that have sent the member a report.
+  // The leaders that have sent the member a report.
   reporters: ({ reports = {} }) => Object.keys(reports),
   // The servers for which this member may have voted: the voters of every membership that may still be in force.
   // During a change of membership, `outgoing` holds the previous voters.

@@ -8,7 +8,6 @@ import {
   membershipAt,
   membershipOf,
   openMemberships,
-  placedMembers,
   positionOf,
   termAt,
   truncateAfter,
@@ -265,8 +264,7 @@ function restoreHeadFromRepair(state: RaftState, record: CheckpointRecord, recor
 function restoreHeadAfterGap(state: RaftState, record: CheckpointRecord, repair: Repair): void {
   const { last } = record
   if (!attaches(state, last.index, last.term)) {
-    // Keep the members that the head names in `known`, so that the repair knows whom to ask.
-    state.repair = { ...withKnownLength(repair, last.index), known: placedMembers(record.memberships) }
+    state.repair = withKnownLength(repair, last.index)
   } else if (!repair.noted) {
     // The gap may have held a truncation of the log, so drop any entries beyond the end that the head shows.
     if (last.index >= state.compacted.index) truncateAfter(state, last.index)
@@ -326,12 +324,10 @@ export function lastPositionIn(record: Durable): Position | undefined {
 
 // Damage that the host reports
 
-/**
- * Called when part of the journal is unreadable. Later records may show what it contained.
- *
- * Some fields are filled in later, and start empty. `term` is the last term in which a forgotten vote can have counted.
- * `awaiting` and `told` are the peers that have yet to respond, and those that have. `committed` is unused.
- */
+/** The fields that a `Repair` has only because they are part of the format on disk. */
+const unusedFields = { awaiting: [], told: [], known: [], committed: 0 } as const
+
+/** Called when part of the journal is unreadable. Later records may show what it contained. */
 export function loseRecords(state: RaftState): void {
   const { repair } = state
   state.repair = {
@@ -340,10 +336,7 @@ export function loseRecords(state: RaftState): void {
     hardState: false,
     term: undefined,
     noted: repair?.noted ?? false,
-    awaiting: [],
-    told: [],
-    known: repair?.known ?? [],
-    committed: 0,
+    ...unusedFields,
   }
 }
 
@@ -364,10 +357,7 @@ function giveUpLog(state: RaftState): void {
     hardState: repair?.hardState ?? true,
     term: undefined,
     noted: repair?.noted ?? false,
-    awaiting: [],
-    told: [],
-    known: repair?.known ?? [],
-    committed: 0,
+    ...unusedFields,
   }
 }
 

@@ -6,15 +6,15 @@ import {
   firstElectionDelay,
   isRecoveryTerm,
   longestRoundTrip,
-  membersOf,
   type NodeId,
   type Term,
 } from '../../core/index.ts'
 import { entriesFrom, lastIndex, lastPosition, mayCampaign, membershipOf, openMemberships, quorumVotes } from './log.ts'
-import type { PlacedMembership, RequestVote, Vote } from './messages.ts'
+import type { RequestVote, Vote } from './messages.ts'
 import { dropReads } from './reads.ts'
 import { electionResult, mayVoteIn, mustNotCampaign, nextTerm } from './recovery.ts'
 import { endRepairAsWinner, isRepairing } from './repair.ts'
+import { isRemoved } from './repair-report.ts'
 import { appendAsLeader, beginHeartbeatRound, trackMembers } from './replication.ts'
 import { record, type RaftContext } from './raft-context.ts'
 
@@ -221,7 +221,7 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
   if (message.term > state.currentTerm && !message.transfer && hasLiveLeader(raft)) return
 
   // `mayVoteIn` requires an intact journal for an ordinary election, and the operator's consent for a recovery.
-  const electable = isUpToDate(raft, message) && mayVoteIn(state, message.term) && !isRemoved(raft, message, from)
+  const electable = isUpToDate(raft, message) && mayVoteIn(state, message.term) && !isRemoved(state, message, from)
   if (message.preVote) {
     const granted = message.term > state.currentTerm && electable
     // A refusal tells the sender our term. Otherwise a lagging sender would ask for an old term forever (etcd#8243).
@@ -265,29 +265,6 @@ function hasLiveLeader(raft: RaftContext): boolean {
 function isUpToDate(raft: RaftContext, { lastLogIndex, lastLogTerm }: RequestVote): boolean {
   const last = lastPosition(raft.state)
   return lastLogTerm > last.term || (lastLogTerm === last.term && lastLogIndex >= last.index)
-}
-
-/**
- * Whether this member knows that the candidate's removal from the cluster is committed. Such a candidate gets no vote.
- *
- * The rule protects members under repair (README, "Repair"). Without it, this could happen:
- *
- * 1. Member V votes for the removed candidate, and then loses its records, including that vote.
- * 2. To repair itself, V asks the current members for their terms. It does not ask the removed candidate, so it never
- *    learns of that election.
- * 3. We vote for the candidate too. With V's forgotten vote and ours, it may win an election of which V knows nothing.
- */
-function isRemoved({ state }: RaftContext, { lastLogIndex, lastLogTerm }: RequestVote, candidate: NodeId): boolean {
-  const namesCandidate = ({ membership }: PlacedMembership): boolean => membersOf(membership).includes(candidate)
-  // The candidate is a member according to the latest committed membership, or a later one.
-  if (openMemberships(state).some(namesCandidate)) return false
-  // It is a member only according to an older one.
-  if (state.memberships.some(namesCandidate)) return true
-
-  // We do not know the candidate at all. Either its removal is compacted, or it was added by an entry that we lack. If
-  // its log ends where ours does, we lack none of its entries, so it was removed.
-  const last = lastPosition(state)
-  return lastLogIndex > 0 && lastLogIndex === last.index && lastLogTerm === last.term
 }
 
 // Counting the votes, and leading

@@ -1,7 +1,6 @@
 import {
   committedIndex,
   isSameMembership,
-  membersOf,
   present,
   simpleMembership,
   voteResult,
@@ -12,7 +11,7 @@ import {
   type Term,
   type VoteResult,
 } from '../../core/index.ts'
-import type { Entry, PlacedMembers, PlacedMembership, Position } from './messages.ts'
+import type { Entry, PlacedMembership, Position } from './messages.ts'
 import type { RaftState } from './state.ts'
 
 // Queries and edits of Raft's in-memory log, and of the memberships in it. "Ongaro" cites the dissertation on Raft.
@@ -167,11 +166,6 @@ export function membershipAt(state: RaftState, index: Index): Membership {
 export function openMemberships(state: Memberships): readonly PlacedMembership[] {
   const lastCommitted = state.memberships.findLastIndex(({ index }) => index <= state.commitIndex)
   return state.memberships.slice(Math.max(0, lastCommitted))
-}
-
-/** The members in each of these memberships. */
-export function placedMembers(memberships: readonly PlacedMembership[]): PlacedMembers[] {
-  return memberships.map(({ index, membership }) => ({ index, members: membersOf(membership) }))
 }
 
 /**

@@ -105,17 +105,20 @@ export interface InstallSnapshot {
   readonly round: number
 }
 
-/** Not in the paper. A member that has lost records asks for its peers' terms and log lengths (README, "Repair"). */
+/** Not in the paper. A member that has lost records asks for the leader's term and log length (README, "Repair"). */
 export interface AskTerm {
   readonly type: 'askTerm'
 }
 
-/** The response to `AskTerm`. */
+/** The leader's response to `AskTerm`. */
 export interface TellTerm {
   readonly type: 'tellTerm'
   readonly term: Term
   readonly lastIndex: Index
-  /** The members according to the newest membership that the sender knows to be committed, and to each later one. */
+  /**
+   * The members according to the newest membership that the sender knows to be committed, and to each later one. Only
+   * releases up to 0.4.0 read this.
+   */
   readonly memberships: readonly PlacedMembers[]
 }
 
@@ -151,7 +154,7 @@ export interface Repair {
   readonly through: Index
   /**
    * Whether it is also known that the lost log reached no further than `through`. The member learns that from a
-   * readable record after the gap, or from the log lengths that the leader or all peers report.
+   * readable record after the gap, or from the log length that the leader reports.
    */
   readonly bounded: boolean
   /**
@@ -169,13 +172,10 @@ export interface Repair {
    * without the lost data, so they say nothing about it.
    */
   readonly noted: boolean
-  /** While `hardState` is false, the peers that have not responded to `AskTerm` yet. */
+  /** Unused, like the next three fields. They remain because they are part of the format on disk. */
   readonly awaiting: readonly NodeId[]
-  /** The peers that have responded. */
   readonly told: readonly NodeId[]
-  /** The members of the cluster according to the readable records. The peers' responses may name further ones. */
   readonly known: readonly PlacedMembers[]
-  /** Unused. It remains because it is part of the format on disk. Each start of a repair sets it to 0. */
   readonly committed: Index
 }
 

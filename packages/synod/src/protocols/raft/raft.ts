@@ -35,16 +35,14 @@ import type { AppendEntries, Durable, InstallSnapshot, Message } from './message
 import { checkOptions, type RaftOptions } from './options.ts'
 import { isConfirmedBy, proceedWithReads, read } from './reads.ts'
 import {
-  askTerms,
   beginRepair,
   endRepairIfComplete,
   isRepairing,
   learnLossFromLeader,
   mayAcknowledge,
-  mayBeFormerLeader,
-  onAskTerm,
   onTellTerm,
 } from './repair.ts'
+import { onAskTerm } from './repair-report.ts'
 import { change, proceedWithMembership } from './reconfiguration.ts'
 import { persistCommitIndex, recordedCommitIndex, salvage } from './recorded-commit.ts'
 import {
@@ -71,7 +69,7 @@ import { continueTransfer, endTransfer, transfer } from './transfer.ts'
  * This class routes each event to a function in one of the neighboring files. `LogEngine` documents its methods.
  *
  * One addition to the paper shows throughout: a member that has lost journal records is _under repair_ until its peers
- * have restored them (repair.ts). It uses the messages `askTerm` and `tellTerm`, and the timer `repair`.
+ * have restored them (repair.ts). It uses the messages `askTerm` and `tellTerm`.
  */
 export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext {
   state: RaftState = initialState()
@@ -177,9 +175,6 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
         case 'transfer':
           endTransfer(this)
           break
-        case 'repair':
-          askTerms(this)
-          break
         default:
           assert(false, `Raft sets no timer named ${timer}`)
       }
@@ -276,7 +271,6 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
         if (this.tryFollowLeader(message, from)) onAppendEntries(this, message, from)
         return endRepairIfComplete(this)
       case 'installSnapshot':
-        learnLossFromLeader(this, message, from)
         if (this.tryFollowLeader(message, from)) onInstallSnapshot(this, message, from)
         return endRepairIfComplete(this)
       case 'appended':
@@ -292,7 +286,6 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
       case 'timeoutNow':
         return this.onTimeoutNow(message.term, from)
       case 'askTerm':
-        if (mayBeFormerLeader(this)) becomeFollower(this, this.state.currentTerm + 1, undefined)
         return onAskTerm(this, from)
       case 'tellTerm':
         this.adoptTerm(message.term)

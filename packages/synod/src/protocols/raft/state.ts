@@ -127,7 +127,7 @@ export interface RaftState {
   commitIndex: Index
   /** On a follower, the index up to which its log is known to match the current leader's. */
   verified: Index
-  /** What each peer has reported about its term and log since this member started with lost records (repair.ts). */
+  /** What each leader has reported about its term and log since this member started with lost records (repair.ts). */
   reports?: Record<NodeId, TellTerm>
   /** Set once this process, while under repair, has voted for another member in an election that `recovery` allows. */
   votedInRecovery?: true

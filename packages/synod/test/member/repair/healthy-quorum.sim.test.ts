@@ -86,15 +86,15 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(runUntilRepaired(cluster, damaged)).toBe(true)
     expect(cluster.runningMember(damaged).status.term).toBe(term)
   })
+})
 
-  test('repairs one of two voters that returns before the leader steps down', () => {
-    const cluster = startWithThreeWrites(engine, { voters: 2 })
-    const [damaged = ''] = cluster.followers()
-    revertAndLeaveStopped(cluster, damaged)
+test('Multi-Paxos repairs one of two voters that returns before the leader steps down', () => {
+  const cluster = startWithThreeWrites('multi-paxos', { voters: 2 })
+  const [damaged = ''] = cluster.followers()
+  revertAndLeaveStopped(cluster, damaged)
 
-    cluster.start(damaged)
+  cluster.start(damaged)
 
-    expect(runUntilRepaired(cluster, damaged)).toBe(true)
-    expect(cluster.read(damaged)).toEqual([1, 2, 3, 4])
-  })
+  expect(runUntilRepaired(cluster, damaged)).toBe(true)
+  expect(cluster.read(damaged)).toEqual([1, 2, 3, 4])
 })

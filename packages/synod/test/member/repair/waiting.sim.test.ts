@@ -40,7 +40,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(runUntilRepaired(cluster, damaged)).toBe(true)
   })
 
-  test('says which peer it is waiting for while the others have no quorum', () => {
+  test('says what it is waiting for while the others have no quorum', () => {
     const cluster = startWithThreeWrites(engine, { voters: 3 })
     const [damaged = '', absent = ''] = cluster.followers()
     revertAndLeaveStopped(cluster, damaged)
@@ -49,22 +49,22 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.start(damaged)
     cluster.run(5000)
 
-    expect(cluster.runningMember(damaged).status.repairWaitsFor).toMatch(`a response from ${absent}, or `)
+    const cause = engine === 'raft' ? 'a leader, ' : `a response from ${absent}, or `
+    expect(cluster.runningMember(damaged).status.repairWaitsFor).toMatch(cause)
     const warnings = cluster.logs.filter((line) => line.includes('the repair is waiting'))
-    expect(warnings).toEqual([
-      expect.stringContaining(`${damaged} warn the repair is waiting for a response from ${absent}`),
-    ])
+    expect(warnings).toEqual([expect.stringContaining(`${damaged} warn the repair is waiting for ${cause}`)])
   })
 })
 
 test('a response that waits for the disk does not reach the next process of the member that asked', () => {
   const cluster = startWithThreeWrites('raft', { voters: 3 })
-  const [asking = '', stalled = ''] = cluster.followers()
+  const [asking = ''] = cluster.followers()
+  const stalled = leaderOf(cluster)
   cluster.node(stalled).diskStalledUntil = cluster.now + 2000
   cluster.puts(4, 4)
   cluster.run(50)
 
-  // A member under repair asks its peers for their terms. The response, `tellTerm`, waits behind the stalled sync.
+  // A member under repair asks the leader for its term. The response, `tellTerm`, waits behind the stalled sync.
   cluster.act(stalled, () => cluster.runningMember(stalled).engine.receive({ type: 'askTerm' }, asking))
 
   // Restart the member that asked, and record what its new process receives.

@@ -5,17 +5,18 @@ import {
   withCrashedB,
 } from '../../../../test/fixtures/raft/damaged-journal.ts'
 import { present } from '../../../core/index.ts'
+import { heartbeat, report } from '../../../../test/fixtures/raft/peer-reports.ts'
 import { makeLastRecordUnreadable, writeToDisk } from '../../../../test/fixtures/raft/prepared-disk.ts'
 import type { World } from '../../../../test/fixtures/raft/world.ts'
 import { checkpointOf } from '../durable.ts'
 
-// A member that has lost its last entries does not know how long its log was. It asks its peers for reports of their
-// terms and log lengths (`askTerm`, `tellTerm`), and then gets the entries from the leader.
+// A member that has lost its last entries does not know how long its log was. It asks the leader for a report of its
+// term and log length (`askTerm`, `tellTerm`), and then gets the entries from it.
 //
 // `withCrashedB()` is a simulated cluster whose leader a has committed the entries 1 to 6. In b's `state.repair`:
 //
 // - `through`: the lost log reached at least this index. With `bounded`, it also reached no further.
-// - `hardState`: the latest term and vote are known. If not, `awaiting` lists the peers whose reports are missing.
+// - `hardState`: the latest term and vote are known.
 
 describe('a member that has lost the end of its log', () => {
   /** b loses all entries from index 3 on. Only a record with its term and vote follows the hole. */
@@ -27,14 +28,13 @@ describe('a member that has lost the end of its log', () => {
     return world
   }
 
-  test('assumes the highest term and the longest log of its peers', () => {
+  test("assumes the leader's term and the length of its log", () => {
     const world = withCrashedB()
     makeLastRecordUnreadable(world, 'b')
     world.start('b')
 
-    // Both peers report, and a has the higher values.
-    world.raft('b').receive({ type: 'tellTerm', term: 7, lastIndex: 20, memberships: [] }, 'a')
-    world.raft('b').receive({ type: 'tellTerm', term: 3, lastIndex: 9, memberships: [] }, 'c')
+    world.raft('b').receive(report({ term: 7, lastIndex: 20 }), 'a')
+    world.raft('b').receive(heartbeat({ term: 7, leaderCommit: 21 }), 'a')
 
     expect(world.state('b').repair).toMatchObject({ term: 7, through: 20, bounded: true })
   })
@@ -61,7 +61,7 @@ describe('a member that has lost the end of its log', () => {
     const notYetNoted = { ...present(state.repair, 'it is damaged'), noted: false }
     writeToDisk(world, 'b', { ...checkpointOf(state), repair: notYetNoted })
     world.start('b')
-    expect(world.state('b').repair).toMatchObject({ hardState: false, bounded: false, awaiting: ['a', 'c'] })
+    expect(world.state('b').repair).toMatchObject({ hardState: false, bounded: false })
 
     world.run(3000)
     expect(world.raft('b').status).toMatchObject({ repairing: false, lastIndex: world.raft('a').status.lastIndex })

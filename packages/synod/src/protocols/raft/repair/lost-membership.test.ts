@@ -1,13 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { simpleMembership } from '../../../core/index.ts'
-import { makeLastRecordUnreadable, writeToDisk } from '../../../../test/fixtures/raft/prepared-disk.ts'
+import { writeToDisk } from '../../../../test/fixtures/raft/prepared-disk.ts'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 import type { Durable } from '../messages.ts'
 
 // A member is repaired even if the unreadable records of its journal, the _hole_, told it who its peers are.
 //
-// In `state.repair`, `hardState` says whether the member knows its latest term and vote. If not, `awaiting` lists the
-// peers whose reports it waits for. `bounded` says whether it knows how long its lost log was.
+// In `state.repair`, `hardState` says whether the member knows its latest term and vote. `bounded` says whether it
+// knows how long its lost log was.
 
 describe('a member whose hole held a membership change', () => {
   test('does not wait for a member that was removed', () => {
@@ -22,9 +21,8 @@ describe('a member whose hole held a membership change', () => {
     for (let at = 2; at < journal.length; at++) unreadable.add(at)
     world.crash('d')
 
-    // b has forgotten the removal, so at first it waits for d too.
     world.start('b')
-    expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['a', 'c', 'd'] })
+    expect(world.raft('b').status).toMatchObject({ repairing: true, membership: { voters: ['a', 'b', 'c', 'd'] } })
 
     world.run(3000)
     expect(world.raft('b').status).toMatchObject({ repairing: false, membership: { voters: ['a', 'b', 'c'] } })
@@ -56,7 +54,7 @@ describe('a member that joined later, and whose hole held everything that it kne
     const world = withDamagedD({ recordsLost: 2 })
 
     world.start('d')
-    expect(world.state('d')).toMatchObject({ log: [], repair: { bounded: true, hardState: true, awaiting: [] } })
+    expect(world.state('d')).toMatchObject({ log: [], repair: { bounded: true, hardState: true } })
     expect(world.raft('d').status).toMatchObject({ repairing: true })
 
     world.run(500)
@@ -68,7 +66,7 @@ describe('a member that joined later, and whose hole held everything that it kne
     writeToDisk(world, 'd', termAndVote)
 
     world.start('d')
-    expect(world.state('d').repair).toMatchObject({ bounded: false, hardState: true, awaiting: [] })
+    expect(world.state('d').repair).toMatchObject({ bounded: false, hardState: true })
 
     world.run(3000)
     expect(world.raft('d').status).toMatchObject({ repairing: false, leader: 'a', term: 1 })
@@ -77,32 +75,9 @@ describe('a member that joined later, and whose hole held everything that it kne
   test('is repaired by the leader when its newest vote is lost too', () => {
     const world = withDamagedD()
 
-    // d needs reports, but knows no peer that it could ask. It has to wait until the leader contacts it.
+    // d needs a report, but knows no peer that it could ask. It has to wait until the leader contacts it.
     world.start('d')
-    expect(world.state('d').repair).toMatchObject({ hardState: false, awaiting: [] })
-
-    world.run(3000)
-    expect(world.raft('d').status).toMatchObject({ repairing: false, membership: { voters: ['a', 'b', 'c', 'd'] } })
-  })
-
-  test('asks the members that a readable record between two holes names', () => {
-    const memberships = [{ index: 3, membership: simpleMembership(['a', 'b', 'c', 'd']) }]
-    const position = { index: 3, term: 1 }
-    const laterCheckpoint: Durable = {
-      ...termAndVote,
-      type: 'checkpoint',
-      last: position,
-      snapshot: undefined,
-      memberships,
-      repair: undefined,
-    }
-    const world = withDamagedD()
-    // The journal becomes: the first record, a hole, the checkpoint that names the members, and a second hole.
-    writeToDisk(world, 'd', laterCheckpoint, termAndVote)
-    makeLastRecordUnreadable(world, 'd')
-
-    world.start('d')
-    expect(world.state('d').repair).toMatchObject({ hardState: false, awaiting: ['a', 'b', 'c'] })
+    expect(world.state('d').repair).toMatchObject({ hardState: false })
 
     world.run(3000)
     expect(world.raft('d').status).toMatchObject({ repairing: false, membership: { voters: ['a', 'b', 'c', 'd'] } })

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { voteRequest, withCrashedB } from '../../../../test/fixtures/raft/damaged-journal.ts'
+import { heartbeat, report } from '../../../../test/fixtures/raft/peer-reports.ts'
 import { makeLastRecordUnreadable, writeToDisk } from '../../../../test/fixtures/raft/prepared-disk.ts'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 import type { Durable } from '../messages.ts'
@@ -8,8 +9,8 @@ import type { Durable } from '../messages.ts'
 // repeats the term and vote, and a `hardState` record has only those. `voteRequest` comes with a better log than b's,
 // so only an earlier vote can be a reason to refuse it.
 //
-// A member with an unreadable record _repairs_ itself: it asks its peers for their terms and last indexes, which they
-// send in `tellTerm`, and catches up with a leader.
+// A member with an unreadable record _repairs_ itself: it asks the leader for a report of its term and last
+// index, and then catches up with it.
 
 describe('a member that cannot read the record of its vote', () => {
   test('does not vote again in a term whose vote a later record repeats', () => {
@@ -35,11 +36,10 @@ describe('a member that cannot read the record of its vote', () => {
     makeLastRecordUnreadable(world, 'b')
     world.start('b')
 
-    // Both peers report empty logs in term 2, so the first heartbeat of the leader a completes the repair.
+    // The leader a reports an empty log in term 2, and then commits an entry, which completes the repair.
     const b = world.raft('b')
-    for (const peer of ['a', 'c']) b.receive({ type: 'tellTerm', term: 2, lastIndex: 0, memberships: [] }, peer)
-    const heartbeat = { prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0, round: 1 }
-    b.receive({ type: 'appendEntries', term: 2, ...heartbeat }, 'a')
+    b.receive(report({ term: 2, lastIndex: 0 }), 'a')
+    b.receive(heartbeat({ term: 2, leaderCommit: 1 }), 'a')
     expect(b.status).toMatchObject({ repairing: false, term: 2, leader: 'a' })
 
     // c asks for a vote in the same term, with a better log than b's.
