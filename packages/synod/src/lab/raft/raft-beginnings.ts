@@ -12,6 +12,7 @@ import {
   starts,
   timeouts,
   type Beginning,
+  type Words,
 } from '../log-engine/model/beginning.ts'
 import { campaigns, commits, elected, gets, synced } from './raft-script-steps.ts'
 
@@ -110,6 +111,11 @@ const dActsAsLeader = [
   gets('d', 'appended', 'd'),
   [' receives ', '"type":"appendEntries"', 'from d'],
 ]
+
+/** The deliveries of a leader's heartbeats to these followers. */
+function heartbeats(leader: string, ...followers: string[]): Words[] {
+  return followers.map((id) => gets(id, 'appendEntries', leader, '"entries":[]'))
+}
 
 /** The `begin` bound selects one of these, counting from 1. */
 export const beginnings: readonly Beginning[] = [
@@ -225,25 +231,39 @@ export const beginnings: readonly Beginning[] = [
   {
     what: 'lost entry: a has decided a command with b, and c, which lacks it, may campaign',
     events: decidedWithB,
-    excluded: [fires('a'), fires('b'), ...links('a', 'c')],
+    excluded: [fires('a', 'election'), fires('b')],
   },
   // --begin 15
   {
-    what: 'lost vote: a leads term 1, and cannot reach c, to which the vote of b for term 2 is on its way',
+    what: 'lost vote: a leads term 1, and the vote of b for term 2 is on its way to c',
     events: [...aLeads, ...campaigns('c', 'b'), gets('b', 'requestVote', 'c'), loseAllBut('vote', 'b', 'c')],
-    excluded: [...noElections, ...links('a', 'c'), ['c is asked']],
+    excluded: [
+      timeouts('election'),
+      timeouts('lease'),
+      fires('a', 'heartbeat'),
+      ['c is asked'],
+      ['a is asked', 'send read'],
+      gets('c', 'appendEntries', 'a'),
+      ...heartbeats('c', 'a'),
+    ],
   },
   // --begin 16
   {
     what: 'damaged leader: a has decided a command with b, and any server may campaign when a restarts',
     events: decidedWithB,
-    excluded: [timeouts('heartbeat')],
+    excluded: [fires('a', 'heartbeat'), fires('c', 'heartbeat'), ...heartbeats('b', 'c')],
   },
   // --begin 17
   {
     what: 'removed candidate: of four servers, d is removed, which only a knows to be committed; b has forgotten its vote for d',
     events: [...aLeads, ...dRemoved, ...dHasVoteOfB, losesNewest('b', 2)],
-    excluded: [timeouts('election'), timeouts('heartbeat'), fires('b', 'lease'), ...links('a', 'd'), ...dActsAsLeader],
+    excluded: [
+      timeouts('election'),
+      fires('b', 'lease'),
+      ...links('a', 'd'),
+      ...dActsAsLeader,
+      ...heartbeats('a', 'c'),
+    ],
   },
   // --begin 18
   {
@@ -256,8 +276,7 @@ export const beginnings: readonly Beginning[] = [
       ...links('d', 'a', 'b', 'e'),
       ...links('b', 'c', 'e'),
       ...dActsAsLeader,
-      // The heartbeats of a to c and e.
-      ...['c', 'e'].map((id) => gets(id, 'appendEntries', 'a', '"entries":[]')),
+      ...heartbeats('a', 'c', 'e'),
     ],
   },
   // --begin 19
