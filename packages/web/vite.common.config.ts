@@ -48,7 +48,7 @@ const groups = [
       'checks/(repair-invariants|forgotten-votes)',
       'lenses/parts/(damage|state-machine|store-text)|pictures/logs',
       'limits/budget|recording/recorder|names/index',
-      'synced-records|virtual-signatures|repair-reports',
+      'synced-records|virtual-signatures',
     ),
   },
   {

@@ -106,7 +106,6 @@ export { subprotocolEnvironment, Subprotocol, subprotocolTimer } from './subprot
 export type { SubprotocolEnvironment } from './subprotocol.ts'
 export { committedIndex, majority, voteResult } from './quorum.ts'
 export type { Electorate, VoteResult } from './quorum.ts'
-export { awaitedPeers, isOnlyVoter, mayHaveUnknownPeers } from './repair-reports.ts'
 export { printable } from './printable.ts'
 export { isDirectInstance, isError, isInstance, isPlainObject, isPrototypeOf, messageOf } from './realms.ts'
 export { choose, random, seeded } from './random.ts'

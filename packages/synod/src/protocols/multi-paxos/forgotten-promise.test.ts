@@ -74,9 +74,11 @@ describe('the only voter', () => {
     const { member, added } = damagedOnlyVoter()
     const memberships = [{ index: added + 1, members: ['a', 'b'] }]
 
-    member.receive('b', { type: 'tellPromise', promised: member.state.promised, lastIndex: added, memberships })
+    // Not even a peer that leads is enough. a may since have elected itself, without telling anyone.
+    member.receive('b', { type: 'tellPromise', promised: ballotOf(2, 'b'), lastIndex: added, memberships })
+    member.accept('b', 2, { [added + 1]: { term: 2 } }, added + 1)
 
-    expect(member.state.decided).toBe(added)
+    expect(member.state.decided).toBe(added + 1)
     expect(member.paxos.status.repairing).toBe(true)
   })
 

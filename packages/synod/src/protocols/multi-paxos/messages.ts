@@ -183,7 +183,10 @@ export interface TellPromise {
   readonly promised: Ballot
   /** The last slot in which the sender has, or may have had, a value. */
   readonly lastIndex: Index
-  /** The members that the sender knows of, so that the asking member learns whom else it must ask. */
+  /**
+   * The members that the sender knows of, so that the asking member learns whom else it must ask. The first list is of
+   * a decided membership. Later ones may only have been accepted.
+   */
   readonly memberships: readonly PlacedMembers[]
 }
 

@@ -1,17 +1,25 @@
-import { awaitedPeers, isOnlyVoter, mayHaveUnknownPeers, membersOf, type NodeId } from '../../core/index.ts'
+import type { NodeId } from '../../core/index.ts'
 import { highest, skippedRounds, startOfRound } from './ballot.ts'
-import { electorsOf, noOpsThrough, openElectorates, voteResultOfAll } from './configuration.ts'
+import { openElectorates } from './configuration.ts'
 import { digestOf, hardState } from './durable.ts'
 import { lastIndex } from './log.ts'
-import type { Ballot, PlacedMembers, PlacedMembership, Repair, TellPromise } from './messages.ts'
+import type { Ballot, Repair, TellPromise } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 import { promisedRecoveryRound } from './recovery.ts'
+import {
+  awaitedPeers,
+  hasQuorumReported,
+  mayHaveGoneOnAlone,
+  mayHaveUnknownPeers,
+  membersInRecords,
+  possibleCandidates,
+} from './repair-reports.ts'
 import type { MultiPaxosState } from './state.ts'
 
 // The _repair_ of a member that has lost journal records, and so may have forgotten promises and accepted values. The
 // member sends `askPromise` to its peers. Each responds with a _report_ (`tellPromise`) of its own promise, its last
 // slot and the members that it knows. `repair.told` lists the peers that have reported, and `repair.awaiting` the
-// others.
+// others. repair-reports.ts works out who those are.
 //
 // There are two ways to make sure that what was forgotten cannot matter. "Repair" in the README has the full argument.
 //
@@ -84,33 +92,6 @@ export function beginRepair(paxos: MultiPaxosContext): void {
   askPromises(paxos)
 }
 
-/**
- * Returns the members that the readable records name, from which `awaitedPeers` chooses whom to wait for. There are up
- * to two lists, each labeled with a slot (`index`):
- *
- * - Every member that was ever mentioned. This list gets slot 0, so that any newer membership supersedes it.
- * - The members of the latest membership, with the slot in which that was chosen.
- *
- * For example, slot 20 has removed d from a, b, c and d. The lists are "a b c d" at slot 0 and "a b c" at slot 20, so
- * at first d is asked too. Once a peer confirms the membership of slot 20, `awaitedPeers` disregards the older list.
- * The repair then stops waiting for d, unless another member's report still names it.
- */
-function membersInRecords({ memberships }: MultiPaxosState, repair: Repair): PlacedMembers[] {
-  // Members are named in two places: in the repair's own list, and in the memberships that the log has chosen.
-  const recorded = repair.members.flatMap(({ members }) => members)
-  const logged = memberships.flatMap(({ membership }) => membersOf(membership))
-  const all = { index: 0, members: [...new Set([...recorded, ...logged])] }
-
-  const latest = memberships.at(-1)
-  return latest === undefined ? [all] : [all, withoutLeavingVoters(latest)]
-}
-
-/** The members that remain once this membership has fully taken effect. `learnersNext` are voters being demoted. */
-function withoutLeavingVoters({ index, membership }: PlacedMembership): PlacedMembers {
-  const { voters, learners, learnersNext } = membership
-  return { index, members: [...voters, ...learners, ...learnersNext] }
-}
-
 /** Asks the peers for their reports. The `repair` timer repeats this until all have reported, or the repair ends. */
 export function askPromises(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
@@ -136,52 +117,15 @@ export function askAgainIfUnheard({ state, env }: MultiPaxosContext, leader: Nod
 
 // Responding
 
-/** A member that does not know its own latest promise does not respond, because that may be the one in question. */
+/** A member that is under repair itself does not respond. It may have lost the very membership that it should name. */
 export function onAskPromise(paxos: MultiPaxosContext, from: NodeId): void {
-  const { state, env } = paxos
-  if (!mayAccept(paxos) || mayHaveGoneOnAlone(state, from)) return
+  const { state, env, options } = paxos
+  if (isRepairing(paxos) || mayHaveGoneOnAlone(state, from)) return
 
-  const memberships = possibleCandidates(paxos)
-  // The last slot that this member knows to be in use: accepted, decided, proposed by it, or found by its own repair.
-  const last = Math.max(lastIndex(state), state.decided, state.nextSlot - 1, state.repair?.through ?? 0)
+  const memberships = possibleCandidates(state, options.alpha)
+  // The last slot that this member knows to be in use: accepted, decided, or proposed by it.
+  const last = Math.max(lastIndex(state), state.decided, state.nextSlot - 1)
   env.send(from, { type: 'tellPromise', promised: state.promised, lastIndex: last, memberships })
-}
-
-/**
- * Whether the asking member is the only voter of the latest membership, or of one that may have been chosen since. It
- * may then have chosen anything without this member, whose report would understate what it has lost.
- */
-function mayHaveGoneOnAlone(state: MultiPaxosState, asking: NodeId): boolean {
-  const undecided = state.log.slice(state.decided - state.compacted)
-  const accepted = undecided.map((slot) => slot?.value.membership)
-  const latest = state.memberships.at(-1)?.membership
-
-  return [latest, ...accepted].some((membership) => isOnlyVoter(asking, membership))
-}
-
-/**
- * Returns the members that this one would accept as candidates. The asking member may have made a promise to any of
- * them, so it must hear from them all. Normally they are the members of the latest membership.
- *
- * A new membership takes effect only `alpha` slots after it is decided. Until then, the former voters (the `electors`
- * of the slots in between) may still be candidates, and are returned first, as a list of their own. One of them may
- * even go on leading until the change's last no-op, and only it knows which of those the asking member has accepted.
- *
- * A restart cannot make this member accept a former voter again, because a member writes its decisions to the journal
- * during a membership change.
- */
-function possibleCandidates({ state, options }: MultiPaxosContext): PlacedMembers[] {
-  const latest = state.memberships.at(-1)
-  if (latest === undefined) return []
-
-  const current = withoutLeavingVoters(latest)
-  const previous = state.memberships.at(-2)
-  const isChanging = previous !== undefined && state.decided < noOpsThrough(state, options.alpha)
-  const electors = electorsOf([...openElectorates(state, options.alpha), ...(isChanging ? [previous.membership] : [])])
-  if (electors.every((id) => current.members.includes(id))) return [current]
-
-  // The former voters are labeled with the slot of the previous membership.
-  return [{ index: previous?.index ?? 0, members: electors }, current]
 }
 
 // The first way: all peers report
@@ -228,29 +172,14 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
  * becomes 1,007.
  */
 function giveUpOnSilentPeers(paxos: MultiPaxosContext, repair: Repair): void {
-  const { state } = paxos
-  if (repair.round !== undefined || !hasQuorumReported(paxos)) return
+  const { state, options } = paxos
+  if (repair.round !== undefined || !hasQuorumReported(state, options.alpha)) return
 
   state.silentTimeouts = (state.silentTimeouts ?? 0) + 1
   if (state.silentTimeouts < silentTimeoutsMax) return
 
   const round = state.promised.round + skippedRounds
   record(paxos, { type: 'repairing', ...hardState(state), repair: { ...repair, round } })
-}
-
-/**
- * Whether a quorum has reported. Reports do not say which members vote, so this is false until this member has decided
- * the memberships that they name.
- */
-function hasQuorumReported({ state, options }: MultiPaxosContext): boolean {
-  const reports = Object.entries(state.reports ?? {})
-  const reportedMemberships = reports.flatMap(([, { memberships }]) => memberships)
-  if (reportedMemberships.some(({ index }) => index > state.decided)) return false
-
-  // Count the reports like the votes of an election. That needs a majority of each set of voters that is responsible
-  // for one of the next `alpha` slots (`openElectorates`).
-  const reporters = Object.fromEntries(reports.map(([id]) => [id, true]))
-  return voteResultOfAll(openElectorates(state, options.alpha), reporters) === 'won'
 }
 
 /**
@@ -271,7 +200,8 @@ export function endRepairIfComplete(paxos: MultiPaxosContext): void {
   if (repair === undefined) return
 
   // The first way: all peers have reported, and this member has decided every slot in which any of them had a value.
-  const hasAllSlots = repair.known && state.decided >= repair.through && !mayHaveChosenAlone(paxos)
+  const hasReportedSlots = repair.known && state.decided >= repair.through
+  const hasAllSlots = hasReportedSlots && !mayHaveChosenAlone(paxos) && !mayHaveUnheardLeader(state, repair)
 
   // The second way: this member has decided a value that was first proposed after `repair.round` (`decidedTerm` is the
   // highest such round). The leader that proposed it was elected by a quorum without this member. That quorum reported
@@ -302,6 +232,22 @@ function mayHaveChosenAlone({ state, env, options }: MultiPaxosContext): boolean
   return openElectorates(state, options.alpha).some(
     ({ voters, outgoing }) => isOnlySelf(voters) || isOnlySelf(outgoing),
   )
+}
+
+/**
+ * Whether a leader that has not reported may still count a forgotten acceptance, in a slot that no peer has yet. After a
+ * membership change, a removed voter may lead for any length of time, although no report names it any more.
+ *
+ * That is ruled out once this member follows a leader that has reported, and has decided a value of that leader's term.
+ * No earlier leader can decide that value's slot, or any later one.
+ */
+function mayHaveUnheardLeader(state: MultiPaxosState, { told }: Repair): boolean {
+  const { memberships, leader, promised, decidedTerm } = state
+  const hasInitialMembers = memberships.at(-1)?.index === 0
+  if (hasInitialMembers) return false
+
+  const hasLeaderReported = leader !== undefined && told.includes(leader)
+  return !hasLeaderReported || decidedTerm < promised.round
 }
 
 /** A member under repair can only win a recovery election, in which every voter has reported all that it has left. */
