@@ -13,10 +13,9 @@ import type { MultiPaxosState } from './state.ts'
 
 type World = EngineWorld<MultiPaxosState, Message, Durable, MultiPaxosNode>
 
-const alpha = 4
 const forever = 1e9
 
-function startedWith(leader: NodeId, members: readonly NodeId[]): World {
+function startedWith(leader: NodeId, members: readonly NodeId[], alpha: number): World {
   const parts = multiPaxosParts({ alpha, electionTimeoutMin: electionTimeout, heartbeatInterval: 20 })
   const world = new EngineWorld(parts, { members })
   world.startAll()
@@ -46,7 +45,7 @@ function commandsAfterRepair(world: World, id: NodeId): readonly string[] {
 describe('the voters a, b and c have grown by p and q, but only a has decided that', () => {
   /** Returns the cluster after that change, and the lengths of a's and b's journals before it. */
   function grown(): { world: World; recordsOfA: number; recordsOfB: number } {
-    const world = startedWith('a', ['a', 'b', 'c'])
+    const world = startedWith('a', ['a', 'b', 'c'], 4)
     const recordsOfA = world.member('a').journal.length
     const recordsOfB = world.member('b').journal.length
 
@@ -112,7 +111,8 @@ describe('the voters a, b and c have grown by p and q, but only a has decided th
 
 describe('a leader that has removed itself, and that no report names any more', () => {
   test('does not choose a value with an acceptance that a repaired member has forgotten', () => {
-    const world = startedWith('d', ['a', 'b', 'c', 'd'])
+    const alpha = 4
+    const world = startedWith('d', ['a', 'b', 'c', 'd'], alpha)
     const { state } = world.engine('d')
     const lastNoOp = state.nextSlot + 2 * alpha
     world.change('d', { type: 'remove', id: 'd' })
@@ -149,5 +149,61 @@ describe('a leader that has removed itself, and that no report names any more', 
 
     expect(world.leader()).toBeUndefined()
     expect(commandsAfterRepair(world, 'a')).toEqual(['d1'])
+  })
+})
+
+describe('new voters that have learned of their promotion from a snapshot', () => {
+  /** Lets a member win an election with c alone. No timer fires, so a deposed leader does not notice. */
+  function electWithC(world: World, id: NodeId): void {
+    world.partition([id, 'c'])
+    world.engine(id).resign?.()
+    world.fire('c', 'lease')
+
+    // The first canvass may only show that its round is taken.
+    const firesTimers = false
+    for (let attempt = 0; attempt < 2 && !world.engine(id).status.leading; attempt++) {
+      world.fire(id, 'election')
+      world.until(() => world.engine(id).status.leading, electionTimeout, firesTimers)
+    }
+    expect(world.engine(id).status.leading).toBe(true)
+  }
+
+  test('name the old voters, which alone know the round in which it was chosen', () => {
+    const world = startedWith('b', ['a', 'b', 'c'], 1)
+    for (const id of ['p', 'q']) world.add(id)
+    world.startAll()
+    world.change('b', { type: 'addLearner', id: 'p', contact: '' }, { type: 'addLearner', id: 'q', contact: '' })
+    world.run(100)
+    const recordsOfC = world.member('c').journal.length
+
+    // In round 1, b proposes to replace a and itself. In round 2, a proposes a no-op for the same slot.
+    world.partition()
+    const removals = ['a', 'b'].map((id) => ({ type: 'remove', id }) as const)
+    world.change('b', ...removals, { type: 'promote', id: 'p' }, { type: 'promote', id: 'q' })
+    world.deliver()
+    electWithC(world, 'a')
+    const delayed = world.packets.filter(({ to }) => to === 'c')
+    world.partition()
+    world.deliver()
+
+    // In round 3, b and c choose the change. p and q get it in a snapshot, and never hear of that round.
+    electWithC(world, 'b')
+    world.deliver()
+    world.compact('b')
+    world.engine('b').resign?.()
+    world.partition(['b', 'p', 'q'])
+    for (const id of ['p', 'q', 'b']) world.fire(id, 'election')
+    world.deliver()
+    expect(world.engine('p').status).toMatchObject({ term: 1, membership: { voters: ['c', 'p', 'q'] } })
+
+    world.partition(['c', 'p', 'q'])
+    restartWithRecords(world, 'c', recordsOfC)
+    world.deliver()
+    world.partition(['a', 'c'])
+    for (const { from, message } of delayed) world.engine('c').receive(message, from)
+    world.deliver()
+
+    expect(world.engine('a').status.decided).toBeLessThan(world.engine('b').status.decided)
+    expect(world.engine('c').state.repair).toMatchObject({ known: false, awaiting: ['b'] })
   })
 })

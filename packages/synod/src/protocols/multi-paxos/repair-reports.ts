@@ -57,19 +57,21 @@ function undecidedMemberships(state: MultiPaxosState): PlacedMembership[] {
 
 /**
  * A new membership takes effect only `alpha` slots after it is decided. Until then, the former voters may still be
- * candidates, and one of them may go on leading while the change's no-ops are decided. Returns them as one list, with
- * the slot of the previous membership, or nothing if they are all among the `current` members.
+ * candidates. And until the new voters have chosen a value, only the former ones may know the highest round. So they are
+ * named until the change's last no-op is decided. Returns them as one list, with the slot of the previous membership, or
+ * nothing if they are all among the `current` members.
  *
  * A restart cannot make this member accept a former voter again, because a member writes its decisions to the journal
  * during a membership change.
  */
 function formerVoters(state: MultiPaxosState, current: PlacedMembers, alpha: number): PlacedMembers[] {
-  const previous = state.memberships.at(-2)
-  const isChanging = previous !== undefined && state.decided < noOpsThrough(state, alpha)
-  const electors = electorsOf([...openElectorates(state, alpha), ...(isChanging ? [previous.membership] : [])])
+  // If the change came in a snapshot, there is no previous membership. The latest one is then joint, and has both.
+  const isChanging = state.decided < noOpsThrough(state, alpha)
+  const beforeAndAfter = isChanging ? state.memberships.slice(-2).map(({ membership }) => membership) : []
+  const electors = electorsOf([...openElectorates(state, alpha), ...beforeAndAfter])
   if (electors.every((id) => current.members.includes(id))) return []
 
-  return [{ index: previous?.index ?? 0, members: electors }]
+  return [{ index: state.memberships.at(-2)?.index ?? 0, members: electors }]
 }
 
 // The member under repair
