@@ -13,12 +13,15 @@ export interface Release {
 }
 
 /** The release from which the Helm chart's upgrade is checked. */
-export const chartRelease: Release = { commit: 'd088bcb2', lacks: ['finalization', 'leader execution', 'libsql'] }
+export const chartRelease: Release = {
+  commit: 'd088bcb2',
+  lacks: ['finalization', 'repair by the leader', 'leader execution', 'libsql'],
+}
 
 /** The releases from which an upgrade under load is checked. */
 export const recentReleases: readonly Release[] = [
   chartRelease,
-  { commit: '467ed4c1', lacks: ['leader execution', 'libsql'] },
+  { commit: '467ed4c1', lacks: ['repair by the leader', 'leader execution', 'libsql'] },
   { commit: '3dc94087', lacks: ['libsql'] }, // 0.2.0
   { commit: '727a1be0', lacks: ['pages'], hasNewestLevel: true }, // 0.3.0
   { commit: '25f0aad6', lacks: [], hasNewestLevel: true }, // 0.4.0

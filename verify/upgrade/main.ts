@@ -14,6 +14,7 @@ import { Services } from './services.ts'
 
 const usage = `Upgrades clusters from each recent release to this source and back, one member at a time, under load.
 In each cluster, a member of each release falls behind and installs a snapshot from the other release.
+A server of each release also loses the end of its journal, and is repaired by the other release.
 A cluster of replicate() then finalizes the upgrade, after which a release with a lower level must refuse its data.
 The service clusters add commands on the leader, keys, timers, effects, a client of the old release, and a new member.
 Those that are named automatic have no holdUpgrade, and do not go back.
@@ -142,9 +143,12 @@ async function run({ chosen, artifacts, port }: Options): Promise<number> {
       console.log(`${name}, ${((performance.now() - began) / 1000).toFixed(1)} s: ${step}`)
     try {
       const oldFinalizes = !release.lacks.includes('finalization')
+      const isOldRepairable = !release.lacks.includes('repair by the leader')
       const addsLevel = release.hasNewestLevel !== true
       const cluster = scenario.create({ folder, port })
-      await new RollingUpgrade(cluster, { old, current, oldFinalizes, addsLevel }, report).run(scenario)
+      await new RollingUpgrade(cluster, { old, current, oldFinalizes, isOldRepairable, addsLevel }, report).run(
+        scenario,
+      )
       rmSync(folder, { recursive: true })
     } catch (error) {
       failed++

@@ -31,6 +31,8 @@ export interface Cluster {
   fillJournals?(running: readonly Member[]): Promise<void>
   /** Waits until these members have the kind of snapshot that is hardest to send. */
   awaitSnapshots?(running: readonly Member[]): Promise<void>
+  /** Makes a stopped member lose the end of its journal. */
+  damageJournal?(member: Member): void
   /** Finalizes the upgrade to the old release, which all members run. */
   finalizeOld?(): Promise<void>
   /** Finalizes the upgrade, and checks that the last release then stops. The server has nothing to finalize. */

@@ -5,12 +5,15 @@ import { snapshotEntries, type Programs } from './programs.ts'
 import { Writers } from './writers.ts'
 
 const snapshotInstalled = 'installed a snapshot'
+const repairComplete = 'repair complete'
 
 interface Builds {
   readonly old: Programs
   readonly current: Programs
   /** Whether `old` has a finalization of its own. Its clusters have usually passed that before they are upgraded. */
   readonly oldFinalizes: boolean
+  /** Whether `current` can repair a member of `old`. With Raft, 0.1.0 waits for reports that only a leader sends now. */
+  readonly isOldRepairable: boolean
   /** Whether `current` has a higher cluster level than `old`. Otherwise there is nothing to finalize. */
   readonly addsLevel: boolean
 }
@@ -73,11 +76,13 @@ export class RollingUpgrade {
       if (member === members[0]) {
         await this.restartFromSnapshot(member, current)
         await this.checkSnapshots(`${member.name} is upgraded, and has installed a snapshot of the old release`)
+        await this.restartDamaged(member, current)
         continue
       }
       if (member === members.at(-1)) {
         await this.restartFromSnapshot(member, old)
         await this.check(`${member.name} runs the old release, and has installed a snapshot of this source`)
+        if (this.builds.isOldRepairable) await this.restartDamaged(member, old)
       }
       await this.stop(member)
       await member.start(current)
@@ -163,6 +168,19 @@ export class RollingUpgrade {
 
   private async stop(member: Member, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
     await this.writers.underLoad(async () => member.stop(signal))
+  }
+
+  /** The member's peers all run the other release, and have to repair it. */
+  private async restartDamaged(member: Member, build: Programs): Promise<void> {
+    if (this.cluster.damageJournal === undefined) return
+
+    await this.stop(member, 'SIGKILL')
+    this.cluster.damageJournal(member)
+
+    const before = member.timesLogged(repairComplete)
+    await member.start(build)
+    await until(`${member.name} is repaired`, () => member.timesLogged(repairComplete) > before)
+    await this.check(`${member.name} has lost the end of its journal, and the other release has repaired it`)
   }
 
   private async restartFromSnapshot(member: Member, build: Programs): Promise<void> {

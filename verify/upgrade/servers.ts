@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, readdirSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { CertificateFolder } from '../../packages/server/src/tls/certificates/folder.ts'
 import { createSigningKeys } from '../../packages/server/src/tls/certificates/signing-keys.ts'
@@ -17,6 +17,8 @@ const keysPerTxn = 100
 const txns = 10
 const segmentBytes = 1024 * 1024
 const ballastBytes = 512 * 1024
+/** Where a journal segment has the length of its header, as a u32. */
+const headerLengthOffset = 16
 
 function base64(text: string): string {
   return Buffer.from(text).toString('base64')
@@ -73,6 +75,18 @@ class Server extends Member {
       return response !== undefined
     })
     return response ?? {}
+  }
+
+  /** Cuts off all records of the journal, so that the member may have forgotten its latest term and vote. */
+  truncateJournal(): void {
+    const files = readdirSync(this.directory, { recursive: true, encoding: 'utf8' })
+    const segments = files.filter((name) => /journal-\d+$/.test(name))
+
+    for (const segment of segments) {
+      const path = join(this.directory, segment)
+      const headerLength = readFileSync(path).readUInt32LE(headerLengthOffset)
+      truncateSync(path, headerLength)
+    }
   }
 
   get hasIncrements(): boolean {
@@ -137,6 +151,10 @@ export class Servers implements Cluster {
   /** The peer that sends a snapshot then has to merge its increments. PBFT has none. */
   async awaitSnapshots(running: readonly Server[]): Promise<void> {
     if (!this.signs) await until('there are incremental snapshots', () => running.every((each) => each.hasIncrements))
+  }
+
+  damageJournal(member: Server): void {
+    member.truncateJournal()
   }
 
   /** Also compares the hash of the history up to one revision, and the keys of the lease. */
