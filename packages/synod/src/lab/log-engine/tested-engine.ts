@@ -30,6 +30,8 @@ export interface TestedEngine<Message, Durable, Node extends MayRepair> {
   electorate?(node: Node): Electorate
   /** How many commands the engine can decide with one sync, if the plan's settings limit that. */
   commandsPerSync?(settings: unknown): number
+  /** How many commands a member under repair must propose, one after another, even if it lacks nothing. Default: 0. */
+  commandsPerRepair?(settings: unknown): number
   /** Whether the message is a report for a repair. It carries no ID, so it must reach only the process that asked. */
   isRepairReport?(message: Message): boolean
   /** Creates the observer for one member, with the plan's settings. */

@@ -132,3 +132,14 @@ test('the checks see the state of a reverted member again once it has restarted'
 
   expect(run.violation).toBe(undefined)
 })
+
+test('a distant member gets the time that the commands of its repair take', () => {
+  // Member a is damaged, and 120 ms from b and c. Its 288 commands take more than the 40 s of the liveness check.
+  const file = new URL('testdata/repair-of-a-distant-member.json', import.meta.url)
+  const { plan } = JSON.parse(readFileSync(file, 'utf8')) as { plan: Plan }
+
+  const run = simulate(pbftSubject, plan)
+
+  expect(run.violation).toBe(undefined)
+  expect(run.progress?.took).toBeGreaterThan(plan.patience)
+})

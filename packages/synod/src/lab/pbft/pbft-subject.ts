@@ -57,6 +57,11 @@ function testedPbft(
     // The voters whose quorum confirms a read. Only a joint membership, as in Raft, would have `outgoing` voters.
     electorate: ({ state }) => ({ voters: state.replicas, outgoing: [] }),
     liars: Object.keys(liars),
+    // A repair ends at the first checkpoint that is a whole window after the member's first request.
+    commandsPerRepair: (settings) => {
+      const { window, checkpointInterval } = replicaOptions(plan, settings as PbftSettings)
+      return window + checkpointInterval
+    },
     // `liars[id]` describes how that replica misbehaves, and is undefined for an honest one.
     observe: (id, settings) => {
       const options = replicaOptions(plan, settings as PbftSettings)

@@ -20,6 +20,8 @@ interface Parts extends MemberKnowledge {
   readonly roundTripMax: Milliseconds
   /** How many commands the engine can decide with one sync, or Infinity if there is no limit. */
   readonly commandsPerSync: number
+  /** How many commands a member under repair must propose, one after another. */
+  readonly commandsPerRepair: number
   /** The clients that use watches, leases and locks, if the run has them. */
   readonly extraClients: WatchesAndLocks | undefined
   readonly submit: Submit
@@ -72,7 +74,14 @@ export class StoreLiveness<Message, Durable> {
     // takes one round trip per decision.
     const decided = members.map(({ status }) => status.decided)
     const decisionsBehind = Math.max(...decided) - Math.min(...decided)
-    return backlog + decisionsBehind * (roundTrip + world.bottlenecks.longestRoundTrip)
+    const fetchTime = decisionsBehind * (roundTrip + world.bottlenecks.longestRoundTrip)
+
+    // Each command of a repair takes four messages in a row: the request, and the three phases. The fixed time is enough
+    // for that unless the members are far apart.
+    const isRepairing = members.some(({ status }) => status.repairing)
+    const repairTime = isRepairing ? this.parts.commandsPerRepair * 2 * world.bottlenecks.longestRoundTrip : 0
+
+    return backlog + fetchTime + repairTime
   }
 
   /**

@@ -193,6 +193,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       faultModel: this.tested.engine.faultModel,
       roundTripMax: this.roundTripMax,
       commandsPerSync: this.tested.commandsPerSync?.(this.plan.settings) ?? Infinity,
+      commandsPerRepair: this.tested.commandsPerRepair?.(this.plan.settings) ?? 0,
       liars: this.liars,
       decidedMembership: this.decidedMembership,
       reverts: this.reverts,
