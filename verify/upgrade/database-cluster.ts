@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import type { Request, Start } from './libsql-program.ts'
 import type { Cluster, Place } from './member.ts'
@@ -28,8 +28,10 @@ export const ballastRows = 1200
 
 const names = ['a', 'b', 'c']
 const repairWarning = 'this member gets the database from its peers'
-const gapWarning = 'the archive has a gap, because this member no longer has the log'
-const gapRefusal = /that is in a gap.* and (?<end>\S+) \(index \d+\)/
+/** The archive has a write within five seconds. */
+export const archiveDelayMs = 6000
+/** More entries than a run writes. */
+const longLogEntries = 1_000_000
 
 /** A process with a client of `synod/libsql`. */
 export class Database extends Replica<Request> {
@@ -60,6 +62,8 @@ export abstract class DatabaseCluster implements Cluster {
   readonly members: readonly Database[]
   private readonly setup: DatabaseSetup
   private readonly archiveUrl: string
+  /** The archive's gaps from the time when the members had short logs. */
+  private earlyGaps: readonly string[] = []
 
   constructor(setup: DatabaseSetup) {
     const { engine, folder, port } = setup
@@ -78,6 +82,21 @@ export abstract class DatabaseCluster implements Cluster {
     await this.memberAt(0).channel.call({ type: 'fill' })
   }
 
+  /**
+   * A member with a short log restarts from a snapshot that may be ahead of the archive, and then leaves a gap if it
+   * leads. Once the archive has passed the last of those snapshots, no further gap is allowed.
+   */
+  async keepLongLogs(build: Programs): Promise<void> {
+    for (const member of this.members) {
+      await member.stop('SIGTERM')
+      member.setSnapshotEntries(longLogEntries)
+      await member.start(build)
+    }
+
+    await sleep(archiveDelayMs)
+    this.earlyGaps = this.listGaps()
+  }
+
   async compare(acknowledged: readonly string[]): Promise<void> {
     await compareKeys(this.members, acknowledged)
   }
@@ -90,15 +109,13 @@ export abstract class DatabaseCluster implements Cluster {
   /** Returns the keys that the archive has at this point. */
   protected async restoreArchive({ server }: Programs, { time }: Point): Promise<readonly string[]> {
     const file = join(this.setup.folder, 'restored.db')
-    const command = [server, 'replicate', 'archive', 'restore', this.archiveUrl, file]
-    const restoreTo = async (target: string): Promise<unknown> =>
-      promisify(execFile)(process.execPath, [...command, '--time', target])
+    const command = [server, 'replicate', 'archive', 'restore', this.archiveUrl, file, '--time', time.toISOString()]
 
     rmSync(file, { force: true })
 
-    // The archive has a write within five seconds.
-    await sleep(Math.max(0, time.getTime() + 6000 - Date.now()))
-    await restoreTo(time.toISOString()).catch(async (error: unknown) => restoreTo(this.endOfGap(error)))
+    await sleep(Math.max(0, time.getTime() + archiveDelayMs - Date.now()))
+    assert.deepEqual(this.listGaps(), this.earlyGaps, 'the archive has a gap, although the members keep their logs')
+    await promisify(execFile)(process.execPath, command)
 
     using db = new DatabaseSync(file, { readOnly: true })
     assert.equal(db.prepare('PRAGMA integrity_check').get()?.['integrity_check'], 'ok')
@@ -108,16 +125,9 @@ export abstract class DatabaseCluster implements Cluster {
     return rows.map(({ key }) => String(key))
   }
 
-  /**
-   * Returns the first time after the gap that has made a restore fail, and throws any other error. These members keep
-   * so few entries that the successor of a killed leader may lack some that are not archived yet.
-   */
-  private endOfGap(error: unknown): string {
-    const end = gapRefusal.exec(String(error))?.groups?.['end']
-    const hasLackedLog = this.members.some((member) => member.timesLogged(gapWarning) > 0)
-    if (end === undefined || !hasLackedLog) throw error
-
-    return end
+  /** The objects with which the archive says that it lacks some entries. */
+  private listGaps(): string[] {
+    return globSync('**/gaps/*', { cwd: fileURLToPath(this.archiveUrl) }).toSorted()
   }
 
   /** Stops the members. */

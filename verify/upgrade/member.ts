@@ -33,6 +33,8 @@ export interface Cluster {
   awaitSnapshots?(running: readonly Member[]): Promise<void>
   /** Makes a stopped member lose the end of its journal. */
   damageJournal?(member: Member): void
+  /** Restarts the members so that they take no further snapshots, once both releases have exchanged some. */
+  keepLongLogs?(build: Programs): Promise<void>
   /** Finalizes the upgrade to the old release, which all members run. */
   finalizeOld?(): Promise<void>
   /** Finalizes the upgrade, and checks that the last release then stops. The server has nothing to finalize. */

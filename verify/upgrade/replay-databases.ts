@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from './caller.ts'
-import { assertIsStateAt, ballastRows, DatabaseCluster, pointNow } from './database-cluster.ts'
+import { archiveDelayMs, assertIsStateAt, ballastRows, DatabaseCluster, pointNow } from './database-cluster.ts'
 import type { Database, DatabaseSetup, Point } from './database-cluster.ts'
 import type { Upgraded } from './member.ts'
 import type { Programs } from './programs.ts'
@@ -35,6 +35,8 @@ export class ReplayDatabases extends DatabaseCluster {
     await check(`the cluster has switched to pages, and a ${this.victim} was killed meanwhile`)
     const afterSwitch = pointNow(writers)
 
+    // The switch causes a snapshot even with a long log. The archive must pass it before a member restarts from it.
+    await sleep(archiveDelayMs)
     await this.tryOldRelease(upgraded)
     await check('the old release refuses the pages, and leaves them usable')
 

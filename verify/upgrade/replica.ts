@@ -22,13 +22,18 @@ export abstract class Replica<Request extends { readonly type: string }> extends
   /** Tells the program which of its machines to run, and how. */
   protected machine: string
   private readonly program: string
-  private readonly options: Options
+  private options: Options
 
   constructor(folder: string, program: string, machine: string, options: Omit<Options, 'data'>) {
     super(options.node, folder)
     this.program = program
     this.machine = machine
     this.options = { ...options, data: this.directory }
+  }
+
+  /** Applies to all later starts. */
+  setSnapshotEntries(entries: number): void {
+    this.options = { ...this.options, snapshotEntries: entries }
   }
 
   private get args(): readonly string[] {

@@ -36,6 +36,7 @@ export class RollingUpgrade {
     try {
       await this.startOld()
       await this.upgrade()
+      await this.cluster.keepLongLogs?.(this.builds.current)
       if (isReversible) {
         await this.downgrade()
         await this.upgradeAfterCrash()
