@@ -37,13 +37,17 @@ test.each(kinds)('a run violates no guarantee: %j', async (kind) => {
   expect(checks.inForce).toContain('a call gets the outcome of its command')
 })
 
-test('the faults end early if they keep a member from catching up before a deployment', async () => {
+test('the faults pause if they keep a member from catching up, and resume for the deployment', async () => {
   const plan = planOf(140675053)
 
-  const { failure, timeline } = await runPlan(plan)
+  const { failure, timeline, checks } = await runPlan(plan)
 
   expect(failure).toBeUndefined()
-  expect(timeline).toContainEqual(expect.stringContaining('the random faults end early'))
+  expect(checks.counts.get('runs whose faults paused for a member to catch up')).toBe(1)
+
+  const resumedAt = timeline.findIndex((line) => line.includes('the random faults resume'))
+  const lastDeployedAt = timeline.findLastIndex((line) => line.includes('restarts with the code of round 2'))
+  expect(timeline.slice(resumedAt, lastDeployedAt)).toContainEqual(expect.stringMatching(/partition|lossyLinks/))
 })
 
 test('a seed gives the same run again, although its stack overflows at other points', async () => {

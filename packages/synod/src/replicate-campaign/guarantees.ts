@@ -36,6 +36,7 @@ export const coverageGoals = [
   'false times that were proposed',
   'members that joined',
   'reads',
+  'runs whose faults paused for a member to catch up',
   'slow commands and timers that were applied',
 ] as const
 

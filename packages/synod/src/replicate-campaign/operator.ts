@@ -35,9 +35,13 @@ async function untilAllSteady(trial: Trial): Promise<void> {
   if (areSteady.every(Boolean)) return
 
   // A member may need longer to catch up than the time between two faults, so progress is due only without them.
-  trial.noteFault('*', 'the random faults end early')
+  trial.noteFault('*', 'the random faults pause')
+  trial.checks.count('runs whose faults paused for a member to catch up')
   await replicas.heal()
   await awaitMembers(Infinity)
+
+  trial.noteFault('*', 'the random faults resume')
+  replicas.resumeDisturbances()
 }
 
 /** Waits until one process of the member has served for a while. Returns false if `deadline` passes first. */

@@ -29,8 +29,10 @@ export class Disturbances<Simulated extends SimulatedNode> {
   private readonly stream: RandomState
   /** For each active fault, a function that ends it. */
   private readonly endings = new Set<() => void>()
-  /** False once `end` was called. */
+  /** False from `end` until `resume`. */
   private injectsFaults = true
+  /** Whether the timer for the next fault is set. */
+  private isScheduled = false
 
   constructor(world: World<Simulated>, processes: Processes) {
     this.world = world
@@ -50,9 +52,17 @@ export class Disturbances<Simulated extends SimulatedNode> {
     for (const endFault of this.endings) endFault()
   }
 
+  /** Injects faults again after `end`. */
+  resume(): void {
+    this.injectsFaults = true
+    if (!this.isScheduled) this.scheduleNext()
+  }
+
   /** Injects the next fault in 100 to 800 ms. */
   private scheduleNext(): void {
+    this.isScheduled = true
     this.world.schedule.after(100 + 700 * random(this.stream), () => {
+      this.isScheduled = false
       if (!this.injectsFaults) return
 
       const { chooseTarget = () => this.anyMember() } = this.processes

@@ -535,6 +535,11 @@ export class SimulatedReplicas<
     while (new Set(commandCounts()).size > 1) await this.sleep(pollEveryMs)
   }
 
+  /** @internal Begins the random crashes and partitions again, after `heal`. */
+  resumeDisturbances(): void {
+    this.disturbances?.resume()
+  }
+
   /** Runs the simulation until the scenario ends. Rejects with the scenario's error, or with the first `fault`. */
   async play(scenario: (replicas: this) => Promise<void>): Promise<void> {
     try {
