@@ -63,6 +63,10 @@ resources:
 # stay (docs/operate/kubernetes.md#restore-volume-snapshots).
 acceptRevertedMajority: false
 
+# An upgrade from the chart of build d088bcb2 is refused while no pod can be spared, because that chart's pods stop even
+# if the quorum depends on them. Set this if the cluster is already down. It has no effect on later charts.
+upgradeWithoutQuorum: false
+
 # More flags of `synod start`, such as --election-timeout=2000.
 extraArgs: []
 env: []

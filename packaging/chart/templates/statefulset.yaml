@@ -20,9 +20,17 @@
 {{- /* The pods of the first chart stop even if the quorum depends on them. They have no SYNOD_API_SERVER. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $ready := int .status.readyReplicas }}
-{{- $hasNoSpare := and (lt $ready (int .spec.replicas)) (eq $ready (int (add1 (div .spec.replicas 2)))) }}
+{{- $quorum := int (add1 (div .spec.replicas 2)) }}
+{{- $hasNoSpare := and (lt $ready (int .spec.replicas)) (le $ready $quorum) }}
 {{- if and $hasNoSpare $.Values.replicas (not (contains "SYNOD_API_SERVER" (toJson .spec.template))) }}
-{{- fail (printf "only %d of %v pods are ready, and this upgrade would stop one that the quorum depends on. Repair the others first" $ready .spec.replicas) }}
+{{- $refusal := printf "only %d of %v pods are ready, and this upgrade would stop one that the quorum depends on. Repair the others first" $ready .spec.replicas }}
+{{- if eq $ready $quorum }}
+{{- fail $refusal }}
+{{- end }}
+{{- /* Pods that are not ready may only be electing a leader, so the operator has to say that the cluster is down. */}}
+{{- if not (or $.Values.upgradeWithoutQuorum $.Values.acceptRevertedMajority) }}
+{{- fail (printf "%s. If the cluster is already down, set upgradeWithoutQuorum=true" $refusal) }}
+{{- end }}
 {{- end }}
 {{- end }}
 apiVersion: apps/v1

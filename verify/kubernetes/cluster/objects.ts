@@ -15,6 +15,8 @@ export interface ApiObject {
 
 export interface Probe {
   readonly httpGet: { readonly path: string; readonly port: string }
+  /** The API server fills in the default, 3. */
+  readonly failureThreshold: number
 }
 
 export interface Variable {

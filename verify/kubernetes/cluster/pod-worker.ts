@@ -9,6 +9,7 @@ import type { Images, Mounts } from './images.ts'
 import type { Network } from './network.ts'
 import { pathOf, portOf } from './objects.ts'
 import type { Labels, Pod, Probe, Variable } from './objects.ts'
+import { Readiness } from './readiness.ts'
 import { Volumes } from './volumes.ts'
 
 export interface Host {
@@ -52,7 +53,8 @@ export class PodWorker {
   private mounts: Mounts = []
   private env: Labels = {}
   private starts = 0
-  private hasStartedUp = false
+  /** Undefined until the container has passed its startup probe. */
+  private readiness: Readiness | undefined
   private exit: { readonly code: number; readonly at: number } | undefined
   private reported = ''
 
@@ -111,7 +113,7 @@ export class PodWorker {
     const env = this.environment()
     if (env === undefined) return
 
-    Object.assign(this, { env, mounts, hasStartedUp: false })
+    Object.assign(this, { env, mounts, readiness: undefined })
     // As in Kubernetes, `$(NAME)` stands for an environment variable, and `$$` for a dollar sign.
     const expand = (text: string): string =>
       text.replaceAll(/\$\$|\$\((\w+)\)/g, (all, name?: string) => (name === undefined ? '$' : (env[name] ?? all)))
@@ -188,8 +190,11 @@ export class PodWorker {
     }
 
     const [{ startupProbe, readinessProbe }] = this.pod.spec.containers
-    this.hasStartedUp ||= await passes(startupProbe)
-    return this.hasStartedUp && passes(readinessProbe)
+    if (this.readiness === undefined && !(await passes(startupProbe))) return false
+
+    this.readiness ??= new Readiness(readinessProbe?.failureThreshold ?? 1)
+    this.readiness.record(await passes(readinessProbe))
+    return this.readiness.isReady
   }
 
   /** Waits for the `preStop` sleep, sends SIGTERM, and sends SIGKILL at the deadline. */
