@@ -17,6 +17,10 @@ test.each([
   expect(valueText(value)).toBe(text)
 })
 
+test('a long array of bytes is shown by its length', () => {
+  expect(valueText({ bytes: new Uint8Array(5000) })).toBe('bytes=(5000 bytes)')
+})
+
 test('a log line ends with the protocol message', () => {
   expect(logText('receives', { message: { type: 'prepare', round: 1 }, from: 'a' })).toBe(
     'receives from=a: prepare round=1',

@@ -43,9 +43,16 @@ function nestedText(value: unknown): string {
   if (hasFields(value)) return `(${fieldsText(value)})`
   if (Array.isArray(value)) return `[${value.map(nestedText).join(', ')}]`
   if (isError(value)) return stringText(value.message)
-  if (isInstance(value, Uint8Array))
-    return `0x${Array.from(value, (byte) => byte.toString(16).padStart(2, '0')).join('')}`
+  if (isInstance(value, Uint8Array)) return bytesText(value)
   return isCommand(value) ? commandText(value) : String(value)
+}
+
+/** Nobody reads more, and a contest sends values of megabytes in many messages. */
+const printedBytesMax = 4096
+
+function bytesText(bytes: Uint8Array): string {
+  if (bytes.length > printedBytesMax) return `(${bytes.length} bytes)`
+  return `0x${Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')}`
 }
 
 /** Only a single word goes without quotes, so that a string is not mistaken for a number, a boolean or more fields. */
