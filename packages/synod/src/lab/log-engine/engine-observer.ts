@@ -1,4 +1,4 @@
-import { overlay, type NodeId, type TakesSnapshots } from '../../core/index.ts'
+import { isPlainObject, overlay, type NodeId, type TakesSnapshots } from '../../core/index.ts'
 import type { EngineEnvironment } from '../../member/index.ts'
 
 // A member runs a log engine, such as Raft, which saves its state as records in the member's journal. A record is
@@ -118,7 +118,8 @@ export abstract class EngineObserver<State, Durable> {
       this.persisted++
       env.persist(record)
     }
-    const view = overlay(env, { persist })
+    // A copy of a frozen plain object behaves like a view of it, and saves the contests a sixth of their time.
+    const view = isPlainObject(env) && Object.isFrozen(env) ? { ...env, persist } : overlay(env, { persist })
     this.lastWrapped = { env, view }
     return view
   }

@@ -29,13 +29,19 @@ export const trueElectorates: Invariant<MultiPaxosNode> = {
       const oldest = state.memberships.find(({ membership }) => membership.voters.length > 0)
       if (state.repair !== undefined || oldest === undefined || oldest.index > state.decided) return undefined
 
-      const inForce = Math.max(...[...chosen.keys()].filter((index) => index + alpha <= slot))
-      const expected = chosen.get(inForce)?.join(', ')
+      let inForce = -Infinity
+      for (const index of chosen.keys()) if (index > inForce && index + alpha <= slot) inForce = index
+
+      const expected = chosen.get(inForce)
       const { voters, outgoing } = electorateAt(state, slot, alpha)
-      if (expected === undefined || [voters.join(', '), outgoing.join(', ')].includes(expected)) return undefined
-      return `${id} leaves slot ${slot} to the voters [${voters.join(', ')}] instead of [${expected}]`
+      if (expected === undefined || isSameList(voters, expected) || isSameList(outgoing, expected)) return undefined
+      return `${id} leaves slot ${slot} to the voters [${voters.join(', ')}] instead of [${expected.join(', ')}]`
     }
   },
+}
+
+function isSameList(ids: readonly NodeId[], others: readonly NodeId[]): boolean {
+  return ids.length === others.length && ids.every((id, i) => id === others[i])
 }
 
 /**

@@ -87,7 +87,7 @@ export class Contestant<Message, Durable, Node> {
     this.id = id
     this.observer = observer
     this.around = around
-    this.env = this.createEnvironment()
+    this.env = Object.freeze(this.createEnvironment())
     this.engine = this.createEngine()
     this.disk = new ContestDisk(this.engine.bootstrap(membership))
   }

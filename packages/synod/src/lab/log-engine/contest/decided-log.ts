@@ -29,7 +29,7 @@ export class DecidedLog {
   /** How far each member's state machine is. It has no entry before the first report since its start. */
   private readonly applied = new Map<NodeId, Index>()
   /** The voters of the committed membership, by the decided index of the first member that has reported them. */
-  private readonly voters = new Map<Index, string>()
+  private readonly voters = new Map<Index, readonly NodeId[]>()
   private readonly check: Check
 
   constructor(context: CheckContext) {
@@ -104,10 +104,15 @@ export class DecidedLog {
     // A segment head may have the membership of a snapshot whose own record a crash has destroyed.
     if ((observer.known.memberships[0]?.index ?? 0) > decided) return
 
-    const own = committedMembership.voters.join(', ')
+    const own = committedMembership.voters
     const first = this.voters.get(decided) ?? own
     this.voters.set(decided, first)
-    if (own !== first) this.check.fail(`at index ${decided}, ${id} has the voters ${own}, and another member ${first}`)
+
+    const isSame = own.length === first.length && own.every((voter, i) => voter === first[i])
+    if (!isSame)
+      this.check.fail(
+        `at index ${decided}, ${id} has the voters ${own.join(', ')}, and another member ${first.join(', ')}`,
+      )
   }
 
   /** A state machine starts from the engine's snapshot. */
