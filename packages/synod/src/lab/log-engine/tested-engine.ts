@@ -34,6 +34,8 @@ export interface TestedEngine<Message, Durable, Node extends MayRepair> {
   commandsPerRepair?(settings: unknown): number
   /** Whether the message is a report for a repair. It carries no ID, so it must reach only the process that asked. */
   isRepairReport?(message: Message): boolean
+  /** Whether these connected members are in the state in which the manual says that even a quorum elects no leader. */
+  isElectionBlocked?(group: readonly Node[]): boolean
   /** Creates the observer for one member, with the plan's settings. */
   observe(id: NodeId, settings: unknown): ObservedEngine<Message, Durable, Node>
 }

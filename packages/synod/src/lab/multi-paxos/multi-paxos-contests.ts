@@ -1,5 +1,6 @@
 import { multiPaxosCodec, type Durable, type Message, type MultiPaxosState } from '../../protocols/multi-paxos/index.ts'
 import { pick, type Contests } from '../../simulator/index.ts'
+import { boundsCoverDecided, repairsRecoverTerms } from '../log-engine/checks/repair-outcome.ts'
 import { electionTimeout } from '../log-engine/contest/contested-engine.ts'
 import { contestsOf } from '../log-engine/contest/contests.ts'
 import { drawMultiPaxosChallenge } from './challenges.ts'
@@ -14,11 +15,12 @@ export const multiPaxosContests: Contests = contestsOf<Message, Durable, MultiPa
   tested: testedMultiPaxos,
   codec: multiPaxosCodec,
   view: multiPaxosRepairView,
-  invariants: [trueElectorates],
+  invariants: [trueElectorates, boundsCoverDecided(multiPaxosRepairView), repairsRecoverTerms(multiPaxosRepairView)],
   messageRules: () => new MultiPaxosMessageRules(),
   drawChallenge: drawMultiPaxosChallenge,
   whyNoSalvage: replacedValue,
   typeOf: ({ type }) => type,
+  catchUpRequest: 'learn',
   drawSettings: (stream): Pick<MultiPaxosSettings, 'multiPaxos'> => ({
     multiPaxos: {
       electionTimeoutMin: electionTimeout,

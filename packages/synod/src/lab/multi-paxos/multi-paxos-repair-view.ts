@@ -28,6 +28,7 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
   compacted: ({ compacted }) => compacted,
   lastIndex: ({ compacted, log }) => compacted + log.length,
   lostThrough: ({ repair }) => repair?.through,
+  finalBound: ({ repair }) => (repair?.known === true ? repair.through : undefined),
   // The slot up to which the log is known to be complete.
   recovered: ({ decided }) => decided,
   // A text that identifies the value in a slot.

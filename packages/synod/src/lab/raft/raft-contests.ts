@@ -1,6 +1,7 @@
 import { raftCodec, type Durable, type Message, type RaftState } from '../../protocols/raft/index.ts'
 import { pick, type Contests } from '../../simulator/index.ts'
-import { electionTimeout } from '../log-engine/contest/contested-engine.ts'
+import { boundsCoverDecided, repairsRecoverTerms } from '../log-engine/checks/repair-outcome.ts'
+import { electionTimeout, type ContestedEngine } from '../log-engine/contest/contested-engine.ts'
 import { contestsOf } from '../log-engine/contest/contests.ts'
 import { drawRaftChallenge } from './challenges.ts'
 import { offersHaveSuccessors } from './contest-invariants.ts'
@@ -9,12 +10,11 @@ import type { ObservedRaft } from './observed-raft.ts'
 import { raftRepairView } from './raft-repair-view.ts'
 import { testedRaft, type RaftSettings } from './raft-subject.ts'
 
-/** Short runs of Raft's bare engines. */
-export const raftContests: Contests = contestsOf<Message, Durable, RaftState, ObservedRaft>({
+export const contestedRaft: ContestedEngine<Message, Durable, RaftState, ObservedRaft> = {
   tested: testedRaft,
   codec: raftCodec,
   view: raftRepairView,
-  invariants: [offersHaveSuccessors],
+  invariants: [offersHaveSuccessors, boundsCoverDecided(raftRepairView), repairsRecoverTerms(raftRepairView)],
   messageRules: () => new RaftMessageRules(),
   drawChallenge: drawRaftChallenge,
   typeOf: ({ type }) => type,
@@ -30,4 +30,7 @@ export const raftContests: Contests = contestsOf<Message, Durable, RaftState, Ob
       maxInflightMessages: pick(stream, [1, 2, 256]),
     },
   }),
-})
+}
+
+/** Short runs of Raft's bare engines. */
+export const raftContests: Contests = contestsOf(contestedRaft)

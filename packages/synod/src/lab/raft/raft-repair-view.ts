@@ -23,6 +23,7 @@ export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }
   compacted: ({ compacted }) => compacted.index,
   lastIndex: (state) => lastPosition(state).index,
   lostThrough: ({ repair }) => repair?.through,
+  finalBound: ({ repair }) => (repair?.hardState === true && repair.bounded ? repair.through : undefined),
   // The index up to which the log is known to be complete.
   recovered: ({ verified }) => verified,
   // A text that identifies the entry at an index. In Raft, the entry's term is enough.

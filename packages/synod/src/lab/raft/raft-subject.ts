@@ -21,6 +21,7 @@ import { ObservedRaft } from './observed-raft.ts'
 import { raftRepairView } from './raft-repair-view.ts'
 import { membershipSituations } from './membership-situations.ts'
 import { raftSituations } from './situations.ts'
+import { isBlockedByUnsentPromotion } from './unsent-promotion.ts'
 
 // Raft as a `Subject`: the description from which the simulator draws a plan for each seed, and runs it.
 
@@ -40,6 +41,7 @@ export const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
   ],
   situations: raftSituations,
   membershipSituations,
+  isElectionBlocked: isBlockedByUnsentPromotion,
   isRepairReport: ({ type }) => type === 'tellTerm',
   // Creates the object through which the invariants see one member.
   observe: (id, settings) => new ObservedRaft(id, optionsOf(settings)),

@@ -33,6 +33,8 @@ export interface RepairView<State, Node> {
   lastIndex(state: State): Index
   /** The index that the lost log is known to have reached, or undefined if the member is intact. */
   lostThrough(state: State): Index | undefined
+  /** The index beyond which the member has concluded that it has lost nothing. Undefined unless it has, in a repair. */
+  finalBound(state: State): Index | undefined
   /** The log is known to be complete up to here. */
   recovered(state: State): Index
   /** Identifies the entry at an index. Returns undefined if there is none, or if it is compacted. */

@@ -24,6 +24,8 @@ interface Parts extends MemberKnowledge {
   readonly commandsPerRepair: number
   /** The clients that use watches, leases and locks, if the run has them. */
   readonly extraClients: WatchesAndLocks | undefined
+  /** Whether these members are in the state in which the manual says that even a quorum elects no leader. */
+  isElectionBlocked(core: readonly NodeId[]): boolean
   readonly submit: Submit
 }
 
@@ -96,6 +98,8 @@ export class StoreLiveness<Message, Durable> {
     const answered = core.filter((id) => this.probes.hasSucceeded(id))
 
     if (this.servesThroughOutsideLeader(core, answered)) return true
+    // Such a core has to wait for a member outside it.
+    if (core.length < this.world.nodes.size && this.parts.isElectionBlocked(core)) return true
 
     // Every member that has lost data must have restored it from its peers.
     if (members.some((member) => member?.status.repairing === true)) return false

@@ -63,13 +63,11 @@ export class Aftermath<Message, Durable, State, Node extends ContestNode<State>>
     const outsiders = arena.members.filter(({ id }) => !core.has(id))
     const outsiderTerms = outsiders.map(({ status }) => status.term)
     this.connect(core)
-    this.demandProgress(core)
+    if (this.demandProgress(core) === 'blocked') return this.demandProgressOfAll()
     if (chance(stream, 0.3)) this.checkOutsiders(outsiders, outsiderTerms)
     if (chance(stream, 0.5)) return
 
-    const everybody = new Set(arena.members.map(({ id }) => id))
-    this.connect(everybody)
-    this.demandProgress(everybody)
+    this.demandProgressOfAll()
     if (chance(stream, 0.5)) new CalmPhase(arena, this.requests).run()
   }
 
@@ -88,8 +86,32 @@ export class Aftermath<Message, Durable, State, Node extends ContestNode<State>>
     this.arena.network.connect((from, to) => (group.has(to) && (areOthersHeard || group.has(from)) ? 'open' : 'cut'))
   }
 
-  /** The group must decide a new command, serve a read, and complete its repairs and membership changes. */
-  private demandProgress(group: ReadonlySet<NodeId>): void {
+  private demandProgressOfAll(): void {
+    const everybody = new Set(this.arena.members.map(({ id }) => id))
+    this.connect(everybody)
+    this.demandProgress(everybody)
+  }
+
+  /**
+   * The group must decide a new command, serve a read, and complete its repairs and membership changes. It is excused
+   * only if it is `blocked` in the way that the manual describes, and has to wait for an absent member.
+   */
+  demandProgress(group: ReadonlySet<NodeId>): 'progressed' | 'blocked' | 'failed' {
+    const { arena } = this
+    const missing = this.awaitProgress(group)
+    this.progress.markInForce()
+    if (missing === undefined) return 'progressed'
+
+    const nodes = [...group].map((id) => arena.member(id).observer.node)
+    const isAnyAbsent = group.size < arena.members.length
+    if (isAnyAbsent && arena.engine.tested.isElectionBlocked?.(nodes) === true) return 'blocked'
+
+    this.progress.fail(`${patience} election timeouts after ${[...group].join(', ')} were connected, ${missing}`)
+    return 'failed'
+  }
+
+  /** Returns what is still missing when the time is over, or undefined. */
+  private awaitProgress(group: ReadonlySet<NodeId>): string | undefined {
     const { arena, requests } = this
     const { log, reads } = arena.reports
     // On other links, a constant load could keep a member from ever catching up.
@@ -106,7 +128,7 @@ export class Aftermath<Message, Durable, State, Node extends ContestNode<State>>
 
     for (let periods = 0; periods < 4 * patience; periods++) {
       const missing = whatIsMissing()
-      if (missing === undefined) return this.progress.markInForce()
+      if (missing === undefined) return undefined
 
       const leader = this.leaderIn(group)
       // A member under repair proposes empty commands once it follows a leader.
@@ -119,9 +141,7 @@ export class Aftermath<Message, Durable, State, Node extends ContestNode<State>>
 
       arena.run({ time: electionTimeout / 4 })
     }
-    this.progress.fail(
-      `${patience} election timeouts after ${[...group].join(', ')} were connected, ${whatIsMissing()}`,
-    )
+    return whatIsMissing()
   }
 
   private leaderIn(group: ReadonlySet<NodeId>): Contestant<Message, Durable, Node> | undefined {

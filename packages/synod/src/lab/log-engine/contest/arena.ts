@@ -149,6 +149,12 @@ export class Arena<Message, Durable, State, Node extends ContestNode<State>> imp
     member.crash()
   }
 
+  /** Notes that a stopped member's disk has lost something. */
+  damaged({ id }: Contestant<Message, Durable, Node>, loss: string): void {
+    this.context.log?.(id, loss)
+    this.restarts.damaged(id)
+  }
+
   /** Fires a timer before its time, if it is set. */
   fire(member: Contestant<Message, Durable, Node>, timer: TimerName): void {
     if (!member.timers.delete(timer)) return

@@ -22,7 +22,8 @@ export class ContestDisk<Durable> {
   durableCount = 0
   /** The indexes of the snapshots whose files exist. */
   readonly snapshots: Set<Index> = new Set()
-  hasDeletedSegments = false
+  /** The number of records in the segments that have been deleted. */
+  private deletedCount = 0
   private items: Item<Durable>[]
 
   constructor(bootstrap: Durable) {
@@ -31,6 +32,15 @@ export class ContestDisk<Durable> {
 
   get appendedCount(): number {
     return this.durableCount + this.queued.length
+  }
+
+  get hasDeletedSegments(): boolean {
+    return this.deletedCount > 0
+  }
+
+  /** The position of the next record. Deleting segments does not change it. */
+  get end(): number {
+    return this.deletedCount + this.items.length
   }
 
   /** Makes the oldest `count` queued records durable. */
@@ -61,7 +71,7 @@ export class ContestDisk<Durable> {
     if (firstNeeded <= 0) return
 
     this.items = this.items.slice(firstNeeded)
-    this.hasDeletedSegments = true
+    this.deletedCount += firstNeeded
   }
 
   /** Takes over everything that is durable on another disk. */
@@ -89,6 +99,19 @@ export class ContestDisk<Durable> {
       if (!isSpared) item.isUnreadable = true
     }
     return `loses ${lost.length} records up to number ${last + 1} of ${items.length}`
+  }
+
+  /** Makes `count` records unreadable from an earlier `end` on. Without a count, the journal is cut back to there. */
+  loseSince(position: number, count: number = Infinity): string {
+    const first = Math.max(0, position - this.deletedCount)
+    const lost = this.items.slice(first, first + count)
+
+    // If one of these heads must remain, it is the oldest.
+    for (const item of lost.toReversed()) {
+      const isSpared = item.headAt !== undefined && this.isOnlyReadableHead(item)
+      if (!isSpared) item.isUnreadable = true
+    }
+    return `loses ${lost.length} records up to number ${first + lost.length} of ${this.items.length}`
   }
 
   private isOnlyReadableHead(head: Item<Durable>): boolean {

@@ -24,6 +24,9 @@ export interface Packet<Message> {
 /** An `open` link delivers, a `cut` one loses, and a `holding` one keeps its packets until the scheduler frees them. */
 export type LinkState = 'open' | 'holding' | 'cut'
 
+/** Says in which state the link between two members is, for a message of this type. */
+type Links = (from: NodeId, to: NodeId, type: string) => LinkState
+
 /** How the open links behave. */
 export interface Weather {
   /** The shortest and the longest time of a packet. */
@@ -48,8 +51,7 @@ export class ContestNetwork<Message> {
   weather: Weather
   travelling: Travelling<Message>[] = []
   private readonly held = new Map<string, Packet<Message>[]>()
-  /** Says in which state the link between two members is. The scheduler replaces it. */
-  private linkState: (from: NodeId, to: NodeId) => LinkState = () => 'open'
+  private linkState: Links = () => 'open'
   private readonly stream: RandomState
 
   constructor(stream: RandomState, weather: Weather) {
@@ -58,7 +60,7 @@ export class ContestNetwork<Message> {
   }
 
   /** Changes the links. This also affects the packets that are on their way. */
-  connect(linkState: (from: NodeId, to: NodeId) => LinkState): void {
+  connect(linkState: Links): void {
     this.linkState = linkState
     this.travelling = this.travelling.filter(({ packet }) => this.passes(packet))
   }
@@ -66,7 +68,7 @@ export class ContestNetwork<Message> {
   /** Changes the links that `isAffected` selects, and leaves the others as they are. */
   impair(isAffected: (from: NodeId, to: NodeId) => boolean, state: LinkState): void {
     const before = this.linkState
-    this.connect((from, to) => (isAffected(from, to) ? state : before(from, to)))
+    this.connect((from, to, type) => (isAffected(from, to) ? state : before(from, to, type)))
   }
 
   send(packet: Packet<Message>): void {
@@ -80,7 +82,7 @@ export class ContestNetwork<Message> {
 
   /** Holds or loses the packet unless its link is open. */
   private passes(packet: Packet<Message>): boolean {
-    const state = this.linkState(packet.from, packet.to)
+    const state = this.linkState(packet.from, packet.to, packet.type)
     if (state === 'holding') this.hold(packet)
     return state === 'open'
   }

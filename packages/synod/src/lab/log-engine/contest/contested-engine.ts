@@ -66,6 +66,8 @@ export interface ContestedEngine<Message, Durable, State, Node extends ContestNo
   /** Describes why a disaster recovery must not keep the log up to this index, or returns undefined. */
   whyNoSalvage?(state: State, through: Index): string | undefined
   typeOf(message: Message): string
+  /** If a member can acknowledge entries beyond a gap in its log, the type of its request for the missing ones. */
+  readonly catchUpRequest?: string
   /** Returns the message that an older release would send instead, if that differs. */
   asOlderRelease?(message: Message, cause: Message | undefined): Message | undefined
   /** Draws the settings for `tested.observe`. They must have the contests' `electionTimeout`. */

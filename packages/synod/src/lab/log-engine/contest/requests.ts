@@ -105,15 +105,20 @@ export class Requests<Message, Durable, State, Node extends ContestNode<State>> 
   }
 
   private drawGrowth({ learners }: Membership): MembershipChange[] {
-    const { arena } = this
-    const { stream } = arena
+    const { stream } = this.arena
     if (learners.length > 0 && choose(stream, 3) > 0) return [{ type: 'promote', id: pick(stream, learners) }]
 
+    return this.addition(choose(stream, 3) === 0 ? 'addLearner' : 'addVoter')
+  }
+
+  /** Starts a new member, and returns the change that adds it. The list is empty once all names are used. */
+  addition(type: 'addLearner' | 'addVoter'): MembershipChange[] {
+    const { arena } = this
     const id = this.unusedNames.shift()
     if (id === undefined) return []
 
     arena.start(arena.add(id))
-    return [{ type: choose(stream, 3) === 0 ? 'addLearner' : 'addVoter', id, contact: '' }]
+    return [{ type, id, contact: '' }]
   }
 
   private drawShrinking(membership: Membership, leader: NodeId): MembershipChange[] {

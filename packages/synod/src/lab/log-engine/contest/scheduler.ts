@@ -5,6 +5,7 @@ import type { LinkState } from './contest-network.ts'
 import type { Contestant } from './contestant.ts'
 import { electionTimeout, type ContestNode } from './contested-engine.ts'
 import { DepthGoals } from './depth-goals.ts'
+import { ForgottenChanges } from './forgotten-changes.ts'
 import type { Requests } from './requests.ts'
 import { drawMoves } from './themes.ts'
 
@@ -17,8 +18,10 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
   private readonly arena: Arena<Message, Durable, State, Node>
   private readonly requests: Requests<Message, Durable, State, Node>
   private readonly stream: RandomState
-  /** The one member whose disk may lose data. It is chosen at its first loss, and so may be a newcomer. */
-  private frail: Contestant<Message, Durable, Node> | undefined
+  /** The members whose disks may lose data. Each is chosen at its first loss, and so may be a newcomer. */
+  private readonly frail: Contestant<Message, Durable, Node>[] = []
+  /** Often only one, because a cluster with too few intact members does nothing more. */
+  private readonly frailMax: number
   /** The state of the links that a move breaks. */
   private readonly brokenLink: LinkState
   /** The share of large commands. */
@@ -37,6 +40,7 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
     this.stream = stream
     this.brokenLink = pick<LinkState>(stream, ['cut', 'holding'])
     this.growth = pick(stream, [0.1, 0.5, 0.7])
+    this.frailMax = pick(stream, [1, 1, 2, Infinity])
   }
 
   play(): void {
@@ -46,7 +50,13 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
     const movesMax = pick(stream, [3, 8, 20, 50])
     const hasLargeValues = chance(stream, 0.15)
 
-    for (let rounds = within(stream, 1, Math.floor(90 / (movesMax + 6))); rounds > 0; rounds--) {
+    const forgetsChanges = chance(stream, 0.3)
+    const roundCount = within(stream, 1, forgetsChanges ? 2 : Math.floor(90 / (movesMax + 6)))
+    const episodeRound = forgetsChanges ? within(stream, 1, roundCount) : undefined
+
+    for (let rounds = roundCount; rounds > 0; rounds--) {
+      if (rounds === episodeRound) this.forgetChanges()
+
       // Large values matter if they are still undecided at the end, when the links become narrow.
       if (hasLargeValues && rounds <= 2) this.largeShare = 0.5
 
@@ -60,6 +70,16 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
 
     // What is unfinished now is what the cluster has to recover from.
     if (chance(stream, 0.5)) this.leaveUnfinished()
+  }
+
+  /** Plays the episode of forgotten-changes.ts, which needs a working cluster to start from. */
+  private forgetChanges(): void {
+    const { arena } = this
+    for (const member of arena.members) member.isDiskStalled = false
+    this.recover()
+
+    const leader = arena.leader()
+    if (leader !== undefined) new ForgottenChanges(arena, this.requests, leader).play()
   }
 
   /** Ends with entries that a leader cannot decide, or with an election that is in progress. */
@@ -391,8 +411,7 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
 
   private damage(): void {
     const { arena, stream } = this
-    this.frail ??= this.anyMember()
-    const { frail } = this
+    const frail = this.drawFrail()
     const { disk } = frail
     // A member that is repaired too rarely never shows what it does afterwards.
     const losesData = !frail.status.repairing || chance(stream, 0.3)
@@ -407,13 +426,22 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
     if (losesData) {
       if (losesSnapshot) disk.snapshots.clear()
       const loss = losesSnapshot ? 'loses its snapshot' : disk.loseRecords(stream)
-      arena.context.log?.(frail.id, loss)
-      arena.restarts.damaged(frail.id)
+      arena.damaged(frail, loss)
     }
 
     arena.start(frail)
     this.focus = frail
     if (chance(stream, 0.4)) this.askPeers(frail)
+  }
+
+  private drawFrail(): Contestant<Message, Durable, Node> {
+    const { frail, stream } = this
+    const isAnother = frail.length === 0 || (frail.length < this.frailMax && chance(stream, 0.4))
+    if (!isAnother) return pick(stream, frail)
+
+    const member = this.anyMember()
+    if (!frail.includes(member)) frail.push(member)
+    return member
   }
 
   /** Lets a member under repair ask its peers again and again, while one of them is probably silent. */

@@ -199,6 +199,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       reverts: this.reverts,
       observed: this.observed,
       extraClients: this.extraClients,
+      isElectionBlocked: (core) => this.tested.isElectionBlocked?.(core.flatMap((id) => this.node(id) ?? [])) === true,
       submit: (id, client, operation, answer) => this.submit(id, client, operation, answer),
     })
   }
