@@ -41,6 +41,23 @@ jobs:
           name: replay-${{ matrix.subject }}
           path: synod-*.json
 
+  contests:
+    name: contests of ${{ matrix.engine }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        engine: [raft, multi-paxos]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npm run contests -- --engine ${{ matrix.engine }} --minutes 60
+
   differential:
     name: synod/libsql against a local file
     runs-on: ubuntu-latest

@@ -9,6 +9,7 @@ import { explorableMultiPaxos } from './multi-paxos-model.ts'
 import { multiPaxosContests } from './multi-paxos-contests.ts'
 import { drawSettings, multiPaxosJudgedBy, optionsOf } from './multi-paxos-subject.ts'
 
+export { multiPaxosContests } from './multi-paxos-contests.ts'
 export { multiPaxosJudgedBy } from './multi-paxos-subject.ts'
 
 /**

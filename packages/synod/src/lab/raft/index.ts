@@ -10,6 +10,7 @@ import { raftContests } from './raft-contests.ts'
 import { drawSettings, optionsOf, raftJudgedBy } from './raft-subject.ts'
 
 export { explorableRaft } from './explorable-raft.ts'
+export { raftContests } from './raft-contests.ts'
 export { raftJudgedBy } from './raft-subject.ts'
 
 /** Raft for the simulator, with the linearizability checker, all clients and restores. */
