@@ -36,3 +36,12 @@ test('a seed gives the same contest each time', () => {
   expect(timelines[0]?.length).toBeGreaterThan(100)
   expect(timelines[1]).toEqual(timelines[0])
 })
+
+test('a joining member need not catch up from a snapshot that only one voter has written', () => {
+  const timeline: string[] = []
+
+  runContest(26_986_443_806, { log: (who, text) => void timeline.push(`${who} ${text}`) })
+
+  expect(timeline).toContain('x starts')
+  expect(timeline.filter((line) => line.includes('has written snapshot'))).toEqual(['c has written snapshot 4'])
+})

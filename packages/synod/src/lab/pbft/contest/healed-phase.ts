@@ -1,3 +1,4 @@
+import { isJoining } from '../../../protocols/pbft/configuration.ts'
 import { decidedOf, type PbftState } from '../../../protocols/pbft/index.ts'
 import type { Sequence } from '../../../protocols/pbft/messages.ts'
 import { pick, shuffled } from '../../../simulator/index.ts'
@@ -90,7 +91,8 @@ export class HealedPhase {
       this.runUntilQuiet()
       if (isChanging) target = this.highestDecided()
 
-      const flaws = this.honestMembers().flatMap((replica) => {
+      const mustFinish = this.honestMembers().filter((replica) => !this.awaitsSkippedSnapshot(replica))
+      const flaws = mustFinish.flatMap((replica) => {
         const flaw = writers.has(replica) ? 'takes no request' : this.unfinishedWork(replica, target)
         return flaw === undefined ? [] : [`${replica.id} ${flaw}`]
       })
@@ -123,10 +125,23 @@ export class HealedPhase {
     })
   }
 
+  /**
+   * Whether this is a joining member, and too many voters have skipped the snapshot that was due for it. As the manual
+   * says, it then waits for the next one, or until they are restarted.
+   */
+  private awaitsSkippedSnapshot({ state }: Replica): boolean {
+    if (!isJoining(state)) return false
+
+    const members = this.honestMembers()
+    const due = Math.max(...members.map((member) => member.state.due?.id.index ?? 0))
+    const writers = members.filter(({ disk }) => disk.snapshots.has(due))
+    return this.skippedSnapshots.has(due) && writers.length <= this.arena.history.current.faults
+  }
+
   /** A member makes requests of its own to end a repair, to become a voter, and to complete a read that is stuck. */
   private needsOwnRequest({ id, engine, state, reads }: Replica): boolean {
-    const isJoining = this.arena.history.learners.get(id) === true
-    return state.waiting[id] === undefined && (engine.status.repairing || isJoining || reads.size > 0)
+    const isToVote = this.arena.history.learners.get(id) === true
+    return state.waiting[id] === undefined && (engine.status.repairing || isToVote || reads.size > 0)
   }
 
   private runUntilQuiet(): void {
