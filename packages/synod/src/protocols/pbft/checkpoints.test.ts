@@ -9,7 +9,7 @@ import {
   tell,
   type PbftWorld,
 } from '../../../test/fixtures/pbft/pbft-world.ts'
-import type { Checkpoint } from './messages.ts'
+import type { Checkpoint, Durable } from './messages.ts'
 import { checkpointStatement, stateDigest } from './statements.ts'
 
 // Checkpoints (§4.3 of the PBFT paper). At regular sequence numbers, each replica signs the digest of its state. The
@@ -53,4 +53,19 @@ test('pitfall I28: equal states have equal digests, regardless of insertion orde
 
   expect(digest({ a: 1, b: 2 })).toBe(digest({ b: 2, a: 1 }))
   expect(digest({ a: 1, b: 2 })).not.toBe(digest({ a: 2, b: 1 }))
+})
+
+test('a replica votes for a checkpoint after a crash that has kept the decision, but not the vote', () => {
+  const world = pbftWorld('abcd', { checkpointInterval: 1, window: 2 })
+  propose(world, 'a', 'x')
+  world.deliverAll(({ message }) => message.type !== 'checkpoint')
+  loseAll(world)
+  world.crash('d')
+  const records = world.disk('d') as Durable[]
+  expect(records.slice(-2)).toMatchObject([{ type: 'decided' }, { type: 'checkpoint' }])
+  records.pop()
+
+  world.start('d')
+
+  expect(inFlight(world, 'checkpoint')).toContainEqual(expect.objectContaining({ sequence: 1 }))
 })

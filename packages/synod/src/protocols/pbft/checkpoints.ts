@@ -5,6 +5,7 @@ import type { Checkpoint, Sequence, Signed, StableCheckpoint } from './messages.
 import { isInWindow } from './ordering.ts'
 import { multicast, record, type PbftContext } from './pbft-context.ts'
 import { quorumOf } from './quorums.ts'
+import { decidedOf } from './state.ts'
 import { checkpointStatement, stateDigest } from './statements.ts'
 
 // Checkpoints let a replica discard old certificates (§4.3 of the PBFT paper). After every `checkpointInterval`
@@ -38,6 +39,17 @@ export function voteForCheckpoint(pbft: PbftContext, sequence: Sequence): void {
   // including this one. So our own vote is counted by `onCheckpoint`, like any other.
   record(pbft, { type: 'checkpoint', checkpoint })
   multicast(pbft, checkpoint)
+}
+
+/**
+ * Called at startup. A crash may have come between the record of a decision and that of the vote for its checkpoint.
+ * The replica does not execute that decision again, and without its vote the checkpoint might never become stable.
+ */
+export function castLostCheckpointVote(pbft: PbftContext): void {
+  const { state, options } = pbft
+  const decided = decidedOf(state)
+  const isOpenCheckpoint = decided % options.checkpointInterval === 0 && decided > state.stable.sequence
+  if (isOpenCheckpoint && state.checkpoint?.sequence !== decided) voteForCheckpoint(pbft, decided)
 }
 
 /** Stores a replica's first valid vote for a checkpoint, and makes the checkpoint stable once a quorum agrees. */

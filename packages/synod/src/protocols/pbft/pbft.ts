@@ -19,7 +19,7 @@ import {
   type SnapshotId,
   type TimerName,
 } from '../../core/index.ts'
-import { onCheckpoint, onStabilized } from './checkpoints.ts'
+import { castLostCheckpointVote, onCheckpoint, onStabilized } from './checkpoints.ts'
 import { configurationOf, isJoining, isVoter, mayVote } from './configuration.ts'
 import { fold, headOf, lose } from './durable.ts'
 import { executeCommitted, onEntries, reportDecision } from './execution.ts'
@@ -144,6 +144,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
       reportDecision(this, sequence)
       takeSnapshotIfDue(this, sequence)
     }
+    castLostCheckpointVote(this)
     // The status timer compares with this number to see whether the replica is making progress.
     state.decidedBefore = decidedOf(state)
 
