@@ -240,9 +240,9 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
     state.mayHaveForked = undefined
   }
 
-  // See `alertSuccessors`. Any other member finds out that it is behind from a leader, or in its own election.
+  // See `alertSuccessors`. A member that has a leader finds out from that leader that it is behind.
   const isAlert = values.length === 0 && decided > state.decided
-  if (isAlert && state.leader === undefined && !isElector(paxos)) return learnFrom(paxos, from)
+  if (isAlert && state.leader === undefined) return learnFrom(paxos, from)
 
   // Ignore values that would leave a gap after the decided slots, or that are all decided already.
   if (first > state.decided + 1 || last <= state.decided) return

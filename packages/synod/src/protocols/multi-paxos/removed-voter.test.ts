@@ -140,4 +140,13 @@ describe('after all voters are replaced', () => {
 
     expect(member.take('learn')).toMatchObject([{ to: 'b', from: 1 }])
   })
+
+  // Its own campaigns do not help: they count the old voters, of which too few may be left.
+  test('so does a member that was one of the old voters too', () => {
+    const member = new OneMember(['a', 'b', 'c', 'd'])
+
+    member.receive('b', { type: 'chosen', first: 10, values: [], decided: 9 })
+
+    expect(member.take('learn')).toMatchObject([{ to: 'b', from: 1 }])
+  })
 })
