@@ -105,8 +105,8 @@ export function endOfOldHistory(state: MultiPaxosState): Index | undefined {
  * under repair accept values despite the gaps in their logs, so a chosen value does not show that. If they restart
  * meanwhile, the recovery election must be repeated.
  *
- * Until then, the leader changes no membership. That is where the host records a restore as done, which ends the
- * operator's permission.
+ * Until then, the leader refuses requests to change the membership. The host records a restore as done with such a
+ * request, which ends the operator's permission.
  */
 export function awaitsRepairedQuorum({ state, env }: MultiPaxosContext): boolean {
   if (!isRecoveryTerm(state.promised.round)) return false

@@ -25,6 +25,7 @@ import type { MultiPaxosState } from './state.ts'
 //
 // - All peers report. The member adopts the highest reported promise, and sets the flag `repair.known`: it now knows
 //   how much it can have forgotten. It then learns the values up to the highest reported slot, `repair.through`.
+//   After a membership change, it must also follow a leader that has reported (`mayHaveUnheardLeader`).
 // - Some peer stays silent. The member then picks a round that is beyond any promise it can have forgotten,
 //   `repair.round`, and makes the others elect a leader in a later round.
 //

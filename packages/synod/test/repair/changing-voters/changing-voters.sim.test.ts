@@ -17,6 +17,7 @@ const searches: Readonly<Record<string, Bounds>> = {
   'two of three voters are damaged while one is replaced': { memberships: ['abc', 'bcp'], damaged: ['b', 'c'] },
   'the leader removes itself': { memberships: ['abcd', 'bcd'], damaged: ['b'], commands: 1, snapshots: true },
   'most voters are replaced': { memberships: ['abc', 'cp'], damaged: ['c'], elections: 1, snapshots: true },
+  'the replaced voters are a quorum of the old ones': { memberships: ['abc', 'apq'], damaged: ['a'], elections: 1 },
   'one of two voters demotes the other': { memberships: ['ab', 'a+b', 'ap+b'], damaged: ['a'], elections: 1 },
   'the only voter promotes a learner, and replaces it': {
     memberships: ['a+p', 'ap', 'aq'],
