@@ -154,6 +154,12 @@ export function awaitsHandOver(
   alpha: number,
 ): boolean {
   const [newest] = newestTwoUpTo(state, state.decided)
+
+  // A joint membership comes from a snapshot, which does not say in which slot it was chosen. Any of the next α slots may
+  // be the first of the new voters, so each waits until they have decided the one before it.
+  const mayBeFirstSlot = isJoint(newest.membership) && slot > newest.index && slot < newest.index + alpha
+  if (mayBeFirstSlot) return state.stable < slot - 1
+
   const isFirstSlot = slot === newest.index + alpha
   return isFirstSlot && !activeMembership(state, alpha).settled
 }

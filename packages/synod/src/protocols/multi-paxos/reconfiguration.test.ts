@@ -96,6 +96,22 @@ test("the new voters' first slot waits until a quorum of them has decided the ea
   expect(Object.keys(member.proposed())).toEqual(['4', '5'])
 })
 
+test('a leader that knows a change only from a snapshot waits before each slot that may be the first new one', () => {
+  // The change is in slot 2, so the new voters begin at slot 5. The snapshot does not say that.
+  const member = new OneMember(['a', 'b', 'c'], { alpha: 3 })
+  member.accept('b', 1, { 1: noOpOfNewLeader, 2: removalOfC, 3: fillingNoOp, 4: fillingNoOp }, 4)
+  member.paxos.compact(member.paxos.snapshotAt(4), 4)
+  member.restart()
+
+  member.campaign()
+  member.promise('b')
+  member.timeout('heartbeat')
+  expect(Object.keys(member.proposed())).toEqual([])
+
+  member.receive('b', { type: 'accepted', ballot: member.state.promised, slots: [], decided: 4, round: 1 })
+  expect(Object.keys(member.proposed())).toEqual(['5'])
+})
+
 test('the winner of a recovery does not wait for the decisions of voters under repair', () => {
   const member = new OneMember(['a', 'b', 'c'], { alpha: 1 })
   member.paxos.setRecovery('due')
