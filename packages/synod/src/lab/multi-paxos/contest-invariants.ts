@@ -1,7 +1,8 @@
-import type { Index, Invariant, NodeId } from '../../core/index.ts'
+import { isJoint, majority, type Index, type Invariant, type NodeId } from '../../core/index.ts'
 import {
   acceptedAt,
   electorateAt,
+  membershipAt,
   type MultiPaxosNode,
   type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
@@ -36,6 +37,41 @@ export const trueElectorates: Invariant<MultiPaxosNode> = {
       const { voters, outgoing } = electorateAt(state, slot, alpha)
       if (expected === undefined || isSameList(voters, expected) || isSameList(outgoing, expected)) return undefined
       return `${id} leaves slot ${slot} to the voters [${voters.join(', ')}] instead of [${expected.join(', ')}]`
+    }
+  },
+}
+
+/**
+ * A snapshot that no longer names the old voters lets them leave. So by then, a majority of the new voters must have
+ * recorded the decisions of all the old voters' slots. This checks the snapshot that a member would take now.
+ */
+export const snapshotsAwaitHandOver: Invariant<MultiPaxosNode> = {
+  name: 'the old voters stay until the new ones have their decisions',
+  precondition: ({ state }) => state.memberships.length > 1,
+  watch: () => {
+    /** The highest slot that each member's disk has ever shown as decided. */
+    const recorded = new Map<NodeId, Index>()
+
+    return ({ id, state, durable, alpha }) => {
+      const onDisk = Math.max(durable.claimed, durable.snapshot?.index ?? 0)
+      if (onDisk > (recorded.get(id) ?? 0)) recorded.set(id, onDisk)
+
+      const { memberships, decided, repair } = state
+      const previous = memberships.at(-2)?.membership
+      const change = memberships.at(-1)
+      if (repair !== undefined || previous === undefined || change === undefined) return undefined
+
+      // Only a change that is in the log has a known slot. After the new voters' first slot, there is nothing new to see.
+      const { voters } = change.membership
+      const isInLog = acceptedAt(state, change.index)?.value.membership === change.membership
+      const isRecent = decided >= change.index && decided <= change.index + alpha
+      if (!isInLog || !isRecent || previous.voters.length === 0 || isSameList(previous.voters, voters)) return undefined
+      if (isJoint(membershipAt(state, decided, alpha))) return undefined
+
+      const lastOldSlot = change.index + alpha - 1
+      const informed = voters.filter((voter) => (recorded.get(voter) ?? 0) >= lastOldSlot)
+      if (informed.length >= majority(voters.length)) return undefined
+      return `a snapshot of ${id} would omit the old voters, although only [${informed.join(', ')}] have decided slot ${lastOldSlot}`
     }
   },
 }

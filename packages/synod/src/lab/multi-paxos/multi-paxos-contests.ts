@@ -4,7 +4,7 @@ import { boundsCoverDecided, repairsRecoverTerms } from '../log-engine/checks/re
 import { electionTimeout } from '../log-engine/contest/contested-engine.ts'
 import { contestsOf } from '../log-engine/contest/contests.ts'
 import { drawMultiPaxosChallenge } from './challenges.ts'
-import { replacedValue, trueElectorates } from './contest-invariants.ts'
+import { replacedValue, snapshotsAwaitHandOver, trueElectorates } from './contest-invariants.ts'
 import { MultiPaxosMessageRules } from './message-rules.ts'
 import { multiPaxosRepairView } from './multi-paxos-repair-view.ts'
 import { testedMultiPaxos, type MultiPaxosSettings } from './multi-paxos-subject.ts'
@@ -15,7 +15,12 @@ export const multiPaxosContests: Contests = contestsOf<Message, Durable, MultiPa
   tested: testedMultiPaxos,
   codec: multiPaxosCodec,
   view: multiPaxosRepairView,
-  invariants: [trueElectorates, boundsCoverDecided(multiPaxosRepairView), repairsRecoverTerms(multiPaxosRepairView)],
+  invariants: [
+    trueElectorates,
+    snapshotsAwaitHandOver,
+    boundsCoverDecided(multiPaxosRepairView),
+    repairsRecoverTerms(multiPaxosRepairView),
+  ],
   messageRules: () => new MultiPaxosMessageRules(),
   drawChallenge: drawMultiPaxosChallenge,
   whyNoSalvage: replacedValue,

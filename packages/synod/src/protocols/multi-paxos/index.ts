@@ -4,7 +4,7 @@
  * @module
  */
 export { multiPaxosCodec } from './codec.ts'
-export { electorateAt, electorsOf, noOpsThrough, openElectorates } from './configuration.ts'
+export { electorateAt, electorsOf, membershipAt, noOpsThrough, openElectorates } from './configuration.ts'
 export { isIrrelevant } from './irrelevant-messages.ts'
 export { durablePart, restore } from './durable.ts'
 export { multiPaxosInvariants } from './invariants.ts'

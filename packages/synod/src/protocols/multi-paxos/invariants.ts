@@ -272,6 +272,7 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
     // The last slot that any member has decided, as a leader or not.
     let lastDecidedAnywhere = 0
     const seenNodes = new Set<NodeId>()
+    const leaders = new Set<NodeId>()
     return ({ id, state, alpha }, nodes) => {
       // `decidedBefore` is the last slot that any member had decided before this event. For later slots, this leader is
       // the first to decide, and its votes are counted more strictly (see `countsAsHolder`).
@@ -282,7 +283,12 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
       seenNodes.add(id)
       lastDecidedAnywhere = Math.max(lastDecidedAnywhere, state.decided)
 
-      if (state.role !== 'leader' || state.decided <= lastChecked) return undefined
+      // A leader that has removed itself steps down in the very event in which it makes its last decision.
+      const hasLed = leaders.delete(id) && state.promised.id === id
+      if (state.role === 'leader') leaders.add(id)
+      else if (!hasLed) return undefined
+
+      if (state.decided <= lastChecked) return undefined
       for (let slot = Math.max(lastChecked, state.compacted) + 1; slot <= state.decided; slot++) {
         const accepted = acceptedAt(state, slot)
         // For a value of another ballot, another leader has counted the votes.

@@ -48,6 +48,7 @@ export const checkMeanings: ReadonlyMap<string, string> = new Map(
     'one value a slot': 'no two members decide different values for a log position',
     'one leader a round': 'the same voters never elect two ballots with the same round number',
     'a slot is left to its own voters': 'a membership takes effect exactly α slots after it was chosen',
+    'the old voters stay until the new ones have their decisions': 'no snapshot lets them leave before that',
     'promises are kept': 'an acceptor never returns to a lower ballot',
     'ballots are new': 'a proposer never reuses a ballot, even after a restart',
 

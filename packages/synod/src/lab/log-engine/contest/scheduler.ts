@@ -5,7 +5,9 @@ import type { LinkState } from './contest-network.ts'
 import type { Contestant } from './contestant.ts'
 import { electionTimeout, type ContestNode } from './contested-engine.ts'
 import { DepthGoals } from './depth-goals.ts'
-import { ForgottenChanges } from './forgotten-changes.ts'
+import { forgetAcknowledgement } from './episodes/forgotten-acknowledgement.ts'
+import { ForgottenChanges } from './episodes/forgotten-changes.ts'
+import { damageReplacedSuffix } from './episodes/replaced-suffix.ts'
 import type { Requests } from './requests.ts'
 import { drawMoves } from './themes.ts'
 
@@ -50,12 +52,12 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
     const movesMax = pick(stream, [3, 8, 20, 50])
     const hasLargeValues = chance(stream, 0.15)
 
-    const forgetsChanges = chance(stream, 0.3)
-    const roundCount = within(stream, 1, forgetsChanges ? 2 : Math.floor(90 / (movesMax + 6)))
-    const episodeRound = forgetsChanges ? within(stream, 1, roundCount) : undefined
+    const hasEpisode = chance(stream, 0.35)
+    const roundCount = within(stream, 1, hasEpisode ? 2 : Math.floor(90 / (movesMax + 6)))
+    const episodeRound = hasEpisode ? within(stream, 1, roundCount) : undefined
 
     for (let rounds = roundCount; rounds > 0; rounds--) {
-      if (rounds === episodeRound) this.forgetChanges()
+      if (rounds === episodeRound) this.playEpisode()
 
       // Large values matter if they are still undecided at the end, when the links become narrow.
       if (hasLargeValues && rounds <= 2) this.largeShare = 0.5
@@ -72,14 +74,19 @@ export class Scheduler<Message, Durable, State, Node extends ContestNode<State>>
     if (chance(stream, 0.5)) this.leaveUnfinished()
   }
 
-  /** Plays the episode of forgotten-changes.ts, which needs a working cluster to start from. */
-  private forgetChanges(): void {
-    const { arena } = this
+  /** An _episode_ is a history of many steps that random moves almost never produce. It starts from a working cluster. */
+  private playEpisode(): void {
+    const { arena, requests, stream } = this
     for (const member of arena.members) member.isDiskStalled = false
     this.recover()
 
     const leader = arena.leader()
-    if (leader !== undefined) new ForgottenChanges(arena, this.requests, leader).play()
+    if (leader === undefined) return
+
+    const kind = choose(stream, 10)
+    if (kind === 0) forgetAcknowledgement(arena, requests, leader)
+    else if (kind === 1) damageReplacedSuffix(arena, requests, leader)
+    else new ForgottenChanges(arena, requests, leader).play()
   }
 
   /** Ends with entries that a leader cannot decide, or with an election that is in progress. */

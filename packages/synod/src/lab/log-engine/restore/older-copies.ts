@@ -1,5 +1,5 @@
 import { majority, type NodeId, type RandomState } from '../../../core/index.ts'
-import { between, chance, pick, shuffled, type RestoreChecks } from '../../../simulator/index.ts'
+import { between, chance, pick, shuffled, within, type RestoreChecks } from '../../../simulator/index.ts'
 import { isPrefixOf } from './prefixes.ts'
 import type { RestoredCluster } from './restored-cluster.ts'
 import { salvageCopy } from './salvage-copy.ts'
@@ -201,10 +201,26 @@ function makeLag<Message, Durable>(cluster: RestoredCluster<Message, Durable>, i
   cluster.run(pick(stream, [2, 20]))
 }
 
-/** Cuts off a voter just before the recovery election, or cuts the power of some members during it. */
+/** Cuts off a voter just before the recovery election, or cuts the power of some members during it or just after it. */
 function disturbRecovery<Message, Durable>(cluster: RestoredCluster<Message, Durable>, stream: RandomState): void {
-  if (chance(stream, 0.4)) isolateBeforeElection(cluster, stream)
-  else crashDuringElection(cluster, stream)
+  const disturb = pick(stream, [isolateBeforeElection, crashDuringElection, crashFirstLeader])
+  disturb(cluster, stream)
+}
+
+/** The first leader fails as soon as the others follow it, so that its successor has to finish the recovery. */
+function crashFirstLeader<Message, Durable>(cluster: RestoredCluster<Message, Durable>, stream: RandomState): void {
+  const leaderOf = (id: NodeId): NodeId | undefined => cluster.member(id)?.status.leader
+  const followerCount = (): number => cluster.voters.filter((id) => (leaderOf(id) ?? id) !== id).length
+  const awaitedCount = within(stream, 0, cluster.voters.length - 1)
+  cluster.eventually(() => cluster.leader() !== undefined && followerCount() >= awaitedCount)
+
+  const leader = cluster.leader()
+  if (leader === undefined) return
+
+  // The others notice a killed process at once, and elect its successor before they have examined each other again.
+  cluster.kill(leader)
+  cluster.run(pick(stream, [0, 4]) * cluster.electionTimeout)
+  cluster.start(leader)
 }
 
 function isolateBeforeElection<Message, Durable>(

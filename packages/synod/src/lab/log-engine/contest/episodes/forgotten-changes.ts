@@ -5,12 +5,12 @@ import {
   type MembershipChange,
   type NodeId,
   type RandomState,
-} from '../../../core/index.ts'
-import { chance, pick, within } from '../../../simulator/index.ts'
-import type { Arena } from './arena.ts'
-import type { Contestant } from './contestant.ts'
-import { electionTimeout, type ContestNode } from './contested-engine.ts'
-import type { Requests } from './requests.ts'
+} from '../../../../core/index.ts'
+import { chance, pick, within } from '../../../../simulator/index.ts'
+import type { Arena } from '../arena.ts'
+import type { Contestant } from '../contestant.ts'
+import { electionTimeout, type ContestNode } from '../contested-engine.ts'
+import type { Requests } from '../requests.ts'
 
 /** The ways in which the membership moves on. Those that are listed twice are drawn twice as often. */
 const steps = [
@@ -25,7 +25,7 @@ const steps = [
 ] as const
 
 /**
- * An episode that random moves almost never produce, and in which a repair is most likely to trust the wrong peers:
+ * An episode in which a repair is most likely to trust the wrong peers:
  *
  * 1. Some members fall behind, while the membership moves on.
  * 2. One member, the _victim_, loses all records since before those changes. Others may lose records too.
