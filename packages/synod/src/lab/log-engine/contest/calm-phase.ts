@@ -81,6 +81,13 @@ export class CalmPhase<Message, Durable, State, Node extends ContestNode<State>>
   ): string | undefined {
     const { arena } = this
     arena.run()
+
+    // A leader announces a decision to a distant member without waiting for its acknowledgement. If the announcement
+    // overtakes the proposal, the next heartbeat repeats it. So distant links must keep the order here.
+    const { weather } = arena.network
+    const [, longest] = weather.delay
+    if (arena.roundTrip() > 0) arena.network.weather = { ...weather, delay: [longest, longest] }
+
     const command = this.requests.propose(leader, { origin: follower.id })
     if (command === undefined) return `${leader.id} rejects a command, although it is idle`
 
