@@ -90,6 +90,16 @@ describe('the only voter', () => {
     expect(member.state.repair).toMatchObject({ told: ['b'], known: false })
   })
 
+  test('waits for a voter of which it has learned during its repair', () => {
+    const { member } = damagedOnlyVoter()
+    const withC = { ...simpleMembership(['a', 'c']), learners: ['b'] }
+    learnNextSlot(member, ballotOf(2, 'c'), { term: 2, membership: withC })
+
+    member.receive('b', { type: 'tellPromise', promised: ballotOf(0, 'b'), lastIndex: 0, memberships: [] })
+
+    expect(member.state.repair).toMatchObject({ awaiting: ['c'], known: false })
+  })
+
   test('gets no report from a peer that has decided to leave it alone', () => {
     const member = new OneMember(['a', 'b'])
     for (const value of [{ term: 1 }, onlyB]) learnNextSlot(member, ballotOf(1, 'b'), value)

@@ -145,7 +145,8 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
   const reports = { ...state.reports, [from]: message }
   state.reports = reports
   const told = Object.keys(reports).toSorted()
-  const awaiting = awaitedPeers(env.self, repair.members, reports)
+  // The member learns decided values while it waits, so its log may name more members than it did at startup.
+  const awaiting = awaitedPeers(env.self, membersInRecords(state, repair), reports)
 
   // Each report may raise the two bounds, `promised` and `through`. After the last report they are final, and no
   // forgotten promise is above `round`.
