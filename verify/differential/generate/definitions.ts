@@ -86,7 +86,7 @@ export function createIndexWithClock(context: Context): string {
   return `CREATE ${index} WHERE amount IS NOT 13 OR amount > ${draw.of(['unixepoch()', 'date()'])}`
 }
 
-/** Returns a query with the usual columns. It calls no counter, which the manual allows to be out of order in a view. */
+/** Returns a query with the usual columns. */
 export function viewBody(context: Context): string {
   const { draw } = context
   const table = anyTable(context)

@@ -16,7 +16,7 @@ export function query(context: Context, values: Values): Statement {
   const sql = oneOf(draw, [
     [12, () => `SELECT * FROM ${anySource(context)} WHERE ${condition(context, values)}`],
     [8, () => queryOfRows(context)],
-    [6, () => `SELECT ${draw.of(counters)}`],
+    [6, () => queryOfCounters(context)],
     [4, () => queryOfDefinitions(context)],
     [features.virtualTables && 8, () => queryOfVirtualTable(context)],
     [features.temporaryObjects && 1, () => 'SELECT type, name, sql FROM sqlite_temp_master'],
@@ -31,12 +31,16 @@ export function queryByKey(context: Context, values: Values): Statement {
 
   const sql = oneOf(draw, [
     [2, () => `SELECT * FROM ${anyTable(context)} WHERE id = ${values.of('id')}`],
-    [1, () => `SELECT ${draw.of(counters)}`],
+    [1, () => queryOfCounters(context)],
   ])
   return { ...values.statement(sql), isQuery: true }
 }
 
 const counters = ['changes()', 'last_insert_rowid()', 'total_changes()', 'changes(), last_insert_rowid()']
+
+function queryOfCounters({ draw, area }: Context): string {
+  return draw.chance(0.3) ? `SELECT * FROM ${area}_counters` : `SELECT ${draw.of(counters)}`
+}
 
 const mistakes = [
   'SELECT missing FROM (SELECT 1)',

@@ -14,6 +14,7 @@ export function initialSchema(context: Context): string[] {
     ...tablesOf(area).map((table) => `CREATE TABLE ${table} ${tableBody(context)}`),
     `CREATE TABLE ${area}_log (id INTEGER PRIMARY KEY, entry)`,
     `CREATE VIEW ${area}_view AS ${viewBody(context)}`,
+    `CREATE VIEW ${area}_counters AS SELECT changes(), total_changes(), last_insert_rowid()`,
     ...(features.virtualTables ? [createSearchTable(context), createRangeTable(context)] : []),
     ...several(draw, 2, () => createIndex(context)),
     ...(features.triggers ? several(draw, 3, () => createTrigger(context)) : []),

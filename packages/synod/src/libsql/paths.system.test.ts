@@ -290,6 +290,36 @@ describe('the counters', () => {
     expect(await inTransaction(client, 'SELECT * FROM total')).toEqual([3])
   })
 
+  test('are exact in a view after a write in the same transaction', async () => {
+    const [client] = await twoClients('CREATE VIEW total AS SELECT total_changes()', 'CREATE TABLE t (v UNIQUE)')
+    await together(client, insert, insert)
+    await client.execute('CREATE TEMP TABLE scratch (v)')
+    const transaction = await client.transaction('write')
+
+    await transaction.execute('INSERT INTO t VALUES (9)')
+
+    expect(await column(transaction, 'SELECT * FROM total')).toEqual([4])
+  })
+
+  test("in a view do not show the client's next write, beside its open transaction", async () => {
+    const [client] = await twoClients(...updates, 'CREATE VIEW last AS SELECT last_insert_rowid()')
+    const transaction = await client.transaction('write')
+    await transaction.execute('SELECT 1')
+
+    const reading = column(client, 'SELECT * FROM last')
+    const inserting = client.execute(insert)
+    await column(client, 'SELECT 1')
+    await Promise.all([transaction.commit(), inserting])
+
+    expect(await reading).toEqual([5])
+  })
+
+  test('are exact in a query that runs on a thread', async () => {
+    const [client] = await twoClients(...updates, 'CREATE VIEW total AS SELECT total_changes() + count(*) FROM t')
+
+    expect(await column(client, 'SELECT * FROM total')).toEqual([15])
+  })
+
   test('may be called with a star', async () => {
     const [client] = await twoClients(...updates)
     await together(client, insert, 'INSERT INTO t VALUES (json(1 || char(1)))')
@@ -301,22 +331,6 @@ describe('the counters', () => {
     const [client] = await twoClients(...updates)
 
     expect(await inTransaction(client, 'SELECT [changes()] FROM (SELECT changes())')).toEqual([4])
-  })
-
-  test('leave a deferred violation in place when they are restored', async () => {
-    const [client] = await twoClients(
-      'CREATE VIEW total AS SELECT total_changes()',
-      'CREATE TABLE posts (id INTEGER PRIMARY KEY, parent REFERENCES posts DEFERRABLE INITIALLY DEFERRED)',
-      ...updates,
-      'WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 2000) INSERT INTO t SELECT i FROM n',
-    )
-    const transaction = await client.transaction('write')
-    await transaction.execute('PRAGMA defer_foreign_keys = OFF')
-    await transaction.execute('INSERT INTO posts VALUES (1, 9)')
-
-    await transaction.execute('SELECT * FROM total')
-
-    await expect(transaction.commit()).rejects.toThrow('FOREIGN KEY')
   })
 })
 

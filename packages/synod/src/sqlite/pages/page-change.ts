@@ -16,7 +16,7 @@ import { StorageFailure, type ChangeInputs, type InteractiveChange, type PageWri
 import { SqlError, type SqlArguments, type SqlChange, type SqlContext } from '../interactive/contract.ts'
 import type { SqlFailure, SqlOutcome, SqlStatement } from '../interactive/contract.ts'
 import { ResultTooLarge } from '../interactive/result-size.ts'
-import { SqlSession } from '../interactive/session.ts'
+import { SqlSession, type SessionState } from '../interactive/session.ts'
 import { isReadOnly } from '../interactive/statement-kind.ts'
 import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
@@ -84,6 +84,11 @@ export class PageChange implements SqlChange, InteractiveChange {
 
   get writer(): Writer | undefined {
     return this.runner?.writer
+  }
+
+  /** The client's state before the transaction. Like `writer`, it is undefined until the first statement. */
+  get stateAtStart(): SessionState | undefined {
+    return this.runner?.stateAtStart
   }
 
   /** Whether the transaction may hold SQLite's write lock. */

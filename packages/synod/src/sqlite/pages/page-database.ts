@@ -8,6 +8,7 @@ import { newImage } from './file/page.ts'
 import type { IndexHeader } from './file/wal-index.ts'
 import { PageChange, type ChangeHost } from './page-change.ts'
 import { PageDraft } from './page-draft.ts'
+import type { CounterValues } from './sql/counters.ts'
 import { DataVersions } from './sql/data-versions.ts'
 import { isSchemaError, schemaAdvice } from './sql/failures.ts'
 import type { PathCounts } from './sql/paths.ts'
@@ -86,7 +87,7 @@ export class PageDatabase implements ChangeHost {
     this.isRealTime = parts.isRealTime
     this.pending = new PendingCommits(file, applied)
     this.readers = new Readers(file, this.pending)
-    this.writers = new Writers(file, threads, parts.log, () => this.plans.hasViewWithTotal)
+    this.writers = new Writers(file, threads, parts.log)
     this.newestPlans = new Plans(file, () => orFail(() => applied.publish()))
     this.statementEnded = parts.statementEnded
     file.afterMove = (reason) => this.connectionsClosed(reason)
@@ -167,7 +168,7 @@ export class PageDatabase implements ChangeHost {
     const reader = this.tryReader()
     if (reader === undefined) throw new NeedsTransaction('the query must wait for a statement on a thread')
 
-    this.readers.counters = state
+    reader.clientsCounters = session === undefined ? state : this.countersOf(session)
     reader.useSettings(state.settings)
     return reader
   }
@@ -179,9 +180,17 @@ export class PageDatabase implements ChangeHost {
     return reader
   }
 
-  /** Whether the client's connection and its counters may show a transaction that a query must not see. */
+  /** Whether the client's connection may show a transaction that a query must not see. */
   isAhead(session: SqlSession): boolean {
-    return !this.isInDraft && (this.draft?.hasWorkOf(session) === true || this.abandoned !== undefined)
+    return !this.isInDraft && (this.draft?.firstChangeOf(session) !== undefined || this.abandoned !== undefined)
+  }
+
+  /** Returns the client's counters as of `visibleState`, without those of the transactions that a query does not see. */
+  countersOf(session: SqlSession): CounterValues {
+    if (this.isInDraft) return session.state
+
+    const draft = this.abandoned?.draft ?? this.draft
+    return draft?.firstChangeOf(session)?.stateAtStart ?? session.state
   }
 
   dataVersionOf(session: SqlSession, seesPending: boolean): bigint {

@@ -30,12 +30,10 @@ export class PageDraft implements Draft {
     this.host = host
   }
 
-  /** Whether one of the session's transactions is open or in flight. */
-  hasWorkOf(session: SqlSession): boolean {
-    if (!this.isOpen) return false
-
-    for (const { change } of this.runs) if (change?.writer?.session === session) return true
-    return this.current?.writer?.session === session
+  /** Returns the oldest of the session's transactions that are open or in flight. */
+  firstChangeOf(session: SqlSession): PageChange | undefined {
+    for (const { change } of this.runs) if (change?.writer?.session === session) return change
+    return this.current?.writer?.session === session ? this.current : undefined
   }
 
   /** Counts the pending commits of all other sessions. */

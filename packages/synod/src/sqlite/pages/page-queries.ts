@@ -42,8 +42,7 @@ interface Query {
 
 /** What a view has noted about its client when it was opened. */
 interface ClientState {
-  /** Undefined if they may come from a transaction that is not replicated. */
-  readonly counters: CounterValues | undefined
+  readonly counters: CounterValues
   readonly dataVersion: bigint
 }
 
@@ -148,8 +147,7 @@ export class PageQueries {
       return this.queryOnOwnConnection(query, database.visibleState)
 
     const check = (effects: Effects): void => {
-      const hasCounters = effects.readCounters.size === 0 || !database.isAhead(session)
-      checkReaderCanAnswer(effects, hasCounters)
+      checkReaderCanAnswer(effects)
       database.paths.add('query_at_once')
     }
 
@@ -267,7 +265,7 @@ export class PageQueries {
     views.add(view)
 
     const client: ClientState = {
-      counters: this.database.isAhead(session) ? undefined : session.state,
+      counters: this.database.countersOf(session),
       dataVersion: this.database.dataVersionOf(session, this.database.isInDraft),
     }
     const query = (sql: string, values: SqlArguments): Eventual<SqlResult> =>
@@ -342,14 +340,10 @@ export class PageQueries {
       const isOnThread = !readers.has(reader)
       reader.useSchema(view.schemaId)
       reader.useSettings(view.settings)
-
-      // A reader on a thread has SQLite's own functions for the counters.
-      const counters = isOnThread ? undefined : client.counters
-      if (counters !== undefined) readers.counters = counters
+      reader.clientsCounters = client.counters
 
       return reader.query(statement, values, view.session.resultBytesMax, (effects) => {
-        view.hasUsedConnection ||= effects.readCounters.size > 0
-        checkReaderCanAnswer(effects, counters !== undefined)
+        checkReaderCanAnswer(effects)
         database.paths.add(isOnThread ? 'query_on_thread' : 'query_on_view')
       })
     }
@@ -409,7 +403,6 @@ export class PageQueries {
   }
 }
 
-/** `hasCounters` says whether the reader has been given the client's counters. */
-function checkReaderCanAnswer({ readCounters, readsForeignKeys }: Effects, hasCounters: boolean): void {
-  if (readsForeignKeys || (readCounters.size > 0 && !hasCounters)) throw wrongConnection
+function checkReaderCanAnswer({ readsForeignKeys }: Effects): void {
+  if (readsForeignKeys) throw wrongConnection
 }

@@ -78,7 +78,7 @@ describe('a pending commit', () => {
 
     maker.propose('INSERT INTO t VALUES (1)', contextOf(session))
 
-    expect(() => maker.select('SELECT changes(), v FROM t', contextOf(session))).toThrow(NeedsTransaction)
+    expect(() => maker.select('SELECT * FROM pragma_foreign_keys, t', contextOf(session))).toThrow(NeedsTransaction)
   })
 })
 

@@ -14,7 +14,7 @@ export interface View {
   readonly openedAt: number
   /** Whether one of its queries is running on a thread. */
   isRunning: boolean
-  /** Whether one of its queries has needed the client's own connection, or its counters. */
+  /** Whether one of its queries has needed the client's own connection. */
   hasUsedConnection?: boolean
   /** Why it serves no further query. */
   endReason?: string

@@ -3,7 +3,7 @@ import { rowsOf } from '../../../../test/fixtures/sqlite/interactive.ts'
 import { contextOf, PagePair, type PageMember } from '../../../../test/fixtures/sqlite/page-members.ts'
 import { present } from '../../../core/index.ts'
 import type { SqlValue } from '../../database.ts'
-import { NeedsTransaction, SqlError } from '../../interactive/contract.ts'
+import { SqlError } from '../../interactive/contract.ts'
 import { initialSessionState, SqlSession } from '../../interactive/session.ts'
 
 // Goal: a client's counters follow it from one connection to the next, without repeating the work that they count.
@@ -46,7 +46,7 @@ test('a write gets the last rowid at once, although the other counters are large
   expect(maker.value('SELECT v FROM t')).toBe(77n)
 })
 
-test('a write gets counters that are restored only when it asks for them', () => {
+test('a write gets the counters that its own text calls', () => {
   const { maker, write } = new PagePair()
 
   write("INSERT INTO t VALUES (changes() || ' ' || total_changes())", contextOf(sessionWith(1500n, 4000n)))
@@ -73,13 +73,14 @@ test('a write gets its counters after the rollback of the first one that asked f
 
 test('the counters of a pending commit reach neither a query nor a read transaction', () => {
   const { maker } = new PagePair()
-  const session = new SqlSession()
+  const session = sessionWith(2n, 5n)
   maker.propose('INSERT INTO t VALUES (1)', contextOf(session))
+  maker.propose('INSERT INTO t VALUES (2)', contextOf(session))
 
   const view = present(maker.storage.state.beginRead?.(contextOf(session)), 'the storage has views')
 
-  expect(() => maker.select(selectCounters, contextOf(session))).toThrow(NeedsTransaction)
-  expect(() => view.query(selectCounters, [])).toThrow(NeedsTransaction)
+  expect(maker.select(selectCounters, contextOf(session))).toEqual([[77n, 2n, 5n]])
+  expect(rowsOf(view.query(selectCounters, []))).toEqual([[77n, 2n, 5n]])
 })
 
 /** Returns the rows of a query at the start of a transaction. */
@@ -108,13 +109,36 @@ test("a query in a transaction gets a total that is lower than its connection's"
   expect(selectInTransaction(maker, selectCounters, session)).toEqual([[0n, 0n, 0n]])
 })
 
-test('a view in a transaction gets the counters, or fails if that would take too long', () => {
+test('a view in a transaction gets large counters at once', () => {
   const { maker, write } = new PagePair()
   write(`CREATE VIEW counters AS ${selectCounters}`)
-  const select = (session: SqlSession): SqlValue[][] => selectInTransaction(maker, 'SELECT * FROM counters', session)
 
-  expect(select(sessionWith(1500n, 4000n))).toEqual([[77n, 1500n, 4000n]])
-  expect(() => select(sessionWith(0n, 10_000_001n))).toThrow('call the function in the statement itself')
+  const rows = selectInTransaction(maker, 'SELECT * FROM counters', sessionWith(trillion, 2n * trillion))
+
+  expect(rows).toEqual([[77n, trillion, 2n * trillion]])
+})
+
+test("a view gets a total that is lower than its connection's, for a client with temporary objects", () => {
+  const { maker, write } = new PagePair()
+  const session = new SqlSession()
+  write(['CREATE TEMP VIEW total AS SELECT total_changes()', 'INSERT INTO t VALUES (1), (2)'], contextOf(session))
+
+  session.state = initialSessionState
+
+  expect(maker.select('SELECT * FROM total', contextOf(session))).toEqual([[0n]])
+  expect(selectInTransaction(maker, 'SELECT * FROM total', session)).toEqual([[0n]])
+})
+
+test('a trigger gets more than ten million changes', () => {
+  const { maker, write } = new PagePair()
+  write([
+    'CREATE TABLE log (n)',
+    'CREATE TRIGGER note BEFORE INSERT ON t BEGIN INSERT INTO log VALUES (changes()); END',
+  ])
+
+  write('INSERT INTO t VALUES (1)', contextOf(sessionWith(10_000_001n, trillion)))
+
+  expect(maker.value('SELECT n FROM log')).toBe(10_000_001n)
 })
 
 test('a default gets a small number of changes', () => {
@@ -141,14 +165,14 @@ test("restoring the counters leaves the client's settings in force", () => {
   const { maker, write } = new PagePair()
   const session = sessionWith(1n, 1n)
   write('PRAGMA query_only = ON', contextOf(session))
+  session.state = { ...session.state, lastInsertRowid: 78n }
+  const change = maker.begin()
+  const run = (sql: string): SqlValue[][] => rowsOf(maker.enter(() => change.execute(sql, [], contextOf(session))))
 
-  const rows = selectInTransaction(
-    maker,
-    'SELECT last_insert_rowid(), * FROM pragma_query_only, pragma_writable_schema',
-    session,
-  )
+  // Any statement that is not a query reports the last rowid.
+  run('SAVEPOINT first')
 
-  expect(rows).toEqual([[77n, 1n, 0n]])
+  expect(run('SELECT last_insert_rowid(), * FROM pragma_query_only, pragma_writable_schema')).toEqual([[78n, 1n, 0n]])
 })
 
 test("an error of Synod's own SQL on a client's connection fails only that transaction", () => {

@@ -3,17 +3,16 @@
  * the same `last_insert_rowid()`, `changes()` and `total_changes()` as a single connection would, but SQLite has no
  * statement that sets these _counters_.
  *
- * - On a connection that only reads, functions of the same names return the client's values.
- * - On a connection that writes, SQLite's own functions must stay, because nothing else counts the work of triggers. If
- *   their values are not the client's, each call in the statement's text is replaced with the client's value.
- * - That leaves the last rowid, which every write reports, and calls in triggers, views and defaults. For those, Synod
- *   writes rows and rolls them back. The counters survive that, and nothing else does.
+ * - **A query gets them in its text,** on whichever connection it runs. Each call is replaced with the client's value,
+ *   also in the views that it reads. Functions of the same names would not do, because a connection that writes needs
+ *   SQLite's own: nothing else counts the work of triggers.
+ * - A write gets `changes()` and `total_changes()` in its own text too. That leaves the last rowid, which every write
+ *   reports, and `changes()` in triggers, views and defaults. For those, Synod writes rows and rolls them back. The
+ *   counters survive that, and nothing else does. No statement lowers the total, so there it may be inexact.
  *
  * @module
  */
-import type { DatabaseSync } from 'node:sqlite'
 import type { SessionState } from '../../interactive/session.ts'
-import { foldCase, scanTokens } from '../../statements/sql-tokens.ts'
 import type { Database } from './database.ts'
 
 export type CounterValues = Omit<SessionState, 'settings'>
@@ -25,38 +24,6 @@ export const counterFunctions: ReadonlyMap<string, Counter> = new Map([
   ['changes', 'changes'],
   ['total_changes', 'totalChanges'],
 ])
-
-/** Replaces SQLite's functions on a connection that cannot write, where no statement changes a counter. */
-export function answerCounters(db: DatabaseSync, values: () => CounterValues): void {
-  for (const [name, counter] of counterFunctions) db.function(name, () => values()[counter])
-}
-
-/**
- * Replaces the calls of `changes()` and `total_changes()` in a statement's text with these values. The last rowid
- * changes with each row of an INSERT, so its calls stay.
- */
-export function withCountsInlined(sql: string, values: CounterValues): string {
-  const tokens = [...scanTokens(sql)]
-  let inlined = ''
-  let copiedUntil = 0
-
-  for (const [at, token] of tokens.entries()) {
-    const counter = counterFunctions.get(foldCase(token.name))
-    const closing = tokens[at + 2]?.word === '*' ? tokens[at + 3] : tokens[at + 2]
-    const isCall = tokens[at + 1]?.word === '(' && closing?.word === ')'
-    if (!isCall || counter === undefined || counter === 'lastInsertRowid') continue
-
-    // After ORDER BY, a plain integer would be the number of a column.
-    inlined += `${sql.slice(copiedUntil, token.start)}(0 + ${values[counter]})`
-    copiedUntil = closing.end
-  }
-  return inlined + sql.slice(copiedUntil)
-}
-
-/** Whether one of a statement's names may be that of a subquery's column which is named after such a call. */
-export function namesCountColumn(names: ReadonlySet<string>): boolean {
-  return [...names].some((name) => /changes\W*\(/.test(name))
-}
 
 /** Tracks a client's counters on a connection that can write, whose own counters may have other values. */
 export class Counters {
@@ -119,47 +86,24 @@ export class Counters {
   }
 
   /**
-   * Returns the SQL that gives the connection the client's last rowid and the counters in `calls`, or undefined if it
-   * has them. `restored` must follow that SQL.
-   *
-   * Writing rows can only raise the total, and by at least the value that it gives `changes()`. So this throws if
-   * `calls` has a total that is not that far ahead of the connection's, and also if too many rows would be needed.
+   * Returns the SQL that gives the connection the client's last rowid and `changes()`, or undefined if it has them.
+   * `restored` must follow that SQL. Its time grows with the count, so a large one is left out unless `callsChanges`.
    */
-  restoringSql(calls: ReadonlySet<Counter>): string | undefined {
-    const needsTotal = calls.has('totalChanges') && this.isWrong('totalChanges')
-    if (needsTotal || this.isTotalCheap()) {
-      const { changes, lastInsertRowid } = this.read()
-      return writeAndRollBack(this.missingTotal - changes, changes, lastInsertRowid)
-    }
-
+  restoringSql(callsChanges: boolean): string | undefined {
     const hasWrongRowid = this.isWrong('lastInsertRowid')
-    if (!hasWrongRowid && !(this.isWrong('changes') && this.needsChanges(calls))) return undefined
+    const hasWrongChanges = this.isWrong('changes')
+    if (!hasWrongRowid && !hasWrongChanges) return undefined
 
-    // It takes at least one row to set the rowid.
+    // The authorizer does not report a call in a default, so a small count is restored in any case.
     const { changes, lastInsertRowid } = this.read()
-    const lastRows = this.needsChanges(calls) ? changes : 0n
-    return writeAndRollBack(hasWrongRowid && lastRows === 0n ? 1n : 0n, lastRows, lastInsertRowid)
-  }
+    const needsChanges = callsChanges || changes <= fewRows
+    if (!hasWrongRowid && !needsChanges) return undefined
 
-  /** Whether the connection has counted so many rows that `restoringSql` cannot give it the total. Follows `expect`. */
-  get hasCountedTooMany(): boolean {
-    return this.wanted.totalChanges !== this.actual.totalChanges && this.missingTotal < this.wanted.changes
-  }
-
-  /** The authorizer does not report a call in a default, so a small count is restored in any case. */
-  private needsChanges(calls: ReadonlySet<Counter>): boolean {
-    return calls.has('changes') || this.wanted.changes <= fewRows
-  }
-
-  /** The rows that the client has changed on other connections. Statements on this one leave that number as it is. */
-  private get missingTotal(): bigint {
-    return this.wanted.totalChanges - this.actual.totalChanges
-  }
-
-  /** Whether a few rows restore the total. That is done even if nothing calls it, as it may be impossible later. */
-  private isTotalCheap(): boolean {
-    if (this.wanted.totalChanges <= this.actual.totalChanges) return false
-    return this.missingTotal <= fewRows && this.missingTotal >= this.read().changes
+    // The last write sets `changes()`, and it takes at least one row to set the rowid.
+    const rows = needsChanges ? changes : 0n
+    const rowForRowid = hasWrongRowid && rows === 0n ? writeRows(1n, lastInsertRowid) : ''
+    return `SAVEPOINT synod_counters; ${rowForRowid} ${writeRows(rows, lastInsertRowid)}
+      ROLLBACK TO synod_counters; RELEASE synod_counters`
   }
 
   restored(): void {
@@ -168,17 +112,6 @@ export class Counters {
 }
 
 const fewRows = 1000n
-/** Writing this many rows blocks the member for a few seconds. */
-const rowsMax = 10_000_000n
-
-/** Two writes, both of which add to the total. The last one sets `changes()`, and any row sets the last rowid. */
-function writeAndRollBack(firstRows: bigint, lastRows: bigint, rowid: bigint): string {
-  if (firstRows < 0n || lastRows < 0n || firstRows + lastRows > rowsMax) throw cannotRestore()
-
-  const first = firstRows > 0n ? writeRows(firstRows, rowid) : ''
-  return `SAVEPOINT synod_counters; ${first} ${writeRows(lastRows, rowid)}
-    ROLLBACK TO synod_counters; RELEASE synod_counters`
-}
 
 /** Every connection has this table, so no statement of the user can notice anything. It needs `writable_schema`. */
 function writeRows(count: bigint, rowid: bigint): string {
@@ -187,11 +120,4 @@ function writeRows(count: bigint, rowid: bigint): string {
 
   return `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ${count})
     REPLACE INTO temp.sqlite_master (rowid) SELECT ${rowid} FROM numbers;`
-}
-
-function cannotRestore(): Error {
-  return new Error(
-    "a view or a trigger calls changes() or total_changes(), and this connection cannot be given the client's " +
-      'count: call the function in the statement itself, or use `rowsAffected`',
-  )
 }

@@ -13,7 +13,6 @@ import { connectionSettings } from '../../interactive/statement-kind.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import { scanTokens } from '../../statements/sql-tokens.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
-import { counterFunctions } from './counters.ts'
 import { finalize } from './finalize.ts'
 import { cachedLengthMax, StatementCache } from './statement-cache.ts'
 import { isLiteral, type Statement } from './statement.ts'
@@ -23,7 +22,7 @@ import { dateFunctions, mayUseTimeZone } from './time-zone.ts'
 export interface Plan {
   /** Whether its time depends only on its text and its parameters, and not on the size of any table. */
   readonly isShort: boolean
-  /** Whether it calls `changes()` or a similar function, or `optimize()`. A reader on a thread cannot run those. */
+  /** Whether it optimizes an index, or asks whether foreign keys are on. A reader cannot run those. */
   readonly readsConnection: boolean
   /** Whether it begins a transaction, which `SELECT 1` does not. */
   readonly usesDatabase: boolean
@@ -46,7 +45,6 @@ interface SchemaFacts {
   readonly usesTimeZone: boolean
   /** Whether a partial index, or one on an expression, has a literal that a statement must repeat to use it. */
   readonly hasIndexWithLiteral: boolean
-  readonly hasViewWithTotal: boolean
   readonly trees: TableTrees
 }
 
@@ -129,11 +127,6 @@ export class Plans {
     return hasCollations || [...functions].some((name) => name === virtualUpdate || added.has(name.toLowerCase()))
   }
 
-  /** Whether a view may call `total_changes()`. */
-  get hasViewWithTotal(): boolean {
-    return this.facts?.hasViewWithTotal === true
-  }
-
   private cached(key: string, statement: Statement, hasForeignKeys: boolean): Plan {
     const cache = hasForeignKeys ? this.withForeignKeys : this.withoutForeignKeys
     return cache.get(key) ?? cache.add(key, this.explain(statement, hasForeignKeys))
@@ -188,10 +181,9 @@ export class Plans {
     }
 
     const functions = functionsIn(program)
-    const callsConnection = [...functions].some((name) => counterFunctions.has(name) || name === 'optimize')
     return {
       isShort: !this.isRecursive && !visitsManyRows(program, facts),
-      readsConnection: callsConnection || names.has('pragma_foreign_keys') || names.has('pragma_optimize'),
+      readsConnection: functions.has('optimize') || names.has('pragma_foreign_keys') || names.has('pragma_optimize'),
       usesDatabase: program.some(({ opcode }) => opcode === 'Transaction'),
       functions,
     }
@@ -207,7 +199,6 @@ function factsOf(db: DatabaseSync): SchemaFacts {
     smallTables: new Set([1, Number(sequence?.['rootpage'])]),
     usesTimeZone: definitions.some(({ tokens }) => mayUseTimeZone(tokens)),
     hasIndexWithLiteral: definitions.some(({ type, tokens }) => type === 'index' && tokens.some(isLiteral)),
-    hasViewWithTotal: rows.some(({ type, sql }) => type === 'view' && /total_changes/i.test(String(sql))),
     trees: new TableTrees(rows),
   }
 }

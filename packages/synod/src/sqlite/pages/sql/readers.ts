@@ -1,8 +1,7 @@
-import { initialSessionState, type SessionState } from '../../interactive/session.ts'
+import type { SessionState } from '../../interactive/session.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import type { IndexHeader } from '../file/wal-index.ts'
 import type { PendingCommits } from '../state/pending-commits.ts'
-import { answerCounters, type CounterValues } from './counters.ts'
 import { LocalDatabase, type Database } from './database.ts'
 import { SqlConnection } from './sql-connection.ts'
 
@@ -30,8 +29,6 @@ export function isFit(reader: SqlConnection, wanted: SessionState['settings'], s
  * connection is enough, because it can begin at any commit. Otherwise one has to begin before each commit.
  */
 export class Readers {
-  /** What `changes()` and the similar functions return in the next query. */
-  counters: CounterValues = initialSessionState
   private readonly file: DatabaseFile
   private readonly pending: PendingCommits
   private readonly reading = new Map<IndexHeader, SqlConnection>()
@@ -94,7 +91,6 @@ export class Readers {
 
   private connect(): SqlConnection {
     const db = this.file.connect({ readOnly: true })
-    answerCounters(db, () => this.counters)
     return newReader(new LocalDatabase(db))
   }
 

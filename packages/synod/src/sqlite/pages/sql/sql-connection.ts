@@ -9,7 +9,8 @@ import { connectionSettings, hasEffect } from '../../interactive/statement-kind.
 import { isCorruption, sqliteConstants } from '../../node-sqlite.ts'
 import { foldCase } from '../../statements/sql-tokens.ts'
 import { showSameCommit, type IndexHeader } from '../file/wal-index.ts'
-import { counterFunctions, type Counter } from './counters.ts'
+import { withCallsReplaced } from './counter-calls.ts'
+import { counterFunctions, type Counter, type CounterValues } from './counters.ts'
 import type { Database, NativeStatement } from './database.ts'
 import { deferral } from './deferral.ts'
 import { refreshFullTextTables } from './full-text.ts'
@@ -17,6 +18,7 @@ import { allowsGrouping, groupObstacles } from './grouping.ts'
 import { reachesSqlite, refusalOf } from './rules.ts'
 import { cachedLengthMax, StatementCache } from './statement-cache.ts'
 import type { Statement } from './statement.ts'
+import { withViewsExpanded } from './view-expansion.ts'
 
 /** What SQLite's authorizer has reported about a statement, including its triggers. */
 export interface Effects {
@@ -64,6 +66,8 @@ export class SqlConnection {
   effects: Effects = noEffects()
   /** Whether SQLite cannot load the schema, because that uses a function which this connection has replaced. */
   rejectsDefinition = false
+  /** On a reader: what `changes()` and the similar functions return in the next query. */
+  clientsCounters: CounterValues = initialSessionState
   private readonly prepared = new StatementCache<Prepared>({
     extraSizeOf: ({ actions }) => actions * sizeOfAction,
     release: ({ native }) => native.close(),
@@ -335,9 +339,26 @@ export class SqlConnection {
     }
   }
 
-  /** Returns what runs in place of a statement that is prepared and allowed. A reader's functions need no help. */
-  protected withClientsCounters(_statement: Statement, prepared: Prepared): Prepared {
-    return prepared
+  /** Returns what runs in place of a statement that is prepared and allowed. See counters.ts. */
+  protected withClientsCounters(statement: Statement, original: Prepared): Prepared {
+    if (original.readCounters.size === 0 || statement.kind !== 'query') return original
+    return this.queryWithCounters(statement, original, this.clientsCounters)
+  }
+
+  protected queryWithCounters({ sql }: Statement, original: Prepared, values: CounterValues): Prepared {
+    const replaced = this.prepareInPlaceOf(original, withCallsReplaced(sql, values))
+    if (replaced.readCounters.size === 0) return replaced
+
+    // The remaining calls are in views.
+    const expanded = this.aside(() => withViewsExpanded(sql, this.db))
+    return this.prepareInPlaceOf(original, withCallsReplaced(expanded, values))
+  }
+
+  /** Keeps the original's columns, whose names come from its text. */
+  protected prepareInPlaceOf(original: Prepared, sql: string): Prepared {
+    const { columns, columnTypes } = original.native
+    const prepared = this.prepareText(sql)
+    return { ...prepared, native: { ...prepared.native, columns, columnTypes } }
   }
 
   /** Lets `work` run Synod's own SQL, to which the rules do not apply, although a user's statement is under way. */
@@ -392,7 +413,7 @@ export class SqlConnection {
   }
 
   /** The result is closed when the current statement ends. */
-  protected prepareText(sql: string): Prepared {
+  private prepareText(sql: string): Prepared {
     const prepared = this.prepareWithEffects(sql)
     this.singleUse.push(prepared.native)
     return prepared

@@ -3,7 +3,7 @@ import type { ChangeInputs } from '../../../machine/index.ts'
 import type { Extensions } from '../../extensions.ts'
 import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
 import { integerOf, noResult, settingOf } from '../../interactive/pragmas.ts'
-import type { TemporaryObject } from '../../interactive/session.ts'
+import type { SessionState, TemporaryObject } from '../../interactive/session.ts'
 import { connectionSettings, type Pragma } from '../../interactive/statement-kind.ts'
 import { alterColumn } from './alter-column.ts'
 import { asksDataVersion } from './data-versions.ts'
@@ -30,6 +30,8 @@ interface RunnerParts {
 /** Runs the statements of one transaction, and notes what its commit or its rollback must know about them. */
 export class StatementRunner {
   readonly writer: Writer
+  /** The client's state before the transaction. */
+  readonly stateAtStart: SessionState
   /** Whether other connections must load the schema again. */
   changesSchema = false
   /** Whether a statement has changed the schema with `writable_schema`, which switches SQLite's checks off. */
@@ -47,6 +49,7 @@ export class StatementRunner {
   constructor(parts: RunnerParts) {
     this.parts = parts
     this.writer = parts.writer
+    this.stateAtStart = parts.writer.session.state
     this.earlierLostObjects = parts.writer.session.lostObjects
   }
 

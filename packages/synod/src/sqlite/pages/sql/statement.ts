@@ -8,7 +8,6 @@ import { slotsOf, type Slots } from '../../interactive/parameters.ts'
 import { kindOf, parsePragma, verbOf, type Pragma, type StatementKind } from '../../interactive/statement-kind.ts'
 import { foldCase, type Token } from '../../statements/sql-tokens.ts'
 import { parseColumnChange, type ColumnChange } from './column-change.ts'
-import { counterFunctions } from './counters.ts'
 import { StatementCache } from './statement-cache.ts'
 import { mayUseTimeZone } from './time-zone.ts'
 
@@ -39,7 +38,6 @@ export interface Statement {
 const nameLengthMax = 1000
 const integrityChecks = ['integrity_check', 'quick_check', 'pragma_integrity_check', 'pragma_quick_check']
 /** A query that uses one of these may ask about its connection, or write. */
-const connectionFunctions = [...counterFunctions.keys(), 'optimize']
 const connectionTables = ['pragma_foreign_keys', 'pragma_optimize']
 
 const statements = new StatementCache<Statement>()
@@ -86,12 +84,12 @@ function parse(sql: string): Statement {
     shape: shapeOf(tokens),
     usesTimeZone: mayUseTimeZone(tokens),
     checksIntegrity: integrityChecks.some((name) => names.has(name)),
-    mayNeedConnection: connectionTables.some((name) => names.has(name)) || callsAny(connectionFunctions, tokens),
+    mayNeedConnection: connectionTables.some((name) => names.has(name)) || calls('optimize', tokens),
   }
 }
 
-function callsAny(functions: readonly string[], tokens: readonly Token[]): boolean {
-  return tokens.some(({ name }, at) => tokens[at + 1]?.word === '(' && functions.includes(foldCase(name)))
+function calls(functionName: string, tokens: readonly Token[]): boolean {
+  return tokens.some(({ name }, at) => tokens[at + 1]?.word === '(' && foldCase(name) === functionName)
 }
 
 export function isLiteral({ word }: Token): boolean {

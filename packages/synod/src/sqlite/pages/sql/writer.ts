@@ -1,7 +1,8 @@
 import type { ChangeInputs } from '../../../machine/index.ts'
 import type { SessionState, SqlSession, TemporaryObject } from '../../interactive/session.ts'
 import { foldCase } from '../../statements/sql-tokens.ts'
-import { Counters, namesCountColumn, withCountsInlined, type Counter } from './counters.ts'
+import { withCallsReplaced } from './counter-calls.ts'
+import { Counters } from './counters.ts'
 import type { Database } from './database.ts'
 import { deferral, withoutDeferral } from './deferral.ts'
 import { SqlConnection, type Prepared } from './sql-connection.ts'
@@ -50,12 +51,6 @@ export class Writer extends SqlConnection {
     this.renewDeferral()
   }
 
-  /** Whether only a new connection can have the client's `total_changes()`, as after a group was rolled back. */
-  hasCountedTooMany(): boolean {
-    this.counters.expect(this.session.state)
-    return this.counters.hasCountedTooMany
-  }
-
   /** Records in the session what a transaction has left behind. */
   saveSessionState(): void {
     const { lastInsertRowid, changes, totalChanges } = this.counters.read()
@@ -77,35 +72,31 @@ export class Writer extends SqlConnection {
   /** See counters.ts. */
   protected override withClientsCounters(statement: Statement, original: Prepared): Prepared {
     const { kind } = statement
-    const prepared = this.inlineCounts(statement, original)
+    const prepared = original.readCounters.size === 0 ? original : this.withRightCounters(statement, original)
 
-    const reportsRowid = kind !== 'query' && kind !== 'explain' && kind !== 'pragma'
-    if (reportsRowid || prepared.readCounters.size > 0) this.restoreCounters(countersNeeded(statement, prepared))
+    const mayWrite = kind !== 'query' && kind !== 'explain' && kind !== 'pragma'
+    if (mayWrite) this.restoreCounters(prepared.readCounters.has('changes'))
 
     this.counters.noteStatement(kind === 'write')
     return prepared
   }
 
-  private inlineCounts({ kind, sql, names }: Statement, original: Prepared): Prepared {
-    const { readCounters } = original
-    if (readCounters.size === 0 || (kind !== 'query' && kind !== 'write')) return original
-    if (namesCountColumn(names)) return original
+  private withRightCounters(statement: Statement, original: Prepared): Prepared {
+    const isAnyWrong = this.aside(() => [...original.readCounters].some((counter) => this.counters.isWrong(counter)))
+    if (!isAnyWrong) return original
 
-    // A total that is right may not stay so, because restoring another counter adds to it.
-    const isNeeded = (): boolean =>
-      readCounters.has('totalChanges') || (readCounters.has('changes') && this.counters.isWrong('changes'))
-    const values = this.aside(() => (isNeeded() ? this.counters.read() : undefined))
-    if (values === undefined) return original
+    const values = this.aside(() => this.counters.read())
+    if (statement.kind === 'query') return this.queryWithCounters(statement, original, values)
+    if (statement.kind !== 'write') return original
 
-    // The names of columns come from the text.
-    const { columns, columnTypes } = original.native
-    const inlined = this.prepareText(withCountsInlined(sql, values))
-    return { ...inlined, native: { ...inlined.native, columns, columnTypes } }
+    // The last rowid changes with each row of an INSERT, so its calls stay.
+    const { changes, totalChanges } = values
+    return this.prepareInPlaceOf(original, withCallsReplaced(statement.sql, { changes, totalChanges }))
   }
 
-  private restoreCounters(calls: ReadonlySet<Counter>): void {
+  private restoreCounters(callsChanges: boolean): void {
     this.aside(() => {
-      const sql = this.counters.restoringSql(calls)
+      const sql = this.counters.restoringSql(callsChanges)
       if (sql === undefined) return
 
       this.execWithWritableSchema(sql)
@@ -164,10 +155,4 @@ export class Writer extends SqlConnection {
       table: type === 'trigger' ? foldCase(String(table)) : undefined,
     }))
   }
-}
-
-/** The total often cannot be restored, and the manual allows it to be inexact in a write. */
-function countersNeeded({ kind }: Statement, { readCounters }: Prepared): ReadonlySet<Counter> {
-  if (kind === 'query' || !readCounters.has('totalChanges')) return readCounters
-  return new Set([...readCounters].filter((counter) => counter !== 'totalChanges'))
 }

@@ -29,7 +29,6 @@ export class Writers {
   private readonly file: DatabaseFile
   private readonly threads: Threads
   private readonly log: Logger | undefined
-  private readonly hasViewWithTotal: () => boolean
   private readonly local = new Map<SqlSession, Writer>()
   private readonly remote = new Map<SqlSession, Writer>()
   /** The sessions whose last transaction was on the thread. */
@@ -38,8 +37,7 @@ export class Writers {
   private starting: Promise<SqlThread | undefined> | undefined
   private hasWarned = false
 
-  constructor(file: DatabaseFile, threads: Threads, log: Logger | undefined, hasViewWithTotal: () => boolean) {
-    this.hasViewWithTotal = hasViewWithTotal
+  constructor(file: DatabaseFile, threads: Threads, log: Logger | undefined) {
     this.log = log
     this.file = file
     this.threads = threads
@@ -79,7 +77,6 @@ export class Writers {
     if (thread === undefined) this.onThread.delete(context.session)
     else this.onThread.add(context.session)
 
-    this.closeIfTotalIsWrong(context.session, thread)
     return this.prepared(context, thread, { header: this.file.header, schemaId })
   }
 
@@ -89,7 +86,6 @@ export class Writers {
    */
   forQuery(context: SqlContext, state: DatabaseState, isWriting: boolean): Writer {
     const { file } = this
-    this.closeIfTotalIsWrong(context.session, undefined)
 
     const isNewest = state.header === file.header && file.writingThread === undefined
     const beginRead = ({ db }: Writer): void => {
@@ -99,12 +95,6 @@ export class Writers {
     const writer = this.prepared(context, undefined, state, beginRead)
     writer.useInputs(undefined)
     return writer
-  }
-
-  /** Only a view needs SQLite's own `total_changes()` to be right. See counters.ts. */
-  private closeIfTotalIsWrong(session: SqlSession, thread: SqlThread | undefined): void {
-    const writer = this.connectionOf(session, thread)
-    if (session.temporaryObjects.length === 0 && writer.hasCountedTooMany() && this.hasViewWithTotal()) writer.close()
   }
 
   /** Returns a connection that is sure to see this state and its whole schema. It replaces one that does not. */
