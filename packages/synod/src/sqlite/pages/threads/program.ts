@@ -186,9 +186,9 @@ export const program: string = `
       response.error = { message, code, errcode }
     }
 
-    // SQLite would keep a copy of the parameters for as long as the statement is cached. See database.ts.
-    if (request.parameters?.length > 0) connection?.statements.get(request.sql)?.iterate().return()
-
     response.isTransaction = connection?.db.isOpen === true && connection.db.isTransaction
     if (request.isSilent !== true) send(response)
+
+    // SQLite would keep a copy of the parameters for as long as the statement is cached. See database.ts.
+    if (request.parameters?.length > 0) connection?.statements.get(request.sql)?.iterate().return()
   }`
