@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import { Help, type Command, type Option } from 'commander'
 import { addCommand, type Done } from '../terminal/add-command.ts'
 import { integerIn } from '../config/options.ts'
 import { addAttack } from './chain/attack-program.ts'
@@ -8,7 +8,8 @@ import type { CheckOptions } from './check/check-history.ts'
 import { addExercise } from './exercise/program.ts'
 import { exploreSettings, type ExploreOptions } from './explore/settings.ts'
 import type { PlayOptions } from './play/play.ts'
-import { simulateHelp, simulateSettings, type SimulateOptions } from './simulate/settings.ts'
+import { simulateHelp, simulateSettings, systemHelp, type SimulateOptions } from './simulate/settings.ts'
+import { isSystem, protocolOnlyFlags } from './simulate/systems.ts'
 
 /**
  * Declares the commands for studying protocols: `simulate`, `play`, `explore`, `exercise`, `check` and `chain`.
@@ -52,13 +53,24 @@ export async function addRegisteredProtocols(program: Command, argv: readonly st
 }
 
 function addSimulate(program: Command, done: Done): void {
-  addCommand(program, 'simulate', 'Test a protocol under simulated faults, or replay a failed run.', simulateSettings)
+  const description = 'Test a protocol under simulated faults, or replay a failed run.'
+
+  addCommand(program, 'simulate', description, simulateSettings)
     .argument('[protocol]')
-    .addHelpText('after', simulateHelp)
+    .configureHelp({ ...program.configureHelp(), visibleOptions: optionsOfSimulate })
+    .addHelpText('after', ({ command: { args } }) => (isSystem(args[0]) ? systemHelp(args[0]) : simulateHelp))
     .action(async (protocol: string | undefined, options: SimulateOptions) => {
       const { simulate } = await import('./simulate/command.ts')
       done(await simulate(protocol, options))
     })
+}
+
+/** The help for a system leaves out the flags that it refuses. */
+function optionsOfSimulate(command: Command): Option[] {
+  const options = new Help().visibleOptions(command)
+  if (!isSystem(command.args[0])) return options
+
+  return options.filter((option) => !protocolOnlyFlags.some((flag) => flag === option.name()))
 }
 
 function addPlay(program: Command, done: Done): void {

@@ -42,3 +42,14 @@ test('synod simulate pages repeats the run of a seed in the source, and prints i
   expect(stdout).toMatch(/^Seed 3: pages [^]*power failures[^]*No violation in 1 run\./)
   expect(code).toBe(0)
 })
+
+test("a system's help leaves out the flags that only a protocol takes", async () => {
+  const protocolOnly = /--scenario|--artefact|--svg/
+
+  const ofSystem = await run(['simulate', 'pages', '--help'])
+  const ofProtocol = await run(['simulate', 'raft', '--help'])
+
+  expect(ofSystem.stdout).toContain('synod simulate pages --hours 1')
+  expect(ofSystem.stdout).not.toMatch(protocolOnly)
+  expect(ofProtocol.stdout).toMatch(protocolOnly)
+})

@@ -1,5 +1,6 @@
 import { integerIn, positiveNumber } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
+import type { System } from './systems.ts'
 
 /** The options of `synod simulate`. */
 export interface SimulateOptions {
@@ -120,3 +121,20 @@ Examples:
   synod simulate ./paxos.ts                         # your own protocol
   echo '{"nodes":3,"without":["wipe","bitFlip"]}' > calm.json
   synod simulate --scenario calm.json --seeds 1000`
+
+/** Takes the place of `simulateHelp` in `synod simulate SYSTEM --help`. */
+export function systemHelp(system: System): string {
+  return `
+Each seed generates one run, with its own requests and faults. Without --seed,
+--seeds or --hours, 100 seeds run. To repeat a failed run, pass its seed.
+
+Exit codes:
+  0    no violation
+  1    an invariant was violated
+  2    invalid arguments
+  130  interrupted
+
+Examples:
+  synod simulate ${system} --hours 1
+  synod simulate ${system} --seed 17   # one run, in detail`
+}

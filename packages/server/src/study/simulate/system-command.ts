@@ -9,7 +9,7 @@ import { CheckCounts } from './reports/check-counts.ts'
 import { nothingCheckedText } from './reports/overview.ts'
 import { ScratchDirectory } from './scratch-directory.ts'
 import type { SimulateOptions } from './settings.ts'
-import type { System, SystemRun, SystemTask } from './systems.ts'
+import { protocolOnlyFlags, type System, type SystemRun, type SystemTask } from './systems.ts'
 import { TaskThread } from '../../simulation/task-thread.ts'
 
 const hourMs = 3_600_000
@@ -59,7 +59,7 @@ export async function simulateSystem(
   seedRange: SeedRange,
   { jobs, program, hangsAfter }: ThreadOptions,
 ): Promise<number> {
-  const unsupported = (['scenario', 'artefact', 'svg'] as const).find((flag) => options[flag] !== undefined)
+  const unsupported = protocolOnlyFlags.find((flag) => options[flag] !== undefined)
   if (unsupported !== undefined) {
     const advice = unsupported === 'artefact' ? '. Replay a run with --seed' : ''
     throw new UsageError(`--${unsupported} cannot be used with ${system}${advice}`)

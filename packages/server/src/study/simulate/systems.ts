@@ -10,6 +10,9 @@ export function isSystem(name: string | undefined): name is System {
   return systems.some((system) => system === name)
 }
 
+/** These flags of `synod simulate` are refused with a system. */
+export const protocolOnlyFlags = ['scenario', 'artefact', 'svg'] as const
+
 export interface SystemTask {
   readonly seed: number
   readonly withTimeline: boolean
