@@ -9,6 +9,9 @@ import { describeBatchFailure, describeFailure, describeResult, success } from '
 import type { Failure, Outcomes } from './outcome.ts'
 import type { Call, Statement, TransactionCall, Value } from './scenario.ts'
 
+/** The types of Node.js know neither that a statement can be disposed of, nor that its rows are arrays here. */
+type Prepared = { all(...args: unknown[]): Value[][] } & StatementSync & Disposable
+
 /** An error of SQLite. Any other error is a mistake in this test. */
 class SqlFailure extends Error implements Failure {
   readonly code: number
@@ -149,8 +152,8 @@ export class FileClient {
   }
 
   /** A statement that is not finalized keeps its virtual tables open. Node.js 26 has the method, but its types do not. */
-  private prepare(sql: string): StatementSync & Disposable {
-    return this.db.prepare(sql) as StatementSync & Disposable
+  private prepare(sql: string): Prepared {
+    return this.db.prepare(sql) as Prepared
   }
 
   private run(statement: Statement): string {
@@ -162,7 +165,7 @@ export class FileClient {
     const columnTypes = described.map(({ type }) => type ?? '')
 
     if (columns.length > 0) {
-      const rows = prepared.all(...args) as unknown as Value[][]
+      const rows = prepared.all(...args)
       return describeResult(statement, { columns, columnTypes, rows, rowsAffected: 0, lastInsertRowid: undefined })
     }
 

@@ -103,7 +103,8 @@ test.each([
   { write: 'the last part of a write', value: `zeroblob(${largeBytes}) || 'precious'` },
 ])("$write that its member's disk damages is rejected, and reaches nobody", async ({ value }) => {
   const { a, b, c } = await clusterOf('a', 'b', 'c')
-  const [maker, ...peers] = [open(a), open(b), open(c)]
+  const maker = open(a)
+  const peers = [open(b), open(c)]
   await maker.execute('CREATE TABLE t (v)')
 
   // The disk changes a letter between SQLite's commit and Synod's read.

@@ -10,6 +10,7 @@ import type { SqlValue } from '../../sqlite/database.ts'
 import type { SqlOutcome } from '../../sqlite/interactive/contract.ts'
 import { codeOf, nodeSqlite } from '../../sqlite/node-sqlite.ts'
 import { identifier } from '../../sqlite/tables.ts'
+import { withPlainRows } from '../../sqlite/pages/sql/database.ts'
 import type { Script } from './scripts.ts'
 import type { RandomStatement } from './statements.ts'
 
@@ -96,10 +97,7 @@ function isComparable(sql: string): boolean {
 }
 
 function selectIn(db: DatabaseSync, sql: string, values: readonly SqlValue[] = []): SqlValue[][] {
-  const statement = db.prepare(sql)
-  statement.setReadBigInts(true)
-  statement.setReturnArrays(true)
-  return statement.all(...values) as unknown as SqlValue[][]
+  return withPlainRows(db.prepare(sql)).all(...values)
 }
 
 export function executeIn(db: DatabaseSync, { sql, values }: RandomStatement): Observed {

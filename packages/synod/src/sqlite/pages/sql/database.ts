@@ -46,7 +46,7 @@ export interface Database {
 /** A connection on the member's thread. */
 export class LocalDatabase implements Database {
   private readonly db: DatabaseSync
-  private readonly ownStatements = new Map<string, StatementSync>()
+  private readonly ownStatements = new Map<string, PlainStatement>()
   private inputs: RepeatableInputs | undefined
   /** Keeps the authorizer alive. See `weakly`. */
   authorize: Authorizer | undefined
@@ -83,7 +83,7 @@ export class LocalDatabase implements Database {
       native = withPlainRows(this.db.prepare(sql))
       this.ownStatements.set(sql, native)
     }
-    return native.all() as unknown as SqlValue[][]
+    return native.all()
   }
 
   prepare(sql: string): NativeStatement {
@@ -95,8 +95,8 @@ export class LocalDatabase implements Database {
       columnTypes: described.map(({ type }) => type ?? ''),
       all: (parameters, bytesMax) => {
         try {
-          if (bytesMax === Infinity) return native.all(...parameters) as unknown as SqlValue[][]
-          return rowsWithin(bytesMax, native.iterate(...parameters) as unknown as IterableIterator<SqlValue[]>)
+          if (bytesMax === Infinity) return native.all(...parameters)
+          return rowsWithin(bytesMax, native.iterate(...parameters))
         } finally {
           releaseParameters(native, parameters)
         }
@@ -140,8 +140,15 @@ function releaseParameters(native: StatementSync, parameters: NativeArguments): 
   if (hasNames || bytesOf(parameters) > keptBytesMax) native.iterate().return?.()
 }
 
-function withPlainRows(native: StatementSync): StatementSync {
+/** The types of Node.js do not know that `setReturnArrays` changes the rows. */
+type PlainStatement = {
+  all(...parameters: unknown[]): SqlValue[][]
+  iterate(...parameters: unknown[]): IterableIterator<SqlValue[]>
+} & StatementSync
+
+/** Makes a statement return its rows as arrays, and its integers as `bigint`. */
+export function withPlainRows(native: StatementSync): PlainStatement {
   native.setReadBigInts(true)
   native.setReturnArrays(true)
-  return native
+  return native as PlainStatement
 }

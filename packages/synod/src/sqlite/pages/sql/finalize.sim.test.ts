@@ -2,7 +2,6 @@ import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { runInThisContext } from 'node:vm'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { program, type Request } from '../threads/program.ts'
-import type { DatabaseFile } from '../file/database-file.ts'
 import { LocalDatabase } from './database.ts'
 import { finalize, finalizeCode } from './finalize.ts'
 import { Plans } from './plans.ts'
@@ -68,7 +67,7 @@ test('a connection closes the statements that it does not cache', () => {
 
 test('a plan leaves no statement open', () => {
   const db = openDatabase()
-  const plans = new Plans({ connect: () => db } as unknown as DatabaseFile, () => {})
+  const plans = new Plans({ connect: () => db, extensions: [] }, () => {})
   plans.of(statementOf('SELECT 1'), true)
   const countOpen = watchStatements()
 

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import type { DatabaseSync } from 'node:sqlite'
+import type { DatabaseSync, SQLOutputValue } from 'node:sqlite'
 import { additionsOf, type Additions } from '../../extensions.ts'
 import { connectionSettings } from '../../interactive/statement-kind.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
@@ -30,7 +30,8 @@ export interface Plan {
   readonly functions: ReadonlySet<string> | undefined
 }
 
-interface Instruction {
+/** A row of EXPLAIN. */
+interface Instruction extends Record<string, SQLOutputValue> {
   readonly addr: number
   readonly opcode: string
   readonly p1: number
@@ -38,6 +39,8 @@ interface Instruction {
   readonly p4: string | null
   readonly p5: number
 }
+
+type PlannedFile = Pick<DatabaseFile, 'connect' | 'extensions'>
 
 interface SchemaFacts {
   /** The root pages of SQLite's own tables, which are small. Each INSERT with AUTOINCREMENT scans one. */
@@ -64,7 +67,7 @@ const slow: Plan = { ...short, isShort: false }
 
 /** The plans for one schema at a time. They come from a connection of their own, which runs nothing. */
 export class Plans {
-  private readonly file: DatabaseFile
+  private readonly file: PlannedFile
   /** Makes the file show the newest schema. */
   private readonly publish: () => void
   private db: DatabaseSync | undefined
@@ -76,7 +79,7 @@ export class Plans {
   /** Whether the last statement that SQLite has prepared has a recursive query. */
   private isRecursive = false
 
-  constructor(file: DatabaseFile, publish: () => void) {
+  constructor(file: PlannedFile, publish: () => void) {
     this.file = file
     this.publish = publish
   }
@@ -173,7 +176,7 @@ export class Plans {
 
       this.isRecursive = false
       const explanation = db.prepare(`EXPLAIN ${sql}`)
-      program = explanation.all() as unknown as Instruction[]
+      program = explanation.all() as Instruction[]
       finalize(explanation)
     } catch {
       // The statement will report its error when it runs.
