@@ -1,31 +1,17 @@
-import fs, { readdirSync, statSync } from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
+import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
+import { limitedFile, smallVolume } from '../../test/fixtures/sqlite/full-disk.ts'
 import { databaseName } from '../sqlite/database-name.ts'
 
 // Goal: a member refuses writes while its disk still has room for reads, deletions and a restart.
-// Method: real members, for which the file system reports a small volume. Mounting one would need root.
+// Method: real members, for which the file system reports a small volume.
 
 const mebibyte = 2 ** 20
 const full = { code: 'SQLITE_FULL', message: expect.stringContaining('disk space') }
-
-/** Reports a volume of 100 MiB, with a quarter of that as the reserve. The test sets its free space. */
-function smallVolume(): { freeMebibytes: number } {
-  const volume = { freeMebibytes: 60 }
-  const usage = (): object => ({ bsize: mebibyte, blocks: 100, bavail: volume.freeMebibytes })
-
-  const statfs = vi.spyOn(fs, 'statfsSync').mockImplementation(usage as never)
-  syncBuiltinESMExports()
-  onTestFinished(() => {
-    statfs.mockRestore()
-    syncBuiltinESMExports()
-  })
-  return volume
-}
 
 /** It changes enough pages for the member to measure the volume again. */
 const insertMebibyte = `INSERT INTO t VALUES (randomblob(${mebibyte}))`
@@ -70,7 +56,8 @@ test(
   async () => {
     const volume = smallVolume()
     const { a, b } = await clusterOf('a', 'b')
-    const [maker, follower] = [open(a), open(b)]
+    const maker = open(a)
+    const follower = open(b)
     await maker.execute('CREATE TABLE t (v)')
 
     // This keeps a checkpoint from emptying the WAL.
@@ -91,6 +78,28 @@ test(
     }
   },
 )
+
+test.each([
+  { lacking: "the WAL's header", suffix: '-wal', bytesMax: 0 },
+  { lacking: "the WAL's first frame", suffix: '-wal', bytesMax: 4096 },
+  { lacking: "that frame's undo record", suffix: '-undo', bytesMax: 4096 },
+])('without room for $lacking, a write fails, and the member goes on', { tags: 'linux' }, async (lack) => {
+  const data = folder()
+  const before = open({ data })
+  await before.batch(['CREATE TABLE t (v)', 'INSERT INTO t VALUES (1)'])
+  await before.close()
+  const client = open({ data })
+  await client.execute('SELECT 1')
+  const file = limitedFile(join(data, databaseName + lack.suffix), lack.bytesMax)
+
+  await expect(client.execute('INSERT INTO t VALUES (2)')).rejects.toMatchObject({ code: 'SQLITE_FULL' })
+  const whileFull = await column(client, 'SELECT v FROM t')
+  file.isFull = false
+  await client.execute('INSERT INTO t VALUES (3)')
+
+  expect(whileFull).toEqual([1])
+  expect(await column(client, 'SELECT v FROM t')).toEqual([1, 3])
+})
 
 test('the journal and the WAL stay within the reserve of a small volume', async () => {
   smallVolume()

@@ -8,7 +8,7 @@ import { rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pick } from '../../simulator/index.ts'
 import { isCorruption, nodeSqlite, withDatabase } from '../../sqlite/node-sqlite.ts'
-import { removeWal } from '../../sqlite/pages/file/database-file.ts'
+import { removeWal } from '../../sqlite/pages/file/open-database.ts'
 import type { Host } from './host.ts'
 import { checkData, continueRead } from './reads.ts'
 
@@ -26,7 +26,7 @@ export function toggleOutsideReader(host: Host): void {
   host.outsideReader.exec('BEGIN; PRAGMA schema_version')
 }
 
-/** Runs a checkpoint, as far as the member's locks allow. That is no damage, so the member must go on. */
+/** Runs a checkpoint, as far as the member's locks allow. This damages nothing, so the member must go on. */
 export function runOutsideCheckpoint(host: Host): void {
   const { plan, random, checks } = host.trial
   if (!host.mayMeet('outside checkpoints')) return
@@ -72,7 +72,7 @@ export function lookAfterCrash(host: Host): void {
   if (!plan.writesIndex) host.damage = 'undo'
 }
 
-/** A process loses its locks on a file when it closes any descriptor of it, as after copying it. That is no damage. */
+/** A process loses its locks on a file when it closes any descriptor of it, as after copying it. This damages nothing. */
 export function loseLocks(host: Host): void {
   if (!host.mayMeet('lost WALs')) return
 

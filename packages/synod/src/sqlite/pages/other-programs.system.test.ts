@@ -1,6 +1,8 @@
-import { copyFileSync, cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, copyFileSync, cpSync, openSync, readFileSync } from 'node:fs'
+import { renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
+import { smallVolume } from '../../../test/fixtures/sqlite/full-disk.ts'
 import { GatedThreads, skipTime, until } from '../../../test/fixtures/sqlite/gated-threads.ts'
 import { runOutside, runOutsideNow, startViewer } from '../../../test/fixtures/sqlite/other-programs.ts'
 import { contextOf, forbidWritingIndex, insertPages, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
@@ -9,7 +11,8 @@ import { immediately } from '../../platform/eventual.ts'
 import { ViewEnded } from '../interactive/contract.ts'
 import { SqlSession } from '../interactive/session.ts'
 import { withDatabase } from '../node-sqlite.ts'
-import { DatabaseFile, removeWal } from './file/database-file.ts'
+import { DatabaseFile } from './file/database-file.ts'
+import { removeWal } from './file/open-database.ts'
 import { pageBytes } from './file/page.ts'
 import { reopenedFailure } from './sql/failures.ts'
 
@@ -273,6 +276,79 @@ describe('a process that has copied its directory', () => {
     maker.crash()
     maker.start()
     expect(maker.value(value)).toBe('new')
+  })
+})
+
+describe('a process that has lost its locks goes on without them', () => {
+  const reopening = expect.stringContaining('reopening the database')
+
+  /** The database file is too large for a quick copy. */
+  function largePair(): PagePair {
+    const pair = pairWithWal()
+    pair.maker.apply(pair.maker.propose(insertPages(8500)))
+    pair.maker.stop()
+    pair.maker.start()
+    return pair
+  }
+
+  test('until a statement on a large database has ended', async () => {
+    const gate = new GatedThreads().newGate()
+    const { maker } = largePair()
+    const { ino } = statSync(maker.path)
+    const reading = maker.read(`SELECT max(rowid) FROM t WHERE rowid < 3 AND ${gate.sql} IS NOT NULL`)
+    await gate.reached()
+    closeSync(openSync(maker.path, 'r'))
+
+    maker.files.verify?.()
+    maker.files.verify?.()
+    gate.open()
+
+    expect(await reading).toEqual([[2n]])
+    maker.files.verify?.()
+    expect(maker.problems).toEqual([expect.stringContaining('while a statement is running'), reopening])
+    expect(statSync(maker.path).ino).toBe(ino)
+  })
+
+  test('until another program has closed a large database', async () => {
+    const { maker } = largePair()
+    const { ino } = statSync(maker.path)
+    await using viewer = await startViewer(maker, look)
+    closeSync(openSync(maker.path, 'r'))
+
+    maker.files.verify?.()
+    maker.apply(maker.propose("UPDATE t SET v = 'later' WHERE rowid = 1"))
+    viewer.endInput()
+    await viewer.succeeded()
+    skipTime(1000)
+    maker.files.verify?.()
+
+    expect(maker.problems).toEqual([expect.stringContaining('while another program has the database open'), reopening])
+    expect([maker.value(value), statSync(maker.path).ino]).toEqual(['later', ino])
+  })
+
+  test('until the disk has room for a copy of the WAL', () => {
+    const { maker } = pairWithWal()
+    const volume = smallVolume()
+    volume.freeMebibytes = 0
+    copyDirectory(maker)
+
+    maker.files.verify?.()
+    const whileFull = maker.value(value)
+    volume.freeMebibytes = 60
+    skipTime(1000)
+
+    expect([whileFull, maker.value(value)]).toEqual(['new', 'new'])
+    expect(maker.problems).toEqual([expect.stringContaining('while the disk lacks room'), reopening])
+  })
+
+  test("but not during an operator's query", async () => {
+    const { maker } = pairWithWal()
+    smallVolume().freeMebibytes = 0
+    copyDirectory(maker)
+
+    await maker.storage.querySaved({ sql: value, limit: 1, timeLimit: 60_000 }, new AbortController().signal)
+
+    expect(maker.problems.at(-1)).toMatch(/reopening the database .* because this process has lost SQLite's locks/)
   })
 })
 

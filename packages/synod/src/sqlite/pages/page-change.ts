@@ -79,7 +79,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     this.host = host
     this.inputs = inputs
     this.sources = new SourceCheck(host)
-    this.earlierInterferences = host.file.interferences
+    this.earlierInterferences = host.file.watch.interferences
   }
 
   get writer(): Writer | undefined {
@@ -290,7 +290,7 @@ export class PageChange implements SqlChange, InteractiveChange {
     const { writer, host } = this
     if (writer === undefined || this.isStopped) return
 
-    orFail(() => host.file.checkBeforeUse())
+    orFail(() => host.file.watch.checkBeforeUseOrReopen())
     if (!writer.db.isOpen && this.fatal === undefined) this.failure = reopenedFailure
   }
 
@@ -300,7 +300,8 @@ export class PageChange implements SqlChange, InteractiveChange {
     const failure = statementFailureOf(error, endsTransaction)
 
     // The move to a new WAL closes all connections, also in the middle of a statement.
-    const wasReopened = this.writer?.db.isOpen === false && this.host.file.interferences !== this.earlierInterferences
+    const wasReopened =
+      this.writer?.db.isOpen === false && this.host.file.watch.interferences !== this.earlierInterferences
     this.failure = wasReopened ? reopenedFailure : failure
     return this.failure
   }

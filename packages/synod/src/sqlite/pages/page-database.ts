@@ -2,7 +2,7 @@ import { Malformed, present, type Logger } from '../../core/index.ts'
 import type { ChangeInputs, PageWrites } from '../../machine/index.ts'
 import { NeedsTransaction, type SqlContext } from '../interactive/contract.ts'
 import { initialSessionState, type SqlSession } from '../interactive/session.ts'
-import { damaged, isCorruption, orFail } from '../node-sqlite.ts'
+import { damaged, failureOf, isCorruption, orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
 import { newImage } from './file/page.ts'
 import type { IndexHeader } from './file/wal-index.ts'
@@ -10,7 +10,7 @@ import { PageChange, type ChangeHost } from './page-change.ts'
 import { PageDraft } from './page-draft.ts'
 import type { CounterValues } from './sql/counters.ts'
 import { DataVersions } from './sql/data-versions.ts'
-import { isSchemaError, schemaAdvice } from './sql/failures.ts'
+import { diskFullError, isLackOfSpace, isSchemaError, schemaAdvice } from './sql/failures.ts'
 import type { PathCounts } from './sql/paths.ts'
 import { Plans } from './sql/plans.ts'
 import { Readers } from './sql/readers.ts'
@@ -90,7 +90,8 @@ export class PageDatabase implements ChangeHost {
     this.writers = new Writers(file, threads, parts.log)
     this.newestPlans = new Plans(file, () => orFail(() => applied.publish()))
     this.statementEnded = parts.statementEnded
-    file.afterMove = (reason) => this.connectionsClosed(reason)
+    file.watch.afterMove = (reason) => this.connectionsClosed(reason)
+    file.watch.afterPostponing = (obstacle) => this.warnOfLostLocks(obstacle)
   }
 
   /** Whether the WAL has nothing but the applied state, and nobody is writing to it. */
@@ -133,7 +134,7 @@ export class PageDatabase implements ChangeHost {
   /** Must precede a query, and the choice of its state. */
   prepareForQuery(): void {
     orFail(() => {
-      this.file.checkBeforeUse()
+      this.file.watch.checkBeforeUseOrReopen()
       this.parts.applied.publish()
     })
     this.keepAppliedStateInReach()
@@ -252,12 +253,28 @@ export class PageDatabase implements ChangeHost {
       file.checkUnchanged()
       this.pending.noteBeginning()
 
-      // SQLite would begin a WAL that its recovery can find.
-      if (file.writesIndex && file.frames === 0) this.parts.applied.rewrite([])
       this.readers.keepCurrentCommit()
     })
 
+    // SQLite would begin a WAL that its recovery can find.
+    if (file.writesIndex && file.frames === 0) this.beginWal()
+
     return this.writers.forTransaction(context, thread, this.newestSchemaId)
+  }
+
+  /** On a full disk, this fails only the transaction, as SQLite's own first frame would. */
+  private beginWal(): void {
+    const { file, applied } = this.parts
+
+    try {
+      applied.rewrite([])
+    } catch (error) {
+      if (!isLackOfSpace(error)) throw failureOf(error)
+
+      orFail(() => file.abandonFrames())
+      applied.frames.clear()
+      throw diskFullError(error)
+    }
   }
 
   checkDiskSpace({ pages, pageCount, pageCountBefore }: PendingCommit, onlyDeletes: boolean): void {
@@ -344,6 +361,13 @@ export class PageDatabase implements ChangeHost {
     this.pending.clear()
     this.undone()
     this.undoAbandoned()
+  }
+
+  private warnOfLostLocks(obstacle: string): void {
+    this.parts.log?.warn(
+      `this process has lost SQLite's locks on ${this.file.path}, and cannot take them again while ${obstacle}. Until ` +
+        'this member reports that it is reopening the database, another program that opens the file can end this process',
+    )
   }
 
   /** Called when the file has closed all connections, which has rolled back an open transaction. */

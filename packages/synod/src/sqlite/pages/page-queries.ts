@@ -71,7 +71,7 @@ export class PageQueries {
 
   query(sql: string, values: SqlArguments, context: SqlContext | undefined): SqlOutcome {
     this.prepare()
-    const { interferences } = this.database.file
+    const { interferences } = this.database.file.watch
 
     try {
       const result = immediately(this.queryAtOnce(statementOf(sql), values, context))
@@ -102,8 +102,8 @@ export class PageQueries {
     const { file } = this.database
 
     // While the WAL is empty, a query does not depend on its index.
-    if (file.frames > 0 && file.isOpen) orFail(() => file.checkIndex())
-    return file.interferences !== interferences
+    if (file.frames > 0 && file.isOpen) orFail(() => file.watch.checkIndexOrReopen())
+    return file.watch.interferences !== interferences
   }
 
   /** See `SqlState`. */
@@ -282,7 +282,7 @@ export class PageQueries {
 
   private unlessDisturbed(view: View, query: () => Eventual<SqlOutcome>): Eventual<SqlOutcome> {
     this.checkUsable(view)
-    const { interferences } = this.database.file
+    const { interferences } = this.database.file.watch
 
     return andThen(query(), (outcome) => {
       if (!this.wasDisturbedSince(interferences)) return outcome
@@ -296,7 +296,7 @@ export class PageQueries {
   private checkUsable(view: View): void {
     const { file } = this.database
     if (view.endReason !== undefined) throw new ViewEnded(view.endReason)
-    orFail(() => file.checkBeforeUse())
+    orFail(() => file.watch.checkBeforeUseOrReopen())
 
     // Until an abandoned statement has ended, a new view would have the same commit.
     if (file.canShow(view.header) || this.database.abandoned !== undefined) return

@@ -323,7 +323,7 @@ export class PageStorage {
     this.reviewThreads()
     if (checkpoints.stage === 'running') return
 
-    file.checkFiles()
+    file.watch.checkFilesOrReopen()
     if (database.isPreparing) return
 
     file.checkUnchanged()
@@ -395,17 +395,17 @@ export class PageStorage {
 
     while (performance.now() < deadline) {
       // Without the member's locks, the other process would reset the index, and so miss the commits in the WAL.
-      if (file.isOpen) file.checkFiles()
+      if (file.isOpen) file.watch.checkBeforeProgramOrReopen()
 
       const { undoCount } = database
-      const { interferences } = file
+      const { interferences } = file.watch
       this.outsideQueries++
       const [outcome] = await Promise.allSettled([queryInChildProcess(file.path, request, signal, file.extensions)])
       this.outsideQueries--
-      if (file.isOpen) file.checkFiles()
+      if (file.isOpen) file.watch.checkFilesOrReopen()
 
       const isValid = (): boolean =>
-        file.isOpen && database.undoCount === undoCount && file.interferences === interferences
+        file.isOpen && database.undoCount === undoCount && file.watch.interferences === interferences
       const hasUnknownCommit = (): boolean => file.writingThread !== undefined && file.hasNewCommit
       while (isValid() && hasUnknownCommit()) await sleep(pollMs, undefined, { signal })
 

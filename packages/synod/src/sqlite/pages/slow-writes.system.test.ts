@@ -44,7 +44,7 @@ function endAfterLastOwnConnection(
   gate: Gate,
   after = (): void => {},
 ): void {
-  const guard: DatabaseSync = present(member.storage['pages'], 'the storage has pages')['file']['opened'].guard
+  const guard: DatabaseSync = present(member.storage['pages'], 'the storage has pages')['file']['files'].opened.guard
   const close = guard.close.bind(guard)
 
   vi.spyOn(guard, 'close').mockImplementation(() => {

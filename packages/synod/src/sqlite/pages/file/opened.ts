@@ -1,5 +1,5 @@
 /**
- * Opens what Synod itself needs of a database: the keeper, the guard and the anchor, which database-file.ts explains, and
+ * Opens what Synod itself needs of a database: the keeper, the guard and the anchor, which open-database.ts explains, and
  * a descriptor of each file.
  *
  * @module

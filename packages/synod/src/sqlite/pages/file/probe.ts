@@ -2,7 +2,8 @@ import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../../core/index.ts'
-import { DatabaseFile, removeWal } from './database-file.ts'
+import { DatabaseFile } from './database-file.ts'
+import { removeWal } from './open-database.ts'
 import { emptyDatabase } from './page.ts'
 import { field, WalIndex } from './wal-index.ts'
 
@@ -62,7 +63,7 @@ function tryWritingIndex(path: string): void {
       commitUserVersion(file, lastFrame)
       expectUserVersion(reader, lastFrame)
     }
-    if (file.interferences > 0) throw new Error('SQLite has changed the WAL index in an unknown way')
+    if (file.watch.interferences > 0) throw new Error('SQLite has changed the WAL index in an unknown way')
   } finally {
     file.close()
   }

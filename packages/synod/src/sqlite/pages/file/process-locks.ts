@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { closeSync, openSync, readdirSync, readlinkSync, readSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs'
 
 /** The last byte of the lock that SQLite holds on each file for as long as a connection is open. */
 const lastLockedByte = { database: 2 ** 30 + 511, index: 128 }
@@ -12,7 +12,8 @@ const lastLockedByte = { database: 2 ** 30 + 511, index: 128 }
 interface HeldLock {
   /** The open file in /proc that lists the locks that were taken through one of SQLite's descriptors. */
   readonly infoFile: number
-  readonly pattern: RegExp
+  /** Only that lock's line ends with these bytes. */
+  readonly lineEnd: Buffer
 }
 
 const info = Buffer.alloc(4096)
@@ -39,7 +40,7 @@ export class ProcessLocks {
     const infoFile = unlessMissing(() => openSync(`/proc/self/fdinfo/${file}`, 'r'))
     if (infoFile === undefined) return
 
-    const lock = { infoFile, pattern: new RegExp(`^lock:.* ${lastByte}$`, 'm') }
+    const lock = { infoFile, lineEnd: Buffer.from(` ${lastByte}\n`) }
     if (isHeld(lock)) this.held.push(lock)
     else closeSync(infoFile)
   }
@@ -54,13 +55,25 @@ export class ProcessLocks {
   }
 }
 
+/** Whether another process has a lock on this file, as far as /proc shows. Each of SQLite's connections has one. */
+export function isLockedElsewhere(file: number): boolean {
+  const { ino } = fstatSync(file, { bigint: true })
+  const locks = unlessMissing(() => readFileSync('/proc/locks', 'latin1')) ?? ''
+
+  // A line has the form `1: POSIX ADVISORY READ pid major:minor:inode first last`.
+  return new RegExp(` (?!${process.pid} )\\d+ \\w+:\\w+:${ino} `).test(locks)
+}
+
 function pathOf(file: number): string | undefined {
   return unlessMissing(() => readlinkSync(`/proc/self/fd/${file}`))
 }
 
-function isHeld({ infoFile, pattern }: HeldLock): boolean {
+function isHeld({ infoFile, lineEnd }: HeldLock): boolean {
   const length = unlessMissing(() => readSync(infoFile, info, 0, info.length, 0)) ?? 0
-  return pattern.test(info.toString('latin1', 0, length))
+  const start = info.indexOf(lineEnd)
+
+  // The buffer may still have the end of a longer text.
+  return start >= 0 && start + lineEnd.length <= length
 }
 
 /** The descriptor may have been closed by now, and /proc may be absent or forbidden. */

@@ -1,5 +1,6 @@
 import { messageOf } from '../../../core/index.ts'
 import { StorageFailure } from '../../../machine/index.ts'
+import { systemFailure } from '../../../runtime/index.ts'
 import type { SqlFailure } from '../../interactive/contract.ts'
 import { codeOf } from '../../node-sqlite.ts'
 
@@ -21,6 +22,17 @@ export function schemaAdvice(): string {
 /** It has the code SQLITE_READONLY. */
 export function readOnlyError(): Error {
   return Object.assign(new Error('the query writes to the database, but its connection may only read'), { errcode: 8 })
+}
+
+/** Whether an error of `node:fs` says that the disk or the user's quota is full. */
+export function isLackOfSpace(error: unknown): boolean {
+  const { code } = systemFailure(error)
+  return code === 'ENOSPC' || code === 'EDQUOT'
+}
+
+/** It has the code SQLITE_FULL, and SQLite's message for that. */
+export function diskFullError(cause: unknown): Error {
+  return Object.assign(new Error('database or disk is full', { cause }), { errcode: 13 })
 }
 
 /** The failure of a transaction whose connection was closed under it. It has the code SQLITE_BUSY. */

@@ -71,7 +71,7 @@ export class AppliedPages {
 
     const { file } = this
     const problem = `page ${page} does not match its checksum`
-    if (file.interferences === 0 && !file.hasLostWal) throw damaged(`its ${problem}`)
+    if (file.watch.interferences === 0 && !file.watch.hasLostWal) throw damaged(`its ${problem}`)
 
     // A start undoes such a checkpoint, and finds any other damage.
     throw new StorageFailure(

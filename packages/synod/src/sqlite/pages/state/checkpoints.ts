@@ -260,7 +260,7 @@ export class Checkpoints {
     endReads()
     file.allowCheckpoints()
     await this.copyOnThread()
-    if (!file.isOpen || file.hasLostWal) return
+    if (!file.isOpen || file.watch.hasLostWal) return
 
     endReads()
     if (!file.retireFrames()) return
