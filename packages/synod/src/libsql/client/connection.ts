@@ -89,6 +89,8 @@ export class Connection {
   #waitingQueries = 0
   /** Called whenever that number has reached 0. */
   #afterQueries: (() => void) | undefined
+  /** The queries since the last transaction share this. See `SqlContext`. */
+  #next: NonNullable<SqlContext['next']> = {}
   /** The value of `PRAGMA foreign_keys`. */
   #hasForeignKeys: boolean
   /** Statements with the same key run on the same session, with the same value of that pragma. */
@@ -161,7 +163,7 @@ export class Connection {
   /** Returns the columns of a query or a write, without running it. */
   describe(sql: string): Promise<SqlOutcome> {
     return this.#enter(async () => {
-      const context = this.#context()
+      const context = this.#readContext()
       const describeIn = (change: SqlChange): Eventual<SqlOutcome | undefined> => change.describe?.(sql, context)
 
       // A read transaction has changed nothing, and so leaves this to the member's state.
@@ -188,7 +190,7 @@ export class Connection {
     return this.#enter(async () => {
       this.#refuseNesting()
 
-      const context = this.#context()
+      const context = mode === 'read' ? this.#readContext() : this.#context()
       const reading = mode === 'read' ? await this.#beginRead(origin, context) : undefined
       if (reading !== undefined) return reading
 
@@ -249,9 +251,16 @@ export class Connection {
     this.#session.isClosed = true
   }
 
-  /** Returns the context of a new transaction or read. */
+  /** Returns the context of a new transaction, and tells the earlier queries about it. */
   #context(isAutocommit = false, hasForeignKeys = this.#hasForeignKeys): SqlContext {
-    return { session: this.#session, hasForeignKeys, isAutocommit }
+    const context: SqlContext = { session: this.#session, hasForeignKeys, isAutocommit }
+    this.#next.transaction = context
+    this.#next = {}
+    return context
+  }
+
+  #readContext(): SqlContext {
+    return { session: this.#session, hasForeignKeys: this.#hasForeignKeys, isAutocommit: false, next: this.#next }
   }
 
   #enter<Result>(call: () => Promise<Result>): Promise<Result> {
@@ -393,7 +402,7 @@ export class Connection {
         release()
       }
     }
-    return this.#query(statements, this.#context(), release).then(answered, failed)
+    return this.#query(statements, this.#readContext(), release).then(answered, failed)
   }
 
   /**

@@ -43,6 +43,24 @@ test('the leader runs a write after it has refused one of another client, which 
   })
 })
 
+test("a query that is repeated does not get the counters of its client's next write", async () => {
+  await withClients({}, async (cluster) => {
+    const { on } = cluster
+    await on('b').execute(insert('Ant'))
+
+    // Member b makes its first attempts before it learns of member a's write. The query follows another client's write.
+    const other = new LibsqlClient(cluster.transactionsOf('b'), { close: async () => undefined })
+    const [, , read] = await Promise.all([
+      on('a').execute(insert('Bee')),
+      other.execute(insert('Dog')),
+      on('b').execute('SELECT total_changes()'),
+      on('b').execute(insert('Cat')),
+    ])
+
+    expect(firstColumn(read)).toEqual([1])
+  })
+})
+
 test("a query that overtakes a write does not get the setting of its client's next call", async () => {
   await withClients({}, async ({ on }) => {
     await on('b').execute(insert('Ant'))

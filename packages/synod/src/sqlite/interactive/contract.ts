@@ -48,6 +48,8 @@ export interface SqlContext extends SessionNotes {
   readonly hasForeignKeys: boolean
   /** Whether the program has run the statement outside any transaction. */
   readonly isAutocommit: boolean
+  /** Only for a query. It gets the context of the client's next transaction, once the client has asked for that. */
+  readonly next?: { transaction?: SessionNotes }
 }
 
 /** The state as reads see it. */

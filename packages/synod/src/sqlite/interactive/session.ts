@@ -56,13 +56,17 @@ export class SqlSession {
   /** Called when a transaction begins. One that is repeated must not see what its earlier attempt has left here. */
   rewind(context: SessionNotes): void {
     context.position ??= ++this.transactions
-
-    // If an earlier transaction was repeated since, the session continues from that one.
-    const isAhead = this.lastPosition >= context.position
-    if (isAhead) this.state = context.stateAtStart ?? this.state
+    this.state = this.stateBefore(context)
 
     context.stateAtStart = this.state
     this.lastPosition = context.position
+  }
+
+  /** Returns the state without what this transaction and the later ones have left, if they have run. */
+  stateBefore({ position = Infinity, stateAtStart }: SessionNotes): SessionState {
+    // If an earlier transaction was repeated since, the session continues from that one.
+    const isAhead = this.lastPosition >= position
+    return isAhead ? (stateAtStart ?? this.state) : this.state
   }
 
   /** Called when a transaction has run on another member, and has left this state there. */

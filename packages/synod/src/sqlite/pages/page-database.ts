@@ -159,8 +159,8 @@ export class PageDatabase implements ChangeHost {
     return this.file.writingThread === undefined || this.tryReader() !== undefined
   }
 
-  readerFor(session: SqlSession | undefined): SqlConnection {
-    const state = session?.state ?? initialSessionState
+  readerFor(context: SqlContext | undefined): SqlConnection {
+    const state = context?.session.state ?? initialSessionState
 
     // In the slower way, this may close the only connection that sees the applied state.
     this.readers.closeUnfit(state.settings, this.isInDraft ? this.newestSchemaId : this.appliedSchemaId)
@@ -169,7 +169,7 @@ export class PageDatabase implements ChangeHost {
     const reader = this.tryReader()
     if (reader === undefined) throw new NeedsTransaction('the query must wait for a statement on a thread')
 
-    reader.clientsCounters = session === undefined ? state : this.countersOf(session)
+    reader.clientsCounters = context === undefined ? state : this.countersOf(context)
     reader.useSettings(state.settings)
     return reader
   }
@@ -186,12 +186,13 @@ export class PageDatabase implements ChangeHost {
     return !this.isInDraft && (this.draft?.firstChangeOf(session) !== undefined || this.abandoned !== undefined)
   }
 
-  /** Returns the client's counters as of `visibleState`, without those of the transactions that a query does not see. */
-  countersOf(session: SqlSession): CounterValues {
-    if (this.isInDraft) return session.state
-
+  /** Returns the client's counters as of `visibleState`, without those of the transactions that the query does not see. */
+  countersOf({ session, next }: SqlContext): CounterValues {
     const draft = this.abandoned?.draft ?? this.draft
-    return draft?.firstChangeOf(session)?.stateAtStart ?? session.state
+    const unseen = this.isInDraft ? undefined : draft?.firstChangeOf(session)
+
+    // A query that is repeated must not see the first attempts of its client's later transactions either.
+    return unseen?.stateAtStart ?? session.stateBefore(next?.transaction ?? {})
   }
 
   dataVersionOf(session: SqlSession, seesPending: boolean): bigint {

@@ -117,7 +117,7 @@ export class PageQueries {
 
       return this.usesTemporaryObjects(context.session, statement)
         ? this.onOwnConnection(context, database.visibleState, describeOn)
-        : describeOn(database.readerFor(context.session))
+        : describeOn(database.readerFor(context))
     } catch (error) {
       return this.failureOf(error)
     }
@@ -141,8 +141,10 @@ export class PageQueries {
     if (asksDataVersion(statement))
       return settingOf('data_version', database.dataVersionOf(session, database.isInDraft))
 
-    // Directly behind a write, its connection has the pages in its cache, and a reader would have none.
-    const followsOwnWrite = database.isInDraft && database.writers.isWarm(session)
+    // Directly behind a write, its connection has the pages in its cache, and a reader would have none. But in a
+    // repetition, that connection may have the counters of later calls.
+    const isWarm = database.isInDraft && database.writers.isWarm(session)
+    const followsOwnWrite = isWarm && database.countersOf(context) === session.state
     if (this.usesTemporaryObjects(session, statement) || followsOwnWrite)
       return this.queryOnOwnConnection(query, database.visibleState)
 
@@ -152,7 +154,7 @@ export class PageQueries {
     }
 
     try {
-      return database.readerFor(session).query(statement, values, session.resultBytesMax, check)
+      return database.readerFor(context).query(statement, values, session.resultBytesMax, check)
     } catch (error) {
       if (error !== wrongConnection) throw error
       return this.queryOnOwnConnection(query, database.visibleState)
@@ -265,7 +267,7 @@ export class PageQueries {
     views.add(view)
 
     const client: ClientState = {
-      counters: this.database.countersOf(session),
+      counters: this.database.countersOf(context),
       dataVersion: this.database.dataVersionOf(session, this.database.isInDraft),
     }
     const query = (sql: string, values: SqlArguments): Eventual<SqlResult> =>
