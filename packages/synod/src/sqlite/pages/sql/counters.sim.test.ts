@@ -141,6 +141,19 @@ test('a trigger gets more than ten million changes', () => {
   expect(maker.value('SELECT n FROM log')).toBe(10_000_001n)
 })
 
+test("a query that optimizes a full-text index sets `changes()`, even to its connection's old value", () => {
+  const { maker, write } = new PagePair()
+  const session = new SqlSession()
+  write('CREATE VIRTUAL TABLE docs USING fts4(text)', contextOf(session))
+  write("INSERT INTO docs VALUES ('fox')", contextOf(session))
+  write("INSERT INTO docs VALUES ('dog')", contextOf(session))
+  session.state = { ...session.state, changes: 0n }
+
+  write('SELECT optimize(docs) FROM docs LIMIT 1', contextOf(session))
+
+  expect(maker.select('SELECT changes()', contextOf(session))).toEqual([[1n]])
+})
+
 test('a default gets a small number of changes', () => {
   const { maker, write } = new PagePair()
   write('CREATE TABLE log (n DEFAULT (changes()))')

@@ -74,7 +74,8 @@ export class Writer extends SqlConnection {
     const { kind } = statement
     const prepared = original.readCounters.size === 0 ? original : this.withRightCounters(statement, original)
 
-    const mayWrite = kind !== 'query' && kind !== 'explain' && kind !== 'pragma'
+    // FTS4's `optimize` runs statements of its own, which set the counters.
+    const mayWrite = kind === 'query' ? prepared.optimizes : kind !== 'explain' && kind !== 'pragma'
     if (mayWrite) this.restoreCounters(prepared.readCounters.has('changes'))
 
     this.counters.noteStatement(kind === 'write')
