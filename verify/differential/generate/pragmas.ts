@@ -95,8 +95,9 @@ export function setting({ draw, features }: Context): Statement {
     [10, () => `${draw.of(switches)} = ${draw.of(['ON', 'OFF', '1', '0'])}`],
     // A client that stayed unable to write would test little.
     [4, () => `query_only = ${draw.of(['ON', 'OFF', 'OFF', 'OFF'])}`],
-    // On a file too, a connection that has run this pragma cannot load an index that uses LIKE.
-    [!features.likeInSchema && 2, () => `case_sensitive_like = ${draw.of(['ON', 'OFF'])}`],
+    // On a file too, a connection that has run this pragma cannot load an index that uses LIKE. And a file
+    // silently ignores the pragma while R*Tree has a read open in the same transaction.
+    [!features.likeInSchema && !features.virtualTables && 2, () => `case_sensitive_like = ${draw.of(['ON', 'OFF'])}`],
     [1, () => `max_page_count = ${draw.of([1_000_000, 2_000_000])}`],
   ])
   return { sql: `PRAGMA ${assignment}` }
