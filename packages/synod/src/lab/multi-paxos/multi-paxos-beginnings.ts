@@ -193,9 +193,14 @@ export const beginnings: readonly Beginning[] = [
       ...noElections,
       timeouts('learn'),
       // Each leader proposes nothing more until the new voters have decided the removal, in slot 2. So the search needs
-      // the announcements of that slot, and no later ones.
-      ...[3, 4, 5].map((slot) => announcements.concat(`"decided":${slot},`)),
-      ...links('a', 'c', 'd'),
+      // the announcements of that slot. To end its repair, b also needs that of slot 3, the first of the new ballot.
+      ...['a', 'c', 'd'].map((id) => announcements.concat(`${id} receives `, '"decided":3,')),
+      ...[4, 5].map((slot) => announcements.concat(`"decided":${slot},`)),
+      ...links('a', 'c'),
+      // b is under repair, so d needs a only as the second new voter that has decided the removal.
+      ...['accept', 'refused', 'learn'].map((type) => gets('d', type, 'a')),
+      gets('a', 'prepare', 'd'),
+      gets('a', 'accept', 'd', '"slot":'),
       ['d is asked'],
     ],
   },
