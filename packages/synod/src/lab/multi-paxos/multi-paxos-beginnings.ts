@@ -198,7 +198,7 @@ export const beginnings: readonly Beginning[] = [
       ...[4, 5].map((slot) => announcements.concat(`"decided":${slot},`)),
       ...links('a', 'c'),
       // b is under repair, so d needs a only as the second new voter that has decided the removal.
-      ...['accept', 'refused', 'learn'].map((type) => gets('d', type, 'a')),
+      ...(['accept', 'refused', 'learn'] as const).map((type) => gets('d', type, 'a')),
       gets('a', 'prepare', 'd'),
       gets('a', 'accept', 'd', '"slot":'),
       ['d is asked'],
