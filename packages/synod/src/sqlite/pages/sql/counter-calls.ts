@@ -24,29 +24,39 @@ function* replacedCalls(tokens: readonly Token[], values: Partial<CounterValues>
     const value = counter === undefined ? undefined : values[counter]
     const closing = tokens[at + 2]?.word === '*' ? tokens[at + 3] : tokens[at + 2]
     const isCall = tokens[at + 1]?.word === '(' && closing?.word === ')'
+    if (!isCall || value === undefined) continue
 
-    // After ORDER BY, a plain integer would be the number of a column.
-    if (isCall && value !== undefined) yield { start: token.start, end: closing.end, text: `(0 + ${value})` }
+    // It must stay a function call: SQLite takes a plain integer after ORDER BY for the number of a column, and converts a
+    // sum to the type of a UNION's other part. The second argument keeps ORDER BY from confusing two equal counters.
+    yield { start: token.start, end: closing.end, text: `(coalesce(${value}, '${counter}'))` }
   }
 }
 
 /** A column without an alias is named after its text, as in `SELECT [changes()] FROM (SELECT changes())`. */
-function* keptColumnNames(sql: string, tokens: readonly Token[]): Generator<Edit> {
+export function* keptColumnNames(sql: string, tokens: readonly Token[]): Generator<Edit> {
   const usedNames = new Set(tokens.map(({ name }) => foldCase(name)))
 
   for (const [at, { word }] of tokens.entries()) {
     if (word !== 'SELECT') continue
 
-    for (const { start, end } of resultColumns(tokens, at)) {
-      const name = sql.slice(start, end)
+    for (const { start, end, nextStart } of resultColumns(tokens, at)) {
+      // A comment behind the expression is a part of the name.
+      const name = sql.slice(start, nextStart).trimEnd()
       const isUsed = name.includes('(') && usedNames.has(foldCase(name))
       if (isUsed) yield { start: end, end, text: ` AS ${identifier(name)}` }
     }
   }
 }
 
+interface ColumnPlace {
+  readonly start: number
+  readonly end: number
+  /** Where the next token begins, if there is one. */
+  readonly nextStart: number | undefined
+}
+
 /** Yields the place of each result column of the SELECT that is the token at `select`. */
-function* resultColumns(tokens: readonly Token[], select: number): Generator<{ start: number; end: number }> {
+function* resultColumns(tokens: readonly Token[], select: number): Generator<ColumnPlace> {
   const hasQuantifier = ['DISTINCT', 'ALL'].includes(tokens[select + 1]?.word ?? '')
   let first = select + (hasQuantifier ? 2 : 1)
   let depth = 0
@@ -57,7 +67,7 @@ function* resultColumns(tokens: readonly Token[], select: number): Generator<{ s
     const endsColumn = depth === 0 && (word === ',' || endsOfColumns.has(word)) && !isComparison
 
     if (endsColumn) {
-      yield { start: tokens[first]?.start ?? 0, end: tokens[at - 1]?.end ?? 0 }
+      yield { start: tokens[first]?.start ?? 0, end: tokens[at - 1]?.end ?? 0, nextStart: tokens[at]?.start }
       if (word !== ',') return
       first = at + 1
     }
