@@ -341,6 +341,22 @@ describe('a process that has lost its locks goes on without them', () => {
     expect(maker.problems).toEqual([expect.stringContaining('while the disk lacks room'), reopening])
   })
 
+  test('but does not run a checkpoint on a file that another program has open', async () => {
+    const { maker } = largePair()
+    const { ino } = statSync(maker.path)
+    await using viewer = await startViewer(maker, look)
+    maker.apply(maker.propose("UPDATE t SET v = 'later' WHERE rowid = 1"))
+    closeSync(openSync(maker.path, 'r'))
+
+    maker.idle()
+    await maker.whenReady()
+    viewer.endInput()
+    await viewer.succeeded()
+
+    expect(statSync(maker.path).ino).not.toBe(ino)
+    expect(maker.value(value)).toBe('later')
+  })
+
   test("but not during an operator's query", async () => {
     const { maker } = pairWithWal()
     smallVolume().freeMebibytes = 0

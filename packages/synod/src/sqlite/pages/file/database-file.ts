@@ -374,7 +374,7 @@ export class DatabaseFile {
 
   /** Lets any connection run a checkpoint, until `guardAgain`. The member's own readers must have ended. */
   allowCheckpoints(): void {
-    this.watch.checkFilesOrReopen()
+    this.watch.checkBeforeCheckpointOrReopen()
 
     const { guard, anchor, index } = this.files.opened
     index.ignoreCheckpoints()

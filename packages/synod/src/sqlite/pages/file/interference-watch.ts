@@ -127,6 +127,17 @@ export class InterferenceWatch {
   }
 
   /**
+   * Like `checkFilesOrReopen`, but does not postpone the move if another program is connected. When that closes, it runs
+   * a checkpoint that does not exclude the member's own, and so could write an old page over a newer one.
+   */
+  checkBeforeCheckpointOrReopen(): void {
+    this.checkFilesOrReopen()
+    if (!this.hasLostLocks || this.isCheckpointing) return
+
+    if (isLockedElsewhere(this.files.opened.databaseFile)) this.moveToNewWal(lostLocks)
+  }
+
+  /**
    * Whether the WAL was deleted, which can happen by accident. Suppose that the application opens and closes the
    * database file, for example to copy it. That releases SQLite's locks. Another program that then reads the database
    * believes that it is the only user, so when it exits, it runs a checkpoint and deletes the WAL.
