@@ -143,3 +143,12 @@ test('a distant member gets the time that the commands of its repair take', () =
   expect(run.violation).toBe(undefined)
   expect(run.progress?.took).toBeGreaterThan(plan.patience)
 })
+
+test('a replica may ignore a request that its origin sends after its removal', () => {
+  const file = new URL('testdata/request-from-a-removed-learner.json', import.meta.url)
+  const { plan } = JSON.parse(readFileSync(file, 'utf8')) as { plan: Plan }
+
+  const run = simulate(pbftSubject, plan)
+
+  expect(run.violation).toBe(undefined)
+})

@@ -80,6 +80,8 @@ export class RequestMonitor implements Monitor {
     // A large request may have to wait for room.
     const isSmallRequest = message.type === 'request' && message.command.bytes.length <= smallResponseBytes
     if (!isSmallRequest || state.missing.length === 0 || this.liars.has(from)) return
+    // A replica does not listen to a removed member. It fetches that member's request from a voter instead.
+    if (isRemoved(state, from)) return
 
     const digest = digestOf(env, message.command, message.content)
     const isKnownOrigin = isMember(state, message.command.origin) || isRemoved(state, message.command.origin)
