@@ -1,5 +1,6 @@
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { drawPlan, simulate } from '../../../simulator/index.ts'
+import { drawPlan, simulate, type Plan } from '../../../simulator/index.ts'
 import { multiPaxosSubject } from '../../multi-paxos/index.ts'
 import { raftSubject } from '../../raft/index.ts'
 import type { StoreSettings } from '../tested-engine.ts'
@@ -81,4 +82,12 @@ test("an election after jumps of the leader's clock is not reported", () => {
   }
 
   expect(simulate(raftSubject, plan).violation).toBeUndefined()
+})
+
+test('the time without a leader does not count toward a probation', () => {
+  // Two distant voters split their votes eight times in a row, and the former leader then wins again.
+  const file = new URL('testdata/split-ballots.json', import.meta.url)
+  const { plan } = JSON.parse(readFileSync(file, 'utf8')) as { plan: Plan }
+
+  expect(simulate(multiPaxosSubject, plan).violation).toBeUndefined()
 })

@@ -38,6 +38,8 @@ export class PlacementCheck<Simulated extends Sampled> {
   private readonly calm: CalmDetector<Simulated>
   /** The last leader that an earlier sample saw. */
   private previousLeader: NodeId | undefined
+  /** Whether the previous sample saw no leader. */
+  private wasLeaderless = false
   /** For how many election timeouts the cluster has been calm. */
   private calmTimeouts = 0
 
@@ -73,6 +75,7 @@ export class PlacementCheck<Simulated extends Sampled> {
       this.checkHighestLeads(leader)
     }
     this.previousLeader = leader ?? this.previousLeader
+    this.wasLeaderless = leader === undefined
 
     world.schedule.after(this.cluster.electionTimeout / samplesPerTimeout, () => this.run())
   }
@@ -88,13 +91,14 @@ export class PlacementCheck<Simulated extends Sampled> {
   /** Checks rule 1: if leadership has moved since the previous sample, the new leader has a higher priority. */
   private checkMove(leader: NodeId): void {
     const previous = this.previousLeader ?? leader
-    if (previous === leader) return
+    const hasMoved = previous !== leader
+    if (!hasMoved && !this.wasLeaderless) return
 
-    if (this.priorityOf(leader) <= this.priorityOf(previous))
+    if (hasMoved && this.priorityOf(leader) <= this.priorityOf(previous))
       this.fail(`leadership moved from ${this.describe(previous)} to ${this.describe(leader)}`)
 
-    // A new leader starts all probations again. Rule 2 counts them from the end of the recovery, so go back to there.
-    // If leadership moves after 25 calm timeouts, for example, the count continues from 12.
+    // A new leader starts all probations again, even if it has led before. Rule 2 counts them from the end of the
+    // recovery, so go back to there. If leadership moves after 25 calm timeouts, for example, the count continues from 12.
     this.calmTimeouts = recoveryTimeouts
   }
 
