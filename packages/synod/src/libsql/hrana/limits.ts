@@ -22,6 +22,10 @@ export interface Limits {
   readonly idleMsUnderPressure: number
   /** For how long a member that has a stream may be silent, before the stream counts as lost. */
   readonly ownerSilenceMs: number
+  /** The size of the parts in which it returns a response through a tunnel. A response may be larger than a frame. */
+  readonly partBytes: number
+  /** After this many statements, the member serves its peers, even if none of them has had to wait. */
+  readonly statementsPerSlice: number
   /** For how long a member that stops goes on taking connections, so that a balancer can notice. */
   readonly noticeMs: number
   /** For how long it then waits for requests and transactions to end. */
@@ -43,6 +47,8 @@ export const defaultLimits: Limits = {
   idleMs: 600_000,
   idleMsUnderPressure: 10_000,
   ownerSilenceMs: 10_000,
+  partBytes: mebibyte,
+  statementsPerSlice: 500,
   noticeMs: 3000,
   drainMs: 5000,
 }

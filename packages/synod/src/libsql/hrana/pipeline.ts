@@ -3,20 +3,22 @@
  *
  * @module
  */
-import { setImmediate as nextTick } from 'node:timers/promises'
-import type { Logger } from '../../core/index.ts'
 import { runBatch } from './batch.ts'
 import type { StreamRequest } from './requests.ts'
 import type { Reply } from './responses.ts'
-import { Statements } from './statements.ts'
+import { Statements, type StatementsParts } from './statements.ts'
 import type { Stream } from './stream.ts'
 
-export async function runRequests(requests: readonly StreamRequest[], stream: Stream, log: Logger): Promise<Reply[]> {
-  const statements = new Statements(stream, log)
+export async function runRequests(
+  requests: readonly StreamRequest[],
+  stream: Stream,
+  parts: StatementsParts,
+): Promise<Reply[]> {
+  const statements = new Statements(stream, parts)
   const replies: Reply[] = []
 
   for (const request of requests) {
-    if (statements.endsSlice()) await nextTick()
+    if (statements.endsSlice()) await parts.host.nextTick()
 
     try {
       statements.checkOpen()

@@ -1,4 +1,3 @@
-import { setImmediate as nextTick } from 'node:timers/promises'
 import type { Logger } from '../../core/index.ts'
 import type { SqlResult } from '../../sqlite/interactive/contract.ts'
 import { ResultTooLarge } from '../../sqlite/interactive/result-size.ts'
@@ -8,25 +7,31 @@ import { LibsqlError } from '../client/errors.ts'
 import { statementWithoutValues, type Statement } from '../client/statement.ts'
 import { valuesFor } from './arguments.ts'
 import { statementErrorFrom } from './errors.ts'
+import type { UrlHost } from './host.ts'
+import type { Limits } from './limits.ts'
 import type { SentStatement } from './requests.ts'
 import { descriptionJson, encodeResult, type EncodedResult, type Failure } from './responses.ts'
 import type { Stream } from './stream.ts'
 
-/** After this many statements, the member serves its peers, even if none of them has had to wait. */
-const statementsPerSlice = 500
+export interface StatementsParts {
+  readonly limits: Limits
+  readonly host: UrlHost
+  readonly log: Logger
+}
+
 const messageLengthMax = 10_000
 const messageLengthWhenFull = 100
 
 /** Runs the statements of one message on its stream, and keeps their results within the limit of one response. */
 export class Statements {
   readonly stream: Stream
-  private readonly log: Logger
+  private readonly parts: StatementsParts
   private count = 0
   private resultLength = 0
 
-  constructor(stream: Stream, log: Logger) {
+  constructor(stream: Stream, parts: StatementsParts) {
     this.stream = stream
-    this.log = log
+    this.parts = parts
   }
 
   /** Throws a `LibsqlError`. */
@@ -36,7 +41,7 @@ export class Statements {
   }
 
   async execute(sent: SentStatement): Promise<EncodedResult | Failure> {
-    if (this.endsSlice()) await nextTick()
+    if (this.endsSlice()) await this.parts.host.nextTick()
 
     try {
       const statement = this.bind(sent)
@@ -54,7 +59,7 @@ export class Statements {
     const script: Statement[] = []
     for (const sql of statementsIn(text)) {
       script.push(statementWithoutValues(sql))
-      if (this.endsSlice()) await nextTick()
+      if (this.endsSlice()) await this.parts.host.nextTick()
     }
 
     this.checkOpen()
@@ -63,7 +68,7 @@ export class Statements {
 
   /** Counts a statement or a request, and says whether the member must first have a turn. */
   endsSlice(): boolean {
-    return ++this.count % statementsPerSlice === 0
+    return ++this.count % this.parts.limits.statementsPerSlice === 0
   }
 
   canExecuteTogether(statements: readonly Statement[]): boolean {
@@ -101,7 +106,7 @@ export class Statements {
   }
 
   failureOf(error: unknown): Failure {
-    const { message, code } = statementErrorFrom(error, this.log)
+    const { message, code } = statementErrorFrom(error, this.parts.log)
 
     // An error may quote a long name or value.
     const lengthMax = this.isFull ? messageLengthWhenFull : messageLengthMax

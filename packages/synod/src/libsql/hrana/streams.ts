@@ -1,10 +1,9 @@
-import { randomUUID } from 'node:crypto'
 import type { Logger, NodeId } from '../../core/index.ts'
-import { startInterval } from '../../platform/index.ts'
 import { LibsqlError } from '../client/errors.ts'
 import type { SqlSource } from '../source.ts'
 import { encodeBaton, type Baton } from './baton.ts'
 import { busy } from './errors.ts'
+import type { UrlHost } from './host.ts'
 import type { Limits } from './limits.ts'
 import { runRequests } from './pipeline.ts'
 import { refusalAfterLoss, refusalOfFutileStatement } from './refusals.ts'
@@ -41,6 +40,7 @@ interface StreamsParts {
   /** Returns why no statement can run on this cluster, if that is so. */
   readonly obstacle: () => LibsqlError | undefined
   readonly limits: Limits
+  readonly host: UrlHost
   readonly log: Logger
 }
 
@@ -60,12 +60,14 @@ export class Streams {
   private readonly parts: StreamsParts
   /** By key. The one that has waited longest is first. */
   private readonly kept = new Map<string, KeptStream>()
-  private readonly sessions = new Sessions()
+  private readonly sessions: Sessions
   private readonly storedTotal: StoredTotal = { length: 0 }
-  private readonly timer = startInterval(() => this.dropIdle(this.parts.limits.idleMs, Infinity), reviewMs).unref()
+  private readonly stopReviews: () => void
 
   constructor(parts: StreamsParts) {
     this.parts = parts
+    this.sessions = new Sessions(parts.host)
+    this.stopReviews = parts.host.repeat(reviewMs, () => this.dropIdle(parts.limits.idleMs, Infinity))
   }
 
   get keptCount(): number {
@@ -82,6 +84,12 @@ export class Streams {
     return place !== undefined && this.kept.has(place.key)
   }
 
+  /** Returns the other member that has the baton's stream, if there is one. */
+  otherOwnerOf(baton: Baton): NodeId | undefined {
+    const owner = baton.place?.owner
+    return this.has(baton) || owner === this.parts.self() ? undefined : owner
+  }
+
   /** Runs a message. If its baton names a stream that is not here, that stream counts as lost. */
   async answer(message: Message, caller: Caller): Promise<Answer> {
     const stream = this.resume(message.baton, caller) ?? this.open(message, caller)
@@ -92,7 +100,7 @@ export class Streams {
 
     this.running++
     try {
-      const replies = await runRequests(message.requests, stream, this.parts.log)
+      const replies = await runRequests(message.requests, stream, this.parts)
       const baton = this.suspend(stream)
 
       const bodyOf = message.endpoint === 'cursor' ? cursorBody : pipelineBody
@@ -143,8 +151,8 @@ export class Streams {
     const owner = this.parts.self() ?? ''
 
     if (state !== undefined && stream.needsMemory) {
-      const key = randomUUID()
-      this.kept.set(key, { stream, since: performance.now() })
+      const key = this.parts.host.newKey()
+      this.kept.set(key, { stream, since: this.parts.host.now() })
       return { ...state, place: { owner, key } }
     }
 
@@ -158,7 +166,7 @@ export class Streams {
     let dropped = 0
 
     for (const [key, { stream, since }] of this.kept) {
-      if (dropped >= count || performance.now() - since < idleMs) return
+      if (dropped >= count || this.parts.host.now() - since < idleMs) return
 
       this.kept.delete(key)
       this.discard(stream)
@@ -172,7 +180,7 @@ export class Streams {
   }
 
   close(): void {
-    clearInterval(this.timer)
+    this.stopReviews()
     this.sessions.close()
     this.dropIdle(0, Infinity)
   }
