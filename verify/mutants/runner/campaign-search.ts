@@ -56,21 +56,36 @@ export class Searcher {
     this.run = run
   }
 
-  async search(search: Search): Promise<SearchResult> {
+  /** Divides the CPU time among several searches for one bug, and stops at the first that finds it. */
+  async searchInTurn(searches: readonly Search[]): Promise<SearchResult[]> {
+    const results: SearchResult[] = []
+    let secondsLeft = this.budgetSeconds
+
+    for (const search of searches) {
+      // A campaign that does not load the module leaves its time to the others.
+      const result = await this.search(search, secondsLeft / (searches.length - results.length))
+      results.push(result)
+      secondsLeft -= result.cpuSeconds
+      if (result.outcome === 'found') break
+    }
+    return results
+  }
+
+  async search(search: Search, budgetSeconds: number = this.budgetSeconds): Promise<SearchResult> {
     try {
-      return await this.runSeeds(search)
+      return await this.runSeeds(search, budgetSeconds)
     } catch (error) {
       return { outcome: 'error', runs: 0, cpuSeconds: 0, detail: (error as Error).message }
     }
   }
 
-  private async runSeeds({ campaign, check, mutations }: Search): Promise<SearchResult> {
+  private async runSeeds({ campaign, check, mutations }: Search, budgetSeconds: number): Promise<SearchResult> {
     const seen: SeedResult[] = []
     let cpuSeconds = 0
 
-    while (cpuSeconds < this.budgetSeconds) {
+    while (cpuSeconds < budgetSeconds) {
       const job = { campaign, check, mutations, firstSeed: this.firstSeed + seen.length }
-      const results = await this.run(job, this.budgetSeconds - cpuSeconds)
+      const results = await this.run(job, budgetSeconds - cpuSeconds)
       seen.push(...results)
       const last = results.at(-1)
       if (last?.violation === undefined || !last.isFind) break
@@ -81,7 +96,7 @@ export class Searcher {
       return { outcome: 'found', seed: last.seed, runs: seen.length, cpuSeconds, detail: last.violation.check }
     }
 
-    return { outcome: 'missed', runs: seen.length, cpuSeconds: this.budgetSeconds, detail: whyMissed(seen) }
+    return { outcome: 'missed', runs: seen.length, cpuSeconds: budgetSeconds, detail: whyMissed(seen) }
   }
 
   /** Returns the violation that a seed has without a mutant, if any. */

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, dirname, extname, resolve } from 'node:path'
 import type { Search } from './campaign-search.ts'
-import { countedMutants, enginesOf } from './campaign-share.ts'
+import { campaignsOf, countedMutants, enginesOf, mutantsOfFolder, sampleOf } from './campaign-share.ts'
 import { UsageError } from './command.ts'
 import { ofNames } from './mutant-selection.ts'
 import { campaigns, parseEntries, readEntries, whyStale } from './mutant.ts'
@@ -32,6 +32,23 @@ export function selectShare(words: readonly string[], { campaign, check }: Wante
   return enginesOf(campaign).flatMap((engine) =>
     countedMutants(engine).map((entry) => searchFor(entry, { campaign: engine })),
   )
+}
+
+/**
+ * The searches for a random sample of a folder's mutants, or for the named ones. Each mutant has one search for each
+ * campaign that runs the folder. Throws `UsageError`.
+ */
+export function selectSample(
+  words: readonly string[],
+  { campaign, check }: Wanted,
+  { folder, sample, seed }: { readonly folder: string; readonly sample: number; readonly seed: number },
+): Search[][] {
+  if (campaign !== '' || check !== '') throw new UsageError('--folder takes no --campaign and no --check')
+
+  const fitting = campaignsOf(folder)
+  const { counted } = mutantsOfFolder(folder)
+  const mutants = words.length === 0 ? sampleOf(counted, sample, seed) : ofNames(counted, words)
+  return mutants.map((entry) => fitting.map((name) => searchFor(entry, { campaign: name })))
 }
 
 /**

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { countedMutants, judgeShares } from './campaign-share.ts'
+import { countedMutants, judgeFolder, judgeShares, mutantsOfFolder, sampleOf } from './campaign-share.ts'
 
 const searchesOf = (campaign: string, count: number) => Array.from({ length: count }, () => ({ campaign }))
 
@@ -25,4 +25,26 @@ test('one engine below its floor fails the measure, however well the others do',
 
 test('the measure passes although some mutants survive', () => {
   expect(judgeShares(searchesOf('raft', 20), searchesOf('raft', 19)).isEnough).toBe(true)
+})
+
+test("a folder's mutant is left out if it only stops progress", () => {
+  const names = mutantsOfFolder('replicate/transactions').counted.map(({ name }) => name)
+
+  expect(names).toContain('lost-write-is-rejected')
+  expect(names).not.toContain('lock-never-passed-on')
+})
+
+test('the seed alone determines a sample', () => {
+  const { counted } = mutantsOfFolder('replicate/transactions')
+
+  const sample = sampleOf(counted, 5, 1)
+
+  expect(sample).toHaveLength(5)
+  expect(sampleOf(counted.toReversed(), 5, 1)).toEqual(sample)
+  expect(sampleOf(counted, 5, 2)).not.toEqual(sample)
+})
+
+test('a folder needs four finds in five', () => {
+  expect(judgeFolder('libsql/hrana', 16, 20).isEnough).toBe(true)
+  expect(judgeFolder('libsql/hrana', 15, 20).isEnough).toBe(false)
 })

@@ -51,7 +51,7 @@ export interface MutantEntry extends Mutation {
   readonly test?: string | undefined
   /** Part of the failing test's title. Without it, the whole test file runs. */
   readonly case?: string | undefined
-  /** Set for an engine's mutant that affects neither safety nor progress, so that no campaign has to find it. */
+  /** Set for a mutant that can neither lose data nor give a wrong answer. It decides in which shares the mutant counts. */
   readonly affectsOnly?: string | undefined
   readonly campaigns: readonly Expectation[]
 }
@@ -78,7 +78,7 @@ export function mutantNamed(name: string): MutantEntry {
 }
 
 const entryPattern =
-  /^## (\S+)\n(.+)\nmodule: (.+)\n(?:test: (.+)\n(?:case: (.+)\n)?)?(?:affects only: (speed|resources|formats|tools)\n)?((?:campaign: .+\n)*)--- old\n([^]+?)\n--- new(?:\n([^]*?))?\n*$/
+  /^## (\S+)\n(.+)\nmodule: (.+)\n(?:test: (.+)\n(?:case: (.+)\n)?)?(?:affects only: (progress|speed|resources|formats|diagnostics|tools)\n)?((?:campaign: .+\n)*)--- old\n([^]+?)\n--- new(?:\n([^]*?))?\n*$/
 
 export function parseEntries(file: string, text: string): MutantEntry[] {
   return text.split(/^(?=## )/m).map((entry) => {
