@@ -4,7 +4,7 @@
  * @module
  */
 import { resolve } from 'node:path'
-import { aBoolean, anyValue, aString, checkOptions, checkValue, type Advice, type Rules } from '../core/index.ts'
+import { aBoolean, anyValue, aString, checkOptions, checkValue, oneOf, type Advice, type Rules } from '../core/index.ts'
 import { addressOf, isLoopback } from '../runtime/member-addresses.ts'
 import { secretsIn } from '../runtime/tls/secrets.ts'
 
@@ -26,6 +26,11 @@ export interface HttpOptions {
   readonly tlsFiles?: HttpTlsFiles | undefined
   /** States that a proxy provides TLS, and that the network between it and this member is trusted. Default: false. */
   readonly insecure?: boolean | undefined
+  /**
+   * With `sqld`, a statement that SQLite refuses gets the code and the message that libSQL's server sends, such as
+   * `SQLITE_CONSTRAINT` instead of `SQLITE_CONSTRAINT_UNIQUE`. Give all members the same value. Default: `synod`.
+   */
+  readonly errors?: 'synod' | 'sqld' | undefined
 }
 
 export interface HttpTlsFiles {
@@ -41,6 +46,7 @@ export interface HttpSettings {
   readonly tokens: readonly string[]
   readonly readOnlyTokens: readonly string[]
   readonly tlsFiles: HttpTlsFiles | undefined
+  readonly errors: 'synod' | 'sqld'
 }
 
 const rules: Rules<HttpOptions> = {
@@ -49,6 +55,7 @@ const rules: Rules<HttpOptions> = {
   readOnlyToken: anyValue,
   tlsFiles: anyValue,
   insecure: aBoolean,
+  errors: oneOf('synod', 'sqld'),
 }
 
 const advice: Advice = {
@@ -85,7 +92,7 @@ export function checkHttp(http: HttpOptions, member: MemberOptions): HttpSetting
   if (!isLoopback(host)) checkProtected(http, tokens.length + readOnlyTokens.length > 0)
 
   const url = `${tlsFiles === undefined ? 'http' : 'https'}://${http.listen}`
-  return { listen: { host, port }, url, tokens, readOnlyTokens, tlsFiles }
+  return { listen: { host, port }, url, tokens, readOnlyTokens, tlsFiles, errors: http.errors ?? 'synod' }
 }
 
 function tokensIn(http: HttpOptions, name: 'token' | 'readOnlyToken', member: MemberOptions): readonly string[] {

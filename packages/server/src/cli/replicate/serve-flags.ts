@@ -40,6 +40,10 @@ export const optionSettings: readonly OptionSetting[] = [
   text('--http-cert', 'file', 'http.tlsFiles.certFile', 'Certificate (PEM) for HTTPS'),
   text('--http-key', 'file', 'http.tlsFiles.keyFile', 'Private key for --http-cert'),
   toggle('--http-insecure', 'http.insecure', 'Allow plain HTTP beyond loopback, because a proxy provides TLS'),
+  {
+    ...text('--http-errors', 'style', 'http.errors', 'Whose codes and messages SQL errors have. Default: synod'),
+    choices: ['synod', 'sqld'],
+  },
 
   text('--node', 'name', 'node', "This member's name in --members"),
   text('--members', 'members', 'members', 'All members, such as a=db1:7001,b=db2:7001,c=db3:7001'),

@@ -26,7 +26,9 @@ export class LibsqlResultSet implements ResultSet {
     this.columnTypes = result.columnTypes.slice()
     this.rows = result.rows.map((values) => rowOf(values, result.columns, intMode))
     this.rowsAffected = result.changes
-    this.lastInsertRowid = result.lastInsertRowid
+
+    // On a local file, an INSERT with RETURNING reports no rowid.
+    this.lastInsertRowid = result.columns.length > 0 ? undefined : result.lastInsertRowid
   }
 
   toJSON(): unknown {

@@ -106,13 +106,14 @@ async function runTogether(
   outcomes: StepOutcome[],
   statements: Statements,
 ): Promise<void> {
+  const elapsedMs = statements.stopwatch()
   const [attempt] = await Promise.allSettled([statements.stream.executeTogether(body)])
+  const durationMs = elapsedMs()
 
   // No single statement is to blame. Clients look for errors in the order of the steps, so the BEGIN gets it.
   if (attempt.status === 'rejected') return void outcomes.push(statements.failureOf(attempt.reason))
 
-  const controlResult = await statements.encode(emptyResult, '', false)
-  outcomes.push(controlResult)
+  outcomes.push(await statements.encode(emptyResult, '', false))
 
   for (const [at, outcome] of attempt.value.entries()) {
     if (outcome.type === 'failure') return void outcomes.push(statements.failureOf(new SqlError(outcome)))
@@ -120,5 +121,7 @@ async function runTogether(
     const wantsRows = steps[outcomes.length]?.statement.wantsRows ?? true
     outcomes.push(await statements.encode(outcome, body[at]?.sql ?? '', wantsRows))
   }
-  outcomes.push(controlResult)
+
+  // Only the duration of the whole is known, so the COMMIT reports that.
+  outcomes.push(await statements.encode(emptyResult, '', false, durationMs))
 }

@@ -4,8 +4,10 @@
  *
  * @module
  */
-import { messageOf, type Logger } from '../../core/index.ts'
+import { isError, messageOf, type Logger } from '../../core/index.ts'
+import { severalStatements } from '../../sqlite/interactive/one-statement.ts'
 import { clientErrorOf, LibsqlError } from '../client/errors.ts'
+import type { HttpSettings } from '../http-options.ts'
 
 /** The Rust client cannot parse an error that lacks a code. */
 export interface StatementError {
@@ -14,7 +16,7 @@ export interface StatementError {
 }
 
 /** Converts any error of a stream. One that nobody has expected is logged, and says nothing about the outcome. */
-export function statementErrorFrom(thrown: unknown, log: Logger): StatementError {
+export function statementErrorFrom(thrown: unknown, style: HttpSettings['errors'], log: Logger): StatementError {
   const error = clientErrorOf(thrown)
   if (!(error instanceof LibsqlError)) {
     log.error('a request to the URL has failed unexpectedly', { error })
@@ -27,9 +29,34 @@ export function statementErrorFrom(thrown: unknown, log: Logger): StatementError
   // It is this member that has closed. The remote client is still open, and may try another.
   if (error.code === 'CLIENT_CLOSED') return { message: 'the member is stopping: try again', code: 'SQLITE_BUSY' }
 
+  // Synod's own errors say whether a write was applied, so they are the same in both styles.
+  const isFromSqlite = isError(error.cause) && error.cause.name === 'SqliteError'
+  if (style === 'sqld' && isFromSqlite) return sqldErrorOf(message, error.code)
+
   // `@libsql/client` passes on only this one code, and Payload, for example, needs to know which constraint has failed.
   const code = error.code === 'SQLITE_CONSTRAINT' ? (error.extendedCode ?? error.code) : error.code
   return { message, code }
+}
+
+/** sqld parses each statement by itself, before SQLite sees it. */
+const syntaxError = /^(?:near ".*": syntax error|incomplete input|unrecognized token: )/s
+
+/** The usual errors for which SQLite knows a position in the text. sqld appends that, but Node.js does not report it. */
+const inputError =
+  /^(?:no such (?:column|function): |ambiguous column name: |wrong number of arguments |misuse of |(?:table|view|trigger) .* already exists$)/s
+
+/** Returns what sqld sends for an error with this primary code. See `StmtError` in its `hrana/stmt.rs`. */
+function sqldErrorOf(message: string, code: string): StatementError {
+  if (code !== 'SQLITE_ERROR') return { message: `SQLite error: ${message}`, code }
+
+  if (message === severalStatements)
+    return { message: 'SQL string contains more than one statement', code: 'SQL_MANY_STATEMENTS' }
+  if (syntaxError.test(message))
+    return { message: `SQL string could not be parsed: ${message}`, code: 'SQL_PARSE_ERROR' }
+  if (inputError.test(message)) return { message: `SQL input error: ${message}`, code: 'SQL_INPUT_ERROR' }
+
+  // sqld has no name for SQLite's generic code.
+  return { message: `SQLite error: ${message}`, code: 'SQLITE_UNKNOWN' }
 }
 
 /** The error of a statement of which nothing was applied, and that may succeed if it is repeated. */

@@ -7,7 +7,9 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import type { SqlValue } from '../../sqlite/database.ts'
 import type { SqlResult } from '../../sqlite/interactive/contract.ts'
 import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
-import { tryStatementOf } from '../../sqlite/pages/sql/statement.ts'
+import { isInsert, tryStatementOf, type Statement } from '../../sqlite/pages/sql/statement.ts'
+import { scanTokens, tokensOf } from '../../sqlite/statements/sql-tokens.ts'
+import { controlOf } from '../client/control.ts'
 import type { StatementError } from './errors.ts'
 
 /** The parts of a statement's result, each in JSON. */
@@ -17,6 +19,8 @@ export interface EncodedResult {
   readonly rows: readonly string[]
   /** The fields with the number of changes and the rowid. */
   readonly counts: string
+  /** The fields with the rows read and written, and the duration. A cursor does not send them. */
+  readonly statistics: string
   /** The total length of the rows. */
   readonly length: number
 }
@@ -41,7 +45,12 @@ export type Reply =
 /** Encoding this many values takes some milliseconds. In between, the member serves its peers. */
 const valuesPerSlice = 20_000
 
-export async function encodeResult(result: SqlResult, sql: string, wantsRows: boolean): Promise<EncodedResult> {
+export async function encodeResult(
+  result: SqlResult,
+  sql: string,
+  wantsRows: boolean,
+  durationMs: number,
+): Promise<EncodedResult> {
   const rows: string[] = []
   const rowsPerSlice = Math.ceil(valuesPerSlice / result.columns.length)
   let length = 0
@@ -51,7 +60,11 @@ export async function encodeResult(result: SqlResult, sql: string, wantsRows: bo
     length += row.length
     if (rows.push(row) % rowsPerSlice === 0) await nextTick()
   }
-  return { type: 'result', columns: columnsJson(result), rows, counts: countsJson(result, sql), length }
+
+  const statement = tryStatementOf(sql)
+  const counts = countsJson(result, statement)
+  const statistics = statisticsJson(result, statement, durationMs)
+  return { type: 'result', columns: columnsJson(result), rows, counts, statistics, length }
 }
 
 function valueJson(value: SqlValue): string {
@@ -80,15 +93,24 @@ function columnsJson({ columns, columnTypes }: SqlResult): string {
   return JSON.stringify(columns.map((name, at) => ({ name, decltype: declaredTypes[at] })))
 }
 
-function countsJson({ columns, rows, changes, lastInsertRowid }: SqlResult, sql: string): string {
-  const { kind, verb } = tryStatementOf(sql) ?? {}
-
-  // A write with RETURNING has one row for each that it has changed.
-  const affected = kind === 'write' && columns.length > 0 ? rows.length : changes
+function countsJson(result: SqlResult, statement: Statement | undefined): string {
+  const { lastInsertRowid } = result
 
   // Some clients remember every rowid that they get, even that of a COMMIT.
-  const hasRowid = lastInsertRowid !== undefined && (verb === 'INSERT' || verb === 'REPLACE')
-  return `"affected_row_count":${affected},"last_insert_rowid":${hasRowid ? `"${lastInsertRowid}"` : 'null'}`
+  const hasRowid = lastInsertRowid !== undefined && statement !== undefined && isInsert(statement)
+  const rowid = hasRowid ? `"${lastInsertRowid}"` : 'null'
+  return `"affected_row_count":${affectedRowsOf(result, statement)},"last_insert_rowid":${rowid}`
+}
+
+/** A write with RETURNING has one row for each that it has changed. */
+function affectedRowsOf({ columns, rows, changes }: SqlResult, statement: Statement | undefined): number {
+  return statement?.kind === 'write' && columns.length > 0 ? rows.length : changes
+}
+
+/** libSQL counts the rows that a statement visits. SQLite does not, so these are the rows returned and changed. */
+function statisticsJson(result: SqlResult, statement: Statement | undefined, durationMs: number): string {
+  const rows = `"rows_read":${result.rows.length},"rows_written":${affectedRowsOf(result, statement)}`
+  return `${rows},"query_duration_ms":${durationMs.toFixed(3)}`
 }
 
 /** `base_url` stays null, because some clients would keep that address after its member has died. */
@@ -115,8 +137,8 @@ function replyFields(reply: Exclude<Reply, Failure>): string {
   return reply.type === 'get_autocommit' ? `${type},"is_autocommit":${reply.isAutocommit}` : type
 }
 
-function resultJson({ columns, rows, counts }: EncodedResult): string {
-  return `{"cols":${columns},"rows":[${rows.join(',')}],${counts}}`
+function resultJson({ columns, rows, counts, statistics }: EncodedResult): string {
+  return `{"cols":${columns},"rows":[${rows.join(',')}],${counts},${statistics}}`
 }
 
 function batchJson(steps: readonly StepOutcome[]): string {
@@ -126,11 +148,32 @@ function batchJson(steps: readonly StepOutcome[]): string {
 }
 
 export function descriptionJson(sql: string, result: SqlResult): string {
-  const { kind, slots } = tryStatementOf(sql) ?? {}
-  const parameters = JSON.stringify(slots?.names.map((name) => ({ name: name ?? null })) ?? [])
+  const statement = tryStatementOf(sql)
+  const names = statement === undefined ? [] : parameterNamesOf(statement)
+  const parameters = JSON.stringify(names.map((name) => ({ name })))
 
-  const flags = `"is_explain":${kind === 'explain'},"is_readonly":${isReadOnly(sql)}`
+  const flags = `"is_explain":${statement?.kind === 'explain'},"is_readonly":${isReadOnlyForSqlite(sql)}`
   return `{"params":${parameters},"cols":${columnsJson(result)},${flags}}`
+}
+
+/** As in `sqlite3_bind_parameter_name`, `?3` is the name of the third slot, unless that has another. */
+function parameterNamesOf({ sql, slots }: Statement): (string | null)[] {
+  const names = slots.names.map((name) => name ?? null)
+
+  for (const { word } of scanTokens(sql)) {
+    const at = /^\?\d/.test(word) ? Number(word.slice(1)) - 1 : -1
+    if (names[at] === null) names[at] = word
+  }
+  return names
+}
+
+/** As in `sqlite3_stmt_readonly`, a statement that controls a transaction only reads, unless it takes the write lock. */
+function isReadOnlyForSqlite(sql: string): boolean {
+  const control = controlOf(sql)
+  if (control === undefined) return isReadOnly(sql)
+
+  const [, mode] = tokensOf(sql)
+  return control.type !== 'begin' || (mode !== 'IMMEDIATE' && mode !== 'EXCLUSIVE')
 }
 
 // Cursors

@@ -5,6 +5,7 @@ import { statementsIn } from '../../sqlite/statements/split-statements.ts'
 import { controlOf } from '../client/control.ts'
 import { LibsqlError } from '../client/errors.ts'
 import { statementWithoutValues, type Statement } from '../client/statement.ts'
+import type { HttpSettings } from '../http-options.ts'
 import { valuesFor } from './arguments.ts'
 import { statementErrorFrom } from './errors.ts'
 import type { UrlHost } from './host.ts'
@@ -15,6 +16,7 @@ import type { Stream } from './stream.ts'
 
 export interface StatementsParts {
   readonly limits: Limits
+  readonly errors: HttpSettings['errors']
   readonly host: UrlHost
   readonly log: Logger
 }
@@ -48,7 +50,9 @@ export class Statements {
       this.checkOpen()
       if (statement.control === undefined) this.checkRoom()
 
-      return await this.encode(await this.stream.execute(statement), statement.sql, sent.wantsRows)
+      const elapsedMs = this.stopwatch()
+      const result = await this.stream.execute(statement)
+      return await this.encode(result, statement.sql, sent.wantsRows, elapsedMs())
     } catch (error) {
       return this.failureOf(error)
     }
@@ -99,14 +103,21 @@ export class Statements {
     return this.resultLength > this.stream.session.resultBytesMax
   }
 
-  async encode(result: SqlResult, sql: string, wantsRows: boolean): Promise<EncodedResult> {
-    const encoded = await encodeResult(result, sql, wantsRows)
+  /** Returns a function that gives the milliseconds since this call. */
+  stopwatch(): () => number {
+    const { host } = this.parts
+    const start = host.now()
+    return () => host.now() - start
+  }
+
+  async encode(result: SqlResult, sql: string, wantsRows: boolean, durationMs = 0): Promise<EncodedResult> {
+    const encoded = await encodeResult(result, sql, wantsRows, durationMs)
     this.resultLength += encoded.length + encoded.columns.length
     return encoded
   }
 
   failureOf(error: unknown): Failure {
-    const { message, code } = statementErrorFrom(error, this.parts.log)
+    const { message, code } = statementErrorFrom(error, this.parts.errors, this.parts.log)
 
     // An error may quote a long name or value.
     const lengthMax = this.isFull ? messageLengthWhenFull : messageLengthMax

@@ -1,15 +1,14 @@
-import type { Logger, NodeId } from '../../core/index.ts'
+import type { NodeId } from '../../core/index.ts'
 import { LibsqlError } from '../client/errors.ts'
 import type { SqlSource } from '../source.ts'
 import { encodeBaton, type Baton } from './baton.ts'
 import { busy } from './errors.ts'
-import type { UrlHost } from './host.ts'
-import type { Limits } from './limits.ts'
 import { runRequests } from './pipeline.ts'
 import { refusalAfterLoss, refusalOfFutileStatement } from './refusals.ts'
 import type { Message } from './requests.ts'
 import { cursorBody, pipelineBody } from './responses.ts'
 import { Sessions } from './sessions.ts'
+import type { StatementsParts } from './statements.ts'
 import { StoredSql, type StoredTotal } from './stored-sql.ts'
 import { Stream } from './stream.ts'
 
@@ -33,15 +32,12 @@ export interface Answer {
   readonly isKept: boolean
 }
 
-interface StreamsParts {
+interface StreamsParts extends StatementsParts {
   readonly source: SqlSource
   /** This member's ID, or undefined before its start. */
   readonly self: () => NodeId | undefined
   /** Returns why no statement can run on this cluster, if that is so. */
   readonly obstacle: () => LibsqlError | undefined
-  readonly limits: Limits
-  readonly host: UrlHost
-  readonly log: Logger
 }
 
 interface KeptStream {

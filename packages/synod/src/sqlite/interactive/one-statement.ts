@@ -6,7 +6,7 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { scanTokens, type Token } from '../statements/sql-tokens.ts'
 
-const severalStatements =
+export const severalStatements =
   'the SQL contains several statements: use `batch` or `executeMultiple`, or run them one at a time'
 
 /** Returns the tokens without the final semicolons. Throws if the text is certainly more than one statement. */

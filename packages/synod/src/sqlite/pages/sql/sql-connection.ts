@@ -17,7 +17,7 @@ import { refreshFullTextTables } from './full-text.ts'
 import { allowsGrouping, groupObstacles } from './grouping.ts'
 import { reachesSqlite, refusalOf } from './rules.ts'
 import { cachedLengthMax, StatementCache } from './statement-cache.ts'
-import type { Statement } from './statement.ts'
+import { isInsert, type Statement } from './statement.ts'
 import { withViewsExpanded } from './view-expansion.ts'
 
 /** What SQLite's authorizer has reported about a statement, including its triggers. */
@@ -440,7 +440,8 @@ export class SqlConnection {
     const parameters = nativeArgumentsOf(slots, values)
     if (columns.length > 0)
       return andThen(native.all(parameters, bytesMax), (rows): SqlResult => {
-        return { type: 'result', columns, columnTypes, rows, changes: 0, lastInsertRowid: undefined }
+        const lastInsertRowid = isInsert(statement) ? this.lastInsertRowid() : undefined
+        return { type: 'result', columns, columnTypes, rows, changes: 0, lastInsertRowid }
       })
 
     // `run` would stop at the first row, of which `incremental_vacuum` has an empty one for each page.
@@ -458,6 +459,10 @@ export class SqlConnection {
         lastInsertRowid: BigInt(lastInsertRowid),
       }
     })
+  }
+
+  private lastInsertRowid(): bigint {
+    return this.aside(() => this.db.rows('SELECT last_insert_rowid()')[0]?.[0] as bigint)
   }
 }
 

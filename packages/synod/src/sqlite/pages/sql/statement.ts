@@ -92,6 +92,10 @@ function calls(functionName: string, tokens: readonly Token[]): boolean {
   return tokens.some(({ name }, at) => tokens[at + 1]?.word === '(' && foldCase(name) === functionName)
 }
 
+export function isInsert({ verb }: Statement): boolean {
+  return verb === 'INSERT' || verb === 'REPLACE'
+}
+
 export function isLiteral({ word }: Token): boolean {
   return /^['\d]/.test(word)
 }
