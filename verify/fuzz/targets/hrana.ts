@@ -50,7 +50,7 @@ const request: Target = {
     return accepts(() => {
       const message = parseMessage(endpoint, input)
       refusalAfterLoss(message)
-      refusalOfFutileStatement(message)
+      refusalOfFutileStatement(message, false)
 
       for (const part of message.requests)
         if (part.type === 'execute') accepts(() => valuesFor(String(part.statement.sql), part.statement), LibsqlError)

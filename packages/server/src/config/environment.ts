@@ -20,6 +20,7 @@ export const serveSecretVariables: readonly string[] = [
   'SYNOD_SECRET',
   'SYNOD_HTTP_TOKEN',
   'SYNOD_HTTP_READ_ONLY_TOKEN',
+  'SYNOD_HTTP_MIGRATION_TOKEN',
 ]
 
 const allSecretVariables = [...secretVariables, ...serveSecretVariables]

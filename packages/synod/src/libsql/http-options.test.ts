@@ -20,6 +20,9 @@ test.for([
   [{ ...local, token: `${token}é` }, 'printable ASCII'],
   [{ ...local, token: secret }, 'must differ from `secret`'],
   [{ ...local, token, readOnlyToken: [token] }, 'must differ from `http.token`'],
+  [{ ...local, migrationToken: undefined }, 'http.migrationToken is undefined'],
+  [{ ...local, token, migrationToken: token }, 'http.migrationToken must differ from `http.token`'],
+  [{ ...local, readOnlyToken: token, migrationToken: token }, 'must differ from `http.readOnlyToken`'],
   [{ ...local, tlsFiles: { certFile: 'a.crt' } }, 'http.tlsFiles.keyFile'],
   [{ ...local, jwtKey: 'key' }, 'JWTs are not supported'],
 ] as const)('%j is refused', ([http, message]) => {
@@ -28,6 +31,7 @@ test.for([
 
 test.for([
   { ...exposed, token, insecure: true },
+  { ...exposed, migrationToken: token, insecure: true },
   { ...exposed, readOnlyToken: token, tlsFiles: { certFile: 'a.crt', keyFile: 'a.key' } },
 ])('%j is accepted', (http) => {
   expect(checkHttp(http, member).listen).toEqual({ host: '0.0.0.0', port: 8080 })

@@ -22,6 +22,11 @@ export interface HttpOptions {
   readonly token?: string | readonly string[] | undefined
   /** Like `token`, for clients that may only read. They can still send a statement that cannot be interrupted. */
   readonly readOnlyToken?: string | readonly string[] | undefined
+  /**
+   * Like `token`, for migration tools. Its connections begin with foreign keys off, so that rebuilding a table keeps the
+   * rows that refer to it. Do not give it to an application.
+   */
+  readonly migrationToken?: string | readonly string[] | undefined
   /** The certificate and the key for HTTPS, in PEM format. They are read again when they change. */
   readonly tlsFiles?: HttpTlsFiles | undefined
   /** States that a proxy provides TLS, and that the network between it and this member is trusted. Default: false. */
@@ -45,6 +50,7 @@ export interface HttpSettings {
   readonly url: string
   readonly tokens: readonly string[]
   readonly readOnlyTokens: readonly string[]
+  readonly migrationTokens: readonly string[]
   readonly tlsFiles: HttpTlsFiles | undefined
   readonly errors: 'synod' | 'sqld'
 }
@@ -53,6 +59,7 @@ const rules: Rules<HttpOptions> = {
   listen: aString,
   token: anyValue,
   readOnlyToken: anyValue,
+  migrationToken: anyValue,
   tlsFiles: anyValue,
   insecure: aBoolean,
   errors: oneOf('synod', 'sqld'),
@@ -83,19 +90,28 @@ export function checkHttp(http: HttpOptions, member: MemberOptions): HttpSetting
 
   const tokens = tokensIn(http, 'token', member)
   const readOnlyTokens = tokensIn(http, 'readOnlyToken', member)
-  if (readOnlyTokens.some((token) => tokens.includes(token)))
-    throw new TypeError(
-      'http.readOnlyToken must differ from `http.token`: generate another with `openssl rand -hex 32`',
-    )
+  const migrationTokens = tokensIn(http, 'migrationToken', member)
+  checkDistinct('readOnlyToken', readOnlyTokens, { token: tokens })
+  checkDistinct('migrationToken', migrationTokens, { token: tokens, readOnlyToken: readOnlyTokens })
 
   const tlsFiles = http.tlsFiles && checkedTlsFiles(http.tlsFiles)
-  if (!isLoopback(host)) checkProtected(http, tokens.length + readOnlyTokens.length > 0)
+  if (!isLoopback(host)) checkProtected(http, tokens.length + readOnlyTokens.length + migrationTokens.length > 0)
 
   const url = `${tlsFiles === undefined ? 'http' : 'https'}://${http.listen}`
-  return { listen: { host, port }, url, tokens, readOnlyTokens, tlsFiles, errors: http.errors ?? 'synod' }
+  return {
+    listen: { host, port },
+    url,
+    tokens,
+    readOnlyTokens,
+    migrationTokens,
+    tlsFiles,
+    errors: http.errors ?? 'synod',
+  }
 }
 
-function tokensIn(http: HttpOptions, name: 'token' | 'readOnlyToken', member: MemberOptions): readonly string[] {
+type TokenOption = 'token' | 'readOnlyToken' | 'migrationToken'
+
+function tokensIn(http: HttpOptions, name: TokenOption, member: MemberOptions): readonly string[] {
   // A token that is present but undefined is refused, so that a missing environment variable does not open the URL.
   const tokens = (name in http ? secretsIn({ secret: http[name] }, `http.${name}`) : undefined) ?? []
 
@@ -108,6 +124,16 @@ function tokensIn(http: HttpOptions, name: 'token' | 'readOnlyToken', member: Me
       `http.${name} must differ from \`secret\`, or every client could act as a member: generate another with \`openssl rand -hex 32\``,
     )
   return tokens
+}
+
+/** A token must say which access it gives. `others` has the tokens of other options, by the option's name. */
+function checkDistinct(name: TokenOption, tokens: readonly string[], others: Record<string, readonly string[]>): void {
+  for (const [otherName, otherTokens] of Object.entries(others)) {
+    if (tokens.some((token) => otherTokens.includes(token)))
+      throw new TypeError(
+        `http.${name} must differ from \`http.${otherName}\`: generate another with \`openssl rand -hex 32\``,
+      )
+  }
 }
 
 /** Returns absolute paths, because the process may change its working directory. */

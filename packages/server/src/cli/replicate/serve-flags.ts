@@ -37,6 +37,12 @@ export const optionSettings: readonly OptionSetting[] = [
     'http.readOnlyToken',
     'File with tokens that may only read. Or set SYNOD_HTTP_READ_ONLY_TOKEN',
   ),
+  text(
+    '--http-migration-token-file',
+    'file',
+    'http.migrationToken',
+    'File with tokens for migration tools, which begin with foreign keys off. Or set SYNOD_HTTP_MIGRATION_TOKEN',
+  ),
   text('--http-cert', 'file', 'http.tlsFiles.certFile', 'Certificate (PEM) for HTTPS'),
   text('--http-key', 'file', 'http.tlsFiles.keyFile', 'Private key for --http-cert'),
   toggle('--http-insecure', 'http.insecure', 'Allow plain HTTP beyond loopback, because a proxy provides TLS'),

@@ -142,6 +142,7 @@ const otherNames = new Map([
   ['secret', 'SYNOD_SECRET'],
   ['http.token', 'SYNOD_HTTP_TOKEN'],
   ['http.readOnlyToken', 'SYNOD_HTTP_READ_ONLY_TOKEN'],
+  ['http.migrationToken', 'SYNOD_HTTP_MIGRATION_TOKEN'],
   ['archive', '--archive'],
   ['restore', '--restore'],
   ['from', '--restore-from'],

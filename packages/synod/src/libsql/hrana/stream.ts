@@ -9,7 +9,7 @@ import { emptyResult } from '../client/outcomes.ts'
 import { partAt } from '../client/script.ts'
 import { statementWithoutValues, type Statement } from '../client/statement.ts'
 import type { SqlSource } from '../source.ts'
-import { fitsIntoBaton, type StreamState } from './baton.ts'
+import { firstBaton, fitsIntoBaton, type StreamState } from './baton.ts'
 import { lostCommit, lostTransaction } from './errors.ts'
 import type { SqlReference } from './requests.ts'
 import type { StoredSql } from './stored-sql.ts'
@@ -32,6 +32,8 @@ interface DeadTransaction {
 export class Stream {
   readonly session: SqlSession
   readonly storedSql: StoredSql
+  /** Whether the message that has opened it on this member had the migration token. */
+  readonly isForMigration: boolean
   isClosed = false
   /** While this is set, nothing runs, and each statement fails with it. */
   refusal: LibsqlError | undefined
@@ -44,11 +46,26 @@ export class Stream {
   private isRunning = false
 
   /** If `state` has a transaction, that is lost. */
-  constructor(source: SqlSource, session: SqlSession, storedSql: StoredSql, state: StreamState) {
+  constructor(
+    source: SqlSource,
+    session: SqlSession,
+    storedSql: StoredSql,
+    state: StreamState,
+    isForMigration: boolean,
+  ) {
     session.state = state.session
+    session.rebuildGuard = state.hasAskedForForeignKeys ? 'off' : 'until-asked'
+
+    // A migration ends by turning foreign keys on. In a pool, the next one may turn them off on another connection.
+    if (isForMigration) session.rebuildGuard = 'always'
+
+    const beginsWithoutForeignKeys = isForMigration && state === firstBaton
+    const hasForeignKeys = state.hasForeignKeys && !beginsWithoutForeignKeys
+
+    this.isForMigration = isForMigration
     this.session = session
     this.storedSql = storedSql
-    this.connection = new Connection(source, 'bigint', session, state.hasForeignKeys)
+    this.connection = new Connection(source, 'bigint', session, hasForeignKeys)
     this.hasFailed = state.hasFailed
 
     if (state.isInTransaction)
@@ -75,7 +92,15 @@ export class Stream {
     const { isInTransaction, hasFailed } = this
     const mayEndUnseen = isInTransaction && (this.hasBegunWithSavepoint || this.storedSql.mayEndTransaction)
     const { hasForeignKeys } = this.connection
-    return { session: this.session.state, hasForeignKeys, isInTransaction, mayEndUnseen, hasFailed }
+    const hasAskedForForeignKeys = this.session.rebuildGuard === 'off'
+    return {
+      session: this.session.state,
+      hasForeignKeys,
+      hasAskedForForeignKeys,
+      isInTransaction,
+      mayEndUnseen,
+      hasFailed,
+    }
   }
 
   /** Called when all requests of one message have run. */

@@ -15,6 +15,8 @@ import { Stream } from './stream.ts'
 /** The sender of one message. */
 export interface Caller {
   readonly isReadOnly: boolean
+  /** Whether it has the migration token. That matters only for opening a stream, so a tunnel does not say. */
+  readonly isMigrator?: boolean
   /** Whether it has stopped waiting for the response. */
   hasGone: boolean
   /** The code that works on the message sets this. It is called when `hasGone` becomes true. */
@@ -89,7 +91,7 @@ export class Streams {
   /** Runs a message. If its baton names a stream that is not here, that stream counts as lost. */
   async answer(message: Message, caller: Caller): Promise<Answer> {
     const stream = this.resume(message.baton, caller) ?? this.open(message, caller)
-    stream.refusal ??= this.parts.obstacle() ?? refusalOfFutileStatement(message)
+    stream.refusal ??= this.parts.obstacle() ?? refusalOfFutileStatement(message, stream.isForMigration)
 
     caller.onGone = () => stream.close()
     if (caller.hasGone) stream.close()
@@ -122,7 +124,8 @@ export class Streams {
     session.resultBytesMax = limits.responseBytes
     session.isReadOnly = caller.isReadOnly
 
-    const stream = new Stream(source, session, new StoredSql(this.storedTotal, limits), message.baton)
+    const storedSql = new StoredSql(this.storedTotal, limits)
+    const stream = new Stream(source, session, storedSql, message.baton, caller.isMigrator === true)
     if (message.baton.place !== undefined) {
       this.losses++
       stream.refusal = refusalAfterLoss(message)

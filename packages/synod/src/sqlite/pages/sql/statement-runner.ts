@@ -8,6 +8,7 @@ import { connectionSettings, type Pragma } from '../../interactive/statement-kin
 import { alterColumn } from './alter-column.ts'
 import { asksDataVersion } from './data-versions.ts'
 import { readOnlyError } from './failures.ts'
+import { checkNoHarmfulRebuild } from './rebuild-guard.ts'
 import type { Effects } from './sql-connection.ts'
 import { statementOf, type Statement } from './statement.ts'
 import {
@@ -69,11 +70,20 @@ export class StatementRunner {
       if (isDropped) return noResult
     }
 
+    const isGuarded =
+      statement.verb === 'DROP' && session.rebuildGuard !== 'off' && writer.pragma('foreign_keys') === 1n
+    if (isGuarded) {
+      return andThen(checkNoHarmfulRebuild(statement, session, this.runStep), () => {
+        this.parts.checkNotStopped()
+        return this.runInSqlite(statement, values)
+      })
+    }
+
     if (statement.columnChange === undefined) return this.runInSqlite(statement, values)
     return alterColumn(statement.columnChange, { writer, extensions: this.parts.extensions, run: this.runStep })
   }
 
-  /** Runs one of the statements that make up an ALTER COLUMN. */
+  /** Runs one of the statements that make up an ALTER COLUMN, or that precede a DROP TABLE. */
   private readonly runStep = (sql: string, values: SqlArguments = []): Eventual<SqlResult> => {
     this.parts.checkNotStopped()
     return this.run(statementOf(sql), values)
