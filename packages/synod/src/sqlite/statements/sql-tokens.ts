@@ -1,4 +1,5 @@
 // A small tokenizer for SQL. It does not parse statements, but tells words from comments and quoted texts.
+import { TokenScanner } from './token-scanner.ts'
 
 const comment = /--[^\n]*|\/\*[^]*?(?:\*\/|$)/
 const quoted = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/
@@ -85,25 +86,45 @@ export interface Token {
   readonly end: number
 }
 
-/**
- * Unlike `token`, whose results go into stored fingerprints, this follows SQLite exactly: a doubled quote stays within
- * its token, a parameter is one token, and a byte-order mark is white space. Group 1 is what SQLite skips.
- */
-const exactToken = new RegExp(
-  `(${comment.source}|\\uFEFF)|(?:'[^']*')+|(?:"[^"]*")+|(?:\`[^\`]*\`)+|\\[[^\\]]*\\]|\\?\\d*|` +
-    `[:@#$](?:[\\w$\\u0080-\\uffff]|::)+(?:\\([^\\t-\\r )]*\\))?|[\\w$\\u0080-\\uffff]+|\\S`,
-  'g',
-)
+/** A token may be megabytes long, so its strings are made only when they are needed. */
+class ScannedToken implements Token {
+  readonly start: number
+  readonly end: number
+  readonly #sql: string
+  #word: string | undefined
+  #name: string | undefined
 
-/** Yields the tokens as SQLite sees them, without comments and without the semicolons before the first statement. */
-export function* scanTokens(sql: string): Generator<Token, undefined> {
-  let hasBegun = false
-  for (const { 0: text, 1: skipped, index: start } of sql.matchAll(exactToken)) {
-    if (skipped !== undefined || (text === ';' && !hasBegun)) continue
-
-    hasBegun = true
-    yield { word: text.toUpperCase(), name: withoutQuotes(text), start, end: start + text.length }
+  constructor({ sql, start, end }: TokenScanner) {
+    this.#sql = sql
+    this.start = start
+    this.end = end
   }
+
+  get word(): string {
+    return (this.#word ??= this.#sql.slice(this.start, this.end).toUpperCase())
+  }
+
+  get name(): string {
+    return (this.#name ??= withoutQuotes(this.#sql.slice(this.start, this.end)))
+  }
+}
+
+/**
+ * Yields the tokens without comments and without the semicolons before the first statement. Unlike `tokensOf`, whose
+ * results go into stored fingerprints, this follows SQLite exactly.
+ */
+export function* scanTokens(sql: string): Generator<Token, undefined> {
+  const scanner = new TokenScanner(sql)
+  for (let hasToken = scanner.nextStatement(); hasToken; hasToken = scanner.next()) yield new ScannedToken(scanner)
+}
+
+/** Counts the tokens of a statement or a script, in linear time and without allocating memory. */
+export function tokenCountOf(sql: string): number {
+  const scanner = new TokenScanner(sql)
+
+  let count = 0
+  while (scanner.next()) count++
+  return count
 }
 
 function withoutQuotes(text: string): string {
