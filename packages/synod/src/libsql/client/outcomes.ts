@@ -14,7 +14,7 @@ import {
   type SqlResult,
   type SqlStatement,
 } from '../../sqlite/interactive/contract.ts'
-import { bytesOfRow, ResultTooLarge } from '../../sqlite/interactive/result-size.ts'
+import { bytesOfRow, ResultRefused } from '../../sqlite/interactive/result-size.ts'
 import type { IntMode, ResultSet } from './client-interface.ts'
 import { batchErrorOf, statementErrorOf } from './errors.ts'
 import { resultCodes } from './result-codes.ts'
@@ -101,7 +101,7 @@ export function scriptFailureOf(
 export function untilFailure(
   statements: readonly Statement[],
   run: (statement: Statement) => Eventual<SqlOutcome>,
-  { session: { resultBytesMax } }: SqlContext,
+  { session: { resultLimit } }: SqlContext,
 ): Eventual<SqlOutcome[]> {
   let bytes = 0
   const checkSize = (outcome: SqlOutcome): SqlOutcome => {
@@ -109,12 +109,18 @@ export function untilFailure(
 
     bytes += bytesOfRow(outcome.columns) + bytesOfRow(outcome.columnTypes)
     for (const row of outcome.rows) bytes += bytesOfRow(row)
-    if (bytes <= resultBytesMax) return outcome
-    return { ...failureOf(new ResultTooLarge(resultBytesMax).message), code: resultCodes.tooBig }
+
+    try {
+      resultLimit?.check(bytes)
+      return outcome
+    } catch (error) {
+      if (!(error instanceof ResultRefused)) throw error
+      return { ...failureOf(error.message), code: error.errcode }
+    }
   }
 
   // The storage has already checked each result by itself.
-  const needsCheck = resultBytesMax < Infinity && statements.length > 1
+  const needsCheck = resultLimit !== undefined && statements.length > 1
   const runOne = needsCheck ? (statement: Statement): Eventual<SqlOutcome> => andThen(run(statement), checkSize) : run
   return inSequence(statements, runOne, ({ type }) => type === 'failure')
 }

@@ -1,6 +1,6 @@
 import type { Logger } from '../../core/index.ts'
 import type { SqlResult } from '../../sqlite/interactive/contract.ts'
-import { ResultTooLarge } from '../../sqlite/interactive/result-size.ts'
+import { resultTooLarge } from '../../sqlite/interactive/result-size.ts'
 import { statementsIn } from '../../sqlite/statements/split-statements.ts'
 import { controlOf } from '../client/control.ts'
 import { LibsqlError } from '../client/errors.ts'
@@ -95,12 +95,11 @@ export class Statements {
 
   /** A result that exists is always sent, because its statement may have written. It is the later ones that fail. */
   private checkRoom(): void {
-    if (this.isFull)
-      throw new LibsqlError(new ResultTooLarge(this.stream.session.resultBytesMax).message, 'SQLITE_TOOBIG')
+    if (this.isFull) throw new LibsqlError(resultTooLarge(this.parts.limits.responseBytes).message, 'SQLITE_TOOBIG')
   }
 
   private get isFull(): boolean {
-    return this.resultLength > this.stream.session.resultBytesMax
+    return this.resultLength > this.parts.limits.responseBytes
   }
 
   /** Returns a function that gives the milliseconds since this call. */

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../core/index.ts'
+import { fixedLimit } from '../../sqlite/interactive/result-size.ts'
 import { LibsqlError } from '../client/errors.ts'
 import type { SqlSource } from '../source.ts'
 import { encodeBaton, type Baton } from './baton.ts'
@@ -121,7 +122,7 @@ export class Streams {
   private open(message: Message, caller: Caller): Stream {
     const { source, limits } = this.parts
     const session = this.sessions.take()
-    session.resultBytesMax = limits.responseBytes
+    session.resultLimit = fixedLimit(limits.responseBytes)
     session.isReadOnly = caller.isReadOnly
 
     const storedSql = new StoredSql(this.storedTotal, limits)

@@ -135,7 +135,7 @@ class ThreadDatabase extends LocalDatabase {
     const native = super.prepare(sql)
     return {
       ...native,
-      all: async (parameters, bytesMax) => thread.run(sql, () => native.all(parameters, bytesMax)),
+      all: async (parameters, limit) => thread.run(sql, () => native.all(parameters, limit)),
       run: async (parameters) => thread.run(sql, () => native.run(parameters)),
     }
   }

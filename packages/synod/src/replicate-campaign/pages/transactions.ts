@@ -5,6 +5,7 @@
  */
 import { chance } from '../../simulator/index.ts'
 import { SqlError, type SqlOutcome } from '../../sqlite/interactive/contract.ts'
+import { fixedLimit } from '../../sqlite/interactive/result-size.ts'
 import { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
 import { maybeChangeCommit } from './changed-bytes.ts'
@@ -42,7 +43,7 @@ function newJob(host: Host): Job {
   const { client } = host
 
   // The results of a remote client have a limit, and are therefore read in another way.
-  client.session.resultBytesMax = oneIn(trial, 2) ? 2 ** 30 : Infinity
+  client.session.resultLimit = oneIn(trial, 2) ? fixedLimit(2 ** 30) : undefined
 
   const isAutocommit = script.kind === 'single' || script.kind === 'group'
   const context = { session: client.session, hasForeignKeys: script.hasForeignKeys, isAutocommit }

@@ -9,14 +9,34 @@ import type { SqlValue } from '../database.ts'
 /** What a value counts besides its length. That is about what the JSON around it takes. */
 export const bytesPerValue = 32
 
-export class ResultTooLarge extends Error {
+/** SQLite's own limit on one text, blob or stored row. */
+export const sqliteValueBytesMax = 1_000_000_000
+
+export interface ResultLimit {
+  /** SQLite fails a statement that needs a larger text, blob or stored row, if Node.js can tell it to. */
+  readonly valueBytesMax: number
+  /** Called with the size that a result has reached. Throws `ResultRefused` to stop its statement. */
+  check(bytes: number): void
+}
+
+export class ResultRefused extends Error {
   /** SQLITE_TOOBIG, in the field in which Node.js reports SQLite's result code. */
   readonly errcode: number = 18
+}
 
-  constructor(bytesMax: number) {
-    super(
-      `the result is larger than ${bytesMax / 2 ** 20} MiB: select fewer columns, or read the rows in parts with LIMIT`,
-    )
+export function resultTooLarge(bytesMax: number): ResultRefused {
+  return new ResultRefused(
+    `the result is larger than ${bytesMax / 2 ** 20} MiB: select fewer columns, or read the rows in parts with LIMIT`,
+  )
+}
+
+/** Returns a limit that depends only on sizes. */
+export function fixedLimit(bytesMax: number, valueBytesMax: number = sqliteValueBytesMax): ResultLimit {
+  return {
+    valueBytesMax,
+    check: (bytes) => {
+      if (bytes > bytesMax) throw resultTooLarge(bytesMax)
+    },
   }
 }
 
@@ -26,15 +46,15 @@ export function bytesOfRow(row: readonly SqlValue[]): number {
   return bytes
 }
 
-/** Throws `ResultTooLarge` at the first row beyond the limit. */
-export function rowsWithin(bytesMax: number, source: IterableIterator<SqlValue[]>): SqlValue[][] {
+/** Throws `ResultRefused` at the first row beyond the limit. */
+export function rowsWithin(limit: ResultLimit, source: IterableIterator<SqlValue[]>): SqlValue[][] {
   const rows: SqlValue[][] = []
   let bytes = 0
 
   try {
     for (const row of source) {
       bytes += bytesOfRow(row)
-      if (bytes > bytesMax) throw new ResultTooLarge(bytesMax)
+      limit.check(bytes)
       rows.push(row)
     }
     return rows

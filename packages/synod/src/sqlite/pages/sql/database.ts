@@ -5,7 +5,7 @@ import type { ChangeInputs } from '../../../machine/index.ts'
 import type { SqlValue } from '../../database.ts'
 import { prepareOne } from '../../interactive/one-statement.ts'
 import { bytesOf, type nativeArgumentsOf } from '../../interactive/parameters.ts'
-import { rowsWithin } from '../../interactive/result-size.ts'
+import { rowsWithin, sqliteValueBytesMax, type ResultLimit } from '../../interactive/result-size.ts'
 import { finalize } from './finalize.ts'
 import { RepeatableInputs } from './repeatable-inputs.ts'
 
@@ -16,8 +16,8 @@ export type NativeArguments = ReturnType<typeof nativeArgumentsOf>
 export interface NativeStatement {
   readonly columns: readonly string[]
   readonly columnTypes: readonly string[]
-  /** Fails with `ResultTooLarge` if the rows exceed the limit, which may be infinite. */
-  all(parameters: NativeArguments, bytesMax: number): Eventual<SqlValue[][]>
+  /** Fails with `ResultRefused` if the rows exceed the limit. */
+  all(parameters: NativeArguments, limit: ResultLimit | undefined): Eventual<SqlValue[][]>
   run(parameters: NativeArguments): Eventual<StatementResultingChanges>
   /** Frees the statement's memory. It must not run afterward. */
   close(): void
@@ -33,6 +33,8 @@ export interface Database {
   setAuthorizer(authorize: Authorizer): void
   /** Fixes the time and the random numbers of the next statement, if this connection is able to. */
   useInputs(inputs: ChangeInputs | undefined): void
+  /** Sets SQLite's limit on one text, blob or stored row, if this version of Node.js can. */
+  limitValues(bytesMax: number): void
   /** Runs some of Synod's own statements. */
   exec(sql: string): void
   /** Runs one of Synod's own statements, and keeps it prepared. */
@@ -48,6 +50,7 @@ export class LocalDatabase implements Database {
   private readonly db: DatabaseSync
   private readonly ownStatements = new Map<string, PlainStatement>()
   private inputs: RepeatableInputs | undefined
+  private valueBytesMax = sqliteValueBytesMax
   /** Keeps the authorizer alive. See `weakly`. */
   authorize: Authorizer | undefined
 
@@ -73,6 +76,14 @@ export class LocalDatabase implements Database {
     this.inputs.use(inputs)
   }
 
+  limitValues(bytesMax: number): void {
+    if (bytesMax === this.valueBytesMax || !this.db.isOpen) return
+
+    const { limits }: Partial<DatabaseSync> = this.db
+    if (limits !== undefined) limits.length = bytesMax
+    this.valueBytesMax = bytesMax
+  }
+
   exec(sql: string): void {
     this.db.exec(sql)
   }
@@ -93,10 +104,10 @@ export class LocalDatabase implements Database {
     return {
       columns: described.map(({ name }) => name),
       columnTypes: described.map(({ type }) => type ?? ''),
-      all: (parameters, bytesMax) => {
+      all: (parameters, limit) => {
         try {
-          if (bytesMax === Infinity) return native.all(...parameters)
-          return rowsWithin(bytesMax, native.iterate(...parameters))
+          if (limit === undefined) return native.all(...parameters)
+          return rowsWithin(limit, native.iterate(...parameters))
         } finally {
           releaseParameters(native, parameters)
         }

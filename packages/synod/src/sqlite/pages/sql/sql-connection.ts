@@ -4,6 +4,7 @@ import type { SqlValue } from '../../database.ts'
 import { NeedsTransaction, type SqlArguments, type SqlResult } from '../../interactive/contract.ts'
 import { nativeArgumentsOf, slotValuesOf } from '../../interactive/parameters.ts'
 import { ignorePragma, noResult } from '../../interactive/pragmas.ts'
+import { sqliteValueBytesMax, type ResultLimit } from '../../interactive/result-size.ts'
 import { initialSessionState, type SessionState } from '../../interactive/session.ts'
 import { connectionSettings, hasEffect } from '../../interactive/statement-kind.ts'
 import { isCorruption, sqliteConstants } from '../../node-sqlite.ts'
@@ -286,25 +287,22 @@ export class SqlConnection {
   query(
     statement: Statement,
     given: SqlArguments,
-    bytesMax: number,
+    limit: ResultLimit | undefined,
     check?: (effects: Effects) => void,
   ): Eventual<SqlResult> {
     if (!isQuery(statement)) throw new NeedsTransaction('a read cannot change the database')
 
-    return this.run(statement, given, bytesMax, (effects) => {
+    return this.run(statement, given, limit, (effects) => {
       if (effects.optimizes) throw new NeedsTransaction('the query writes to the database')
       check?.(effects)
     })
   }
 
-  /**
-   * `bytesMax` limits the size of the result. `check` is called once the statement is prepared, and may throw to keep it
-   * from running.
-   */
+  /** `check` is called once the statement is prepared, and may throw to keep it from running. */
   run(
     statement: Statement,
     given: SqlArguments,
-    bytesMax: number,
+    limit: ResultLimit | undefined,
     check: (effects: Effects) => void,
   ): Eventual<SqlResult> {
     if (statement.kind === 'none') return noResult
@@ -316,9 +314,10 @@ export class SqlConnection {
       if (statement.checksIntegrity) this.aside(() => refreshFullTextTables(this.db))
 
       const { native } = this.withClientsCounters(statement, prepared)
-      return andThen(this.runPrepared(statement, native, values, bytesMax), this.succeeded)
+      return andThen(this.runPrepared(statement, native, values, limit), this.succeeded)
     }
 
+    this.db.limitValues(limit?.valueBytesMax ?? sqliteValueBytesMax)
     this.hasRunSinceSeen = true
     this.current = statement
     this.refusal = undefined
@@ -431,7 +430,7 @@ export class SqlConnection {
     statement: Statement,
     native: NativeStatement,
     values: SqlValue[],
-    bytesMax: number,
+    limit: ResultLimit | undefined,
   ): Eventual<SqlResult> {
     const { kind, pragma, slots } = statement
     if (pragma !== undefined && !reachesSqlite(pragma)) return ignorePragma(pragma)
@@ -439,13 +438,13 @@ export class SqlConnection {
     const { columns, columnTypes } = native
     const parameters = nativeArgumentsOf(slots, values)
     if (columns.length > 0)
-      return andThen(native.all(parameters, bytesMax), (rows): SqlResult => {
+      return andThen(native.all(parameters, limit), (rows): SqlResult => {
         const lastInsertRowid = isInsert(statement) ? this.lastInsertRowid() : undefined
         return { type: 'result', columns, columnTypes, rows, changes: 0, lastInsertRowid }
       })
 
     // `run` would stop at the first row, of which `incremental_vacuum` has an empty one for each page.
-    if (pragma !== undefined) return andThen(native.all([], Infinity), () => noResult)
+    if (pragma !== undefined) return andThen(native.all([], undefined), () => noResult)
 
     return andThen(native.run(parameters), ({ changes, lastInsertRowid }): SqlResult => {
       // After any other statement, SQLite still reports the count of the last write.

@@ -38,7 +38,7 @@ test('a prepared statement does not keep large parameters', () => {
   const prepare = vi.spyOn(db, 'prepare')
   const statement = new LocalDatabase(db).prepare('SELECT length(?)')
 
-  expect(statement.all(['x'.repeat(2000)] as NativeArguments, Infinity)).toEqual([[2000n]])
+  expect(statement.all(['x'.repeat(2000)] as NativeArguments, undefined)).toEqual([[2000n]])
 
   expect(prepare.mock.results[0]?.value.expandedSQL).toBe('SELECT length(NULL)')
 })

@@ -95,7 +95,7 @@ export class StatementRunner {
 
     // A statement that fails may have had effects too.
     const running = orElse(
-      () => writer.run(statement, values, writer.session.resultBytesMax, this.checkEffects),
+      () => writer.run(statement, values, writer.session.resultLimit, this.checkEffects),
       (error) => {
         if (writer.db.isOpen) this.noteEffects(statement)
         throw error

@@ -7,6 +7,7 @@
  * @module
  */
 import type { MessagePort } from 'node:worker_threads'
+import type { SqlValue } from '../../database.ts'
 import { openWithExtensionsCode, type Extensions } from '../../extensions.ts'
 import { bytesPerValue } from '../../interactive/result-size.ts'
 import type { Authorizer, NativeArguments } from '../sql/database.ts'
@@ -25,19 +26,34 @@ export interface ThreadData {
 export type Request = { readonly connection: number } & (
   | { readonly type: 'open'; readonly path: string; readonly options: object; readonly extensions: Extensions }
   | { readonly type: 'exec' | 'prepare' | 'rows'; readonly sql: string }
-  | { readonly type: 'run'; readonly sql: string; readonly parameters: NativeArguments }
-  /** The response has no value if the rows exceed `bytesMax`. */
-  | { readonly type: 'all'; readonly sql: string; readonly parameters: NativeArguments; readonly bytesMax: number }
-  /** Fetches the next rows of the last `all`. */
-  | { readonly type: 'more' }
+  | ({ readonly type: 'run' } & Execution)
+  /** The response has the last `Slice`, or no value if the member has refused the rows. */
+  | ({ readonly type: 'all'; readonly isLimited: boolean } & Execution)
   /** With `isSilent`, the thread sends no response. */
   | { readonly type: 'close'; readonly isSilent: boolean }
   | { readonly type: 'stop' }
 )
 
+export interface Execution {
+  readonly sql: string
+  readonly parameters: NativeArguments
+  readonly valueBytesMax: number
+}
+
+/** Consecutive rows of a result. */
+export interface Slice {
+  readonly rows: SqlValue[][]
+  /** The size of the result up to their end. */
+  readonly bytes: number
+}
+
+/** The thread waits until the member has answered with a number. */
 export interface Question {
   readonly question: Parameters<Authorizer>
 }
+
+/** What the thread may send before its response. It offers each slice but the last, and sends it if the answer is 1. */
+export type Interim = Question | { readonly offeredBytes: number } | { readonly rows: SqlValue[][] }
 
 export interface Response {
   readonly value?: unknown
@@ -60,8 +76,6 @@ export const program: string = `
   const connections = new Map()
   let actions = []
   let isUsersSql = false
-  let rowsLeft = []
-  let nextRow = 0
   ${openWithExtensionsCode}
   ${finalizeCode}
 
@@ -74,27 +88,30 @@ export const program: string = `
     }
   }
 
-  function send(message) {
-    port.postMessage(message)
+  function send(message, transferred) {
+    port.postMessage(message, transferred)
     Atomics.add(signals, ${counters.toMember}, 1)
     Atomics.notify(signals, ${counters.toMember})
   }
 
   // Requests to close may arrive while a statement waits for an answer.
   const postponed = []
+  function ask(question) {
+    send(question)
+    for (;;) {
+      const message = receive()
+      if (typeof message === 'number') return message
+      postponed.push(message)
+    }
+  }
+
   function authorize(...action) {
     if (!isUsersSql) return 0
     if (!refusableActions.includes(action[0])) {
       actions.push(action)
       return 0
     }
-
-    send({ question: action })
-    for (;;) {
-      const message = receive()
-      if (typeof message === 'number') return message
-      postponed.push(message)
-    }
+    return ask({ question: action })
   }
 
   function prepare(connection, sql) {
@@ -119,30 +136,29 @@ export const program: string = `
     return connection.statements.get(sql) ?? prepare(connection, sql)
   }
 
-  function rowsWithin(bytesMax, source) {
-    const rows = []
-    let bytes = 0
-    try {
-      for (const row of source) {
-        for (const value of row) bytes += ${bytesPerValue} + (value?.length ?? 0)
-        if (bytes > bytesMax) return undefined
-        rows.push(row)
-      }
-      return rows
-    } finally {
-      // This resets a statement that has failed. See result-size.ts.
-      source.return()
-    }
+  function statementToRun(connection, { sql, valueBytesMax }) {
+    if (connection.db.limits !== undefined) connection.db.limits.length = valueBytesMax
+    return statementOf(connection, sql)
   }
 
-  function nextSlice() {
-    const start = nextRow
-    for (let bytes = 0; bytes < ${sliceBytes} && nextRow < rowsLeft.length; nextRow++)
-      for (const value of rowsLeft[nextRow]) bytes += 16 + (value?.length ?? 0)
+  function sendInSlices(source) {
+    let rows = []
+    let bytes = 0
+    let sentBytes = 0
 
-    const slice = { rows: rowsLeft.slice(start, nextRow), hasMore: nextRow < rowsLeft.length }
-    if (!slice.hasMore) rowsLeft = []
-    return slice
+    for (const row of source) {
+      rows.push(row)
+      for (const value of row) bytes += ${bytesPerValue} + (value?.length ?? 0)
+      if (bytes - sentBytes < ${sliceBytes}) continue
+      if (ask({ offeredBytes: bytes }) !== 1) return undefined
+
+      // A copy of a large blob would stay in this thread's memory until its next garbage collection.
+      const largeBlobs = row.filter((value) => value?.byteLength > ${sliceBytes})
+      send({ rows }, largeBlobs.map(({ buffer }) => buffer))
+      rows = []
+      sentBytes = bytes
+    }
+    return { rows, bytes }
   }
 
   const handlers = {
@@ -157,17 +173,21 @@ export const program: string = `
       const statement = prepare(connection, sql)
       return { length: statement.sourceSQL.length, columns: statement.columns() }
     },
-    run: (connection, { sql, parameters }) => statementOf(connection, sql).run(...parameters),
-    all(connection, { sql, parameters, bytesMax }) {
-      const statement = statementOf(connection, sql)
-      const rows = bytesMax === Infinity ? statement.all(...parameters) : rowsWithin(bytesMax, statement.iterate(...parameters))
-      if (rows === undefined) return undefined
+    run: (connection, request) => statementToRun(connection, request).run(...request.parameters),
+    all(connection, request) {
+      const statement = statementToRun(connection, request)
 
-      rowsLeft = rows
-      nextRow = 0
-      return nextSlice()
+      // Without a limit, a result that has no end must fill this thread's heap, and not the member's.
+      if (!request.isLimited) return sendInSlices(statement.all(...request.parameters))
+
+      const source = statement.iterate(...request.parameters)
+      try {
+        return sendInSlices(source)
+      } finally {
+        // This resets a statement that has failed. See result-size.ts.
+        source.return()
+      }
     },
-    more: nextSlice,
     close({ db }, { connection }) {
       connections.delete(connection)
       db.close()

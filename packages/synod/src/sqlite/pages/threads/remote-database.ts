@@ -1,14 +1,16 @@
 import type { StatementColumnMetadata, StatementResultingChanges } from 'node:sqlite'
 import type { SqlValue } from '../../database.ts'
 import { checkNothingFollows } from '../../interactive/one-statement.ts'
-import { ResultTooLarge } from '../../interactive/result-size.ts'
+import { sqliteValueBytesMax, type ResultLimit } from '../../interactive/result-size.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import type { Authorizer, Database, NativeArguments, NativeStatement } from '../sql/database.ts'
-import type { Request, Response } from './program.ts'
+import type { Execution, Request, Response, Slice } from './program.ts'
 
-interface Slice {
-  readonly rows: SqlValue[][]
-  readonly hasMore: boolean
+/** Takes the slices of a result that is on its way from the thread. */
+export interface RowReceiver {
+  /** Whether the result may have this size. */
+  accepts(bytes: number): boolean
+  add(rows: readonly SqlValue[][]): void
 }
 
 /** What a connection needs of its thread. */
@@ -19,7 +21,7 @@ interface ThreadLink {
   send(request: Request): void
   /** Blocks until the thread has responded. */
   call(database: RemoteDatabase, request: Request): Response
-  start(database: RemoteDatabase, request: Request, sql: string): Promise<Response>
+  start(database: RemoteDatabase, request: Request, sql: string, receiver?: RowReceiver): Promise<Response>
 }
 
 /** A connection on another thread. */
@@ -30,6 +32,7 @@ export class RemoteDatabase implements Database {
   /** The connection's number on its thread. */
   private readonly connection: number
   private isClosed = false
+  private valueBytesMax = sqliteValueBytesMax
 
   constructor(thread: ThreadLink, connection: number) {
     this.thread = thread
@@ -47,6 +50,10 @@ export class RemoteDatabase implements Database {
   /** A call to the member for each row would be far too slow, so the thread uses SQLite's own functions. */
   useInputs(): void {}
 
+  limitValues(bytesMax: number): void {
+    this.valueBytesMax = bytesMax
+  }
+
   exec(sql: string): void {
     this.call({ type: 'exec', connection: this.connection, sql })
   }
@@ -61,26 +68,47 @@ export class RemoteDatabase implements Database {
     const { length, columns } = prepared as { length: number; columns: StatementColumnMetadata[] }
     checkNothingFollows(sql, length)
 
+    const executionWith = (parameters: NativeArguments): Execution => ({
+      sql,
+      parameters,
+      valueBytesMax: this.valueBytesMax,
+    })
     return {
       columns: columns.map(({ name }) => name),
       columnTypes: columns.map(({ type }) => type ?? ''),
-      all: (parameters, bytesMax) => this.all(sql, parameters, bytesMax),
-      run: (parameters) => this.start<StatementResultingChanges>({ type: 'run', connection, sql, parameters }, sql),
+      all: (parameters, limit) => this.all(executionWith(parameters), limit),
+      run: (parameters) =>
+        this.start<StatementResultingChanges>({ type: 'run', connection, ...executionWith(parameters) }, sql),
       // The thread limits its statements by itself.
       close: () => {},
     }
   }
 
-  private async all(sql: string, parameters: NativeArguments, bytesMax: number): Promise<SqlValue[][]> {
-    const { connection } = this
-    const first = await this.start<Slice | undefined>({ type: 'all', connection, sql, parameters, bytesMax }, sql)
-    if (first === undefined) throw new ResultTooLarge(bytesMax)
+  private async all(execution: Execution, limit: ResultLimit | undefined): Promise<SqlValue[][]> {
+    const rows: SqlValue[][] = []
+    let refusal: unknown
 
-    for (let slice = first; slice.hasMore;) {
-      slice = await this.start<Slice>({ type: 'more', connection }, sql)
-      for (const row of slice.rows) first.rows.push(row)
+    const receiver: RowReceiver = {
+      accepts: (bytes) => {
+        try {
+          limit?.check(bytes)
+          return true
+        } catch (error) {
+          refusal = error
+          return false
+        }
+      },
+      add: (slice) => {
+        for (const row of slice) rows.push(row)
+      },
     }
-    return first.rows
+
+    const request: Request = { type: 'all', connection: this.connection, ...execution, isLimited: limit !== undefined }
+    const last = await this.start<Slice | undefined>(request, execution.sql, receiver)
+    if (last === undefined || !receiver.accepts(last.bytes)) throw refusal
+
+    receiver.add(last.rows)
+    return rows
   }
 
   commit(): Promise<unknown> {
@@ -102,9 +130,9 @@ export class RemoteDatabase implements Database {
     return this.valueOf(this.thread.call(this, request))
   }
 
-  private async start<Value>(request: Request, sql: string): Promise<Value> {
+  private async start<Value>(request: Request, sql: string, receiver?: RowReceiver): Promise<Value> {
     if (!this.thread.isAlive) throw new Error("the statement's thread has ended")
-    return this.valueOf(await this.thread.start(this, request, sql)) as Value
+    return this.valueOf(await this.thread.start(this, request, sql, receiver)) as Value
   }
 
   private valueOf({ value, error, isTransaction, actions }: Response): unknown {

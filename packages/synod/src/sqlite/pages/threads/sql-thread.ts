@@ -4,8 +4,16 @@ import { StorageFailure } from '../../../machine/index.ts'
 import type { Extensions } from '../../extensions.ts'
 import type { Database } from '../sql/database.ts'
 import { refusableActions } from '../sql/rules.ts'
-import { counters, program, type Question, type Request, type Response, type ThreadData } from './program.ts'
-import { RemoteDatabase } from './remote-database.ts'
+import {
+  counters,
+  program,
+  type Interim,
+  type Question,
+  type Request,
+  type Response,
+  type ThreadData,
+} from './program.ts'
+import { RemoteDatabase, type RowReceiver } from './remote-database.ts'
 
 /** A thread with connections to SQLite. It runs one statement at a time. A simulation has its own kind. */
 export interface SqlThread {
@@ -25,6 +33,7 @@ export type StartThread = () => Promise<SqlThread>
 /** The request to which the thread has yet to respond. */
 interface Exchange {
   readonly database: RemoteDatabase
+  readonly receiver: RowReceiver | undefined
   readonly resolve: (response: Response) => void
 }
 
@@ -75,7 +84,7 @@ export class WorkerThread implements SqlThread {
     this.port = port
     this.signals = signals
 
-    port.on('message', (message: Question | Response) => this.received(message))
+    port.on('message', (message: Interim | Response) => this.received(message))
     worker.on('error', (error) => this.ended(messageOf(error)))
     worker.on('exit', () => this.ended('it has exited'))
     port.unref()
@@ -114,14 +123,14 @@ export class WorkerThread implements SqlThread {
   }
 
   /** Sends a request that may take long, on behalf of the statement `sql`. */
-  start(database: RemoteDatabase, request: Request, sql: string): Promise<Response> {
+  start(database: RemoteDatabase, request: Request, sql: string, receiver?: RowReceiver): Promise<Response> {
     assert(this.isAlive && this.exchange === undefined, 'the thread is idle')
     this.statement = { sql, since: performance.now() }
     this.worker.ref()
     this.send(request)
 
     return new Promise((resolve) => {
-      this.exchange = { database, resolve }
+      this.exchange = { database, receiver, resolve }
     })
   }
 
@@ -131,11 +140,13 @@ export class WorkerThread implements SqlThread {
     Atomics.notify(this.signals, counters.toThread)
   }
 
-  private received(message: Question | Response): void {
+  private received(message: Interim | Response): void {
     const { exchange } = this
     if (exchange === undefined) return
 
     if ('question' in message) this.send(exchange.database.authorize(...message.question))
+    else if ('offeredBytes' in message) this.send(Number(exchange.receiver?.accepts(message.offeredBytes)))
+    else if ('rows' in message) exchange.receiver?.add(message.rows)
     else this.respond(message)
   }
 
