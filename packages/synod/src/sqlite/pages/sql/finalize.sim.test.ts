@@ -39,7 +39,7 @@ function openDatabase(): DatabaseSync {
 }
 
 function run(connection: SqlConnection, sql: string): unknown {
-  return connection.run(statementOf(sql), [], Infinity, () => {})
+  return connection.run(statementOf(sql), [], undefined, () => {})
 }
 
 test('a connection closes the statements that leave its cache', () => {
