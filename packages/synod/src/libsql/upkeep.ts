@@ -1,9 +1,9 @@
 import { immediately } from '../platform/eventual.ts'
 import { messageOf, Rejected, Unknown, type Logger } from '../core/index.ts'
+import { needsUpkeep } from '../machine/index.ts'
 import type { Replica } from '../replicate/replica.ts'
 import { SqlError, type SqlChange } from '../sqlite/interactive/contract.ts'
 import type { SqlSource } from './source.ts'
-import { LibsqlStorage } from './storage.ts'
 
 interface UpkeepParts {
   readonly replica: Pick<Replica, 'local' | 'machine'>
@@ -53,7 +53,7 @@ export class Upkeep {
     const { storage } = machine.state
 
     const isLeading = member.refusal === undefined && member.status.leading
-    return isLeading && storage instanceof LibsqlStorage && storage.needsUpkeep
+    return isLeading && needsUpkeep(storage)
   }
 }
 

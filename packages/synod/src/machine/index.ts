@@ -20,7 +20,12 @@ export { StorageFailure, type StorageFiles, type StorageProgress } from './contr
 export type { ApplyContext, CommandContext } from './contract/command-context.ts'
 export type { DigestSource, Storage, StorageMachine, StorageOptions } from './contract/storage.ts'
 export { checkSynchronous, type Synchronous } from './values/state-checks.ts'
-export { databaseStorageOf, refusalOfMigrationsIn, type DatabaseStorage } from './contract/database-storage.ts'
+export {
+  databaseStorageOf,
+  needsUpkeep,
+  refusalOfMigrationsIn,
+  type DatabaseStorage,
+} from './contract/database-storage.ts'
 
 // Running a machine on a member
 export { libsqlVersions, MachineCode, wrongKindMessage, type CodeSums } from './apply/machine-code.ts'

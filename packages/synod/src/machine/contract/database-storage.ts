@@ -29,6 +29,9 @@ export interface DatabaseStorage {
   /** While this is true, a switch to another version waits in the log. */
   readonly delaysMigration?: boolean
 
+  /** Whether the database needs a transaction for its own sake, as to return unused space. */
+  readonly needsUpkeep?: boolean
+
   /** Whether a migration has yet to take effect, with the next save. The machine saves at the end of its log entry. */
   readonly awaitsSaveAfterMigration?: boolean
 }
@@ -42,4 +45,10 @@ export function databaseStorageOf(storage: object): DatabaseStorage | undefined 
 export function refusalOfMigrationsIn(storage: object, version: number): string | undefined {
   const database: Partial<DatabaseStorage> = storage
   return database.refusalOfMigrations?.(version)
+}
+
+/** Like `refusalOfMigrationsIn`, this asks the simulator's wrapper too. */
+export function needsUpkeep(storage: object): boolean {
+  const database: Partial<DatabaseStorage> = storage
+  return database.needsUpkeep === true
 }

@@ -1,6 +1,13 @@
 import { isInstance, overlay } from '../../core/index.ts'
 import type { SnapshotSink, SnapshotSource } from '../../core/index.ts'
-import { decodeValue, encodeValue, recorderOf, refusalOfMigrationsIn, StorageFailure } from '../../machine/index.ts'
+import {
+  decodeValue,
+  encodeValue,
+  recorderOf,
+  needsUpkeep,
+  refusalOfMigrationsIn,
+  StorageFailure,
+} from '../../machine/index.ts'
 import type {
   CommandContext,
   DigestSource,
@@ -261,6 +268,10 @@ class StrictStorage implements AnyStorage, RecordingStorage {
 
   refusalOfMigrations(version: number): string | undefined {
     return refusalOfMigrationsIn(this.storage, version)
+  }
+
+  get needsUpkeep(): boolean {
+    return needsUpkeep(this.storage)
   }
 
   digest(): DigestSource {
