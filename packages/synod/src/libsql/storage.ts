@@ -406,7 +406,7 @@ export class LibsqlStorage
 }
 
 /** SQLite needs real files for a WAL, so a simulation uses some in memory. A container has only 64 MB for those. */
-function placeForSimulation(): string {
+export function placeForSimulation(): string {
   const inMemory = '/dev/shm'
   if (!existsSync(inMemory)) return tmpdir()
 

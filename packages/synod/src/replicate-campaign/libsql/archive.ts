@@ -15,7 +15,6 @@ import type { SqlState } from '../../sqlite/interactive/contract.ts'
 import { lineagesIn, lossBetween, metricOf, surveyOf } from '../archive/contents.ts'
 import { SimulatedStore, type StoreChange } from '../archive/simulated-store.ts'
 import { Violation } from '../guarantees.ts'
-import { checkRehearsal, SecondWriter } from './archive-forks.ts'
 import type { LibsqlGuarantee } from './guarantees.ts'
 import { append, hasBulkRows, readDatabase, statesOf, type FinalState } from './ledger.ts'
 import { fullMachine } from './machines.ts'
@@ -49,8 +48,6 @@ export class ArchiveTrial {
   /** The first violation inside the store. Thrown there, it would only look like a failure of the store. */
   private violation: unknown
   private final: FinalState | undefined
-  /** The copy of the cluster that appears last, and the cluster's state after that. */
-  private fork: { readonly writer: SecondWriter; readonly final: FinalState } | undefined
 
   constructor(plan: ArchivePlan, seed: number, trial: () => LibsqlTrial) {
     this.plan = plan
@@ -106,7 +103,7 @@ export class ArchiveTrial {
     return this.plan.skewMs === 0 ? 0 : borrowedTimeErrorMs
   }
 
-  /** Ends the store's faults, and checks that the archive catches up, keeps up, and then rests. Then forks it. */
+  /** Ends the store's faults, and checks that the archive catches up, keeps up, and then rests. */
   async finish(): Promise<void> {
     const { replicas, checks } = this.trial()
     this.hasFaults = false
@@ -128,12 +125,6 @@ export class ArchiveTrial {
 
     this.final = await replicas.replica().read(readDatabase)
     if (this.violation !== undefined) throw this.violation
-
-    const writer = new SecondWriter(this.store, this.stream)
-    await this.writeAndWait()
-    await this.writeAndWait()
-    await replicas.sleep(recoveryMs)
-    this.fork = { writer, final: await replicas.replica().read(readDatabase) }
   }
 
   /** The second write waits for the next round. Short sleeps keep the simulator from skipping over the uploads. */
@@ -171,20 +162,6 @@ export class ArchiveTrial {
       const time = this.timeBetween(from.time, to.time)
       this.checkTime(await this.restore(store, { time }), time)
     }
-
-    await this.checkOtherHistories()
-  }
-
-  private async checkOtherHistories(): Promise<void> {
-    const { checks } = this.trial()
-    const { writer, final } = present(this.fork, 'the scenario has ended')
-    await writer.check(checks, final, async (store, lineage) => restoreDatabase(store, undefined, lineage))
-
-    // The copies from the time of the faults lack the last writes.
-    const earlier = this.copies.filter(({ isComplete }) => !isComplete)
-    const complete = present(this.copies.at(-1), 'the last copy is complete')
-    const rehearsedIndex = earlier.length === 0 ? 0 : (surveyOf(pick(this.stream, earlier).store).end?.index ?? 0)
-    await checkRehearsal(checks, complete.store, rehearsedIndex)
   }
 
   /** Prefers the moment of a response, where a mistake of a millisecond shows. */
@@ -243,7 +220,8 @@ function isBelowUnrecordedBase({ lineage, listing }: Survey, key: string): boole
 
 const sameState = 'a restore has the state that the cluster had then'
 
-async function restoreDatabase(
+/** Returns the database at `target`, or by default at the end. Throws if the lineage has any damage. */
+export async function restoreDatabase(
   store: MemoryStore,
   target: Target | undefined,
   lineage = lineagesIn(store)[0],

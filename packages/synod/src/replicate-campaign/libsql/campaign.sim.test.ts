@@ -4,6 +4,7 @@ import { testSeed } from '../../../../../scripts/seed.ts'
 import { libsqlGuarantees, type LibsqlCoverageGoal } from './guarantees.ts'
 import { ampleTimeLimit, libsqlPlanOf, type LibsqlPlan } from './plan.ts'
 import { runLibsqlPlan } from './run.ts'
+import { transitionGuarantees } from './transitions/guarantees.ts'
 
 // Goal: transactions are strictly serializable through faults, and succeed without them.
 // Method: run the campaign of `synod simulate libsql`, from seeds that change with every commit.
@@ -25,7 +26,8 @@ const usualGoals: LibsqlCoverageGoal[] = [
 function freshPlan(kind: PlanKind, hasArchive: boolean): LibsqlPlan {
   for (let seed = testSeed(); ; seed++) {
     const plan = libsqlPlanOf(seed)
-    const isOfKind = plan.members === 3 && isDeepStrictEqual(plan, { ...plan, ...kind })
+    const isOfKind =
+      plan.transition === undefined && plan.members === 3 && isDeepStrictEqual(plan, { ...plan, ...kind })
     const hasRightArchive = hasArchive ? plan.archive?.skewMs === 0 : plan.archive === undefined
     if (isOfKind && hasRightArchive && plan.hasMigrations === hasArchive) return plan
   }
@@ -44,7 +46,7 @@ test('a fresh seed with an ample time limit and a switch to pages with threads m
   const { failure, checks } = await runLibsqlPlan(plan)
 
   expect(failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
-  expect(checks.inForce).toEqual(new Set(libsqlGuarantees))
+  expect(checks.inForce).toEqual(new Set(libsqlGuarantees).difference(new Set(transitionGuarantees)))
   expect([...checks.counts.keys()]).toEqual(expect.arrayContaining(usualGoals))
 })
 

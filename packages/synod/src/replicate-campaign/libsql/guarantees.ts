@@ -1,3 +1,5 @@
+import { transitionCoverageGoals, transitionGuarantees } from './transitions/guarantees.ts'
+
 /** The guarantees that `synod simulate libsql` checks. A failed run names one of them. */
 export const libsqlGuarantees = [
   'a transaction is applied to the state that it saw',
@@ -28,8 +30,7 @@ export const libsqlGuarantees = [
   'the archive catches up',
   'the archive has a write within five seconds',
   'an idle cluster uploads nothing',
-  'a second writer costs no write',
-  'a recovery finds the lineage with all writes',
+  ...transitionGuarantees,
 ] as const
 
 export type LibsqlGuarantee = (typeof libsqlGuarantees)[number]
@@ -59,7 +60,6 @@ export const libsqlCoverageGoals = [
   'large transactions that were committed',
   'queries on threads',
   'read transactions that outlasted a write',
-  'lineages with a fork',
   'reads',
   'reads before a write of their client',
   'reads that were local',
@@ -77,6 +77,7 @@ export const libsqlCoverageGoals = [
   'transactions that a conflict aborted',
   'transactions that reached the time limit',
   'writes and commits on threads',
+  ...transitionCoverageGoals,
 ] as const
 
 export type LibsqlCoverageGoal = (typeof libsqlCoverageGoals)[number]

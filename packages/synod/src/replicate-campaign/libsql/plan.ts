@@ -2,10 +2,13 @@ import type { EngineName } from '../../assembly/names/index.ts'
 import type { RandomState } from '../../core/index.ts'
 import { chance, Draws, pick } from '../../simulator/index.ts'
 import { engines } from '../plan.ts'
+import { transitionPlanOf, transitionPlanText, type TransitionPlan } from './transitions/plan.ts'
 
 /** What one seed of `synod simulate libsql` does. The seed also determines the calls and the faults. */
 export interface LibsqlPlan {
   readonly seed: number
+  /** If it is set, the run is a short one, and takes only its engine, its limits and its calls from this plan. */
+  readonly transition: TransitionPlan | undefined
   readonly engine: EngineName
   readonly members: 3 | 5
   /** The limit on a transaction, in milliseconds. */
@@ -78,6 +81,7 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
 
   return {
     seed,
+    transition: transitionPlanOf(seed),
     engine: pick(stream, engines),
     members: chance(stream, 0.1) ? 5 : 3,
     timeLimit: faults === 'failovers' ? ampleTimeLimit : pick(stream, [30, 150, ampleTimeLimit]),
@@ -116,6 +120,8 @@ function drawArchivePlan(stream: RandomState): ArchivePlan {
 }
 
 export function libsqlPlanText(plan: LibsqlPlan): string {
+  if (plan.transition !== undefined) return transitionPlanText(plan.transition, plan.engine)
+
   const parts = [`${plan.members} members of ${plan.engine}`, storageTexts[plan.storage], faultTexts[plan.faults]]
   parts.push(`a time limit of ${plan.timeLimit} ms`)
   if (plan.keepsLog) parts.push('a long log')

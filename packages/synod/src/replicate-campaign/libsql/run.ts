@@ -11,6 +11,7 @@ import { fullMachine, replayMachine } from './machines.ts'
 import type { LibsqlPlan } from './plan.ts'
 import { playLibsqlScenario } from './scenario.ts'
 import { SlowStatements } from './slow-statements.ts'
+import { runTransition } from './transitions/run.ts'
 import { LibsqlTrial, type LibsqlReplicas } from './trial.ts'
 
 /** In the simulator's usual chunks, a snapshot of some megabytes would take minutes. */
@@ -21,6 +22,8 @@ export async function runLibsqlPlan(
   plan: LibsqlPlan,
   beat?: () => void,
 ): Promise<Run<LibsqlGuarantee, LibsqlCoverageGoal>> {
+  if (plan.transition !== undefined) return runTransition(plan, plan.transition, beat)
+
   const checks: LibsqlChecks = new Checks()
   const backups = new Backups()
   const timeline = new Timeline(() => replicas.now, beat)

@@ -37,7 +37,7 @@ export async function playLibsqlScenario(trial: LibsqlTrial): Promise<void> {
 }
 
 /** Each member creates the tables, so that its local reads find them. */
-async function createTables(trial: LibsqlTrial): Promise<void> {
+export async function createTables(trial: LibsqlTrial): Promise<void> {
   const isCreatedOn = async (member: string): Promise<boolean> => {
     const creation = trial.callerOf(member).client.batch([...createSchema], 'write')
     const { outcome } = await creation.then(() => ({ outcome: 'committed' }), failureOf)

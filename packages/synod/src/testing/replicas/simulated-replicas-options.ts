@@ -36,6 +36,10 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly keepsLog?: boolean
   /** @internal The size of the chunks in which snapshots are sent, unless `keepsLog` is set. */
   readonly snapshotChunkBytes?: number
+  /** @internal The members' data directories at the start, by member and by file name, and their cluster's ID. */
+  readonly directories?:
+    | { readonly cluster: string; readonly files: ReadonlyMap<string, ReadonlyMap<string, Uint8Array>> }
+    | undefined
   /** @internal Stores the backups that the scenario takes. */
   readonly writeBackup?: WriteBackup
   /** @internal Builds each member's archiver. */

@@ -18,6 +18,7 @@ import { MachineCode, refusalOfMigrationsIn, type Machine, type StorageMachine }
 import { defaultMemberOptions, writeContact, type MemberOptions } from '../../member/index.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
 import { defaultTimeout } from '../../replicate/execution/abandonment.ts'
+import { restoredMarker } from '../../replicate/base/lineage.ts'
 import type { LocalMember, MachineMember } from '../../replicate/base/local-member.ts'
 import type { MemberHost } from '../../replicate/base/member-host.ts'
 import type { MachineApi } from '../../machine/index.ts'
@@ -25,7 +26,7 @@ import { nameIn } from '../../replicate/base/names.ts'
 import type { PeerConnection } from '../../replicate/base/peer-failures.ts'
 import { Replica } from '../../replicate/replica.ts'
 import { Replicated } from '../../replicate/replicated.ts'
-import { drawBottlenecks, Draws, VirtualSignatures, World } from '../../simulator/index.ts'
+import { drawBottlenecks, Draws, VirtualSignatures, World, type VirtualDisk } from '../../simulator/index.ts'
 import { smallMemberOptions } from '../member-world.ts'
 import { Disturbances } from './disturbances.ts'
 import { IdleTime } from './idle-time.ts'
@@ -154,6 +155,8 @@ export class SimulatedReplicas<
         start: (member) => this.startProcess(member),
         disturbed: options.observer?.disturbed,
       })
+
+    for (const [member, files] of options.directories?.files ?? []) this.diskOf(member).revert(files)
     for (const node of this.members) this.start(node)
   }
 
@@ -176,6 +179,7 @@ export class SimulatedReplicas<
       ...(isByzantine && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
       description: { name: nameIn(self), clientUrls: [] },
       host: this.hostOf(self, ports),
+      isRestored: this.diskOf(self).files.has(restoredMarker),
       perform,
       holdUpgrade: this.options.holding?.has(self),
       limits: this.options.limits,
@@ -223,7 +227,7 @@ export class SimulatedReplicas<
 
   private identityOf(self: NodeId): MemberIdentity {
     // Any cluster ID will do, as long as all members have the same.
-    const cluster = '00000000000000c1'
+    const cluster = this.options.directories?.cluster ?? '00000000000000c1'
     // A contact normally holds a member's name and addresses. The simulated network needs no addresses.
     const contacts = Object.fromEntries(this.initialMembers.map((name) => [name, writeContact({ name })]))
 
@@ -369,6 +373,11 @@ export class SimulatedReplicas<
   /** @internal Lets the scenario propose any operation in a member's name, as a faulty member can. */
   localMember(member: NodeId): Pick<LocalMember, 'submit' | 'incarnation'> {
     return present(this.replicas.get(member), `there is a member ${member}`).local
+  }
+
+  /** @internal Returns a member's disk, so that the scenario can copy it or fill it. */
+  diskOf(member: NodeId): VirtualDisk {
+    return this.world.node(member).disk
   }
 
   /** Returns a random integer below `alternatives`, determined by the seed. */
