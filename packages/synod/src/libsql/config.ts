@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { aBoolean, aFunction, anyValue, aPositiveNumber, aString, checkOptions } from '../core/index.ts'
-import { isPlainObject, messageOf, oneOf } from '../core/index.ts'
+import { isPlainObject, messageOf, oneOf, WaitMeter } from '../core/index.ts'
 import type { Advice, Logger, Rule, Rules } from '../core/index.ts'
 import { checkClients } from '../replicate/clients/options.ts'
 import type { ReplicateOptions } from '../replicate/options.ts'
@@ -120,6 +120,8 @@ export interface Settings extends ClientSettings, Pick<Config, 'signal'> {
   readonly optionTexts: OptionTexts
   /** The member's storage counts its statements here. */
   readonly paths: PathCounts
+  /** The member's storage notes here how many queries wait for a thread. */
+  readonly threadQueue: WaitMeter
   readonly extensions: Extensions
   readonly http: HttpSettings | undefined
   readonly member: MemberConfig & { readonly log: Logger }
@@ -228,15 +230,15 @@ export function readConfig(config: Config): Settings {
   const readTimeLimit = Math.max(transactionTimeLimits.uncontended, 600_000)
   const file = url === undefined ? undefined : pathInFileUrl(url)
   const extensions = checkedExtensions(config.extensions ?? [])
-  const paths = new PathCounts()
-  const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit, extensions, paths })
+  const counters = { paths: new PathCounts(), threadQueue: new WaitMeter(() => performance.now()) }
+  const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit, extensions, ...counters })
   const http = config.http === undefined ? undefined : checkHttp(config.http, member)
   const importedFile = readJoin(config.join) === true ? undefined : file
 
   const optionTexts = optionTextsOf({ ...given, url: file, extensions, reads, statementTimeLimit, switchToPages })
   const own = { setup, signal, intMode, setupTimeLimit }
   const shared = { member, http, optionTexts, importedFile, extensions, reads, transactionTimeLimits, switchToPages }
-  return { ...own, ...shared, paths }
+  return { ...own, ...shared, ...counters }
 }
 
 /** Returns absolute paths, because the process may change its working directory. Throws if one cannot be loaded. */

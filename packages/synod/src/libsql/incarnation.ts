@@ -99,10 +99,10 @@ export class Incarnation implements Claimant {
     })
     this.newestOpening = pendingCalls.track(opening)
 
-    const ownMetrics = (): string => this.sqlMetrics() + (this.url?.metrics() ?? '')
-    const member = this.starting.then(({ replicated }) =>
-      clientMember({ replicated, pendingCalls, servesCalls: () => gate.isOpen, ownMetrics }),
-    )
+    const member = this.starting.then((running) => {
+      const ownMetrics = (): string => this.sqlMetrics(running) + (this.url?.metrics() ?? '')
+      return clientMember({ replicated: running.replicated, pendingCalls, servesCalls: () => gate.isOpen, ownMetrics })
+    })
     // The program need not await `member`, and `reportFailedStart` logs the error.
     member.catch(() => undefined)
 
@@ -122,8 +122,9 @@ export class Incarnation implements Claimant {
     }
   }
 
-  private sqlMetrics(): string {
-    return exposition(sqlMetrics, this.settings.paths)
+  private sqlMetrics({ transactions }: Running): string {
+    const { paths, threadQueue } = this.settings
+    return exposition(sqlMetrics, { paths, threadQueue, lockQueue: transactions.lockQueue })
   }
 
   private async detach(gate: Gate): Promise<void> {
@@ -165,16 +166,11 @@ export class Incarnation implements Claimant {
     await claimDirectory(member.data, this).catch(throwWithCode)
 
     const replicated = await this.launch().catch(throwWithCode)
-    this.url?.started(replicated, () => this.sqlMetrics())
+    const options = { timeLimits, reads, guestWrites: guestWrites() }
+    const running = { replicated, transactions: new Transactions<SqlState, SqlChange>(replicated, options) }
 
-    return {
-      replicated,
-      transactions: new Transactions<SqlState, SqlChange>(replicated, {
-        timeLimits,
-        reads,
-        guestWrites: guestWrites(),
-      }),
-    }
+    this.url?.started(replicated, () => this.sqlMetrics(running))
+    return running
   }
 
   /** Calls time out while the start waits for something, but not while it works, as during an import. */

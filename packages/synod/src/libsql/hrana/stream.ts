@@ -251,14 +251,14 @@ export class Stream {
     }
   }
 
-  /** Rolls back the transaction, and gives up a BEGIN that waits. A write that is under way may still be applied. */
+  /** Rolls back the transaction, and gives up the statements that wait. A write that is under way may still be applied. */
   close(): void {
     if (this.isClosed) return
     this.isClosed = true
     this.storedSql.clear()
 
     if (this.isRunning || this.needsMemory) this.isSettled = false
-    if (!this.isSettled) this.connection.close()
+    if (!this.isSettled) this.connection.abandon()
   }
 }
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { dirname } from 'node:path'
-import { messageOf, type Logger, type SnapshotSource } from '../../core/index.ts'
+import { messageOf, type Logger, type SnapshotSource, type WaitMeter } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import type { DigestSource, PageWrites, StorageFiles, WriteRecorder } from '../../machine/index.ts'
 import type { QueryRequest, QueryResult } from '../../replicate/admin/sql-access.ts'
@@ -42,6 +42,8 @@ export interface StatementOptions {
   readonly startThread?: StartThread | undefined
   /** Gets the path of each statement. */
   readonly paths?: PathCounts | undefined
+  /** Gets the number of queries that wait for a thread. */
+  readonly threadQueue?: WaitMeter | undefined
   /** Only a simulation sets these two limits, so that its short runs reach them. */
   readonly checkpointFrames?: number | undefined
   readonly undoLogBytes?: number | undefined
@@ -78,7 +80,7 @@ export class PageStorage {
   private readonly staged: StagedParts
   private readonly database: PageDatabase
   private readonly queries: PageQueries
-  private readonly views = new Views()
+  private readonly views = new Views((view) => this.queries.pool.withdraw(view))
   private readonly threads: Threads
   private readonly reserve: DiskReserve | undefined
   private readonly readTimeLimit: number
@@ -139,7 +141,7 @@ export class PageStorage {
       this.applied = applied
       this.staged = staged
       this.database = database
-      this.queries = new PageQueries({ database, threads, views: this.views })
+      this.queries = new PageQueries({ database, threads, views: this.views, threadQueue: options.threadQueue })
 
       this.checkpoints = this.createCheckpoints(options)
       this.durable = isDurable ? this.createDurableState(bookmark) : undefined

@@ -27,13 +27,22 @@ export class Views {
   /** In the order in which they were opened. */
   private readonly open = new Set<View>()
   private change: Resolvers<void> | undefined
+  private readonly ended: (view: View) => void
+
+  /** `ended` is called once for each view. */
+  constructor(ended: (view: View) => void) {
+    this.ended = ended
+  }
 
   add(view: View): void {
     this.open.add(view)
   }
 
   end(view: View, reason: string): void {
-    if (this.open.delete(view)) view.endReason = reason
+    if (this.open.delete(view)) {
+      view.endReason = reason
+      this.ended(view)
+    }
     this.notify()
   }
 

@@ -1,9 +1,10 @@
-import { Queue } from '../../../core/index.ts'
+import type { WaitMeter } from '../../../core/index.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import type { IndexHeader } from '../file/wal-index.ts'
 import { isFit, newReader } from '../sql/readers.ts'
 import type { SqlConnection } from '../sql/sql-connection.ts'
 import type { View } from '../views.ts'
+import { ReadQueue } from './read-queue.ts'
 import type { SqlThread } from './sql-thread.ts'
 import type { Threads } from './threads.ts'
 
@@ -69,24 +70,33 @@ export class ReadPool {
   private idle: ReadThread[] = []
   private readonly busy = new Set<ReadThread>()
   private starting = 0
-  private readonly waiting = new Queue<(lent: ReadThread | undefined) => void>()
+  private readonly waiting: ReadQueue<ReadThread>
   /** Whether queries have waited since the last `review`, and none of them has got a thread. */
   private isStalled = false
 
-  constructor(threads: Threads, file: DatabaseFile) {
+  constructor(threads: Threads, file: DatabaseFile, meter: WaitMeter | undefined) {
     this.threads = threads
     this.file = file
+    this.waiting = new ReadQueue(meter)
   }
 
-  /** Resolves with undefined if there is no thread, and none can start. Otherwise `giveBack` must follow. */
-  take(): Promise<ReadThread | undefined> {
+  /**
+   * Resolves with undefined if the view has ended, or if there is no thread, and none can start. Otherwise `giveBack`
+   * must follow.
+   */
+  take(view: View): Promise<ReadThread | undefined> {
     return new Promise((resolve) => {
-      this.waiting.push(resolve)
+      this.waiting.add(view, resolve)
       this.serve()
 
       const isNeeded = this.waiting.length > this.starting
       if (isNeeded && this.size < usualThreads) void this.grow()
     })
+  }
+
+  /** Called when a view has ended. Its query stops waiting. */
+  withdraw(view: View): void {
+    this.waiting.withdraw(view)
   }
 
   giveBack(lent: ReadThread): void {
@@ -114,7 +124,7 @@ export class ReadPool {
         this.busy.add(lent)
       }
       this.isStalled = false
-      this.waiting.shift()?.(lent)
+      this.waiting.serveFirst(lent)
     }
   }
 
