@@ -78,6 +78,7 @@ export class ReadTransaction implements OpenTransaction<SqlChange> {
         return outcome
       })
     },
+    describe: (sql) => this.#view.describe(sql),
     finish: () => undefined,
   }
 

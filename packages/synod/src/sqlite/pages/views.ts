@@ -9,6 +9,7 @@ export interface View {
   readonly schemaId: number
   readonly session: SqlSession
   readonly settings: SessionState['settings']
+  readonly hasForeignKeys: boolean
   /** Whether it belongs to a read transaction, whose program may keep it open. */
   readonly isTransaction: boolean
   readonly openedAt: number

@@ -67,6 +67,8 @@ export class SqlConnection {
   effects: Effects = noEffects()
   /** Whether SQLite cannot load the schema, because that uses a function which this connection has replaced. */
   rejectsDefinition = false
+  /** The value of `PRAGMA foreign_keys`. */
+  hasForeignKeys = true
   /** On a reader: what `changes()` and the similar functions return in the next query. */
   clientsCounters: CounterValues = initialSessionState
   private readonly prepared = new StatementCache<Prepared>({
@@ -251,6 +253,12 @@ export class SqlConnection {
       if (pragma !== this.settings.get(name)) this.applySetting(pragma ?? `PRAGMA ${name} = ${defaultValue}`)
     }
     this.noteSettings(settings)
+  }
+
+  /** No transaction may be open. */
+  useForeignKeys(isOn: boolean): void {
+    if (isOn !== this.hasForeignKeys) this.db.exec(`PRAGMA foreign_keys = ${isOn ? 'ON' : 'OFF'}`)
+    this.hasForeignKeys = isOn
   }
 
   /** Synod's own transactions switch the client's `defer_foreign_keys` off too. */

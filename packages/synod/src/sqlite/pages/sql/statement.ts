@@ -5,10 +5,11 @@
  */
 import { tokensOfOne } from '../../interactive/one-statement.ts'
 import { slotsOf, type Slots } from '../../interactive/parameters.ts'
+import type { SqlSession } from '../../interactive/session.ts'
 import { kindOf, parsePragma, verbOf, type Pragma, type StatementKind } from '../../interactive/statement-kind.ts'
 import { foldCase, type Token } from '../../statements/sql-tokens.ts'
 import { parseColumnChange, type ColumnChange } from './column-change.ts'
-import { StatementCache } from './statement-cache.ts'
+import { cachedLengthMax, StatementCache } from './statement-cache.ts'
 import { mayUseTimeZone } from './time-zone.ts'
 
 export interface Statement {
@@ -59,6 +60,14 @@ export function tryStatementOf(sql: string): Statement | undefined {
   } catch {
     return undefined
   }
+}
+
+/**
+ * Whether the member must not wait while SQLite prepares the statement. Even a short text can be made to take minutes,
+ * as with common table expressions that each read the one before twice. Only clients that may write are trusted not to.
+ */
+export function mayPrepareSlowly({ isReadOnly }: SqlSession, sql: string): boolean {
+  return isReadOnly || sql.length > cachedLengthMax
 }
 
 function parse(sql: string): Statement {

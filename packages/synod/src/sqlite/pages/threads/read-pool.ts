@@ -12,6 +12,8 @@ import type { Threads } from './threads.ts'
 const usualThreads = 2
 /** A thread whose statement has passed the time limit does not count. */
 const threadsMax = 8
+/** Read-only sessions get this many threads at most. Here a thread counts for as long as its statement runs. */
+const readOnlyThreadsMax = threadsMax / 2
 /** A thread that is not needed for this many calls of `review`, about half a minute, ends unless it is the last. */
 const idleReviewsMax = 600
 
@@ -21,6 +23,8 @@ export class ReadThread {
   idleReviews = 0
   /** When it was last lent to a query. */
   lentAt = 0
+  /** Whether that query's session may only read. */
+  isLentReadOnly = false
   private readonly file: DatabaseFile
   private reader: SqlConnection | undefined
   /** The commit that the open read transaction sees. */
@@ -32,13 +36,15 @@ export class ReadThread {
   }
 
   /** Returns a connection that sees this commit, or undefined if the file cannot show it at the moment. */
-  at(header: IndexHeader, view: Pick<View, 'settings' | 'schemaId'>, isWriting: boolean): SqlConnection | undefined {
+  at(header: IndexHeader, view: View, isWriting: boolean): SqlConnection | undefined {
     if (this.reader !== undefined && !isFit(this.reader, view.settings, view.schemaId)) this.reader.close()
     if (this.reader?.db.isOpen !== true) this.reader = newReader(this.file.connectOn(this.thread, { readOnly: true }))
     const { reader } = this
-    if (this.header === header && reader.db.isTransaction) return reader
+    const isReadOpen = this.header === header && reader.db.isTransaction
+    if (isReadOpen && reader.hasForeignKeys === view.hasForeignKeys) return reader
 
     this.endRead()
+    reader.useForeignKeys(view.hasForeignKeys)
     this.header = header
     if (!this.file.beginRead(reader.db, header, isWriting)) return undefined
     if (reader.tryAdvanceTo(header)) return reader
@@ -62,7 +68,7 @@ export class ReadThread {
   }
 }
 
-/** Lends threads to queries, in the order of their requests. */
+/** Lends threads to queries. Read-only sessions have a queue of their own, so that they cannot crowd out the others. */
 export class ReadPool {
   private readonly threads: Threads
   private readonly file: DatabaseFile
@@ -70,14 +76,16 @@ export class ReadPool {
   private idle: ReadThread[] = []
   private readonly busy = new Set<ReadThread>()
   private starting = 0
-  private readonly waiting: ReadQueue<ReadThread>
+  private readonly usualQueue: ReadQueue<ReadThread>
+  private readonly readOnlyQueue: ReadQueue<ReadThread>
   /** Whether queries have waited since the last `review`, and none of them has got a thread. */
   private isStalled = false
 
   constructor(threads: Threads, file: DatabaseFile, meter: WaitMeter | undefined) {
     this.threads = threads
     this.file = file
-    this.waiting = new ReadQueue(meter)
+    this.usualQueue = new ReadQueue(meter)
+    this.readOnlyQueue = new ReadQueue(meter)
   }
 
   /**
@@ -86,17 +94,33 @@ export class ReadPool {
    */
   take(view: View): Promise<ReadThread | undefined> {
     return new Promise((resolve) => {
-      this.waiting.add(view, resolve)
+      this.queueOf(view).add(view, resolve)
       this.serve()
 
-      const isNeeded = this.waiting.length > this.starting
+      const isNeeded = this.usualQueue.length + this.readOnlyQueue.length > this.starting
       if (isNeeded && this.size < usualThreads) void this.grow()
     })
   }
 
   /** Called when a view has ended. Its query stops waiting. */
   withdraw(view: View): void {
-    this.waiting.withdraw(view)
+    this.queueOf(view).withdraw(view)
+  }
+
+  private queueOf({ session }: View): ReadQueue<ReadThread> {
+    return session.isReadOnly ? this.readOnlyQueue : this.usualQueue
+  }
+
+  /** The queue whose turn it is, which is the one that has fewer threads. Undefined if no query may have a thread. */
+  private get dueQueue(): ReadQueue<ReadThread> | undefined {
+    const usualQueue = this.usualQueue.length > 0 ? this.usualQueue : undefined
+    if (this.readOnlyQueue.length === 0) return usualQueue
+
+    const readOnlyThreads = [...this.busy].filter(({ isLentReadOnly }) => isLentReadOnly).length
+    if (readOnlyThreads >= readOnlyThreadsMax) return usualQueue
+
+    const hasFewer = readOnlyThreads < this.busy.size - readOnlyThreads
+    return hasFewer || usualQueue === undefined ? this.readOnlyQueue : usualQueue
   }
 
   giveBack(lent: ReadThread): void {
@@ -111,7 +135,7 @@ export class ReadPool {
   }
 
   private serve(): void {
-    while (this.waiting.length > 0) {
+    for (let queue = this.dueQueue; queue !== undefined; queue = this.dueQueue) {
       const lent = this.idle.pop()
       if (lent?.thread.isAlive === false) continue
 
@@ -121,10 +145,11 @@ export class ReadPool {
       if (lent !== undefined) {
         lent.idleReviews = 0
         lent.lentAt = performance.now()
+        lent.isLentReadOnly = queue === this.readOnlyQueue
         this.busy.add(lent)
       }
       this.isStalled = false
-      this.waiting.serveFirst(lent)
+      queue.serveFirst(lent)
     }
   }
 
@@ -140,7 +165,7 @@ export class ReadPool {
   /** Call it periodically. It starts and stops threads. */
   review(): void {
     if (this.isStalled && this.starting === 0 && this.size < threadsMax) void this.grow()
-    this.isStalled = this.waiting.length > 0
+    this.isStalled = this.dueQueue !== undefined
 
     for (const unused of this.idle) unused.idleReviews++
     const [oldest, ...others] = this.idle
