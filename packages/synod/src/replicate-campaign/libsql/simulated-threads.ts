@@ -20,7 +20,7 @@ export interface StatementTiming {
 
 export interface ThreadsWorld {
   sleep(milliseconds: number): Promise<void>
-  /** Called once whenever a statement or a commit begins on a thread. */
+  /** Called once whenever a statement, a slow preparation or a commit begins on a thread. */
   timingOf(sql: string): StatementTiming
 }
 
@@ -129,8 +129,16 @@ class ThreadDatabase extends LocalDatabase {
   }
 
   override prepare(sql: string): NativeStatement {
+    this.thread.checkIdle()
+    return this.prepareForThread(sql)
+  }
+
+  override async prepareSlow(sql: string): Promise<NativeStatement> {
+    return this.thread.run(sql, () => this.prepareForThread(sql))
+  }
+
+  private prepareForThread(sql: string): NativeStatement {
     const { thread } = this
-    thread.checkIdle()
 
     const native = super.prepare(sql)
     return {

@@ -41,6 +41,8 @@ export interface Database {
   rows(sql: string): SqlValue[][]
   /** Throws if another statement follows the first. */
   prepare(sql: string): NativeStatement
+  /** Like `prepare`, for a statement for which that may take long. */
+  prepareSlow(sql: string): Eventual<NativeStatement>
   commit(): Eventual<unknown>
   close(): void
 }
@@ -123,6 +125,10 @@ export class LocalDatabase implements Database {
         if (this.db.isOpen) finalize(native)
       },
     }
+  }
+
+  prepareSlow(sql: string): Eventual<NativeStatement> {
+    return this.prepare(sql)
   }
 
   commit(): Eventual<unknown> {

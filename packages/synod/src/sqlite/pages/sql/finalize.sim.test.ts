@@ -1,7 +1,9 @@
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { runInThisContext } from 'node:vm'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { program, type Request } from '../threads/program.ts'
+import { present } from '../../../core/index.ts'
+import { program, type Request, type Response } from '../threads/program.ts'
+import { RemoteDatabase } from '../threads/remote-database.ts'
 import { LocalDatabase } from './database.ts'
 import { finalize, finalizeCode } from './finalize.ts'
 import { Plans } from './plans.ts'
@@ -76,39 +78,58 @@ test('a plan leaves no statement open', () => {
   expect(countOpen()).toBe(0)
 })
 
-/** Runs a thread's code on this thread, where its statements can be watched. */
-function runThreadProgram(texts: readonly string[]): void {
-  const requests: Request[] = [
-    { type: 'open', connection: 1, path: ':memory:', options: {}, extensions: [] },
-    ...texts.map((sql): Request => ({ type: 'prepare', connection: 1, sql })),
-    { type: 'stop', connection: 0 },
-  ]
-  const port = { postMessage: (message: unknown) => expect(message).not.toHaveProperty('error') }
+/** Returns a connection whose thread's code runs on this thread, where its statements can be watched. */
+function connectToThreadProgram(): RemoteDatabase {
+  const requests: Request[] = []
+  const responses: Response[] = []
+  const port = { postMessage: (response: Response) => responses.push(response) }
   const threads = {
     workerData: { port, signals: new Int32Array(new SharedArrayBuffer(8)), refusableActions: [] },
-    parentPort: port,
-    receiveMessageOnPort: () => ({ message: requests.shift() }),
+    parentPort: { postMessage: () => {} },
+    receiveMessageOnPort: () => ({ message: requests.shift() ?? { type: 'stop' } }),
   }
-
   const getBuiltinModule = (name: string): unknown =>
     name === 'node:worker_threads' ? threads : process.getBuiltinModule(name)
-  runInThisContext(`(process) => { ${program} }`)({ getBuiltinModule })
+
+  // The code ends with its loop over the requests, which becomes a function here.
+  const [setup, loop] = program.split("parentPort.postMessage('ready')")
+  const serve = runInThisContext(`(process) => { ${setup}; return () => { ${loop} } }`)({ getBuiltinModule })
+
+  const send = (request: Request): void => {
+    requests.push(request)
+    serve()
+  }
+  const call = (_: RemoteDatabase, request: Request): Response => {
+    send(request)
+    return present(responses.pop(), 'the thread has responded')
+  }
+  const start = async (from: RemoteDatabase, request: Request): Promise<Response> => call(from, request)
+
+  const db = new RemoteDatabase({ isAlive: true, statement: undefined, send, call, start }, 1)
+  db.call({ type: 'open', connection: 1, path: ':memory:', options: {}, extensions: [] })
+  onTestFinished(() => db.close())
+  return db
 }
 
-test('a thread closes the statements that leave its cache', () => {
+test('a thread closes the statements that leave its cache', async () => {
+  const connection = new SqlConnection(connectToThreadProgram())
   const countOpen = watchStatements()
 
-  runThreadProgram(longQueries)
+  for (const sql of longQueries) await run(connection, sql)
 
-  expect(countOpen()).toBeLessThanOrEqual(21)
+  expect(countOpen()).toBeLessThanOrEqual(10)
 })
 
-test('a thread closes a statement that it prepares again', () => {
+test('a thread closes a long statement at once, whether that has run, was described, or was refused', async () => {
+  const connection = new SqlConnection(connectToThreadProgram())
   const countOpen = watchStatements()
+  const long = `SELECT length('${'x'.repeat(cachedLengthMax)}')`
 
-  runThreadProgram(['SELECT 1', 'SELECT 1'])
+  await run(connection, long)
+  await connection.describe(statementOf(long))
+  await expect(run(connection, `${long}; DROP TRIGGER next`)).rejects.toThrow('several statements')
 
-  expect(countOpen()).toBe(1)
+  expect(countOpen()).toBe(0)
 })
 
 test.each([

@@ -1,7 +1,7 @@
 import { andThen, orElse, type Eventual } from '../../../platform/eventual.ts'
 import { messageOf } from '../../../core/index.ts'
 import type { SqlValue } from '../../database.ts'
-import { NeedsTransaction, type SqlArguments, type SqlResult } from '../../interactive/contract.ts'
+import { NeedsTransaction, ViewEnded, type SqlArguments, type SqlResult } from '../../interactive/contract.ts'
 import { nativeArgumentsOf, slotValuesOf } from '../../interactive/parameters.ts'
 import { ignorePragma, noResult } from '../../interactive/pragmas.ts'
 import { sqliteValueBytesMax, type ResultLimit } from '../../interactive/result-size.ts'
@@ -18,7 +18,7 @@ import { refreshFullTextTables } from './full-text.ts'
 import { allowsGrouping, groupObstacles } from './grouping.ts'
 import { reachesSqlite, refusalOf } from './rules.ts'
 import { cachedLengthMax, StatementCache } from './statement-cache.ts'
-import { isInsert, type Statement } from './statement.ts'
+import { isInsert, mayPrepareSlowly, type Statement } from './statement.ts'
 import { withViewsExpanded } from './view-expansion.ts'
 
 /** What SQLite's authorizer has reported about a statement, including its triggers. */
@@ -71,6 +71,8 @@ export class SqlConnection {
   hasForeignKeys = true
   /** On a reader: what `changes()` and the similar functions return in the next query. */
   clientsCounters: CounterValues = initialSessionState
+  /** On a reader: whether the next statement is that of a read-only session. */
+  servesReadOnlySession = false
   private readonly prepared = new StatementCache<Prepared>({
     extraSizeOf: ({ actions }) => actions * sizeOfAction,
     release: ({ native }) => native.close(),
@@ -316,56 +318,58 @@ export class SqlConnection {
     if (statement.kind === 'none') return noResult
     const values = slotValuesOf(statement.slots, given)
 
-    const runChecked = (): Eventual<SqlResult> => {
-      const prepared = this.prepare(statement)
+    const runChecked = (prepared: Prepared): Eventual<SqlResult> => {
       check(prepared)
       if (statement.checksIntegrity) this.aside(() => refreshFullTextTables(this.db))
 
-      const { native } = this.withClientsCounters(statement, prepared)
-      return andThen(this.runPrepared(statement, native, values, limit), this.succeeded)
+      const running = andThen(this.withClientsCounters(statement, prepared), ({ native }) =>
+        this.runPrepared(statement, native, values, limit),
+      )
+      return andThen(running, this.succeeded)
     }
 
     this.db.limitValues(limit?.valueBytesMax ?? sqliteValueBytesMax)
     this.hasRunSinceSeen = true
     this.current = statement
     this.refusal = undefined
-    return orElse(runChecked, this.failed)
+    return orElse(() => andThen(this.prepare(statement), runChecked), this.failed)
   }
 
   /** Returns a statement's columns. Other kinds than these have none, and some take effect while they are prepared. */
-  describe(statement: Statement): SqlResult {
+  describe(statement: Statement): Eventual<SqlResult> {
     if (!['query', 'explain', 'write'].includes(statement.kind)) return noResult
+
+    const conclude = ({ native: { columns, columnTypes } }: Prepared): SqlResult =>
+      this.succeeded({ ...noResult, columns, columnTypes })
 
     this.current = statement
     this.refusal = undefined
-    try {
-      const { columns, columnTypes } = this.prepare(statement).native
-      return this.succeeded({ ...noResult, columns, columnTypes })
-    } catch (error) {
-      return this.failed(error)
-    }
+    return orElse(() => andThen(this.prepare(statement), conclude), this.failed)
   }
 
   /** Returns what runs in place of a statement that is prepared and allowed. See counters.ts. */
-  protected withClientsCounters(statement: Statement, original: Prepared): Prepared {
+  protected withClientsCounters(statement: Statement, original: Prepared): Eventual<Prepared> {
     if (original.readCounters.size === 0 || statement.kind !== 'query') return original
     return this.queryWithCounters(statement, original, this.clientsCounters)
   }
 
-  protected queryWithCounters({ sql }: Statement, original: Prepared, values: CounterValues): Prepared {
-    const replaced = this.prepareInPlaceOf(original, withCallsReplaced(sql, values))
-    if (replaced.readCounters.size === 0) return replaced
+  protected queryWithCounters({ sql }: Statement, original: Prepared, values: CounterValues): Eventual<Prepared> {
+    return andThen(this.prepareInPlaceOf(original, withCallsReplaced(sql, values)), (replaced) => {
+      if (replaced.readCounters.size === 0) return replaced
 
-    // The remaining calls are in views.
-    const expanded = this.aside(() => withViewsExpanded(sql, this.db))
-    return this.prepareInPlaceOf(original, withCallsReplaced(expanded, values))
+      // The remaining calls are in views.
+      const expanded = this.aside(() => withViewsExpanded(sql, this.db))
+      return this.prepareInPlaceOf(original, withCallsReplaced(expanded, values))
+    })
   }
 
   /** Keeps the original's columns, whose names come from its text. */
-  protected prepareInPlaceOf(original: Prepared, sql: string): Prepared {
+  protected prepareInPlaceOf(original: Prepared, sql: string): Eventual<Prepared> {
     const { columns, columnTypes } = original.native
-    const prepared = this.prepareText(sql)
-    return { ...prepared, native: { ...prepared.native, columns, columnTypes } }
+    return andThen(this.prepareText(sql), (prepared) => ({
+      ...prepared,
+      native: { ...prepared.native, columns, columnTypes },
+    }))
   }
 
   /** Lets `work` run Synod's own SQL, to which the rules do not apply, although a user's statement is under way. */
@@ -394,7 +398,7 @@ export class SqlConnection {
     while (this.singleUse.length > 0) this.singleUse.pop()?.close()
   }
 
-  private prepare(statement: Statement): Prepared {
+  private prepare(statement: Statement): Eventual<Prepared> {
     const { sql, kind, pragma } = statement
     const cached = this.prepared.get(sql)
     if (cached !== undefined) {
@@ -406,32 +410,42 @@ export class SqlConnection {
 
     const isReusable = kind === 'query' || kind === 'write' || kind === 'savepoint'
     const isCached = isReusable && sql.length <= cachedLengthMax
-    return isCached ? this.prepared.add(sql, this.prepareWithEffects(sql)) : this.prepareText(sql)
+    if (!isCached) return this.prepareText(sql)
+
+    return andThen(this.prepareWithEffects(sql), (prepared) => this.prepared.add(sql, prepared))
   }
 
   /** A setting takes effect before SQLite has parsed the rest of its pragma. If that failed, nobody would note it. */
   private checkSyntax(sql: string): void {
+    this.effects = noEffects()
     this.ignoresPragma = true
     try {
-      this.prepareText(sql)
+      this.db.prepare(sql).close()
     } finally {
       this.ignoresPragma = false
     }
   }
 
   /** The result is closed when the current statement ends. */
-  private prepareText(sql: string): Prepared {
-    const prepared = this.prepareWithEffects(sql)
-    this.singleUse.push(prepared.native)
-    return prepared
+  private prepareText(sql: string): Eventual<Prepared> {
+    return andThen(this.prepareWithEffects(sql), (prepared) => {
+      this.singleUse.push(prepared.native)
+      return prepared
+    })
   }
 
-  private prepareWithEffects(sql: string): Prepared {
+  private prepareWithEffects(sql: string): Eventual<Prepared> {
     this.effects = noEffects()
     this.actions = 0
 
-    const native = this.db.prepare(sql)
-    return Object.assign(this.effects, { native, actions: this.actions })
+    const isSlow = mayPrepareSlowly({ isReadOnly: this.servesReadOnlySession }, sql)
+    const preparing = isSlow ? this.db.prepareSlow(sql) : this.db.prepare(sql)
+
+    return andThen(preparing, (native) => {
+      // The member may have moved to other files meanwhile.
+      if (!this.db.isOpen) throw new ViewEnded("the statement's connection was closed")
+      return Object.assign(this.effects, { native, actions: this.actions })
+    })
   }
 
   private runPrepared(

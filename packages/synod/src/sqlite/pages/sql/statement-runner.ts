@@ -112,6 +112,9 @@ export class StatementRunner {
   }
 
   private readonly checkEffects = ({ writtenTables, optimizes }: Effects): void => {
+    // Preparing may have taken a while.
+    this.parts.checkNotStopped()
+
     const { session } = this.writer
     if (session.isReadOnly && optimizes) throw readOnlyError()
     checkFiresNoLostTrigger(session, writtenTables)

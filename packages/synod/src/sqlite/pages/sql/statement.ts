@@ -66,7 +66,7 @@ export function tryStatementOf(sql: string): Statement | undefined {
  * Whether the member must not wait while SQLite prepares the statement. Even a short text can be made to take minutes,
  * as with common table expressions that each read the one before twice. Only clients that may write are trusted not to.
  */
-export function mayPrepareSlowly({ isReadOnly }: SqlSession, sql: string): boolean {
+export function mayPrepareSlowly({ isReadOnly }: Pick<SqlSession, 'isReadOnly'>, sql: string): boolean {
   return isReadOnly || sql.length > cachedLengthMax
 }
 

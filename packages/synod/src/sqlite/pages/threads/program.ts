@@ -25,7 +25,10 @@ export interface ThreadData {
 
 export type Request = { readonly connection: number } & (
   | { readonly type: 'open'; readonly path: string; readonly options: object; readonly extensions: Extensions }
-  | { readonly type: 'exec' | 'prepare' | 'rows'; readonly sql: string }
+  | { readonly type: 'exec' | 'rows'; readonly sql: string }
+  /** The thread keeps the statement under this number until it gets `finalize`, to which it sends no response. */
+  | { readonly type: 'prepare'; readonly statement: number; readonly sql: string }
+  | { readonly type: 'finalize'; readonly statement: number; readonly isSilent: true }
   | ({ readonly type: 'run' } & Execution)
   /** The response has the last `Slice`, or no value if the member has refused the rows. */
   | ({ readonly type: 'all'; readonly isLimited: boolean } & Execution)
@@ -35,7 +38,7 @@ export type Request = { readonly connection: number } & (
 )
 
 export interface Execution {
-  readonly sql: string
+  readonly statement: number
   readonly parameters: NativeArguments
   readonly valueBytesMax: number
 }
@@ -50,6 +53,8 @@ export interface Slice {
 /** The thread waits until the member has answered with a number. */
 export interface Question {
   readonly question: Parameters<Authorizer>
+  /** The actions that the thread has allowed by itself since its last question. */
+  readonly actions: readonly Parameters<Authorizer>[]
 }
 
 /** What the thread may send before its response. It offers each slice but the last, and sends it if the answer is 1. */
@@ -59,14 +64,13 @@ export interface Response {
   readonly value?: unknown
   readonly error?: { readonly message: string; readonly code: unknown; readonly errcode: unknown }
   readonly isTransaction: boolean
-  /** The actions that the thread has allowed by itself. */
-  readonly actions: readonly Parameters<Authorizer>[]
+  readonly actions: Question['actions']
 }
 
 /** Receiving a message blocks the member, so one has about this many bytes of rows at most. */
 const sliceBytes = 2 ** 18
-/** The member prepares a statement before it runs it. One that is no longer cached here is prepared again. */
-const cachedLengthMax = 2 ** 21
+/** For the same reason, the thread asks about any action once it has this many to report. */
+const actionsMax = 1000
 
 export const program: string = `
   const { workerData, parentPort, receiveMessageOnPort } = process.getBuiltinModule('node:worker_threads')
@@ -107,38 +111,24 @@ export const program: string = `
 
   function authorize(...action) {
     if (!isUsersSql) return 0
-    if (!refusableActions.includes(action[0])) {
+    if (!refusableActions.includes(action[0]) && actions.length < ${actionsMax}) {
       actions.push(action)
       return 0
     }
-    return ask({ question: action })
+    return ask({ question: action, actions: actions.splice(0) })
   }
 
-  function prepare(connection, sql) {
-    if (connection.cachedLength > ${cachedLengthMax}) {
-      for (const cached of connection.statements.values()) finalize(cached)
-      connection.statements.clear()
-      connection.cachedLength = 0
-    }
-
-    const statement = connection.db.prepare(sql)
+  function prepare(db, sql) {
+    const statement = db.prepare(sql)
     statement.setReadBigInts(true)
     statement.setReturnArrays(true)
     statement.setAllowBareNamedParameters(false)
-
-    if (connection.statements.has(sql)) finalize(connection.statements.get(sql))
-    connection.statements.set(sql, statement)
-    connection.cachedLength += sql.length + 1000
     return statement
   }
 
-  function statementOf(connection, sql) {
-    return connection.statements.get(sql) ?? prepare(connection, sql)
-  }
-
-  function statementToRun(connection, { sql, valueBytesMax }) {
+  function statementToRun(connection, { statement, valueBytesMax }) {
     if (connection.db.limits !== undefined) connection.db.limits.length = valueBytesMax
-    return statementOf(connection, sql)
+    return connection.statements.get(statement)
   }
 
   function sendInSlices(source) {
@@ -165,13 +155,21 @@ export const program: string = `
     open(_, { connection, path, options, extensions }) {
       const db = openWithExtensions(path, options, extensions)
       db.setAuthorizer(authorize)
-      connections.set(connection, { db, statements: new Map(), cachedLength: 0 })
+      connections.set(connection, { db, statements: new Map(), ownStatements: new Map() })
     },
     exec: ({ db }, { sql }) => db.exec(sql),
-    rows: (connection, { sql }) => statementOf(connection, sql).all(),
-    prepare(connection, { sql }) {
-      const statement = prepare(connection, sql)
-      return { length: statement.sourceSQL.length, columns: statement.columns() }
+    rows({ db, ownStatements }, { sql }) {
+      if (!ownStatements.has(sql)) ownStatements.set(sql, prepare(db, sql))
+      return ownStatements.get(sql).all()
+    },
+    prepare({ db, statements }, { statement, sql }) {
+      const prepared = prepare(db, sql)
+      statements.set(statement, prepared)
+      return { length: prepared.sourceSQL.length, columns: prepared.columns() }
+    },
+    finalize({ statements }, { statement }) {
+      finalize(statements.get(statement))
+      statements.delete(statement)
     },
     run: (connection, request) => statementToRun(connection, request).run(...request.parameters),
     all(connection, request) {
@@ -210,5 +208,5 @@ export const program: string = `
     if (request.isSilent !== true) send(response)
 
     // SQLite would keep a copy of the parameters for as long as the statement is cached. See database.ts.
-    if (request.parameters?.length > 0) connection?.statements.get(request.sql)?.iterate().return()
+    if (request.parameters?.length > 0) connection?.statements.get(request.statement)?.iterate().return()
   }`

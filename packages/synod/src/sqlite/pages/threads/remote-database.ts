@@ -4,13 +4,21 @@ import { checkNothingFollows } from '../../interactive/one-statement.ts'
 import { sqliteValueBytesMax, type ResultLimit } from '../../interactive/result-size.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import type { Authorizer, Database, NativeArguments, NativeStatement } from '../sql/database.ts'
-import type { Execution, Request, Response, Slice } from './program.ts'
+import type { Execution, Question, Request, Response, Slice } from './program.ts'
 
 /** Takes the slices of a result that is on its way from the thread. */
 export interface RowReceiver {
   /** Whether the result may have this size. */
   accepts(bytes: number): boolean
   add(rows: readonly SqlValue[][]): void
+}
+
+type Preparation = Extract<Request, { readonly type: 'prepare' }>
+
+/** The response to a `Preparation`. `length` is that of the text which SQLite has used. */
+interface Description {
+  readonly length: number
+  readonly columns: readonly StatementColumnMetadata[]
 }
 
 /** What a connection needs of its thread. */
@@ -27,11 +35,12 @@ interface ThreadLink {
 /** A connection on another thread. */
 export class RemoteDatabase implements Database {
   isTransaction = false
-  authorize: Authorizer = () => sqliteConstants().SQLITE_DENY
+  private authorize: Authorizer = () => sqliteConstants().SQLITE_DENY
   private readonly thread: ThreadLink
   /** The connection's number on its thread. */
   private readonly connection: number
   private isClosed = false
+  private lastStatement = 0
   private valueBytesMax = sqliteValueBytesMax
 
   constructor(thread: ThreadLink, connection: number) {
@@ -63,28 +72,50 @@ export class RemoteDatabase implements Database {
   }
 
   prepare(sql: string): NativeStatement {
-    const { connection } = this
-    const prepared = this.call({ type: 'prepare', connection, sql })
-    const { length, columns } = prepared as { length: number; columns: StatementColumnMetadata[] }
-    checkNothingFollows(sql, length)
+    const request = this.preparationOf(sql)
+    return this.statementFrom(request, this.call(request) as Description)
+  }
+
+  async prepareSlow(sql: string): Promise<NativeStatement> {
+    const request = this.preparationOf(sql)
+    return this.statementFrom(request, await this.start<Description>(request, sql))
+  }
+
+  private preparationOf(sql: string): Preparation {
+    return { type: 'prepare', connection: this.connection, statement: ++this.lastStatement, sql }
+  }
+
+  private statementFrom(
+    { connection, statement, sql }: Preparation,
+    { length, columns }: Description,
+  ): NativeStatement {
+    const close = (): void => {
+      if (this.isOpen) this.thread.send({ type: 'finalize', connection, statement, isSilent: true })
+    }
+
+    try {
+      checkNothingFollows(sql, length)
+    } catch (error) {
+      close()
+      throw error
+    }
 
     const executionWith = (parameters: NativeArguments): Execution => ({
-      sql,
+      statement,
       parameters,
       valueBytesMax: this.valueBytesMax,
     })
     return {
       columns: columns.map(({ name }) => name),
       columnTypes: columns.map(({ type }) => type ?? ''),
-      all: (parameters, limit) => this.all(executionWith(parameters), limit),
+      all: (parameters, limit) => this.all(sql, executionWith(parameters), limit),
       run: (parameters) =>
         this.start<StatementResultingChanges>({ type: 'run', connection, ...executionWith(parameters) }, sql),
-      // The thread limits its statements by itself.
-      close: () => {},
+      close,
     }
   }
 
-  private async all(execution: Execution, limit: ResultLimit | undefined): Promise<SqlValue[][]> {
+  private async all(sql: string, execution: Execution, limit: ResultLimit | undefined): Promise<SqlValue[][]> {
     const rows: SqlValue[][] = []
     let refusal: unknown
 
@@ -104,7 +135,7 @@ export class RemoteDatabase implements Database {
     }
 
     const request: Request = { type: 'all', connection: this.connection, ...execution, isLimited: limit !== undefined }
-    const last = await this.start<Slice | undefined>(request, execution.sql, receiver)
+    const last = await this.start<Slice | undefined>(request, sql, receiver)
     if (last === undefined || !receiver.accepts(last.bytes)) throw refusal
 
     receiver.add(last.rows)
@@ -133,6 +164,12 @@ export class RemoteDatabase implements Database {
   private async start<Value>(request: Request, sql: string, receiver?: RowReceiver): Promise<Value> {
     if (!this.thread.isAlive) throw new Error("the statement's thread has ended")
     return this.valueOf(await this.thread.start(this, request, sql, receiver)) as Value
+  }
+
+  /** Returns the authorizer's decision. */
+  answer({ question, actions }: Question): number {
+    for (const action of actions) this.authorize(...action)
+    return this.authorize(...question)
   }
 
   private valueOf({ value, error, isTransaction, actions }: Response): unknown {

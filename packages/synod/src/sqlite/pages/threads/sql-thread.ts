@@ -107,7 +107,7 @@ export class WorkerThread implements SqlThread {
     for (;;) {
       const message = this.receiveNow()
       if (!('question' in message)) return message
-      this.send(database.authorize(...message.question))
+      this.send(database.answer(message))
     }
   }
 
@@ -144,7 +144,7 @@ export class WorkerThread implements SqlThread {
     const { exchange } = this
     if (exchange === undefined) return
 
-    if ('question' in message) this.send(exchange.database.authorize(...message.question))
+    if ('question' in message) this.send(exchange.database.answer(message))
     else if ('offeredBytes' in message) this.send(Number(exchange.receiver?.accepts(message.offeredBytes)))
     else if ('rows' in message) exchange.receiver?.add(message.rows)
     else this.respond(message)
