@@ -224,7 +224,7 @@ const sameState = 'a restore has the state that the cluster had then'
 export async function restoreDatabase(
   store: MemoryStore,
   target: Target | undefined,
-  lineage = lineagesIn(store)[0],
+  lineage: string | undefined = lineagesIn(store)[0],
 ): Promise<FinalState> {
   const survey = await surveyLineage(store, present(lineage, 'the archive has a lineage'), {})
   const replayed = await replayArchive(survey, target, { store, machineFor: () => fullMachine() })

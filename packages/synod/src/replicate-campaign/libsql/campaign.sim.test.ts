@@ -1,10 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { expect, test } from 'vitest'
 import { testSeed } from '../../../../../scripts/seed.ts'
-import { libsqlGuarantees, type LibsqlCoverageGoal } from './guarantees.ts'
+import { longRunGuarantees, type LibsqlCoverageGoal } from './guarantees.ts'
 import { ampleTimeLimit, libsqlPlanOf, type LibsqlPlan } from './plan.ts'
 import { runLibsqlPlan } from './run.ts'
-import { transitionGuarantees } from './transitions/guarantees.ts'
 
 // Goal: transactions are strictly serializable through faults, and succeed without them.
 // Method: run the campaign of `synod simulate libsql`, from seeds that change with every commit.
@@ -46,7 +45,7 @@ test('a fresh seed with an ample time limit and a switch to pages with threads m
   const { failure, checks } = await runLibsqlPlan(plan)
 
   expect(failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
-  expect(checks.inForce).toEqual(new Set(libsqlGuarantees).difference(new Set(transitionGuarantees)))
+  expect(checks.inForce).toEqual(new Set(longRunGuarantees))
   expect([...checks.counts.keys()]).toEqual(expect.arrayContaining(usualGoals))
 })
 

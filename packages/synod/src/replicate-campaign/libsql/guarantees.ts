@@ -1,7 +1,7 @@
-import { transitionCoverageGoals, transitionGuarantees } from './transitions/guarantees.ts'
+import { transitionCoverageGoals, transitionGuarantees, type TransitionCoverageGoal } from './transitions/guarantees.ts'
 
-/** The guarantees that `synod simulate libsql` checks. A failed run names one of them. */
-export const libsqlGuarantees = [
+/** The guarantees that a long run checks. */
+export const longRunGuarantees = [
   'a transaction is applied to the state that it saw',
   'a transaction is applied at most once',
   'an acknowledged transaction is applied',
@@ -30,13 +30,14 @@ export const libsqlGuarantees = [
   'the archive catches up',
   'the archive has a write within five seconds',
   'an idle cluster uploads nothing',
-  ...transitionGuarantees,
 ] as const
 
-export type LibsqlGuarantee = (typeof libsqlGuarantees)[number]
+export type LibsqlGuarantee = (typeof longRunGuarantees)[number] | (typeof transitionGuarantees)[number]
 
-/** Situations that some runs should reach. */
-export const libsqlCoverageGoals = [
+/** The guarantees that `synod simulate libsql` checks. A failed run names one of them. */
+export const libsqlGuarantees: readonly LibsqlGuarantee[] = [...longRunGuarantees, ...transitionGuarantees]
+
+const longRunGoals = [
   'archived objects that were deleted',
   'backups that were restored',
   'backups with the rows of a large transaction',
@@ -77,7 +78,9 @@ export const libsqlCoverageGoals = [
   'transactions that a conflict aborted',
   'transactions that reached the time limit',
   'writes and commits on threads',
-  ...transitionCoverageGoals,
 ] as const
 
-export type LibsqlCoverageGoal = (typeof libsqlCoverageGoals)[number]
+export type LibsqlCoverageGoal = (typeof longRunGoals)[number] | TransitionCoverageGoal
+
+/** Situations that some runs should reach. */
+export const libsqlCoverageGoals: readonly LibsqlCoverageGoal[] = [...longRunGoals, ...transitionCoverageGoals]

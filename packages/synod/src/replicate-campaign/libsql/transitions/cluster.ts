@@ -147,7 +147,11 @@ export class Cluster {
   }
 
   /** Aims faults at the steps, until `work` has ended and the transition `isDone`. Calls go on, unless `isIdle`. */
-  async underFaults(work: () => Promise<void>, isDone: () => boolean, { isIdle = false } = {}): Promise<void> {
+  async underFaults(
+    work: () => Promise<void>,
+    isDone: () => boolean,
+    { isIdle }: { readonly isIdle: boolean },
+  ): Promise<void> {
     const { replicas, faults } = this
     this.callsLeft = isIdle ? 0 : callsMax
 

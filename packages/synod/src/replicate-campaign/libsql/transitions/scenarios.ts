@@ -64,7 +64,9 @@ export class Scenarios {
 
       const switched = new AbortController()
       const switchUnderFaults = async (): Promise<void> => {
-        await cluster.underFaults(deployAll, () => cluster.running.length > 0 && hasSwitched())
+        await cluster.underFaults(deployAll, () => cluster.running.length > 0 && hasSwitched(), {
+          isIdle: replicas.choose(5) === 0,
+        })
         await cluster.settle()
         await cluster.demandSoon('the cluster switches to pages once all members agree', hasSwitched)
         switched.abort()

@@ -6,8 +6,19 @@
 import { libsqlVersions, needsUpkeep } from '../../../machine/index.ts'
 import type { Replica } from '../../../replicate/replica.ts'
 
+type MemberStep =
+  | 'a member starts'
+  | 'a member begins to lead'
+  | 'a member begins to serve'
+  | 'a member gets the features for an archive'
+  | 'a member learns the name of a lineage'
+  | 'a member agrees to the switch'
+  | 'a member converts its file'
+  | 'a member proposes the first pages'
+  | 'a member has the common pages'
+
 /** Each condition holds from a step on, or for as long as it lasts. */
-export const memberSteps = {
+export const memberSteps: Readonly<Record<MemberStep, (replica: Replica) => boolean>> = {
   'a member starts': ({ state }) => state.name !== 'serving',
   'a member begins to lead': ({ local }) => local.status.leading,
   'a member begins to serve': ({ state }) => state.name === 'serving',
@@ -19,7 +30,7 @@ export const memberSteps = {
   'a member converts its file': hasOwnBytes,
   'a member proposes the first pages': (replica) => hasOwnBytes(replica) && replica.proposer.count > 0,
   'a member has the common pages': (replica) => hasPages(replica) && !hasOwnBytes(replica),
-} as const satisfies Record<string, (replica: Replica) => boolean>
+}
 
 export const storeSteps = [
   'the leader lists the archive',
@@ -30,7 +41,7 @@ export const storeSteps = [
   'the leader puts the record of the end',
 ] as const
 
-export type Step = keyof typeof memberSteps | (typeof storeSteps)[number]
+export type Step = MemberStep | (typeof storeSteps)[number]
 
 export const steps: readonly Step[] = [...(Object.keys(memberSteps) as Step[]), ...storeSteps]
 
