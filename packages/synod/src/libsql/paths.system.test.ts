@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
+import { GatedThreads } from '../../test/fixtures/sqlite/gated-threads.ts'
 import type { Client, Transaction } from '../api/libsql.ts'
 import { silent } from '../replicate/options.ts'
 
@@ -419,12 +420,14 @@ describe('a transaction', () => {
   })
 
   test.each([
-    { path: 'a reader', query: 'SELECT changes()' },
-    { path: 'its own connection', query: 'SELECT * FROM pragma_foreign_keys' },
+    { path: 'a reader', query: 'SELECT changes()', hasThreads: true },
+    { path: 'a thread', query: 'SELECT * FROM pragma_foreign_keys', hasThreads: true },
+    { path: 'its own connection', query: 'SELECT * FROM pragma_foreign_keys', hasThreads: false },
   ])(
     'of the mode `read` may write after a view has asked about the client on $path',
     { tags: 'linux' },
-    async ({ query }) => {
+    async ({ query, hasThreads }) => {
+      new GatedThreads().isForbidden = !hasThreads
       const [client, other] = await twoClients('CREATE TABLE t (v)', `CREATE VIEW last AS ${query}`)
       const transaction = await client.transaction('read')
       await transaction.execute('SELECT * FROM last')

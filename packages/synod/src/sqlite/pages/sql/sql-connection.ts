@@ -350,7 +350,11 @@ export class SqlConnection {
   /** Returns what runs in place of a statement that is prepared and allowed. See counters.ts. */
   protected withClientsCounters(statement: Statement, original: Prepared): Eventual<Prepared> {
     if (original.readCounters.size === 0 || statement.kind !== 'query') return original
-    return this.queryWithCounters(statement, original, this.clientsCounters)
+
+    // A reader has never written, so its own counters are 0.
+    const { clientsCounters } = this
+    if ([...original.readCounters].every((counter) => clientsCounters[counter] === 0n)) return original
+    return this.queryWithCounters(statement, original, clientsCounters)
   }
 
   protected queryWithCounters({ sql }: Statement, original: Prepared, values: CounterValues): Eventual<Prepared> {

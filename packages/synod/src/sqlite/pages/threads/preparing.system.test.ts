@@ -65,6 +65,19 @@ test("the member blocks for the preparation of none of a read-only token's state
   expect(blocking()).toEqual([])
 })
 
+test("a read-only token's counters are 0, so that the member need not rewrite its query", async () => {
+  const { url } = await servedAlone({ token, readOnlyToken })
+  const writer = new RawStream(url, token)
+  await writer.run('INSERT INTO t VALUES (1)')
+  const reader = Object.assign(new RawStream(url, readOnlyToken), { baton: writer.baton })
+  const prepareSlow = vi.spyOn(RemoteDatabase.prototype, 'prepareSlow')
+  onTestFinished(() => prepareSlow.mockRestore())
+  const query = 'SELECT changes() + total_changes() + last_insert_rowid()'
+
+  expect([await reader.run(query), await writer.run(query)]).toEqual([['0'], ['3']])
+  expect(prepareSlow.mock.calls).toEqual([[query]])
+})
+
 test("the member learns of all of a statement's actions, a limited number at a time", async () => {
   const { url } = await servedAlone({ token, readOnlyToken })
   const answer = vi.spyOn(RemoteDatabase.prototype, 'answer')
