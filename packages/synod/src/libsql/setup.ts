@@ -126,7 +126,7 @@ class CommitWatch {
 /** A setting of the connection does not outlast its run of `setup`. */
 function mayChangeData(sql: string): boolean {
   if (isReadOnly(sql)) return false
-  return verbOf(scanTokens(sql)) !== 'PRAGMA' || !connectionSettings.has(parsePragma([...scanTokens(sql)]).name)
+  return verbOf(scanTokens(sql)) !== 'PRAGMA' || !connectionSettings.has(parsePragma(scanTokens(sql)).name)
 }
 
 /** Returns undefined if the transaction has failed. */

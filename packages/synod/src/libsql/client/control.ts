@@ -4,7 +4,9 @@
  *
  * @module
  */
-import { firstWordOf, leadingTokensOf, withoutByteOrderMark } from '../../sqlite/statements/sql-tokens.ts'
+import { parsePragma } from '../../sqlite/interactive/statement-kind.ts'
+import { firstTokensOf, type Token } from '../../sqlite/statements/sql-tokens.ts'
+import { TokenScanner } from '../../sqlite/statements/token-scanner.ts'
 
 export type Control =
   | { readonly type: 'begin'; readonly isReadOnly: boolean }
@@ -17,61 +19,60 @@ export type Control =
 /** Almost all statements begin like this, and need not be split into tokens. */
 const ordinaryStart = /^\s*(?:select|insert|update|delete|with|create)/i
 
-// The patterns match a statement's tokens, joined by spaces. A doubled quote splits a quoted name into two tokens.
-const name =
-  /[A-Z_\u0080-\uffff][\w$\u0080-\uffff]*|"[^"]*"(?: "[^"]*")*|'[^']*'(?: '[^']*')*|`[^`]*`(?: `[^`]*`)*|\[[^\]]*\]/
-    .source
+/** None of the statements below has this many tokens. */
+const tokensMax = 10
+
+// The patterns match a statement's tokens, joined by spaces. Each quoted token is replaced with `""`.
+const name = /[A-Z_\u0080-\uffff][\w$\u0080-\uffff]*|""/.source
 const transaction = `(?: TRANSACTION(?: (?!TO\\b)(?:${name}))?)?`
 const begin = new RegExp(`^BEGIN(?: DEFERRED| IMMEDIATE| EXCLUSIVE| READONLY)?${transaction}$`)
 const commit = new RegExp(`^(?:COMMIT|END)${transaction}$`)
 const rollback = new RegExp(`^ROLLBACK${transaction}$`)
 const savepointPatterns = [
-  ['savepoint', new RegExp(`^SAVEPOINT (${name})$`)],
-  ['release', new RegExp(`^RELEASE(?: SAVEPOINT)? (${name})$`)],
-  ['rollback-to', new RegExp(`^ROLLBACK${transaction} TO(?: SAVEPOINT)? (${name})$`)],
+  ['savepoint', new RegExp(`^SAVEPOINT (?:${name})$`)],
+  ['release', new RegExp(`^RELEASE(?: SAVEPOINT)? (?:${name})$`)],
+  ['rollback-to', new RegExp(`^ROLLBACK${transaction} TO(?: SAVEPOINT)? (?:${name})$`)],
 ] as const
 const setting = `(?:[+-] )?(?:\\d\\w*|${name})`
-const foreignKeys = new RegExp(
-  `^PRAGMA (?:(?:${name}) \\. )?["'\`[]?FOREIGN_KEYS["'\`\\]]?(?: = (${setting})| \\( (${setting}) \\))?$`,
-)
+const pragma = new RegExp(`^PRAGMA (?:(?:${name}) \\. )?(?:${name})(?: = ${setting}| \\( ${setting} \\))?$`)
 
 /** Returns undefined for any other statement. That includes a malformed one, so that SQLite reports the mistake. */
 export function controlOf(sql: string): Control | undefined {
   if (ordinaryStart.test(sql)) return undefined
 
-  const source = withoutByteOrderMark(sql)
-  const { tokens, length } = leadingTokensOf(source)
-  const hasSecondStatement = firstWordOf(source.slice(length)) !== undefined
-  if (hasSecondStatement) return undefined
-
-  const text = tokens.join(' ')
+  const tokens = tokensOfShortStatement(sql)
+  const words = tokens.map(({ word }) => (/^['"`[]./s.test(word) ? '""' : word))
+  const text = words.join(' ')
 
   // libSQL's clients write BEGIN TRANSACTION READONLY, in which SQLite would take the last word for a name.
-  if (begin.test(text)) return { type: 'begin', isReadOnly: tokens.includes('READONLY') }
+  if (begin.test(text)) return { type: 'begin', isReadOnly: words.includes('READONLY') }
   if (commit.test(text)) return { type: 'commit' }
   if (rollback.test(text)) return { type: 'rollback' }
 
-  for (const [type, pattern] of savepointPatterns) {
-    const savepoint = pattern.exec(text)?.[1]
-    if (savepoint !== undefined) return { type, name: unquoted(savepoint) }
-  }
+  for (const [type, pattern] of savepointPatterns)
+    if (pattern.test(text)) return { type, name: tokens.at(-1)?.name.toUpperCase() ?? '' }
 
-  const pragma = foreignKeys.exec(text)
-  if (pragma === null) return undefined
+  if (!pragma.test(text)) return undefined
+  const { name: pragmaName, value } = parsePragma(tokens)
+  if (pragmaName !== 'foreign_keys') return undefined
 
-  const value = pragma[1] ?? pragma[2]
-  return value === undefined ? { type: 'get-foreign-keys' } : { type: 'set-foreign-keys', isOn: isOn(unquoted(value)) }
+  return value === undefined ? { type: 'get-foreign-keys' } : { type: 'set-foreign-keys', isOn: isOn(value) }
 }
 
-function unquoted(text: string): string {
-  const quote = text.charAt(0)
-  if (quote === '[') return text.slice(1, -1)
-  return `"'\``.includes(quote) ? text.slice(1, -1).replaceAll(`${quote} ${quote}`, quote) : text
+/** Returns the tokens without the semicolon. Returns none if there are too many, or if another statement follows. */
+function tokensOfShortStatement(sql: string): Token[] {
+  const tokens = firstTokensOf(sql, tokensMax)
+
+  const semicolon = tokens.find(({ word }) => word === ';')
+  if (semicolon === undefined) return tokens.length < tokensMax ? tokens : []
+
+  const hasSecondStatement = new TokenScanner(sql.slice(semicolon.end)).nextStatement()
+  return hasSecondStatement ? [] : tokens.slice(0, tokens.indexOf(semicolon))
 }
 
 /** SQLite takes every value that it does not know as "off". */
 function isOn(value: string): boolean {
-  return ['ON', 'YES', 'TRUE'].includes(value) || Number(value.replace('+ ', '')) >= 1
+  return ['ON', 'YES', 'TRUE'].includes(value.toUpperCase()) || Number(value) >= 1
 }
 
 /** Follows the statements of a transaction that SQL has begun, to tell which of them ends it. */

@@ -6,7 +6,7 @@ import { NeedsTransaction, ViewEnded, type SqlChange, type SqlContext } from '..
 import type { SqlOutcome, SqlStatement, SqlView } from '../../sqlite/interactive/contract.ts'
 import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import { mayNeedOwnConnection } from '../../sqlite/pages/sql/paths.ts'
-import { scanTokens } from '../../sqlite/statements/sql-tokens.ts'
+import { firstTokensOf } from '../../sqlite/statements/sql-tokens.ts'
 import { CallOrder } from './call-order.ts'
 import { controlOf, type Control } from './control.ts'
 import { emptyResult, failureOf } from './outcomes.ts'
@@ -183,7 +183,7 @@ function savepointControlOf(sql: string): SavepointControl | undefined {
 
 /** SQLite reports the name as the statement spells it. */
 function noSuchSavepoint(sql: string): SqlOutcome {
-  const lastToken = [...scanTokens(sql)].findLast(({ word }) => word !== ';')
+  const lastToken = firstTokensOf(sql, 10).findLast(({ word }) => word !== ';')
   return failureOf(`no such savepoint: ${lastToken?.name}`)
 }
 

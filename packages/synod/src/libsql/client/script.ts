@@ -4,7 +4,7 @@
  * @module
  */
 import { splitStatements } from '../../sqlite/statements/split-statements.ts'
-import { firstWordOf } from '../../sqlite/statements/sql-tokens.ts'
+import { beginsWith } from '../../sqlite/statements/sql-tokens.ts'
 import { beginsTransaction, TransactionExtent } from './control.ts'
 import { type Statement, statementWithoutValues } from './statement.ts'
 
@@ -33,10 +33,9 @@ function canShareTransaction(script: readonly Statement[], index: number): boole
   if (statement === undefined || statement.control !== undefined) return false
 
   // A commit would switch `defer_foreign_keys` off, although it is meant for the transaction that follows.
-  const firstWord = firstWordOf(statement.sql)
   const nextControl = script[index + 1]?.control
   const precedesTransaction = nextControl !== undefined && beginsTransaction(nextControl)
-  return firstWord !== 'VACUUM' && !(firstWord === 'PRAGMA' && precedesTransaction)
+  return !beginsWith(statement.sql, 'vacuum') && !(precedesTransaction && beginsWith(statement.sql, 'pragma'))
 }
 
 /** Returns the part that begins at `start`, where no transaction is open. It has at most `maxAutocommits` lone statements. */

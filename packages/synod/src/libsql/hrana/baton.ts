@@ -57,7 +57,7 @@ export function fitsIntoBaton({ settings }: SessionState): boolean {
 }
 
 function settingValuesOf(settings: SessionState['settings']): (readonly [name: string, value: string])[] {
-  const all = Array.from(settings, ([name, sql]) => [name, parsePragma([...scanTokens(sql)]).value ?? ''] as const)
+  const all = Array.from(settings, ([name, sql]) => [name, parsePragma(scanTokens(sql)).value ?? ''] as const)
   return all.filter(([, value]) => settingForm.test(value))
 }
 

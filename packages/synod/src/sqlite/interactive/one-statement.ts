@@ -11,16 +11,24 @@ export const severalStatements =
 
 /** Returns the tokens without the final semicolons. Throws if the text is certainly more than one statement. */
 export function tokensOfOne(sql: string): Token[] {
-  // SQLite would ignore everything after that character.
-  if (sql.includes('\0')) throw new Error('the SQL contains a NUL character: pass such a text as an argument')
-
   const tokens = [...scanTokens(sql)]
   while (tokens.at(-1)?.word === ';') tokens.pop()
 
-  // Only the body of a trigger has semicolons. SQLite finds its end when it prepares the statement.
   const has = (keyword: string): boolean => tokens.some(({ word }) => word === keyword)
-  if (has(';') && !has('TRIGGER')) throw new Error(severalStatements)
+  checkOneStatement(sql, { hasInnerSemicolon: has(';'), hasTrigger: has('TRIGGER') })
   return tokens
+}
+
+/** Throws if a text with such tokens is certainly more than one statement. */
+export function checkOneStatement(
+  sql: string,
+  { hasInnerSemicolon, hasTrigger }: { readonly hasInnerSemicolon: boolean; readonly hasTrigger: boolean },
+): void {
+  // SQLite would ignore everything after that character.
+  if (sql.includes('\0')) throw new Error('the SQL contains a NUL character: pass such a text as an argument')
+
+  // Only the body of a trigger has semicolons. SQLite finds its end when it prepares the statement.
+  if (hasInnerSemicolon && !hasTrigger) throw new Error(severalStatements)
 }
 
 /** Prepares a statement. Throws if another follows it. */

@@ -21,26 +21,38 @@ export interface Slots {
   readonly hasNames: boolean
 }
 
-export function slotsOf(tokens: readonly Token[]): Slots {
-  const names: (string | undefined)[] = []
-  const known = new Set<string>()
+/** Gives a statement's parameters their slots, in the order of its text. */
+export class SlotList {
+  readonly names: (string | undefined)[] = []
+  private readonly known = new Set<string>()
 
-  for (const { word, name } of tokens) {
-    if (word === '?') {
+  add(parameter: string): void {
+    const { names, known } = this
+
+    if (parameter === '?') {
       names.push(undefined)
-    } else if (word.startsWith('?')) {
-      const count = Math.min(Number(word.slice(1)), slotsMax)
+    } else if (parameter.startsWith('?')) {
+      const count = Math.min(Number(parameter.slice(1)), slotsMax)
       while (names.length < count) names.push(undefined)
-    } else if (isNamedParameter(word) && !known.has(name)) {
-      known.add(name)
-      names.push(name)
+    } else if (!known.has(parameter)) {
+      known.add(parameter)
+      names.push(parameter)
     }
   }
-  return { names, hasNames: known.size > 0 }
+
+  finish(): Slots {
+    return { names: this.names, hasNames: this.known.size > 0 }
+  }
 }
 
-function isNamedParameter(word: string): boolean {
-  return /^[:@#$]./.test(word)
+export function slotsOf(tokens: readonly Token[]): Slots {
+  const slots = new SlotList()
+  for (const { word, name } of tokens) if (isParameter(word)) slots.add(name)
+  return slots.finish()
+}
+
+function isParameter(word: string): boolean {
+  return /^(?:\?|[:@#$].)/.test(word)
 }
 
 /**
@@ -52,7 +64,7 @@ export function withOpaqueParameters(sql: string): string {
   let copiedUntil = 0
 
   for (const { word, name, start, end } of scanTokens(sql)) {
-    if (!word.startsWith('?') && !isNamedParameter(word)) continue
+    if (!isParameter(word)) continue
 
     result += `${sql.slice(copiedUntil, start)}(CASE WHEN 1 THEN ${name} END)`
     copiedUntil = end

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { foldCase, scanTokens, type Token } from '../statements/sql-tokens.ts'
+import { beginsWith, foldCase, outerTokensOf, scanTokens, type Token } from '../statements/sql-tokens.ts'
 
 /** `none` is a text without a statement, and `other` is any other, such as VACUUM, ATTACH or a typo. */
 export type StatementKind = 'query' | 'explain' | 'write' | 'schema' | 'savepoint' | 'pragma' | 'none' | 'other'
@@ -33,16 +33,15 @@ export function isReadOnly(sql: string): boolean {
   if (/^\s*select\b/i.test(sql)) return true
   if (/^\s*(?:insert|update|delete)\b/i.test(sql)) return false
 
-  const kind = kindOf(verbOf(scanTokens(sql)))
-  if (kind === 'pragma') return !hasEffect(parsePragma([...scanTokens(sql)]))
+  const kind = kindOf(verbOf(outerTokensOf(sql)))
+  if (kind === 'pragma') return !hasEffect(parsePragma(scanTokens(sql)))
   return kind === 'query' || kind === 'explain' || kind === 'none'
 }
 
 export function mayCreateTemporaryObject(sql: string): boolean {
-  const hasTheWords = /\bcreate\b/i.test(sql) && /\bcreate\s+temp(?:orary)?\b|\btemp["'`\]]?\s*\./i.test(sql)
-
-  // In any other statement, those are part of a text or a comment.
-  return hasTheWords && verbOf(scanTokens(sql)) === 'CREATE'
+  // In any other statement, those words are part of a text or a comment.
+  if (!beginsWith(sql, 'create')) return false
+  return /\bcreate\s+temp(?:orary)?\b|\btemp["'`\]]?\s*\./i.test(sql)
 }
 
 /** The settings that belong to a client's connection, with their defaults. */
@@ -75,7 +74,7 @@ export function kindOf(verb: string | undefined): StatementKind {
   return verb === undefined ? 'none' : (kindsByFirstWord.get(verb) ?? 'other')
 }
 
-/** Returns the first word of a statement, or the first one after its WITH clause. */
+/** Returns the first word of a statement, or the first one after its WITH clause. `outerTokensOf` is enough for it. */
 export function verbOf(tokens: Iterable<Token>): string | undefined {
   let previous: string | undefined
   let depth = 0
@@ -102,9 +101,18 @@ export interface Pragma {
   readonly value: string | undefined
 }
 
+/** A valid pragma has fewer tokens, even one like `PRAGMA main.cache_size(-1.5e+3)`. */
+const pragmaTokensMax = 20
+
 /** This does not check the syntax. */
-export function parsePragma(tokens: readonly Token[]): Pragma {
-  const [, first, ...afterFirst] = tokens.filter(({ word }) => word !== ';')
+export function parsePragma(tokens: Iterable<Token>): Pragma {
+  const parts: Token[] = []
+  for (const token of tokens) {
+    if (token.word === ';' || parts.length === pragmaTokensMax) break
+    parts.push(token)
+  }
+
+  const [, first, ...afterFirst] = parts
   const hasSchema = afterFirst[0]?.word === '.'
   const [name, ...argument] = hasSchema ? afterFirst.slice(1) : [first, ...afterFirst]
 

@@ -13,15 +13,13 @@ import { orFail } from '../node-sqlite.ts'
 import type { DatabaseFile } from './file/database-file.ts'
 import { readTree, type PageSource } from './file/b-tree.ts'
 import { freePagesIn, newImage, usableBytesIn } from './file/page.ts'
-import { fullTextCommands, type Plans } from './sql/plans.ts'
+import type { Plans } from './sql/plans.ts'
 import type { Statement } from './sql/statement.ts'
 import type { TableTrees } from './sql/table-trees.ts'
 import type { PendingCommits } from './state/pending-commits.ts'
 
 /** Checking this many pages costs about as much as writing and replicating one. */
 const checkedPerWritten = 32
-/** A write without any of these reads little besides the pages that it changes. */
-const copyingWords = ['select', ...fullTextCommands]
 /** One step takes a few milliseconds. */
 const pagesPerStep = 1024
 
@@ -34,7 +32,7 @@ interface SourceCheckParts {
 /** One transaction's check. It must be complete before the commit is captured, because it reads the earlier state. */
 export class SourceCheck {
   private readonly parts: SourceCheckParts
-  /** All names in the statements that may have copied rows. */
+  /** The tables and other objects in the statements that may have copied rows. */
   private readonly names = new Set<string>()
   /** The schema before the transaction. Undefined until one of those statements, and if SQLite cannot read it. */
   private trees: TableTrees | undefined
@@ -54,14 +52,17 @@ export class SourceCheck {
     if (trees === undefined) return
 
     // REINDEX without a name, or with that of a collation, may read every table.
-    const { names, verb } = statement
-    const readsAll = verb === 'REINDEX' && trees.rootsFor(names).length === 0
+    const names = trees.objectsAmong(statement.names)
+    const readsAll = statement.verb === 'REINDEX' && trees.rootsFor(names).length === 0
     for (const name of readsAll ? trees.tables : names) this.names.add(name)
   }
 
   private mayCopyRows(statement: Statement): boolean {
     if (statement.kind === 'schema') return true
-    if (statement.kind !== 'write' || !copyingWords.some((word) => statement.names.has(word))) return false
+
+    // A write without either of these reads little besides the pages that it changes.
+    const { select, fullTextCommand } = statement.mentions
+    if (statement.kind !== 'write' || !(select || fullTextCommand)) return false
 
     // Plans know neither the transaction's own tables nor temporary ones. For those they have no functions.
     if (this.hasSchemaStatement) return true

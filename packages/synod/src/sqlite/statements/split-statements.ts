@@ -1,6 +1,4 @@
-import { leadingTokensOf, withoutByteOrderMark } from './sql-tokens.ts'
-
-const triggerStart = /^(?:EXPLAIN (?:QUERY PLAN )?)?CREATE (?:TEMP |TEMPORARY )?TRIGGER /
+import { TokenScanner } from './token-scanner.ts'
 
 /** Splits a script into its statements, without the comments between them. */
 export function splitStatements(script: string): string[] {
@@ -9,25 +7,30 @@ export function splitStatements(script: string): string[] {
 
 /** Like `splitStatements`, for a caller that cannot split a long script at once. */
 export function* statementsIn(script: string): Generator<string, undefined> {
-  let rest = withoutByteOrderMark(script)
-  for (;;) {
-    const { tokens, start, length } = leadingTokensOf(rest)
-    if (tokens.length === 0) return
+  const scanner = new TokenScanner(script)
 
-    const isTrigger = triggerStart.test(tokens.slice(0, 7).join(' '))
-    const end = isTrigger ? endOfTrigger(rest, length) : length
-    yield rest.slice(start, end)
-    rest = rest.slice(end)
+  while (scanner.nextStatement()) {
+    const { start } = scanner
+    const isTrigger = readTriggerStart(scanner)
+
+    if (scanner.first !== ';') scanner.nextSemicolon()
+    if (isTrigger) skipTriggerBody(scanner)
+    yield script.slice(start, scanner.end)
   }
 }
 
+/** Moves past the words that may precede TRIGGER, and says whether the statement creates a trigger. */
+function readTriggerStart(scanner: TokenScanner): boolean {
+  const skip = (keyword: string): boolean => scanner.isKeyword(keyword) && scanner.next()
+
+  if (skip('explain') && skip('query')) skip('plan')
+  if (!skip('create')) return false
+
+  if (!skip('temp')) skip('temporary')
+  return scanner.isKeyword('trigger')
+}
+
 /** A trigger's body has semicolons of its own. Its `END` follows one of them, which the `END` of a `CASE` never does. */
-function endOfTrigger(sql: string, afterFirstSemicolon: number): number {
-  let end = afterFirstSemicolon
-  while (end < sql.length) {
-    const { tokens, length } = leadingTokensOf(sql.slice(end))
-    end += length
-    if (tokens[0] === 'END') break
-  }
-  return end
+function skipTriggerBody(scanner: TokenScanner): void {
+  for (let isEnd = false; !isEnd && scanner.nextStatement(); scanner.nextSemicolon()) isEnd = scanner.isKeyword('end')
 }

@@ -16,7 +16,8 @@ const grammar = new RegExp(
   'g',
 )
 
-const pieces = [...'\'"`[]()?:@#$;,.-/*_aZ09 \n\t\v\0é\u00a0\uFEFF', '--', '/*', '*/', '::', "''", '$a(']
+const characters = '\'"`[]()?:@#$;,.-/*_aZ09 \n\t\v\0é\u00a0\uFEFF'.split('')
+const pieces = [...characters, '--', '/*', '*/', '::', "''", '$a(']
 const texts = fc.array(fc.constantFrom(...pieces), { maxLength: 30, size: 'max' }).map((all) => all.join(''))
 
 test('finds the tokens that the grammar describes', () => {

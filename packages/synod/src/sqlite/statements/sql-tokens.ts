@@ -118,6 +118,44 @@ export function* scanTokens(sql: string): Generator<Token, undefined> {
   for (let hasToken = scanner.nextStatement(); hasToken; hasToken = scanner.next()) yield new ScannedToken(scanner)
 }
 
+/** Returns the first `count` results of `scanTokens`. */
+export function firstTokensOf(sql: string, count: number): Token[] {
+  const tokens: Token[] = []
+  for (const next of scanTokens(sql)) if (tokens.push(next) === count) break
+  return tokens
+}
+
+/** Like `scanTokens`, but leaves out everything between a parenthesis and the one that closes it. */
+export function* outerTokensOf(sql: string): Generator<Token, undefined> {
+  const scanner = new TokenScanner(sql)
+
+  for (let hasToken = scanner.nextStatement(); hasToken; hasToken = scanner.next()) {
+    yield new ScannedToken(scanner)
+    if (scanner.first === '(' && scanner.nextClosingParenthesis()) yield new ScannedToken(scanner)
+  }
+}
+
+/** Whether the first statement begins with this keyword, which is in lower case. */
+export function beginsWith(sql: string, keyword: string): boolean {
+  const scanner = new TokenScanner(sql)
+  return scanner.nextStatement() && scanner.isKeyword(keyword)
+}
+
+/** A longer token is taken for a value. */
+const nameLengthMax = 1000
+
+/** Yields each token that may be a name, in lower case and without its quotes. That includes texts in single quotes. */
+export function* namesIn(sql: string): Generator<string, undefined> {
+  const scanner = new TokenScanner(sql)
+
+  while (scanner.next()) {
+    const { type, first, nameLength } = scanner
+    const isNumber = first >= '0' && first <= '9'
+    const mayBeName = type === 'quoted' || (type === 'word' && !isNumber)
+    if (mayBeName && nameLength <= nameLengthMax) yield foldCase(withoutQuotes(scanner.text))
+  }
+}
+
 /** Counts the tokens of a statement or a script, in linear time and without allocating memory. */
 export function tokenCountOf(sql: string): number {
   const scanner = new TokenScanner(sql)
@@ -137,5 +175,6 @@ function withoutQuotes(text: string): string {
 
 /** Converts a name to the form in which SQLite compares it. Only ASCII letters have a case there. */
 export function foldCase(name: string): string {
-  return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
+  const isAscii = !/[\u0080-\uffff]/.test(name)
+  return isAscii ? name.toLowerCase() : name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
 }

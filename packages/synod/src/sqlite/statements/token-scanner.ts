@@ -72,6 +72,20 @@ export class TokenScanner {
     return false
   }
 
+  /** Moves to the parenthesis that closes the current one. Returns false if there is none. */
+  nextClosingParenthesis(): boolean {
+    for (let depth = 1; this.next();) {
+      if (this.first === '(') depth++
+      if (this.first === ')' && --depth === 0) return true
+    }
+    return false
+  }
+
+  /** Moves to the next semicolon, or else to the end of the text. */
+  nextSemicolon(): void {
+    while (this.next()) if (this.first === ';') return
+  }
+
   get text(): string {
     return this.sql.slice(this.start, this.end)
   }

@@ -3,7 +3,7 @@ import type { SqlContext, SqlStatement } from '../../interactive/contract.ts'
 import { bytesOf } from '../../interactive/parameters.ts'
 import type { SqlSession } from '../../interactive/session.ts'
 import { mayCreateTemporaryObject } from '../../interactive/statement-kind.ts'
-import type { Plans } from './plans.ts'
+import { isTooLong, type Plans } from './plans.ts'
 import { tryStatementOf, type Statement } from './statement.ts'
 import type { Writers } from './writers.ts'
 
@@ -11,7 +11,35 @@ import type { Writers } from './writers.ts'
 const shortStatementsMax = 10_000
 /** A text that is new must be parsed and prepared, which takes ten times as long as to run it. */
 const shortTextsMax = 1000
+/** Nor may the batch have more tokens than this if each repetition of a text counts. */
+const shortTokensMax = 500_000
 const portableBytesMax = 2 ** 18
+
+/** Whether there is so much SQL that it belongs on a thread, whatever its plans. This parses only a bounded part. */
+export function isTooLongToPlan(given: readonly Pick<SqlStatement, 'sql'>[]): boolean {
+  // The plan of a single statement says this too.
+  if (given.length === 1) return false
+  if (given.length > shortStatementsMax) return true
+
+  const texts = new Set<string>()
+  const distinct = { length: 0, tokenCount: 0 }
+  let allTokens = 0
+
+  for (const { sql } of given) {
+    const tokenCount = tryStatementOf(sql)?.tokenCount ?? 0
+    allTokens += tokenCount
+
+    if (!texts.has(sql)) {
+      texts.add(sql)
+      distinct.length += sql.length
+      distinct.tokenCount += tokenCount
+    }
+
+    const hasMuchNewText = texts.size > shortTextsMax || isTooLong(distinct.length, distinct.tokenCount)
+    if (hasMuchNewText || allTokens > shortTokensMax) return true
+  }
+  return false
+}
 
 /** Says where a transaction with these statements should run. */
 export function assessWrite(
@@ -23,8 +51,7 @@ export function assessWrite(
 
   // On a thread, a temporary object would make all of the client's later statements run there.
   if (given.some(({ sql }) => mayCreateTemporaryObject(sql))) return 'short'
-  if (given.length > shortStatementsMax) return 'slow'
-  if (given.length > shortTextsMax && new Set(given.map(({ sql }) => sql)).size > shortTextsMax) return 'slow'
+  if (isTooLongToPlan(given)) return 'slow'
 
   const isPortable = (statement: Statement): boolean => {
     if (statement.kind !== 'write' && statement.kind !== 'query') return false

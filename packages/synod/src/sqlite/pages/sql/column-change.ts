@@ -8,7 +8,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../../core/index.ts'
 import { openWithExtensions, type Extensions } from '../../extensions.ts'
 import { prepareOne } from '../../interactive/one-statement.ts'
-import { foldCase, scanTokens, type Token } from '../../statements/sql-tokens.ts'
+import { firstTokensOf, foldCase, outerTokensOf, scanTokens, type Token } from '../../statements/sql-tokens.ts'
 
 export interface ColumnChange {
   /** In lower case. Undefined if the table's name is not qualified. */
@@ -20,28 +20,42 @@ export interface ColumnChange {
 }
 
 /** Returns undefined for any other statement. Throws if the definition is not that of this one column. */
-export function parseColumnChange(sql: string, tokens: readonly Token[]): ColumnChange | undefined {
+export function parseColumnChange(sql: string): ColumnChange | undefined {
+  const tokens = firstTokensOf(sql, 10)
   if (tokens[0]?.word !== 'ALTER' || tokens[1]?.word !== 'TABLE') return undefined
 
   const isQualified = tokens[3]?.word === '.'
-  const [table, alter, keyword, column, to, ...definition] = tokens.slice(isQualified ? 4 : 2)
+  const [table, alter, keyword, column, to, name] = tokens.slice(isQualified ? 4 : 2)
   const isChange = alter?.word === 'ALTER' && keyword?.word === 'COLUMN' && to?.word === 'TO'
   if (!isChange || table === undefined || column === undefined) return undefined
 
-  const [name] = definition
-  if (name === undefined) throw new Error('incomplete input')
+  if (name === undefined || name.word === ';') throw new Error('incomplete input')
   if (foldCase(name.name) !== foldCase(column.name))
     throw new Error(`ALTER COLUMN cannot also rename "${column.name}" to "${name.name}": use RENAME COLUMN`)
-
-  const separator = definition[lengthOfItem(definition)]
-  if (separator !== undefined) throw new Error(`near "${separator.word}": syntax error`)
 
   return {
     schema: isQualified ? foldCase(tokens[2]?.name ?? '') : undefined,
     table: table.name,
     column: column.name,
-    definition: sql.slice(name.start, definition.at(-1)?.end),
+    definition: definitionIn(sql.slice(name.start)),
   }
+}
+
+/** Returns the text without the semicolons and comments at its end. Throws if it is more than one item of a list. */
+function definitionIn(text: string): string {
+  let end = 0
+  let previous = ''
+
+  for (const token of outerTokensOf(text)) {
+    const { word } = token
+    if (word === ',' || (word === ')' && previous !== '(')) throw new Error(`near "${word}": syntax error`)
+
+    if (word !== ';') end = token.end
+    previous = word
+  }
+
+  // A parenthesis that is never closed hides the rest.
+  return previous === '(' ? text : text.slice(0, end)
 }
 
 /** Counts the tokens before the comma or the parenthesis that ends an item of a list. */

@@ -5,6 +5,7 @@
  * @module
  */
 import { foldCase, scanTokens, type Token } from '../../statements/sql-tokens.ts'
+import { TokenScanner } from '../../statements/token-scanner.ts'
 import { identifier } from '../../tables.ts'
 import { counterFunctions, type CounterValues } from './counters.ts'
 import { withEdits, type Edit } from './text-edits.ts'
@@ -14,21 +15,41 @@ const endsOfColumns = new Set('FROM WHERE GROUP HAVING WINDOW ORDER LIMIT UNION 
 
 /** The calls of a counter that has no value stay. */
 export function withCallsReplaced(sql: string, values: Partial<CounterValues>): string {
-  const tokens = [...scanTokens(sql)]
-  return withEdits(sql, [...replacedCalls(tokens, values), ...keptColumnNames(sql, tokens)])
+  const renamings = hasQuotedCall(sql) ? keptColumnNames(sql, [...scanTokens(sql)]) : []
+  return withEdits(sql, [...replacedCalls(sql, values), ...renamings])
 }
 
-function* replacedCalls(tokens: readonly Token[], values: Partial<CounterValues>): Generator<Edit> {
-  for (const [at, token] of tokens.entries()) {
-    const counter = counterFunctions.get(foldCase(token.name))
+/** Only such a name can refer to a column that is named after a counter's call. Without one, no token need be kept. */
+function hasQuotedCall(sql: string): boolean {
+  const scanner = new TokenScanner(sql)
+
+  while (scanner.next()) {
+    const text = scanner.type === 'quoted' ? scanner.text : ''
+    if (text.includes('(') && /changes|last_insert_rowid/i.test(text)) return true
+  }
+  return false
+}
+
+function* replacedCalls(sql: string, values: Partial<CounterValues>): Generator<Edit> {
+  const scanner = new TokenScanner(sql)
+  const functions = [...counterFunctions]
+  const advancesTo = (symbol: string): boolean => scanner.next() && scanner.first === symbol
+
+  for (let hasToken = scanner.next(); hasToken;) {
+    const { start } = scanner
+    const counter = functions.find(([name]) => scanner.isName(name))?.[1]
     const value = counter === undefined ? undefined : values[counter]
-    const closing = tokens[at + 2]?.word === '*' ? tokens[at + 3] : tokens[at + 2]
-    const isCall = tokens[at + 1]?.word === '(' && closing?.word === ')'
-    if (!isCall || value === undefined) continue
+
+    // If no call follows, the token that has shown that may itself begin one.
+    hasToken = scanner.next()
+    if (value === undefined || scanner.first !== '(') continue
+
+    const hasNoArguments = advancesTo(')') || (scanner.text === '*' && advancesTo(')'))
+    if (!hasNoArguments) continue
 
     // It must stay a function call: SQLite takes a plain integer after ORDER BY for the number of a column, and converts a
     // sum to the type of a UNION's other part. The second argument keeps ORDER BY from confusing two equal counters.
-    yield { start: token.start, end: closing.end, text: `(coalesce(${value}, '${counter}'))` }
+    yield { start, end: scanner.end, text: `(coalesce(${value}, '${counter}'))` }
   }
 }
 

@@ -37,5 +37,6 @@ export function mayNeedOwnConnection(session: SqlSession, sql: string): boolean 
   const statement = tryStatementOf(sql)
   if (statement === undefined) return false
 
-  return statement.mayNeedConnection || mayUseTemporaryObjects(session, statement) || defersForeignKeys(session)
+  const { connectionTable, optimizeCall } = statement.mentions
+  return connectionTable || optimizeCall || mayUseTemporaryObjects(session, statement) || defersForeignKeys(session)
 }

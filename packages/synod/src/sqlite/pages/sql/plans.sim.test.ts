@@ -4,6 +4,7 @@ import { folder } from '../../../../test/fixtures/sqlite-store.ts'
 import { rowsOf } from '../../../../test/fixtures/sqlite/interactive.ts'
 import { contextOf, PageMember, PagePair } from '../../../../test/fixtures/sqlite/page-members.ts'
 import { present } from '../../../core/index.ts'
+import type { SqlStatement } from '../../interactive/contract.ts'
 
 const schema = [
   'CREATE TABLE users (id INTEGER PRIMARY KEY AUTOINCREMENT, email TEXT UNIQUE, city TEXT, score INTEGER)',
@@ -66,6 +67,36 @@ describe('the place where a write runs', () => {
     const withoutIndex = assess("UPDATE jobs SET tries = 1 WHERE name = 'a' AND state = 'done'")
 
     expect([withIndex, withoutIndex]).toEqual(['portable', 'slow'])
+  })
+})
+
+describe('much text', () => {
+  const insertOf = (rows: number): string => `INSERT INTO t (v) VALUES ${Array(rows).fill('(1)').join(', ')}`
+  const batchOf = (texts: readonly string[]): SqlStatement[] => texts.map((sql) => ({ sql, values: [] }))
+
+  test.each([
+    ['one statement of many tokens', [insertOf(6000)], 'slow'],
+    ['one very long literal', [`INSERT INTO t (v) VALUES ('${'a'.repeat(2 ** 20)}')`], 'slow'],
+    ['different texts that are long together', [insertOf(2000), insertOf(2001), insertOf(2002)], 'slow'],
+    ['one of those texts a few times', Array<string>(3).fill(insertOf(2000)), 'portable'],
+    ['one of those texts very often', Array<string>(100).fill(insertOf(2000)), 'slow'],
+  ])('decides where a write runs: %s', (_, texts, expected) => {
+    const { state } = new PagePair().maker.storage
+
+    expect(state.assess?.(batchOf(texts), contextOf())).toBe(expected)
+  })
+
+  test('gives a batch of queries a view, unless the client has temporary objects', () => {
+    const { state } = new PagePair().maker.storage
+    const queries = batchOf(Array.from({ length: 2000 }, (_, at) => `SELECT ${at} FROM scratch`))
+    const withTable = contextOf()
+    withTable.session.temporaryObjects = [{ name: 'scratch', table: undefined }]
+
+    const view = state.viewIfSlow?.(queries, contextOf())
+    view?.close()
+
+    expect(view).toBeDefined()
+    expect(state.viewIfSlow?.(queries, withTable)).toBeUndefined()
   })
 })
 

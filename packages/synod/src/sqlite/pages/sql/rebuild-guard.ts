@@ -10,7 +10,7 @@
 import { andThen, inSequence, type Eventual } from '../../../platform/eventual.ts'
 import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
 import type { SqlSession } from '../../interactive/session.ts'
-import { foldCase, scanTokens } from '../../statements/sql-tokens.ts'
+import { firstTokensOf, foldCase } from '../../statements/sql-tokens.ts'
 import { identifier } from '../../tables.ts'
 import type { Statement } from './statement.ts'
 
@@ -74,7 +74,8 @@ export function checkNoHarmfulRebuild(statement: Statement, session: SqlSession,
 
 /** Returns the name in lower case, or undefined unless the statement drops a table of the main schema. */
 function droppedTableOf({ sql, target }: Statement, { temporaryObjects }: SqlSession): string | undefined {
-  const tokens = [...scanTokens(sql)]
+  // The longest head is `DROP TABLE IF EXISTS schema.name`.
+  const tokens = firstTokensOf(sql, 7)
   if (tokens[1]?.word !== 'TABLE') return undefined
 
   const dotAt = tokens.findIndex(({ word }) => word === '.')

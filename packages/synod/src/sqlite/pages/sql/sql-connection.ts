@@ -320,7 +320,7 @@ export class SqlConnection {
 
     const runChecked = (prepared: Prepared): Eventual<SqlResult> => {
       check(prepared)
-      if (statement.checksIntegrity) this.aside(() => refreshFullTextTables(this.db))
+      if (statement.mentions.integrityCheck) this.aside(() => refreshFullTextTables(this.db))
 
       const running = andThen(this.withClientsCounters(statement, prepared), ({ native }) =>
         this.runPrepared(statement, native, values, limit),

@@ -3,54 +3,106 @@
  *
  * @module
  */
-import { tokensOfOne } from '../../interactive/one-statement.ts'
-import { slotsOf, type Slots } from '../../interactive/parameters.ts'
+import type { Slots } from '../../interactive/parameters.ts'
 import type { SqlSession } from '../../interactive/session.ts'
 import { kindOf, parsePragma, verbOf, type Pragma, type StatementKind } from '../../interactive/statement-kind.ts'
-import { foldCase, type Token } from '../../statements/sql-tokens.ts'
+import { firstTokensOf, foldCase, namesIn, outerTokensOf, scanTokens, type Token } from '../../statements/sql-tokens.ts'
 import { parseColumnChange, type ColumnChange } from './column-change.ts'
+import { outlineOf, type Mentions } from './outline.ts'
 import { cachedLengthMax, StatementCache } from './statement-cache.ts'
 import { mayUseTimeZone } from './time-zone.ts'
 
-export interface Statement {
+/** The head of a statement, such as `CREATE TEMP TABLE IF NOT EXISTS schema.name`, has no more tokens than this. */
+const headTokensMax = 10
+
+/** Use `statementOf` to get one. Each getter takes another pass over the text, which most statements do not need. */
+export class Statement {
+  /** The text as it was given. */
+  readonly source: string
   /** It begins with its first token. */
   readonly sql: string
   readonly kind: StatementKind
   /** The first word, or the first one after a WITH clause. */
   readonly verb: string
+  readonly tokenCount: number
   readonly slots: Slots
+  readonly mentions: Mentions
   /** Only for a pragma. */
   readonly pragma: Pragma | undefined
   /** Only for libSQL's ALTER COLUMN, which SQLite cannot run. */
   readonly columnChange: ColumnChange | undefined
-  /** Every token in lower case and without its quotes, which includes all names. Texts in single quotes may be names. */
-  readonly names: ReadonlySet<string>
   /** Only for CREATE and DROP: the object's name, in lower case. */
   readonly target: string | undefined
+  #names: ReadonlySet<string> | undefined
+  #shape: string | undefined
+  #usesTimeZone: boolean | undefined
+
+  constructor(source: string) {
+    const { start, tokenCount, slots, mentions } = outlineOf(source)
+    const sql = source.slice(start)
+    this.source = source
+    this.sql = sql
+    this.tokenCount = tokenCount
+    this.slots = slots
+    this.mentions = mentions
+
+    const verb = verbOf(outerTokensOf(sql))
+    const endsTransaction = verb === 'ROLLBACK' && !firstTokensOf(sql, headTokensMax).some(({ word }) => word === 'TO')
+    this.verb = verb ?? ''
+    this.kind = endsTransaction ? 'other' : kindOf(verb)
+
+    this.pragma = verb === 'PRAGMA' ? parsePragma(scanTokens(sql)) : undefined
+    this.columnChange = verb === 'ALTER' ? parseColumnChange(sql) : undefined
+    this.target = verb === 'CREATE' || verb === 'DROP' ? targetOf(firstTokensOf(sql, headTokensMax)) : undefined
+  }
+
+  /** See `namesIn`. A long text may have millions, so those are not kept. */
+  get names(): Iterable<string> {
+    if (this.sql.length > cachedLengthMax) return namesIn(this.sql)
+    return (this.#names ??= new Set(namesIn(this.sql)))
+  }
+
   /** The tokens, with a question mark for each literal that is an operand. */
-  readonly shape: string
+  get shape(): string {
+    return (this.#shape ??= shapeOf(this.sql))
+  }
+
   /** See time-zone.ts. */
-  readonly usesTimeZone: boolean
-  readonly checksIntegrity: boolean
-  /** Whether its words suggest that a shared reader cannot run it, even if it is a query. */
-  readonly mayNeedConnection: boolean
+  get usesTimeZone(): boolean {
+    return (this.#usesTimeZone ??= mayUseTimeZone(this.sql))
+  }
 }
 
-const nameLengthMax = 1000
-const integrityChecks = ['integrity_check', 'quick_check', 'pragma_integrity_check', 'pragma_quick_check']
-/** A query that uses one of these may ask about its connection, or write. */
-const connectionTables = ['pragma_foreign_keys', 'pragma_optimize']
+/** A text as short as `SELECT ?32766` has thousands of slots. */
+const shortStatements = new StatementCache<Statement>({ extraSizeOf: ({ slots }) => slots.names.length })
 
-const statements = new StatementCache<Statement>()
+/**
+ * One call asks for its statement several times. A long one is remembered by its length, but only until the garbage
+ * collector wants its memory.
+ */
+const longStatements = new Map<number, WeakRef<Statement>>()
+const longStatementsMax = 1000
 
-/** Throws if the text is not one statement. This does not check the syntax. */
+/** Throws if the text is not one statement, or is nested too deeply. This does not check the syntax. */
 export function statementOf(sql: string): Statement {
-  const cached = statements.get(sql)
+  if (sql.length > cachedLengthMax) return longStatementOf(sql)
+
+  const cached = shortStatements.get(sql)
   if (cached !== undefined) return cached
 
   // A text that was cut from a script would keep the whole script in memory.
   const copy = structuredClone(sql)
-  return statements.add(copy, parse(copy))
+  return shortStatements.add(copy, new Statement(copy))
+}
+
+function longStatementOf(sql: string): Statement {
+  const remembered = longStatements.get(sql.length)?.deref()
+  if (remembered?.source === sql) return remembered
+
+  const statement = new Statement(sql)
+  if (longStatements.size >= longStatementsMax) longStatements.clear()
+  longStatements.set(sql.length, new WeakRef(statement))
+  return statement
 }
 
 /** Returns undefined instead of throwing. Such a statement reports its error when it runs. */
@@ -70,35 +122,10 @@ export function mayPrepareSlowly({ isReadOnly }: Pick<SqlSession, 'isReadOnly'>,
   return isReadOnly || sql.length > cachedLengthMax
 }
 
-function parse(sql: string): Statement {
-  const tokens = tokensOfOne(sql)
-  const verb = verbOf(tokens) ?? ''
-
-  const endsTransaction = verb === 'ROLLBACK' && !tokens.some(({ word }) => word === 'TO')
-  const kind = endsTransaction ? 'other' : kindOf(tokens.length === 0 ? undefined : verb)
-
-  const names = new Set<string>()
-  for (const { name, word } of tokens)
-    if (name.length <= nameLengthMax && !/^\d+$/.test(word)) names.add(foldCase(name))
-
-  return {
-    sql: sql.slice(tokens[0]?.start),
-    kind,
-    verb,
-    slots: slotsOf(tokens),
-    pragma: kind === 'pragma' ? parsePragma(tokens) : undefined,
-    columnChange: parseColumnChange(sql, tokens),
-    names,
-    target: verb === 'CREATE' || verb === 'DROP' ? targetOf(tokens) : undefined,
-    shape: shapeOf(tokens),
-    usesTimeZone: mayUseTimeZone(tokens),
-    checksIntegrity: integrityChecks.some((name) => names.has(name)),
-    mayNeedConnection: connectionTables.some((name) => names.has(name)) || calls('optimize', tokens),
-  }
-}
-
-function calls(functionName: string, tokens: readonly Token[]): boolean {
-  return tokens.some(({ name }, at) => tokens[at + 1]?.word === '(' && foldCase(name) === functionName)
+/** Whether one of the statement's `names` passes the test. */
+export function hasName({ names }: Statement, isWanted: (name: string) => boolean): boolean {
+  for (const name of names) if (isWanted(name)) return true
+  return false
 }
 
 export function isInsert({ verb }: Statement): boolean {
@@ -109,9 +136,16 @@ export function isLiteral({ word }: Token): boolean {
   return /^['\d]/.test(word)
 }
 
-function shapeOf(tokens: readonly Token[]): string {
-  const isOperand = (token: Token, at: number): boolean => isLiteral(token) && /^[(,=]/.test(tokens[at - 1]?.word ?? '')
-  return tokens.map((token, at) => (isOperand(token, at) ? '?' : token.word)).join(' ')
+function shapeOf(sql: string): string {
+  const words: string[] = []
+  let isOperand = false
+
+  for (const token of scanTokens(sql)) {
+    const { word } = token
+    words.push(isOperand && isLiteral(token) ? '?' : word)
+    isOperand = word === '(' || word === ',' || word === '='
+  }
+  return words.join(' ')
 }
 
 /** The statement has the form `CREATE [TEMP] TABLE [IF NOT EXISTS] [schema.]name`, or a similar one. */

@@ -1,4 +1,4 @@
-import { foldCase, scanTokens } from '../../statements/sql-tokens.ts'
+import { foldCase, namesIn } from '../../statements/sql-tokens.ts'
 
 /** A row of `sqlite_master`, with its names in lower case. */
 interface SchemaObject {
@@ -13,6 +13,7 @@ interface SchemaObject {
 /** Knows which trees of one schema a statement may read, from the names in it. */
 export class TableTrees {
   private readonly objects: readonly SchemaObject[]
+  private readonly names: ReadonlySet<string>
 
   /** `rows` are those of `sqlite_master`. */
   constructor(rows: readonly Record<string, unknown>[]) {
@@ -22,10 +23,18 @@ export class TableTrees {
       root: Number(rootpage),
       sql: String(sql),
     }))
+    this.names = new Set(this.objects.map(({ name }) => name))
   }
 
   get tables(): string[] {
     return this.objects.map(({ table }) => table)
+  }
+
+  /** Returns those of the names that belong to an object of the schema. */
+  objectsAmong(names: Iterable<string>): Set<string> {
+    const found = new Set<string>()
+    for (const name of names) if (this.names.has(name)) found.add(name)
+    return found
   }
 
   /** Returns the root pages of the named tables and their indexes, and of those that views and the like refer to. */
@@ -52,7 +61,7 @@ export class TableTrees {
     const shadowTables = this.objects.filter((other) => other.name.startsWith(`${name}_`))
     const isVirtual = /^CREATE VIRTUAL/i.test(sql)
 
-    const inDefinition = [...scanTokens(sql)].map((token) => foldCase(token.name))
+    const inDefinition = [...this.objectsAmong(namesIn(sql))]
     return isVirtual ? [...inDefinition, ...shadowTables.map((shadow) => shadow.name)] : inDefinition
   }
 }

@@ -5,7 +5,7 @@
  * @module
  */
 import type { SqlSession, TemporaryObject } from '../../interactive/session.ts'
-import type { Statement } from './statement.ts'
+import { hasName, type Statement } from './statement.ts'
 
 /** Notes that the session's connection is gone, together with these objects. */
 export function loseTemporaryObjects(session: SqlSession, objects: readonly TemporaryObject[]): void {
@@ -23,7 +23,8 @@ export function addLostObjects(session: SqlSession, objects: readonly TemporaryO
 
 /** Throws if the statement names an object that is lost. It may also refuse one that has a column of that name. */
 export function checkNamesNoLostObject({ lostObjects }: SqlSession, { names, target }: Statement): void {
-  refuseLost(lostObjects.find(({ name }) => name !== target && names.has(name)))
+  const byName = new Map(lostObjects.map((object) => [object.name, object]))
+  for (const name of names) if (name !== target) refuseLost(byName.get(name))
 }
 
 /** Throws if a lost trigger would have fired. `writtenTables` includes those that triggers and foreign keys write to. */
@@ -48,9 +49,10 @@ export function forgetLostTarget(session: SqlSession, { target }: Statement): bo
 }
 
 /** Whether a query may need a temporary object, or list them. */
-export function mayUseTemporaryObjects({ temporaryObjects }: SqlSession, { names, kind }: Statement): boolean {
+export function mayUseTemporaryObjects({ temporaryObjects }: SqlSession, statement: Statement): boolean {
   if (temporaryObjects.length === 0) return false
+  if (statement.kind === 'pragma') return true
 
-  const readsCatalog = kind === 'pragma' || [...names].some((name) => /^(?:temp$|sqlite_temp_|pragma_)/.test(name))
-  return readsCatalog || temporaryObjects.some(({ name }) => names.has(name))
+  const temporaryNames = new Set(temporaryObjects.map(({ name }) => name))
+  return hasName(statement, (name) => temporaryNames.has(name) || /^(?:temp$|sqlite_temp_|pragma_)/.test(name))
 }

@@ -1,36 +1,50 @@
-import { foldCase, type Token } from '../../statements/sql-tokens.ts'
+import { TokenScanner } from '../../statements/token-scanner.ts'
 
 /** The functions that take the modifiers 'localtime' and 'utc'. */
 export const dateFunctions: readonly string[] = ['date', 'datetime', 'julianday', 'strftime', 'time', 'unixepoch']
 
+/** A call of a date function whose closing parenthesis is still to come. */
+interface OpenCall {
+  /** How many parentheses are open around its arguments. */
+  readonly depth: number
+  /** How many more commas come before its first modifier. */
+  commasLeft: number
+}
+
 /** Whether some call of a date function has one of those modifiers, or a modifier that is known only when it runs. */
-export function mayUseTimeZone(tokens: readonly Token[]): boolean {
-  return tokens.some((token, at) => {
-    const name = tokens[at + 1]?.word === '(' ? foldCase(token.name) : ''
-    if (!dateFunctions.includes(name)) return false
-
-    const modifiers = argumentsAfter(tokens, at + 1).slice(name === 'strftime' ? 2 : 1)
-    return !modifiers.every(isHarmless)
-  })
-}
-
-function isHarmless([first, ...others]: readonly Token[]): boolean {
-  const isText = first !== undefined && first.word.startsWith("'") && others.length === 0
-  return isText && !/localtime|utc/i.test(first.name)
-}
-
-/** Returns the tokens of each argument of the call whose parenthesis is at `opening`. */
-function argumentsAfter(tokens: readonly Token[], opening: number): Token[][] {
-  const found: Token[][] = [[]]
+export function mayUseTimeZone(sql: string): boolean {
+  const scanner = new TokenScanner(sql)
+  const calls: OpenCall[] = []
   let depth = 0
+  let previousFunction: string | undefined
 
-  for (let at = opening + 1; at < tokens.length; at++) {
-    const token = tokens[at] as Token
-    if (token.word === '(') depth++
-    if (token.word === ')' && --depth < 0) break
+  while (scanner.next()) {
+    const call = calls.at(-1)
+    const isInArguments = call?.depth === depth
 
-    if (token.word === ',' && depth === 0) found.push([])
-    else found.at(-1)?.push(token)
+    if (isInArguments && scanner.first === ',') {
+      call.commasLeft--
+      if (call.commasLeft === 0 && !areModifiersHarmless(scanner)) return true
+    }
+
+    const { first } = scanner
+    if (isInArguments && first === ')') calls.pop()
+    if (first === ')') depth--
+    if (first === '(') depth++
+
+    if (first === '(' && previousFunction !== undefined)
+      calls.push({ depth, commasLeft: previousFunction === 'strftime' ? 2 : 1 })
+    previousFunction = dateFunctions.find((name) => scanner.isName(name))
   }
-  return found
+  return false
+}
+
+/** Reads the arguments that follow the current comma, up to and including the call's closing parenthesis. */
+function areModifiersHarmless(scanner: TokenScanner): boolean {
+  do {
+    const isText = scanner.next() && scanner.first === "'"
+    if (!isText || /localtime|utc/i.test(scanner.text)) return false
+  } while (scanner.next() && scanner.first === ',')
+
+  return scanner.first === ')'
 }
