@@ -100,6 +100,28 @@ test('a new leader continues the log, without a gap or a snapshot', async () => 
   expect(await restoredNotes(cluster.store.contents)).toEqual([large, 'before the crash', 'after the crash'])
 })
 
+test("an idle cluster repeats a new leader's failed upload, and so stops reporting a lag", async () => {
+  const cluster = new ArchivedCluster()
+  let lags: number[] = []
+
+  await cluster.play(async () => {
+    const { replicas, store } = cluster
+    const leader = await beginWithLargeSnapshot(cluster)
+    await cluster.pass(3000)
+
+    store.condition = 'full'
+    replicas.crash(leader)
+    await cluster.pass(3000)
+    store.condition = 'working'
+    await cluster.pass(3000)
+
+    const survivors = othersThan(cluster, leader)
+    lags = survivors.flatMap((member) => metricOf(replicas.replica(member), 'archive_lag_seconds') ?? [])
+  })
+
+  expect(lags).toEqual([0])
+})
+
 test('closing uploads the last write, and a restart continues from there', async () => {
   const cluster = new ArchivedCluster()
   const { replicas, store } = cluster

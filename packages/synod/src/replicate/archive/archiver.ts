@@ -145,6 +145,9 @@ export class Archiver {
   private get needsRound(): boolean {
     const { writer } = this
     if (writer?.head === undefined) return true
+
+    // A new leader's round may fail although it has no change to upload. Only a round that succeeds ends the lag.
+    if (this.rounds.problem !== undefined) return true
     return this.entries.lastChange > writer.head.index || writer.owesAnnouncement
   }
 
