@@ -186,6 +186,21 @@ describe('a process that has copied its directory', () => {
     expect(() => maker.files.verify?.()).toThrow('the database was deleted or replaced')
   })
 
+  test("does not answer from an older file that has taken the database's place", () => {
+    const { maker, write } = new PagePair()
+    write("INSERT INTO t VALUES ('old')")
+    const older = maker.finalBytes()
+    maker.start()
+    write("UPDATE t SET v = 'new'")
+    maker.stop()
+    maker.start()
+
+    writeFileSync(`${maker.path}-copy`, older)
+    renameSync(`${maker.path}-copy`, maker.path)
+
+    expect(() => maker.value(value)).toThrow('it was deleted or replaced')
+  })
+
   test('leaves a program behind that has the old WAL, and that later runs a checkpoint', async () => {
     const { maker, write } = pairWithWal()
     await using viewer = await startViewer(maker)

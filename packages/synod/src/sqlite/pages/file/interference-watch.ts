@@ -81,7 +81,7 @@ export class InterferenceWatch {
   /** Like `checkIndexOrReopen`, but also notices what has not done harm yet. Call it periodically. */
   checkFilesOrReopen(): void {
     this.checkIndexOrReopen()
-    if (this.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
+    this.checkSameDatabase()
 
     if (this.isCheckpointing) return
     if (this.hasLostWal) this.moveToNewWal(lostWal)
@@ -114,9 +114,11 @@ export class InterferenceWatch {
     return true
   }
 
-  /** A new connection would share the old index, but create another WAL. */
+  /** A new connection opens the files by name. It would read another database, or share the old index with a new WAL. */
   checkBeforeConnectingOrReopen(): void {
     if (this.failure !== undefined) throw this.failure
+
+    this.checkSameDatabase()
     if (this.hasLostWal) this.moveToNewWal(lostWal)
   }
 
@@ -145,6 +147,10 @@ export class InterferenceWatch {
   get hasLostWal(): boolean {
     const { walFile, indexFile } = this.files.opened
     return !isStillAt(walFile, `${this.files.path}-wal`) || !isStillAt(indexFile, `${this.files.path}-shm`)
+  }
+
+  private checkSameDatabase(): void {
+    if (this.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
   }
 
   private get hasLostDatabase(): boolean {
