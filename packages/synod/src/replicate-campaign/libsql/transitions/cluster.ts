@@ -233,6 +233,11 @@ export class Cluster {
     return statuses.find((status) => status?.lagSeconds === 0)?.lineage ?? undefined
   }
 
+  async untilArchived(): Promise<string | undefined> {
+    await this.demandSoon('the archive catches up', () => this.completeLineage !== undefined)
+    return this.completeLineage
+  }
+
   /** Returns what a copy of all disks at this moment has. */
   copyDirectories(): Directories {
     const { replicas, trial, hasTables } = this

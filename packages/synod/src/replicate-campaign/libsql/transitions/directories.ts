@@ -24,8 +24,8 @@ export interface Directories {
   readonly requiredIds: readonly string[]
 }
 
-/** `importOnce` makes about this many writes, syncs and renames once it has the backup. */
-const diskOperations = 18
+/** Once `importOnce` has the backup, it takes slightly fewer steps than this. Consecutive writes are one step. */
+const diskSteps = 19
 
 /** The directories of the initial members of one new cluster. */
 export class Founding {
@@ -51,14 +51,14 @@ export class Founding {
 
     using replacements = new DisposableStack()
     const isInterrupted = choose(stream, 100) < 100 * transition.shareOfSteps
-    const failingOperation = isInterrupted ? choose(stream, diskOperations) : Infinity
+    const failingStep = isInterrupted ? choose(stream, diskSteps) : Infinity
     const isKilled = choose(stream, 2) === 0
     const image = `${data}-at-kill`
     let hasFailed = false
 
     const fail = (): void => {
       hasFailed = true
-      timeline.noteFault(member, `${isKilled ? 'is killed' : 'has a full disk'} at disk operation ${failingOperation}`)
+      timeline.noteFault(member, `${isKilled ? 'is killed' : 'has a full disk'} at disk step ${failingStep}`)
       checks.count('faults while a directory was filled')
       if (isKilled) cpSync(data, image, { recursive: true })
     }
@@ -67,7 +67,7 @@ export class Founding {
 
       // A simulated disk is in memory, and could not afford the usual size of a journal's file.
       replacements.defer(replace(defaultMemberOptions, { segmentBytes: smallMemberOptions.segmentBytes }))
-      replacements.defer(failDiskFrom(failingOperation, fail))
+      replacements.defer(failDiskFrom(failingStep, fail))
       return origin
     }
 
@@ -111,17 +111,22 @@ async function identityIn(data: string): Promise<Identity> {
   }
 }
 
-/** Makes this thread's real disks fail from one operation on. Returns a function that undoes it. */
+/** Makes this thread's real disks fail from one step on. Returns a function that undoes it. */
 function failDiskFrom(firstFailure: number, onFailure: () => void): () => void {
-  let operations = 0
+  let step = -1
+  let lastName = ''
+  let hasFailed = false
 
   const failing = (name: 'write' | 'allocate' | 'sync' | 'rename' | 'syncDirectory'): unknown => {
     const original: (...parameters: never[]) => unknown = Reflect.get(NodeDisk.prototype, name)
 
     return function (this: NodeDisk, ...parameters: unknown[]): unknown {
-      const operation = operations++
-      if (operation < firstFailure) return Reflect.apply(original, this, parameters)
-      if (operation === firstFailure) onFailure()
+      if (name !== lastName) step++
+      lastName = name
+      if (step < firstFailure) return Reflect.apply(original, this, parameters)
+
+      if (!hasFailed) onFailure()
+      hasFailed = true
 
       // Only `write` returns its error. The others take a callback.
       const error = new DiskError('no-space', 'the disk is full')

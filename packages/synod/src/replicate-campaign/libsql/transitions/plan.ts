@@ -29,7 +29,16 @@ export function transitionPlanOf(seed: number): TransitionPlan | undefined {
   if (seed % seedsPerLongRun === 1) return undefined
 
   const stream = new Draws(seed).for('transition')
-  const kind = pick(stream, ['switch', 'switch', 'switch', 'import', 'restore', 'restore', 'lineage'] as const)
+  const kind = pick(stream, [
+    'switch',
+    'switch',
+    'switch',
+    'import',
+    'restore',
+    'restore',
+    'lineage',
+    'lineage',
+  ] as const)
   const someFaults = faultKinds.filter(() => chance(stream, 0.4))
 
   return {

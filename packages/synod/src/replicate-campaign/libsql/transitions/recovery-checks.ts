@@ -4,6 +4,7 @@
  * @module
  */
 import { messageOf } from '../../../core/index.ts'
+import { findForks } from '../../../replicate/archive/forks.ts'
 import { signOfUse } from '../../../replicate/archive/restore/delete-lineage.ts'
 import { chooseLineage, readFamily, restoreAdvice, type Lineage } from '../../../replicate/archive/restore/family.ts'
 import { lineageToRestore } from '../../../replicate/archive/restore/founding-state.ts'
@@ -61,8 +62,9 @@ export class RecoveryChecks {
       if (surveyOf(store, lineage).ranges.length === 0) continue
 
       const end = await this.endOf(store, lineage)
-      const isForked = hasCopies && typeof end === 'string' && end.includes('two clusters')
-      if (isForked) checks.count('lineages with a fork')
+      const forks = hasCopies ? await findForks(store, surveyOf(store, lineage).listing.segments, {}) : []
+      const isForked = forks.length > 0
+      if (isForked) this.checkFork(end, `after ${change}, ${lineage}`)
       if (isForked || (lineage === deletedLineage && typeof end === 'string')) continue
 
       const isTrue = typeof end !== 'string' && ledgers.some((ledger) => isPrefix(end, ledger))
@@ -71,6 +73,19 @@ export class RecoveryChecks {
       if (typeof end !== 'string') holdings.set(lineage, end)
     }
     return holdings
+  }
+
+  /** Either side of a fork lacks the other's writes, so a restore must not choose one. */
+  private checkFork(end: Ledger | string, subject: string): void {
+    const { checks } = this.site
+    checks.count('lineages with a fork')
+
+    const isNamed = typeof end === 'string' && end.includes('two clusters')
+    checks.demand(
+      'a second writer costs no write',
+      isNamed,
+      () => `${subject} has a fork, but gives ${JSON.stringify(end)}`,
+    )
   }
 
   /** A restore without a name, and the advice, may refuse to choose only if the history has branched. */

@@ -144,12 +144,13 @@ export class Scenarios {
 
     await this.playToEnd(original, undefined, async () => {
       await original.work(2)
-      await original.demandSoon('the archive catches up', () => original.completeLineage !== undefined)
+      await original.untilArchived()
       directories = original.copyDirectories()
 
       // If none of its later uploads has arrived, the copy finds no reason to leave the lineage.
-      archive.cutOffAfter(pick(stream, [0, 0, 1, 2]))
+      archive.cutOffAfter(pick(stream, [0, 0, 0, 0, 1, 2]))
       await callOnAnyMember(original, 'write', write)
+      await original.work(pick(stream, [0, 0, 12]))
       await original.demandSoon(
         'the archive catches up',
         () => archive.isCutOff || original.completeLineage !== undefined,
@@ -176,7 +177,10 @@ export class Scenarios {
     }
 
     await this.playToEnd(cluster, origin, async () => {
-      archive?.landStragglerAfter(choose(stream, archive.knowledge.hasCopies ? 1 : putsPerLineage))
+      // The original's upload may cross the copy's first one, or arrive while the copy is idle.
+      const changes =
+        archive?.knowledge.hasCopies === true ? pick(stream, [0, Infinity]) : choose(stream, putsPerLineage)
+      archive?.landStragglerAfter(changes)
       if (isLost) archive?.cutOffAfter(choose(stream, putsPerLineage + 2))
 
       await cluster.underFaults(async () => cluster.createTables(), isDone, { isIdle })
@@ -194,12 +198,15 @@ export class Scenarios {
       await script()
       if (archive === undefined || archive.isCutOff) return
 
-      // A cluster notices another's put only when it uploads again.
       await cluster.settle()
-      if (archive.knowledge.hasCopies) await callOnAnyMember(cluster, 'write', write)
+      lineage = await cluster.untilArchived()
+      if (!archive.knowledge.hasCopies) return
 
-      await cluster.demandSoon('the archive catches up', () => cluster.completeLineage !== undefined)
-      lineage = cluster.completeLineage
+      // A cluster notices another's put only when it uploads again.
+      archive.landStraggler()
+      await callOnAnyMember(cluster, 'write', write)
+      await cluster.settle()
+      lineage = await cluster.untilArchived()
     })
 
     if (origin !== undefined) this.checkInheritance(origin, ledger, String(clusters.length))
