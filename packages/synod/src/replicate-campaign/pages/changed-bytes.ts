@@ -38,11 +38,16 @@ export function changeAnyByte(host: Host): void {
   if (!host.mayMeet('changed bytes')) return
 
   const names = readdirSync(host.volume.path).filter((name) => !name.endsWith('-shm') && !name.endsWith('-aside'))
-  const name = pick(random, names.toSorted())
+  const parts = names.filter((name) => name.includes('-parts-'))
+  const name = pick(random, (parts.length > 0 && oneIn(host.trial, 2) ? parts : names).toSorted())
   const bytes = host.volume.read(name)
   if (bytes.length === 0) return
 
-  changeByte(host, name, bytes, usedByteFrom(bytes, choose(random, bytes.length)))
+  // Headers are a tiny part of a file, but each of their bytes has a meaning of its own.
+  const inHeader = choose(random, Math.min(bytes.length, pick(random, [32, 128])))
+  const position = oneIn(host.trial, 2) ? inHeader : usedByteFrom(bytes, choose(random, bytes.length))
+
+  changeByte(host, name, bytes, position)
   host.damage = 'byte'
   checks.count('bytes that changed in a file')
 }

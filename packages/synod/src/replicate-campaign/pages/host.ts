@@ -10,17 +10,20 @@ import type { PageChange } from '../../sqlite/pages/page-change.ts'
 import { reopenedFailure } from '../../sqlite/pages/sql/failures.ts'
 import { simulatedThreads, type SimulatedThread, type StatementTiming } from '../libsql/simulated-threads.ts'
 import type { Accident } from './plan.ts'
-import type { Observed } from './reference.ts'
-import type { Script } from './scripts.ts'
+import type { Observed, State } from './reference.ts'
+import { createsTemporaryObject, type Script } from './scripts.ts'
 import type { Steps } from './steps.ts'
 import { openStorage, StorageDriver, type Run } from './storage-driver.ts'
 import { oneIn, type PagesTrial } from './trial.ts'
 import type { Volume } from './volume.ts'
 
 /** A session on one member, and its counterpart in plain SQLite. */
-interface Client {
+export interface Client {
   readonly session: SqlSession
   readonly reference: DatabaseSync
+  /** What its own queries must see, from each log index on. All but the first follow one of its runs. */
+  readonly states: { readonly index: number; readonly ended?: Ended; readonly state: State }[]
+  hasUsedTemporaryObjects: boolean
 }
 
 export interface Job {
@@ -32,7 +35,10 @@ export interface Job {
 /** A job's transaction, once it has ended. */
 export interface Ended {
   readonly run: Run
+  readonly isRolledBack: boolean
   readonly observed: readonly Observed[]
+  /** The job's script, without the statements whose results were too large. */
+  readonly script: Script
 }
 
 export interface Attempt {
@@ -49,9 +55,10 @@ export interface Attempt {
  * - `value`: a letter of a long value has changed. Only a rebuild of its table copies it to another page.
  * - `byte`: any byte has changed.
  * - `wal`: another program has deleted the WAL or rebuilt its index.
+ * - `file`: an older copy has taken the database file's place.
  * - `undo`: another program's checkpoint has copied pages that the undo log may lack.
  */
-export type Damage = 'value' | 'byte' | 'wal' | 'undo'
+export type Damage = 'value' | 'byte' | 'wal' | 'file' | 'undo'
 
 interface OutgoingSnapshot {
   readonly source: SnapshotSource
@@ -89,6 +96,8 @@ export class Host {
   /** Whether the database file may have pages that the undo log has not synced. See `runOutsideCheckpoint`. */
   isAheadOfUndoLog = false
   outsideReader: DatabaseSync | undefined
+  /** The database file as it was earlier. See `replaceDatabase`. */
+  olderCopy: Buffer | undefined
   snapshot: OutgoingSnapshot | undefined
   private readonly threads: SimulatedThread[] = []
 
@@ -137,6 +146,11 @@ export class Host {
     return this.member.files.isBusy?.() === true
   }
 
+  /** Whether the member is in one of the states that last only for a few steps. */
+  get isInMidstOfWork(): boolean {
+    return this.isPreparing || this.hasStagedParts || this.threads.some(({ statement }) => statement !== undefined)
+  }
+
   /** Whether the plan has this accident. A member has only one at a time, so that its cause is clear. */
   mayMeet(accident: Accident): boolean {
     return this.damage === undefined && this.trial.plan.accidents.includes(accident)
@@ -170,7 +184,10 @@ export class Host {
     if (attempts.length > 0) this.trial.checks.count('transactions that were undone')
 
     this.waiting.unshift(...attempts.map(({ job }) => job))
-    if (attempts.some(({ change }) => !change.isRepeatable)) this.dropClient()
+
+    // A temporary object whose creation was undone counts as lost, but plain SQLite has never had it.
+    const hasCreatedObject = attempts.some(({ job }) => createsTemporaryObject(job.script))
+    if (hasCreatedObject || attempts.some(({ change }) => !change.isRepeatable)) this.dropClient()
   }
 
   dropClient(): void {

@@ -32,6 +32,11 @@ export class Log {
     this.states.push(state)
   }
 
+  /** The length of the log after its first run, which has created the schema. */
+  get firstIndex(): number {
+    return this.entries.findIndex(({ type }) => type === 'run') + 1
+  }
+
   /** Returns the data of a member that has applied this many entries. */
   stateAt(index: number): State {
     return present(this.states[index], 'the log has this index')

@@ -4,13 +4,15 @@
  * @module
  */
 import { closeSync, copyFileSync, existsSync, openSync, readFileSync } from 'node:fs'
-import { rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pick } from '../../simulator/index.ts'
+import { databaseName } from '../../sqlite/database-name.ts'
 import { isCorruption, nodeSqlite, withDatabase } from '../../sqlite/node-sqlite.ts'
 import { removeWal } from '../../sqlite/pages/file/open-database.ts'
 import type { Host } from './host.ts'
 import { checkData, continueRead } from './reads.ts'
+import { oneIn } from './trial.ts'
 
 /** Begins a read transaction, or ends it. In the slower way, a member relies on closing all connections of its process. */
 export function toggleOutsideReader(host: Host): void {
@@ -96,10 +98,41 @@ export function loseWal(host: Host): void {
   const { random, checks } = host.trial
   if (!host.mayMeet('lost WALs')) return
 
+  // A busy member has just looked at its locks, and does not look again before its next query.
+  const isQuerying = oneIn(host.trial, 2)
+  if (isQuerying) checkData(host)
+
   host.closeOutsideReader()
   pick(random, [deleteWalInUse, readAlone, readAloneAndDeleteWal])(host, path)
   host.damage = 'wal'
   checks.count('lost WALs')
+
+  if (isQuerying) checkData(host)
+}
+
+/** Copies the database file. The next call moves that copy back, as someone might do to restore it. */
+export function replaceDatabase(host: Host): void {
+  const { member, volume, olderCopy, trial } = host
+  if (!host.mayMeet('lost WALs')) return
+
+  host.olderCopy = olderCopy === undefined ? volume.read(databaseName) : undefined
+  if (olderCopy === undefined) return
+
+  // The copy may have been made in the member's own process.
+  if (oneIn(trial, 2)) loseLocks(host)
+
+  host.closeOutsideReader()
+  host.noteFault('has its database file replaced with an older copy')
+  trial.checks.count('database files that were replaced')
+
+  const copyPath = join(trial.directory, 'older.sqlite')
+  writeFileSync(copyPath, olderCopy)
+  renameSync(copyPath, member.path)
+  host.damage = 'file'
+
+  // The member may stop, but must not answer from that file.
+  trial.clock.advance(pick(trial.random, [0, 2]))
+  checkData(host)
 }
 
 /** The locks on the WAL index still hold, so the program's last checkpoint is incomplete. */

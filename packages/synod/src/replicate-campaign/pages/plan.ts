@@ -13,6 +13,12 @@ export interface PagesPlan {
   readonly hasLargeTransactions: boolean
   /** The share of the transactions that run on a thread. */
   readonly shareOnThread: number
+  /** What most statements are about. */
+  readonly theme: 'temporary objects' | 'definitions' | 'nothing'
+  /** Whether all members write at once, so that many transactions are undone for another's. */
+  readonly hasRivals: boolean
+  /** Whether faults prefer the short moments in which a thread runs, or a large transaction is in parts. */
+  readonly aimsFaults: boolean
   readonly limits: Limits
   /** What happens to the members' files, besides crashes and power failures. */
   readonly accidents: readonly Accident[]
@@ -52,6 +58,9 @@ export function pagesPlanOf(seed: number): PagesPlan {
       readTimeLimit: pick(stream, [500, 5000, 60_000]),
     },
     accidents: accidents.filter(() => chance(stream, 0.5)),
+    theme: pick(stream, ['temporary objects', 'definitions', 'nothing', 'nothing'] as const),
+    hasRivals: chance(stream, 0.3),
+    aimsFaults: chance(stream, 0.4),
   }
 }
 
@@ -62,6 +71,9 @@ export function pagesPlanText(plan: PagesPlan): string {
   if (plan.beginsWithReplay) parts.push('a switch from the replay')
   if (plan.hasPlainSchema) parts.push('no virtual tables')
   if (plan.hasLargeTransactions) parts.push('large transactions')
+  if (plan.theme !== 'nothing') parts.push(`mostly ${plan.theme}`)
+  if (plan.hasRivals) parts.push('writes on all members')
+  if (plan.aimsFaults) parts.push('aimed faults')
   if (plan.shareOnThread > 0) parts.push(`${100 * plan.shareOnThread}% of the writes on a thread`)
 
   parts.push(`a checkpoint at ${checkpointFrames} frames`, `an undo log of ${undoLogBytes / kibibyte} KiB`)

@@ -9,13 +9,14 @@ import { pick } from '../../simulator/index.ts'
 import { NeedsTransaction, ViewEnded } from '../../sqlite/interactive/contract.ts'
 import type { SqlContext, SqlOutcome, SqlView } from '../../sqlite/interactive/contract.ts'
 import type { PagesGuarantee } from './guarantees.ts'
+import { isLostObject, isTooLarge } from './refusals.ts'
 import type { Host } from './host.ts'
-import { executeIn, observe, type Observed, type State } from './reference.ts'
+import { observe, type Observed, type State } from './reference.ts'
 import { resultOf, type Steps } from './steps.ts'
 import { contextOf } from './storage-driver.ts'
 import { demandEqual, oneIn } from './trial.ts'
 
-const readsMax = 3
+export const readsMax = 3
 
 /** The member has the data of its log index, whatever is pending or staged. */
 export function checkData(host: Host): void {
@@ -28,7 +29,7 @@ export function checkData(host: Host): void {
 }
 
 /** Returns undefined if the query would have to wait for a statement on a thread. */
-function queryNow({ member }: Host, sql: string, context?: SqlContext): SqlOutcome | undefined {
+export function queryNow({ member }: Host, sql: string, context?: SqlContext): SqlOutcome | undefined {
   try {
     return member.storage.state.query(sql, [], context)
   } catch (error) {
@@ -44,24 +45,11 @@ interface Query {
   readonly expected: Observed
 }
 
-function checkOutcome(host: Host, guarantee: PagesGuarantee, { index, outcome, expected }: Query): void {
-  if (host.hasChangedBytes || host.isDueToAccident(outcome)) return
+export function checkOutcome(host: Host, guarantee: PagesGuarantee, { index, outcome, expected }: Query): void {
+  if (host.hasChangedBytes || host.isDueToAccident(outcome) || isLostObject(outcome) || isTooLarge(outcome)) return
 
   const found = observe(expected.sql, outcome)
   demandEqual(host.trial, guarantee, { subject: `${host.name}, at index ${index},`, found, expected })
-}
-
-export function checkSession(host: Host): void {
-  const { client, member, waiting, trial } = host
-  const isIdle = member.pending.length + host.attempts.length + waiting.length === 0
-  if (client === undefined || !isIdle || member.index < trial.log.lastRunIndex) return
-
-  const sql = "SELECT changes(), last_insert_rowid(), 'a' LIKE 'A'"
-  const outcome = queryNow(host, sql, contextOf(client.session))
-  if (outcome === undefined) return
-
-  const expected = executeIn(client.reference, { sql, values: [] })
-  checkOutcome(host, 'a session keeps its settings and counters', { index: member.index, outcome, expected })
 }
 
 /** Begins a read transaction, which makes some queries later. */
@@ -93,7 +81,7 @@ export function beginSlowQuery(host: Host): void {
 }
 
 /** Runs the queries of each batch one after another, and pauses between the batches. */
-function* readIn(host: Host, view: SqlView, index: number, batches: readonly State[]): Steps {
+export function* readIn(host: Host, view: SqlView, index: number, batches: readonly State[]): Steps {
   const { checks, log, random } = host.trial
 
   try {
@@ -103,6 +91,8 @@ function* readIn(host: Host, view: SqlView, index: number, batches: readonly Sta
         if (isPending(query)) checks.count('queries on threads')
 
         const outcome = yield* resultOf(query)
+        if (isTemporaryViewGone(outcome)) continue
+
         checkOutcome(host, 'a view keeps its state', { index, outcome, expected })
         if (log.stateAt(host.member.index) !== log.stateAt(index)) checks.count('queries on a view of an earlier state')
       }
@@ -112,10 +102,16 @@ function* readIn(host: Host, view: SqlView, index: number, batches: readonly Sta
       for (let pause = 0; pause <= pauses; pause++) yield
     }
   } catch (error) {
-    if (!(error instanceof ViewEnded)) throw error
-    checks.count('views that the member ended')
+    // A query of a temporary object cannot run while its client's connection is in use.
+    if (!(error instanceof ViewEnded || error instanceof NeedsTransaction)) throw error
+    if (error instanceof ViewEnded) checks.count('views that the member ended')
   }
   view.close()
+}
+
+/** Temporary objects belong to no state, so a client may drop one during its own read transaction. */
+function isTemporaryViewGone(outcome: SqlOutcome): boolean {
+  return outcome.type === 'failure' && outcome.message === 'no such table: seen_counters'
 }
 
 export function continueRead(host: Host): void {

@@ -102,7 +102,7 @@ function selectIn(db: DatabaseSync, sql: string, values: readonly SqlValue[] = [
 
 export function executeIn(db: DatabaseSync, { sql, values }: RandomStatement): Observed {
   try {
-    const rows = selectIn(db, sql, values)
+    const rows = sql.includes('ALTER COLUMN') ? alterWordsIn(db, sql) : selectIn(db, sql, values)
     if (!isCounted(sql)) return { sql, rows: isComparable(sql) ? rows : [] }
 
     const [changes, lastInsertRowid] = selectIn(db, 'SELECT changes(), last_insert_rowid()')[0] ?? []
@@ -117,6 +117,7 @@ export function runScriptIn(db: DatabaseSync, { kind, statements, hasForeignKeys
   // Another connection may have changed the schema, or the options of a full-text table.
   db.exec(`PRAGMA writable_schema = RESET; PRAGMA foreign_keys = ${hasForeignKeys}`)
   if (kind === 'single' || kind === 'group') return statements.map((statement) => executeIn(db, statement))
+  if (kind === 'script') return runUntilFailure(db, statements)
 
   const observed: Observed[] = []
   db.exec('BEGIN')
@@ -128,4 +129,23 @@ export function runScriptIn(db: DatabaseSync, { kind, statements, hasForeignKeys
   }
   if (db.isTransaction) db.exec('ROLLBACK')
   return observed
+}
+
+function runUntilFailure(db: DatabaseSync, statements: readonly RandomStatement[]): Observed[] {
+  for (const statement of statements) {
+    const observed = executeIn(db, statement)
+    if ('message' in observed) return [{ ...observed, sql: 'the script' }]
+  }
+  return []
+}
+
+/** Plain SQLite lacks libSQL's ALTER COLUMN, so this edits the schema for the one column that the scripts alter. */
+function alterWordsIn(db: DatabaseSync, sql: string): SqlValue[][] {
+  const [, definition] = sql.split(' TO ')
+  const version = Number(selectIn(db, 'PRAGMA schema_version')[0]?.[0])
+
+  db.exec(`PRAGMA writable_schema = ON;
+    UPDATE sqlite_master SET sql = 'CREATE TABLE words (${definition})' WHERE name = 'words';
+    PRAGMA schema_version = ${version + 1}; PRAGMA writable_schema = RESET; REINDEX words`)
+  return []
 }

@@ -9,12 +9,18 @@ import { fixedLimit } from '../../sqlite/interactive/result-size.ts'
 import { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
 import { maybeChangeCommit } from './changed-bytes.ts'
-import type { Attempt, Ended, Host, Job } from './host.ts'
+import type { Attempt, Client, Ended, Host, Job } from './host.ts'
 import { checkData } from './reads.ts'
 import { observe, runScriptIn, type Observed } from './reference.ts'
-import { randomScript, rebuildScript } from './scripts.ts'
+import { isLostObject, isTooLarge } from './refusals.ts'
+import { createsTemporaryObject, randomScript, rebuildScript } from './scripts.ts'
+import { sessionStateOf } from './session-reads.ts'
+import type { RandomStatement } from './statements.ts'
 import { resultOf, type Steps } from './steps.ts'
 import { demandEqual, oneIn } from './trial.ts'
+
+/** Two values exceed it. */
+const smallResultBytes = 60
 
 /** Begins a transaction, or continues the open one. */
 export function work(host: Host): void {
@@ -34,20 +40,28 @@ export function mayWrite(host: Host): boolean {
 
 function newJob(host: Host): Job {
   const { trial } = host
+  host.client ??= newClient(host)
+  const { client } = host
+  const { session } = client
 
   // A changed value is soon overwritten or found, so a rebuild would rarely meet it by chance.
   const rebuilds = host.damage === 'value' && oneIn(trial, 3)
-  const script = rebuilds ? rebuildScript : randomScript(trial.random, trial.plan)
+  const script = rebuilds ? rebuildScript : randomScript(trial.random, trial.plan, session)
+  client.hasUsedTemporaryObjects ||= createsTemporaryObject(script)
 
-  host.client ??= { session: new SqlSession(), reference: trial.reference.connect() }
-  const { client } = host
+  // The results of a remote client have a limit, and are therefore read in another way. A script returns none.
+  const bytesMax = oneIn(trial, 8) && script.kind !== 'script' ? smallResultBytes : 2 ** 30
+  session.resultLimit = oneIn(trial, 2) ? fixedLimit(bytesMax) : undefined
 
-  // The results of a remote client have a limit, and are therefore read in another way.
-  client.session.resultLimit = oneIn(trial, 2) ? fixedLimit(2 ** 30) : undefined
-
-  const isAutocommit = script.kind === 'single' || script.kind === 'group'
-  const context = { session: client.session, hasForeignKeys: script.hasForeignKeys, isAutocommit }
+  const isAutocommit = script.kind !== 'commit' && script.kind !== 'rollback'
+  const context = { session, hasForeignKeys: script.hasForeignKeys, isAutocommit }
   return { client, script, context }
+}
+
+function newClient({ trial }: Host): Client {
+  const reference = trial.reference.connect()
+  const states = [{ index: trial.log.firstIndex, state: sessionStateOf({ reference }) }]
+  return { session: new SqlSession(), reference, states, hasUsedTemporaryObjects: false }
 }
 
 function begin(host: Host, job: Job): void {
@@ -71,46 +85,83 @@ function advance(host: Host, attempt: Attempt): void {
 
 /** Returns undefined if the transaction cannot have the results of plain SQLite. */
 function* runJob(host: Host, job: Job, change: PageChange): Steps<Ended | undefined> {
-  const { member, trial } = host
-  const { script, context } = job
+  const { member } = host
   const walBytesBefore = host.walBytes
-  const observed: Observed[] = []
 
-  // Plain SQLite neither loses temporary objects, nor has accidents.
-  const hasLostObjects = (): boolean => context.session.lostObjects.length > 0
-  const isExcused = (outcome: SqlOutcome): boolean => hasLostObjects() || host.isDueToAccident(outcome)
-  if (hasLostObjects()) return undefined
+  const results = yield* job.script.kind === 'group' || job.script.kind === 'script'
+    ? runTogether(host, job, change)
+    : runEach(host, job, change)
+  if (results === undefined) return undefined
 
-  if (script.kind === 'group') {
-    const outcomes = yield* resultOf(member.enter(() => change.executeEach(script.statements, context)))
-    if (outcomes.some(isExcused)) return undefined
-
-    observed.push(...outcomes.map((outcome, at) => observe(script.statements[at]?.sql ?? '', outcome)))
-  }
-
-  for (const { sql, values } of script.statements.slice(observed.length)) {
-    const outcome = yield* resultOf(member.enter(() => change.execute(sql, values, context)))
-    if (isExcused(outcome)) return undefined
-
-    observed.push(observe(sql, outcome))
-    if (outcome.type === 'failure' && outcome.endsTransaction) return { run: member.rollBack(), observed }
-
-    // Other things may happen while an interactive transaction is open.
-    if (!context.isAutocommit && oneIn(trial, 8)) yield
-  }
-  if (script.kind === 'rollback') return { run: member.rollBack(), observed }
+  if (results.isRolledBack) return { ...results, run: member.rollBack() }
 
   yield* resultOf(member.enter(() => change.flush()))
   maybeChangeCommit(host, walBytesBefore)
 
   try {
-    return { run: member.finish(change), observed }
+    return { ...results, run: member.finish(change) }
   } catch (error) {
     if (!(error instanceof SqlError)) throw error
-    if (isExcused(error.failure)) return undefined
+    if (isExcused(host, error.failure)) return undefined
 
-    return { run: member.rollBack(), observed: [...observed, observe('COMMIT', error.failure)] }
+    const observed = [...results.observed, observe('COMMIT', error.failure)]
+    return { ...results, run: member.rollBack(), isRolledBack: true, observed }
   }
+}
+
+type Results = Omit<Ended, 'run'>
+
+/** Plain SQLite neither loses temporary objects, nor has accidents. */
+function isExcused(host: Host, outcome: SqlOutcome): boolean {
+  if (isLostObject(outcome)) host.trial.checks.count('statements that needed a lost temporary object')
+  return isLostObject(outcome) || host.isDueToAccident(outcome)
+}
+
+function* runTogether(host: Host, { script, context }: Job, change: PageChange): Steps<Results | undefined> {
+  const { member } = host
+  const { statements } = script
+
+  if (script.kind === 'script') {
+    const failure = yield* resultOf(member.enter(() => change.executeScript(statements, context)))
+    if (failure === undefined) return { observed: [], script, isRolledBack: false }
+
+    const isComparable = !isExcused(host, failure) && !isTooLarge(failure)
+    return isComparable ? { observed: [observe('the script', failure)], script, isRolledBack: false } : undefined
+  }
+
+  const outcomes = yield* resultOf(member.enter(() => change.executeEach(statements, context)))
+  if (outcomes.some((outcome) => isExcused(host, outcome))) return undefined
+
+  const observed = outcomes.map((outcome, at) => observe(statements[at]?.sql ?? '', outcome))
+  return { observed, script, isRolledBack: false }
+}
+
+function* runEach(host: Host, { script, context }: Job, change: PageChange): Steps<Results | undefined> {
+  const { member, trial } = host
+  const observed: Observed[] = []
+  const statements: RandomStatement[] = []
+  const results = { observed, script: { ...script, statements } }
+
+  for (const statement of script.statements) {
+    const outcome = yield* resultOf(member.enter(() => change.execute(statement.sql, statement.values, context)))
+    if (isExcused(host, outcome)) return undefined
+    const endsTransaction = outcome.type === 'failure' && outcome.endsTransaction
+
+    // If the transaction goes on, it must be as if the statement had never run. But an EXPLAIN resets a counter.
+    if (isTooLarge(outcome)) {
+      trial.checks.count('results that were too large')
+      if (endsTransaction || statement.sql.startsWith('EXPLAIN')) return undefined
+      continue
+    }
+
+    statements.push(statement)
+    observed.push(observe(statement.sql, outcome))
+    if (endsTransaction) return { ...results, isRolledBack: true }
+
+    // Other things may happen while an interactive transaction is open.
+    if (!context.isAutocommit && oneIn(trial, 8)) yield
+  }
+  return { ...results, isRolledBack: script.kind === 'rollback' }
 }
 
 /** Undoes the client's transactions that are not in the log. The next job gets a new client. */
@@ -123,13 +174,12 @@ export function giveUpClient(host: Host): void {
 export function discardDraft(host: Host): void {
   const { member, trial, client } = host
   const hasRunInLog = member.pending.some((run) => trial.log.entries.includes(run))
-  const hasTemporaryObjects = client !== undefined && client.session.temporaryObjects.length > 0
 
   member.discard()
   host.repeatAttempts()
 
-  // The member undoes what such a run has done to those objects, but plain SQLite keeps it.
-  if (hasRunInLog && hasTemporaryObjects) host.dropClient()
+  // The member undoes what such a run has done to temporary objects, but plain SQLite keeps it.
+  if (hasRunInLog && client?.hasUsedTemporaryObjects === true) host.dropClient()
 }
 
 /** Adds the member's oldest run to the log, or the next part of that run. A void run is left out. */
@@ -142,17 +192,19 @@ export function send(host: Host): void {
   const unapplied = log.entries.slice(member.index, log.lastRunIndex)
   if (unapplied.some((entry) => entry.type === 'run' && !member.pending.includes(entry))) return
 
-  const { run, observed } = attempt.ended
+  const { client } = attempt.job
+  const { run, observed, script } = attempt.ended
   const parts = run.pages?.parts ?? 0
   const stagedParts = log.stagedParts(run)
   if (stagedParts < parts) return log.add(member.partOf(run, stagedParts))
 
-  const expected = runScriptIn(attempt.job.client.reference, attempt.job.script)
+  const expected = runScriptIn(client.reference, script)
   const subject = `the transaction of ${host.name} at index ${log.entries.length + 1}`
   demandEqual(trial, 'a transaction has the results of plain SQLite', { subject, found: observed, expected })
 
   host.attempts.shift()
   log.add(run)
+  client.states.push({ index: log.entries.length, ended: attempt.ended, state: sessionStateOf(client) })
   if (run.pages === undefined) return
 
   checks.count('transactions that were committed')

@@ -163,6 +163,10 @@ export class Volume {
 
 function remainsOf({ descriptor, durable }: KnownFile, random: RandomState): Buffer {
   const written = contentOf(descriptor)
+
+  // A cache often writes one whole file and nothing of another, which is the worst for files that depend on each other.
+  if (choose(random, 2) === 0) return pick(random, [durable, written])
+
   const remains = Buffer.alloc(choose(random, 2) === 0 ? durable.length : written.length)
   durable.copy(remains)
 

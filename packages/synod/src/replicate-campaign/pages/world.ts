@@ -3,9 +3,10 @@ import { choose } from '../../core/index.ts'
 import { pick } from '../../simulator/index.ts'
 import { changeAnyByte, changeValue } from './changed-bytes.ts'
 import type { Host } from './host.ts'
-import { loseLocks, loseWal, runOutsideCheckpoint, toggleOutsideReader } from './other-programs.ts'
-import { beginReadTransaction, beginSlowQuery, checkData, checkSession, continueRead } from './reads.ts'
+import { loseLocks, loseWal, replaceDatabase, runOutsideCheckpoint, toggleOutsideReader } from './other-programs.ts'
+import { beginReadTransaction, beginSlowQuery, checkData, continueRead } from './reads.ts'
 import { act, crash, stop, sync } from './restarts.ts'
+import { beginSessionRead, checkSession } from './session-reads.ts'
 import { readSnapshot } from './snapshots.ts'
 import { catchUp, discardDraft, giveUpClient, mayWrite, send, work } from './transactions.ts'
 import { oneIn, type PagesTrial } from './trial.ts'
@@ -14,6 +15,19 @@ import { oneIn, type PagesTrial } from './trial.ts'
 type Action = readonly [weight: number, subject: 'maker' | 'any', run: (host: Host) => void]
 
 const tickMsMax = 30
+const stepsPerAimedFault = 25
+
+/** Each accident happens only if the plan has it. */
+const aimedFaults = [
+  crash,
+  discardDraft,
+  loseLocks,
+  loseWal,
+  loseWal,
+  runOutsideCheckpoint,
+  changeAnyByte,
+  changeAnyByte,
+]
 
 /** Chooses what happens next, and to which member. */
 export class World {
@@ -39,13 +53,14 @@ export class World {
   }
 
   private actions(): Action[] {
-    const { random } = this.trial
+    const { plan, random } = this.trial
+    const rivalry = plan.hasRivals ? 12 : 1
 
     return [
       [280, 'maker', work],
-      [6, 'any', work],
+      [6 * rivalry, 'any', work],
       [170, 'maker', send],
-      [10, 'any', send],
+      [10 * rivalry, 'any', send],
       [200, 'any', (host) => catchUp(host, 1 + choose(random, 6))],
       [120, 'maker', (host) => catchUp(host, 10)],
       [8, 'any', (host) => (this.maker = host)],
@@ -54,6 +69,8 @@ export class World {
 
       [25, 'any', checkData],
       [10, 'any', checkSession],
+      [30, 'maker', checkSession],
+      [12, 'maker', beginSessionRead],
       [12, 'any', beginReadTransaction],
       [8, 'any', beginSlowQuery],
       [120, 'any', continueRead],
@@ -72,6 +89,7 @@ export class World {
       [3, 'any', loseLocks],
       [1, 'any', loseWal],
       [2, 'maker', loseWal],
+      [3, 'any', replaceDatabase],
       [2, 'any', changeAnyByte],
       [4, 'maker', changeValue],
     ]
@@ -86,6 +104,9 @@ export class World {
     const host = subject === 'maker' || oneIn(trial, 3) ? this.maker : pick(random, hosts)
     const { walBytes, closings } = host
     act(host, run)
+
+    const isAimedAt = trial.plan.aimsFaults && host.isInMidstOfWork && oneIn(trial, stepsPerAimedFault)
+    if (isAimedAt) act(host, pick(random, aimedFaults))
 
     // Several things can happen in one tick.
     if (oneIn(trial, 3)) return

@@ -1,0 +1,103 @@
+/**
+ * The queries of a client that also writes. They must see its counters and its temporary objects as of the transactions
+ * that its member has applied, whatever is open, pending or waiting to be repeated.
+ *
+ * @module
+ */
+import { pick } from '../../simulator/index.ts'
+import type { SqlContext } from '../../sqlite/interactive/contract.ts'
+import type { Client, Ended, Host } from './host.ts'
+import { checkOutcome, queryNow, readIn, readsMax } from './reads.ts'
+import { executeIn, type Observed, type State } from './reference.ts'
+import { contextOf } from './storage-driver.ts'
+import { oneIn } from './trial.ts'
+
+const counters = 'changes(), last_insert_rowid()'
+
+/** None of their results depends on the main database. The second is slow, and the third hides its calls in a view. */
+const counterQueries = [
+  `SELECT ${counters}`,
+  `SELECT ${counters} FROM (SELECT count(*) FROM pets WHERE owner % 2 = 0)`,
+  'SELECT * FROM own_counters',
+]
+
+/** This table exists only as a temporary one. */
+const notesQuery = 'SELECT count(*), total(note) FROM notes'
+
+/** While the client has no transaction in flight, its settings and the table that a name means are certain too. */
+const idleQueries = ["SELECT 'a' LIKE 'A'", 'SELECT * FROM twin']
+
+/** Returns what the client's queries must see once its member has applied the log as it is now. */
+export function sessionStateOf({ reference }: Pick<Client, 'reference'>): State {
+  return [...counterQueries, notesQuery].map((sql) => executeIn(reference, { sql, values: [] }))
+}
+
+export function checkSession(host: Host): void {
+  const { client, member, trial } = host
+  if (client === undefined) return
+
+  const isIdle = member.pending.length + host.attempts.length + host.waiting.length === 0
+  const isCurrent = isIdle && member.index >= trial.log.lastRunIndex
+  const certain = isCurrent ? idleQueries.map((sql) => executeIn(client.reference, { sql, values: [] })) : []
+
+  for (const expected of [...(appliedStateOf(host, client) ?? []), ...certain]) {
+    const outcome = queryNow(host, expected.sql, queryContext(host, client))
+
+    // A pending DROP hides a temporary table at once. The client makes its reads wait for its writes.
+    const isHidden = outcome?.type === 'failure' && !isIdle
+    if (outcome === undefined || isHidden || appliedStateOf(host, client) === undefined) continue
+
+    if (!isIdle) trial.checks.count("queries beside their client's transaction")
+    checkOutcome(host, 'a session keeps its settings and counters', { index: member.index, outcome, expected })
+  }
+}
+
+/** Begins a read transaction or a slow query for the client. */
+export function beginSessionRead(host: Host): void {
+  const { client, member, trial } = host
+  const state = client && appliedStateOf(host, client)
+  if (client === undefined || state === undefined || host.reads.size >= readsMax) return
+
+  const context = queryContext(host, client)
+  const { state: storage } = member.storage
+  const ofCounters = state.filter(({ sql }) => counterQueries.includes(sql))
+  const single = pick(trial.random, ofCounters)
+  const isTransaction = oneIn(trial, 2)
+
+  const view = isTransaction ? storage.beginRead?.(context) : storage.viewIfSlow?.([{ ...single, values: [] }], context)
+  if (view === undefined) return
+
+  // Opening the view may have undone the draft.
+  if (appliedStateOf(host, client) === undefined) return view.close()
+
+  const batch = [...ofCounters, ...throughTemporaryView(host, client)]
+  host.reads.add(readIn(host, view, member.index, isTransaction ? [batch, batch, batch] : [[single]]))
+  trial.checks.count('views of a client that writes')
+}
+
+/** The temporary view `seen_counters` shows a main table, so it must show the state of a read transaction. */
+function throughTemporaryView({ member, trial }: Host, { session }: Client): Observed[] {
+  const hasView = session.temporaryObjects.some(({ name }) => name === 'seen_counters')
+  const table = trial.log.stateAt(member.index).find(({ sql }) => sql.includes('FROM "counters"'))
+
+  return hasView && table !== undefined ? [{ ...table, sql: 'SELECT * FROM seen_counters ORDER BY 1' }] : []
+}
+
+/**
+ * Returns undefined if the draft does not know all of the client's transactions that are not applied. It keeps no record
+ * of one that was rolled back, and may have lost track of one that is in the log.
+ */
+function appliedStateOf({ member, attempts }: Host, { states }: Client): State | undefined {
+  const isPendingCommit = ({ run, isRolledBack }: Ended): boolean => !isRolledBack && member.pending.includes(run)
+  const unapplied = [...states.filter(({ index }) => index > member.index), ...attempts]
+  const isKnown = unapplied.every(({ ended }) => ended === undefined || isPendingCommit(ended))
+  if (!isKnown || member.hasLostDraft) return undefined
+
+  return states.findLast(({ index }) => index <= member.index)?.state
+}
+
+/** As the real client does, it names the first transaction that the query must not see. */
+function queryContext({ attempts, waiting }: Host, { session }: Client): SqlContext {
+  const transaction = (attempts[0]?.job ?? waiting[0])?.context
+  return { ...contextOf(session), next: transaction === undefined ? {} : { transaction } }
+}
