@@ -330,7 +330,7 @@ export class LibsqlStorage
   }
 
   writeIn(change: SqlChange, request: WriteRequest): Eventual<WriteResult> {
-    return runScriptIn(change, request)
+    return runScriptIn(change, request, this.replay === undefined)
   }
 
   // Snapshots

@@ -13,6 +13,8 @@ export interface TableFacts {
   readonly keys: readonly (readonly string[])[]
   /** The names that mean the rowid, unless the table has none. */
   readonly rowidNames: readonly string[]
+  /** Whether its foreign keys lead back to it, directly or through other tables. */
+  readonly refersToItself: boolean
 }
 
 type Select = (sql: string) => Promise<readonly (readonly SqlCell[])[]>
@@ -22,7 +24,11 @@ export async function factsOf(table: string, select: Select): Promise<TableFacts
 
   // SQLite marks generated columns with 2 or 3. A part of an index that is an expression has no name.
   const rows = await select(`
+    WITH RECURSIVE ancestors (name) AS (
+      SELECT lower("table") FROM pragma_foreign_key_list(${name})
+      UNION SELECT lower(parent."table") FROM ancestors, pragma_foreign_key_list(ancestors.name) AS parent)
     SELECT iif(wr, 'keyed table', 'table'), '', '' FROM pragma_table_list(${name}) WHERE type <> 'view'
+    UNION ALL SELECT 'cycle', '', '' WHERE lower(${name}) IN ancestors
     UNION ALL SELECT 'column', name, '' FROM pragma_table_xinfo(${name}) WHERE hidden <> 1
     UNION ALL SELECT 'generated', name, '' FROM pragma_table_xinfo(${name}) WHERE hidden > 1
     UNION ALL SELECT 'key', name, '' FROM pragma_table_xinfo(${name}) WHERE pk > 0
@@ -41,6 +47,7 @@ export async function factsOf(table: string, select: Select): Promise<TableFacts
     generated: new Set(ofKind('generated').map(({ column }) => column)),
     keys: [...keys.values()],
     rowidNames: hasRowid ? ['rowid', '_rowid_', 'oid'].filter((alias) => !columns.has(alias)) : [],
+    refersToItself: ofKind('cycle').length > 0,
   }
 }
 

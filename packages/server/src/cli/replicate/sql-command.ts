@@ -72,7 +72,10 @@ async function readSql(argument: string | undefined, { file }: SqlOptions): Prom
   // SQLite would take the character for the end of the statement, and ignore a WHERE clause after it.
   if (text.includes('\0')) throw new UsageError('the SQL contains a NUL character: is it a text file?')
   if (Buffer.byteLength(text) > sqlBytesMax)
-    throw new UsageError(`the SQL has more than ${size(sqlBytesMax)}: split it into several transactions`)
+    throw new UsageError(
+      `the SQL has more than ${size(sqlBytesMax)}: split it into several transactions. To start from a large dump, ` +
+        'load it into a file with sqlite3, and import that',
+    )
   return text
 }
 
@@ -129,7 +132,11 @@ async function printInserts(text: string, tableName: string, options: SqlOptions
   if (facts.exists) checkRowIdentity(tableName, facts, result, onConflict !== undefined)
   else printWarning(`the queried database has no table ${tableName}: check that the query selects that table's key`)
 
-  printLine(insertStatements(result, { table: tableName, generated: facts.generated, onConflict }).join('\n'))
+  const inserts = insertStatements(result, { table: tableName, generated: facts.generated, onConflict })
+
+  // No order of the statements may put every row after the one to which it refers.
+  const deferral = facts.refersToItself ? ['PRAGMA defer_foreign_keys = ON;'] : []
+  printLine([...deferral, ...inserts].join('\n'))
 }
 
 // Writes
@@ -151,10 +158,18 @@ async function write(text: string, options: SqlOptions): Promise<void> {
   // If printing fails now, the exit code must not say that nothing was applied.
   reader.hasWrittenToCluster = !isDryRun
 
-  const { statements, changes } = result as WriteResult
-  const rows = countOf(changes, 'row')
-  const summary = isDryRun ? `${rows} would be changed. Nothing was written` : `${rows} changed`
-  printResult(options, { statements, changes, dryRun: isDryRun }, summary)
+  const { statements, changes, indirectChanges, foreignKeys } = result as WriteResult
+  const fields = { statements, changes, indirectChanges, foreignKeys, dryRun: isDryRun }
+  printResult(options, fields, summaryOf(result as WriteResult, isDryRun))
+}
+
+function summaryOf({ changes, indirectChanges, foreignKeys }: WriteResult, isDryRun: boolean): string {
+  const parts = [`${countOf(changes, 'row')} ${isDryRun ? 'would be changed' : 'changed'}`]
+  if (indirectChanges !== undefined) parts.push(`and ${indirectChanges} more by foreign keys or triggers`)
+  if (foreignKeys === false) parts.push('with foreign keys off')
+
+  const summary = parts.join(', ')
+  return isDryRun ? `${summary}. Nothing was written` : summary
 }
 
 function explainFailure(error: unknown, isDryRun: boolean): never {
@@ -162,5 +177,13 @@ function explainFailure(error: unknown, isDryRun: boolean): never {
     throw new CommandError(`outcome unknown: ${error.message}\n${unknownOutcome}`, exitCodes.unknown)
 
   if (!(error instanceof Rejected || error instanceof Unknown)) throw error
-  throw new CommandError(`nothing was written: ${error.message}`, exitCodes.failed, { cause: error })
+  throw new CommandError(`nothing was written: ${withSafeAdvice(error.message)}`, exitCodes.failed, { cause: error })
+}
+
+/** Members up to release 0.4.0 advise removing `PRAGMA foreign_keys`, after which a table rebuild deletes child rows. */
+export function withSafeAdvice(message: string): string {
+  return message.replace(
+    /^this pragma would have no effect: remove it(?=\n.*foreign_key)/i,
+    "the member's release cannot run this pragma, which protects the rows that refer to a table: upgrade Synod",
+  )
 }

@@ -6,6 +6,7 @@
  */
 import { isError, messageOf, present, Rejected } from '../../core/index.ts'
 import { operatorCommandName, operatorCommandText } from '../../machine/index.ts'
+import type { Eventual } from '../../platform/eventual.ts'
 import { isFailure } from '../base/failures.ts'
 import type { Execution } from '../execution/execution.ts'
 import type { Replica } from '../replica.ts'
@@ -43,7 +44,11 @@ export async function writeSql(replica: Replica, request: WriteRequest): Promise
   try {
     const transactions = transactionsOf.get(replica)
     if (transactions === undefined) return await writeOnLeader(replica, request)
-    return await transactions.write((change) => present(access.writeIn?.(change, request), 'it has transactions'))
+
+    // A migration may copy a large table, which must not keep the member from serving its peers.
+    const work = (change: unknown): Eventual<WriteResult> =>
+      present(access.writeIn?.(change, request), 'it has transactions')
+    return await transactions.write(work, { plan: { assess: () => 'slow' } })
   } catch (error) {
     return resultOfDryRun(error)
   }

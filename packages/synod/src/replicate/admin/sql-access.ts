@@ -47,6 +47,10 @@ export interface WriteResult {
   readonly statements: number
   /** Rows that a trigger or a foreign key has changed do not count. */
   readonly changes: number
+  /** The rows that triggers and foreign keys have changed, if there are any. Only a dry run with pages counts them. */
+  readonly indirectChanges?: number
+  /** Present if the script has switched them off. */
+  readonly foreignKeys?: false
 }
 
 /** The `code` of the error with which a dry run rolls itself back. The error's `data` is the `WriteResult`. */

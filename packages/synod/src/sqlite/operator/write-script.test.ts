@@ -26,20 +26,33 @@ test.for([
   'WITH old AS (SELECT id FROM a UNION SELECT id FROM b) DELETE FROM t WHERE id IN old',
   "INSERT INTO t VALUES ('RETURNING; COMMIT?')",
   'CREATE TRIGGER g AFTER INSERT ON t BEGIN DELETE FROM u; END;',
+  'CREATE VIEW v AS WITH c(n) AS (SELECT 1 UNION SELECT n + 1 FROM c LIMIT 3) SELECT n FROM c',
+  "INSERT INTO t VALUES ('-- +goose Down')",
   'ROLLBACK TO before',
 ])('an ordinary write runs as it is: %s', (sql) => {
   expect(executed(sql)).toEqual([sql])
 })
 
 test.for([
-  ['BEGIN; DELETE FROM t;', 'all statements run as one transaction'],
-  ['BEGIN; DELETE FROM t; COMMIT; BEGIN; DELETE FROM u; COMMIT', 'all statements run as one transaction'],
-  ['PRAGMA foreign_keys = OFF; DELETE FROM t', 'would have no effect'],
+  ['BEGIN; DELETE FROM t;', 'has no COMMIT'],
+  ['BEGIN; BEGIN; DELETE FROM t; COMMIT', 'all statements run as one transaction'],
+  ['PRAGMA foreign_keys = OFF; DROP TABLE t', "with this pragma, to the machine's `migrations`"],
+  ['PRAGMA foreign_keys = OFF', 'lasts only for one call'],
+  ['PRAGMA foreign_keys = ON\nDELETE FROM t; DELETE FROM u', 'ends with a semicolon'],
+  ['PRAGMA foreign_key = OFF; DROP TABLE t', 'it is misspelled'],
+  ['-- +goose Up\nCREATE TABLE t (a);\n-- +goose Down\nDROP TABLE t;', 'would undo the migration'],
   ['DELETE FROM t RETURNING id', 'remove RETURNING'],
   ['UPDATE t SET a = $value', 'the parameter $value has no value'],
   ['-- nothing', 'no statement'],
 ] as const)('a script that would not do what it says is refused: %s', ([sql, message]) => {
   expect(() => executed(sql)).toThrow(message)
+})
+
+test('statements that change nothing in one transaction with foreign keys are left out', () => {
+  const sql =
+    'PRAGMA foreign_keys = ON; BEGIN; DELETE FROM t; COMMIT; PRAGMA defer_foreign_keys = ON; BEGIN; DELETE FROM u; END'
+
+  expect(executed(sql)).toEqual(['DELETE FROM t;', 'DELETE FROM u;'])
 })
 
 test('only statements that write rows count as changes', () => {

@@ -1,17 +1,16 @@
 /**
- * Checks and runs the statements of `synod replicate sql --write`. The storage applies its usual rules to each.
+ * Runs the statements of `synod replicate sql --write`.
  *
  * @module
  */
 import { andThen, inSequence, orElse, type Eventual } from '../../platform/eventual.ts'
-import { isError, messageOf } from '../../core/index.ts'
-import { StorageFailure } from '../../machine/index.ts'
 import { dryRunCode, type WriteRequest, type WriteResult } from '../../replicate/admin/sql-access.ts'
-import { SqlError, type SqlChange } from '../interactive/contract.ts'
-import { isReadOnly, kindOf, verbOf } from '../interactive/statement-kind.ts'
-import { splitStatements } from '../statements/split-statements.ts'
-import { foldCase, scanTokens, tokensOf, type Token } from '../statements/sql-tokens.ts'
-import { refuseParameters } from './parameters.ts'
+import type { SqlValue } from '../database.ts'
+import { ownContext, SqlError, type SqlChange, type SqlResult } from '../interactive/contract.ts'
+import { kindOf, verbOf } from '../interactive/statement-kind.ts'
+import { scanTokens } from '../statements/sql-tokens.ts'
+import { planOf, pragmaOf, withPlace, type ScriptPlan, type ScriptStatement } from './script-plan.ts'
+import { checkStatement } from './write-checks.ts'
 
 /** An open transaction. */
 export interface ScriptTarget {
@@ -21,117 +20,151 @@ export interface ScriptTarget {
   finish(): Eventual<void>
 }
 
-/** An error shows this many characters of its statement. */
-const shownLength = 80
+/** Returns the first row of a query in the transaction. */
+type SelectRow = (sql: string, values?: readonly SqlValue[]) => Eventual<readonly SqlValue[] | undefined>
 
-/** Throws if the transaction must be rolled back, as it is at the end of a dry run. */
+/**
+ * Runs a script in a transaction of a `sqlite()` machine. Throws if that must be rolled back, as it is at the end of a
+ * dry run.
+ */
 export function runScript({ sql, isDryRun }: WriteRequest, target: ScriptTarget): Eventual<WriteResult> {
-  const statements = withoutOwnTransaction(splitStatements(sql))
-  if (statements.length === 0) throw new Error('the SQL contains no statement')
+  const plan = planOf(sql)
+  refuseKeysOff(plan, "add the statements, with this pragma, to the machine's `migrations`")
 
-  const counts = inSequence(statements, (statement, at) =>
-    orElse(
-      () => changesOf(statement, target),
-      (error) => {
-        throw withPlace(error, at + 1, statement)
-      },
-    ),
-  )
-
-  return andThen(counts, (all) => {
-    const result = { statements: statements.length, changes: all.reduce((sum, count) => sum + count, 0) }
-    if (!isDryRun) return result
-
-    return andThen(target.finish(), () => {
-      throw Object.assign(new Error('the dry run has ended'), { code: dryRunCode, data: result })
-    })
-  })
-}
-
-/** Checks and runs a statement. */
-function changesOf(statement: string, target: ScriptTarget): Eventual<number> {
-  const tokens = [...scanTokens(statement)]
-  checkStatement(statement, tokens)
-
-  return andThen(target.execute(statement), (changed) => (kindOf(verbOf(tokens)) === 'write' ? changed : 0))
+  // A command cannot defer its foreign keys. Checking them after each statement is only stricter.
+  const statements = plan.statements.filter((statement) => pragmaOf(statement)?.name !== 'defer_foreign_keys')
+  return new ScriptRun({ ...plan, statements }, isDryRun, target, undefined).run()
 }
 
 /** Like `runScript`, in a transaction of `synod/libsql`. */
-export function runScriptIn(change: SqlChange, request: WriteRequest): Eventual<WriteResult> {
-  const execute = (sql: string): Eventual<number> =>
-    andThen(change.execute(sql, []), (outcome) => {
+export function runScriptIn(change: SqlChange, request: WriteRequest, hasPages: boolean): Eventual<WriteResult> {
+  const plan = planOf(request.sql)
+  if (!hasPages) refuseKeysOff(plan, 'switch to pages, or run the SQL, with this pragma, through `executeMultiple`')
+
+  const context = ownContext(plan.keysOff === undefined)
+  const resultOf = (sql: string, values: readonly SqlValue[] = []): Eventual<SqlResult> =>
+    andThen(change.execute(sql, values, context), (outcome) => {
       if (outcome.type === 'failure') throw new SqlError(outcome)
-      return outcome.changes
+      return outcome
     })
-  return runScript(request, { execute, finish: () => andThen(change.flush?.(), () => change.finish()) })
+
+  const target: ScriptTarget = {
+    execute: (sql) => andThen(resultOf(sql), ({ changes }) => changes),
+    finish: () => andThen(change.flush?.(), () => change.finish()),
+  }
+  const selectRow: SelectRow = (sql, values) => andThen(resultOf(sql, values), ({ rows }) => rows[0])
+  return new ScriptRun(plan, request.isDryRun, target, hasPages ? selectRow : undefined).run()
 }
 
-/** Tools enclose their output in BEGIN and COMMIT. The script is one transaction anyway. */
-function withoutOwnTransaction(statements: readonly string[]): readonly string[] {
-  const wordsAt = (at: number): string => tokensOf(statements.at(at) ?? '').join(' ')
+function refuseKeysOff({ keysOff }: ScriptPlan, alternative: string): void {
+  if (keysOff === undefined) return
 
-  const begins = /^BEGIN( DEFERRED| IMMEDIATE| EXCLUSIVE)?( TRANSACTION)? ;$/.test(wordsAt(0))
-  const commits = /^(COMMIT|END)( TRANSACTION)?( ;)?$/.test(wordsAt(-1))
-  return begins && commits ? statements.slice(1, -1) : statements
+  const problem = 'only a cluster that replicates pages can switch foreign keys off here'
+  const danger = 'with them on, a DROP TABLE deletes the rows that refer to the table'
+  throw withPlace(new Error(`${problem}, and ${danger}: ${alternative}`), keysOff)
 }
 
-function checkStatement(sql: string, tokens: readonly Token[]): void {
-  const verb = verbOf(tokens) ?? ''
-  const hasWord = (wanted: string): boolean => tokens.some(({ word }) => word === wanted)
+/** One attempt to run a script. */
+class ScriptRun {
+  private readonly plan: ScriptPlan
+  private readonly isDryRun: boolean
+  private readonly target: ScriptTarget
+  /** Undefined without pages. */
+  private readonly selectRow: SelectRow | undefined
+  private changes = 0
+  private indirectChanges = 0
+  /** SQLite's `total_changes()` after the latest statement. */
+  private totalChanges = 0
 
-  const controlsTransaction = ['BEGIN', 'COMMIT', 'END'].includes(verb) || (verb === 'ROLLBACK' && !hasWord('TO'))
-  if (controlsTransaction)
-    throw new Error('all statements run as one transaction: remove this one. To roll back, use --dry-run')
+  constructor(plan: ScriptPlan, isDryRun: boolean, target: ScriptTarget, selectRow: SelectRow | undefined) {
+    this.plan = plan
+    this.isDryRun = isDryRun
+    this.target = target
+    this.selectRow = selectRow
+  }
 
-  if (verb === 'PRAGMA' && isReadOnly(sql)) throw new Error('this pragma would have no effect: remove it')
-  if (isReadOnly(sql)) throw new Error('--write prints no rows: run this query without it')
-  if (hasWord('RETURNING')) throw new Error('--write prints no rows: remove RETURNING')
-  refuseParameters(tokens)
+  run(): Eventual<WriteResult> {
+    const running = inSequence(this.plan.statements, (statement) => inPlace(statement, () => this.runOne(statement)))
+    const checking = andThen(running, () => this.checkExpectedKeys())
+    return andThen(checking, () => this.conclude())
+  }
 
-  // Nothing can interrupt a write.
-  if (hasRecursion(tokens))
-    throw new Error(
-      'a recursive query might never end, and would then block the member: run it without --write, and list its ' +
-        'results in the statement',
-    )
-}
+  private runOne(statement: ScriptStatement): Eventual<void> {
+    const { selectRow } = this
+    const { sql } = statement
 
-/**
- * Whether a common table expression has a UNION, and mentions its own name. The keyword RECURSIVE is optional, so it
- * says nothing. An expression has the form `name (columns) AS NOT MATERIALIZED (body)`, where only `name AS (body)` is
- * required.
- */
-function hasRecursion(tokens: readonly Token[]): boolean {
-  return tokens.some(({ word }, at) => {
-    if (word !== 'AS') return false
+    // Nobody would see the rows of this pragma, so a violation fails the script.
+    const pragma = pragmaOf(statement)
+    if (pragma?.name === 'foreign_key_check' && selectRow !== undefined)
+      return refuseViolation(selectRow, pragma.value, 'correct the statements or the rows')
 
-    let opening = at + 1
-    while (['NOT', 'MATERIALIZED'].includes(tokens[opening]?.word ?? '')) opening++
-    if (tokens[opening]?.word !== '(') return false
+    const tokens = [...scanTokens(sql)]
+    const verb = verbOf(tokens)
+    checkStatement(sql, tokens)
 
-    const hasColumns = tokens[at - 1]?.word === ')'
-    const nameAt = hasColumns ? partnerOf(tokens, at - 1, -1) - 1 : at - 1
-    const name = foldCase(tokens[nameAt]?.name ?? '')
-    const body = tokens.slice(opening, partnerOf(tokens, opening, 1))
-    return body.some((token) => token.word === 'UNION') && body.some((token) => foldCase(token.name) === name)
-  })
-}
+    return andThen(this.target.execute(sql), (changed) => {
+      const isWrite = kindOf(verb) === 'write'
+      if (isWrite) this.changes += changed
+      return this.countIndirectChanges(isWrite || verb === 'DROP')
+    })
+  }
 
-/** Returns the position of the parenthesis that matches the one at `start`, or a position outside the tokens. */
-function partnerOf(tokens: readonly Token[], start: number, direction: 1 | -1): number {
-  let depth = 0
-  for (let at = start; ; at += direction) {
-    const word = tokens[at]?.word
-    if (word === '(') depth++
-    if (word === ')') depth--
-    if (depth === 0 || word === undefined) return at
+  /** SQLite's total includes the work of foreign keys and triggers, and `changes()` does not. */
+  private countIndirectChanges(mayHaveAny: boolean): Eventual<void> {
+    if (!this.isDryRun || this.selectRow === undefined) return undefined
+
+    return andThen(this.selectRow('SELECT total_changes(), changes()'), (row) => {
+      const total = Number(row?.[0])
+      const added = total - this.totalChanges
+      this.totalChanges = total
+
+      // A DROP TABLE sets `changes()` only if it deletes its rows first, for the sake of a foreign key.
+      if (mayHaveAny && added > 0) this.indirectChanges += added - Number(row?.[1])
+    })
+  }
+
+  /** A statement that has run without the keys that it expects must not leave what those would have prevented. */
+  private checkExpectedKeys(): Eventual<void> {
+    const { selectRow } = this
+    const { expectsKeys } = this.plan
+    if (expectsKeys === undefined || selectRow === undefined) return undefined
+
+    const advice =
+      'foreign keys are off for all statements, although this one expects them. Run a DELETE or an UPDATE that needs ' +
+      'them in a call of its own. To accept the violation, keep them off from the first statement to the last'
+    return inPlace(expectsKeys, () => refuseViolation(selectRow, undefined, advice))
+  }
+
+  private conclude(): Eventual<WriteResult> {
+    const { plan, changes, indirectChanges } = this
+    const result: WriteResult = {
+      statements: plan.statements.length,
+      changes,
+      ...(indirectChanges > 0 && { indirectChanges }),
+      ...(plan.keysOff !== undefined && { foreignKeys: false }),
+    }
+    if (!this.isDryRun) return result
+
+    return andThen(this.target.finish(), () => {
+      throw Object.assign(new Error('the dry run has ended'), { code: dryRunCode, data: result })
+    })
   }
 }
 
-function withPlace(error: unknown, number: number, statement: string): unknown {
-  if (error instanceof StorageFailure || !isError(error)) return error
+function inPlace(statement: ScriptStatement, work: () => Eventual<void>): Eventual<void> {
+  return orElse(work, (error) => {
+    throw withPlace(error, statement)
+  })
+}
 
-  const line = statement.replaceAll(/\s+/g, ' ')
-  const shown = line.length > shownLength ? `${line.slice(0, shownLength).toWellFormed()}…` : line
-  return new Error(`${messageOf(error)}\nin statement ${number}: ${shown}`)
+/** Checks the foreign keys of one table, or of all. */
+function refuseViolation(selectRow: SelectRow, table: string | undefined, advice: string): Eventual<void> {
+  const query = `SELECT "table", parent FROM pragma_foreign_key_check${table === undefined ? '' : '(?)'} LIMIT 1`
+
+  return andThen(selectRow(query, table === undefined ? [] : [table]), (violation) => {
+    if (violation === undefined) return
+
+    const [child, parent] = violation.map(String)
+    throw new Error(`a row of ${child} would refer to a row that ${parent} lacks: ${advice}`)
+  })
 }

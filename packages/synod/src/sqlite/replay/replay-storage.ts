@@ -85,7 +85,7 @@ export class ReplayStorage
 
   /** Runs an operator's statements in this transaction. */
   writeIn(change: SqlChange, request: WriteRequest): Eventual<WriteResult> {
-    return runScriptIn(change, request)
+    return runScriptIn(change, request, false)
   }
 
   private replay(writes: string, now: number): void {

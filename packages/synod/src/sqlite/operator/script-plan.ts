@@ -1,0 +1,136 @@
+/**
+ * Turns a script into one transaction. Migration tools and SQLite's shell write their own BEGIN and COMMIT, and switch
+ * foreign keys off and on, which SQLite ignores inside a transaction. Those statements are interpreted here.
+ *
+ * @module
+ */
+import { isError, messageOf } from '../../core/index.ts'
+import { StorageFailure } from '../../machine/index.ts'
+import { isOn } from '../interactive/pragmas.ts'
+import { parsePragma, verbOf, type Pragma } from '../interactive/statement-kind.ts'
+import { splitStatements } from '../statements/split-statements.ts'
+import { scanTokens, tokensOf } from '../statements/sql-tokens.ts'
+
+export interface ScriptStatement {
+  readonly sql: string
+  /** Its position in the script, from 1. */
+  readonly number: number
+}
+
+export interface ScriptPlan {
+  /** The statements that must run. */
+  readonly statements: readonly ScriptStatement[]
+  /** The first pragma that switches foreign keys off. They are then off for all statements. */
+  readonly keysOff: ScriptStatement | undefined
+  /** With `keysOff`: the first statement that may change rows at a place where the script has foreign keys on. */
+  readonly expectsKeys: ScriptStatement | undefined
+}
+
+/** An error shows this many characters of its statement. */
+const shownLength = 80
+
+/** Throws if the script cannot be one transaction. */
+export function planOf(script: string): ScriptPlan {
+  refuseDownMigration(script)
+  const all = splitStatements(script).map((sql, at) => ({ sql, number: at + 1 }))
+
+  const plan = withKeysInterpreted(withoutOwnTransactions(all))
+  if (plan.statements.length === 0) throw new Error('the SQL contains no statement')
+  return plan
+}
+
+/** goose, sql-migrate and dbmate keep a migration and its reversal in one file, separated by such a comment. */
+const downMarker = /--[ \t]*(?:\+goose[ \t]+down|\+migrate[ \t]+down|migrate:down)\b/gi
+
+function refuseDownMigration(script: string): void {
+  const markers = script.matchAll(downMarker)
+  let marker = markers.next().value
+
+  for (const { start, end } of scanTokens(script)) {
+    if (marker === undefined) return
+    if (marker.index < start)
+      throw new Error(`the statements after "${marker[0]}" would undo the migration: pass only the part before them`)
+
+    // This one is part of a text.
+    while (marker !== undefined && marker.index < end) marker = markers.next().value
+  }
+}
+
+/** Removes each BEGIN with its COMMIT. */
+function withoutOwnTransactions(statements: readonly ScriptStatement[]): ScriptStatement[] {
+  const others: ScriptStatement[] = []
+  let openBegin: ScriptStatement | undefined
+
+  for (const statement of statements) {
+    const words = /^(?:begin|commit|end)\b/i.test(statement.sql) ? tokensOf(statement.sql).join(' ') : ''
+    const begins = /^BEGIN( DEFERRED| IMMEDIATE| EXCLUSIVE)?( TRANSACTION)?( ;)?$/.test(words)
+    const commits = /^(COMMIT|END)( TRANSACTION)?( ;)?$/.test(words)
+
+    if (begins && openBegin === undefined) openBegin = statement
+    else if (commits && openBegin !== undefined) openBegin = undefined
+    else others.push(statement)
+  }
+
+  if (openBegin === undefined) return others
+  const problem = 'this transaction has no COMMIT: check that the SQL is complete. To roll back, use --dry-run'
+  throw withPlace(new Error(problem), openBegin)
+}
+
+function withKeysInterpreted(all: readonly ScriptStatement[]): ScriptPlan {
+  const statements: ScriptStatement[] = []
+  let hasKeys = true
+  let keysOff: ScriptStatement | undefined
+  let expectsKeys: ScriptStatement | undefined
+  /** A pragma that has switched them off after the latest statement. */
+  let unusedOff: ScriptStatement | undefined
+
+  for (const statement of all) {
+    const pragma = pragmaOf(statement)
+
+    if (pragma?.name === 'foreign_keys' && pragma.value !== undefined) {
+      hasKeys = isOn(pragma.value)
+      unusedOff = hasKeys ? undefined : statement
+      continue
+    }
+
+    statements.push(statement)
+    keysOff ??= unusedOff
+    unusedOff = undefined
+    if (hasKeys && mayChangeRows(statement)) expectsKeys ??= statement
+  }
+
+  if (unusedOff !== undefined) {
+    const problem = 'this pragma lasts only for one call: put the statements that need it after it, in the same SQL'
+    throw withPlace(new Error(problem), unusedOff)
+  }
+  return { statements, keysOff, expectsKeys: keysOff && expectsKeys }
+}
+
+function mayChangeRows({ sql }: ScriptStatement): boolean {
+  const verb = verbOf(scanTokens(sql))
+  return verb !== 'CREATE' && verb !== 'PRAGMA'
+}
+
+/** The tokens of a pragma, with `x` for each name or value. A number may have a sign. */
+const pragmaShape = /^x (?:x \. )?x(?: = (?:[+-] )?x| \( (?:[+-] )?x \))?(?: ;)?$/
+
+/** Returns undefined for any other statement. Throws for a malformed pragma, because SQLite may never see it. */
+export function pragmaOf(statement: ScriptStatement): Pragma | undefined {
+  if (!/^pragma\b/i.test(statement.sql)) return undefined
+
+  const tokens = [...scanTokens(statement.sql)]
+  const shape = tokens.map(({ word }) => (/^[.=()+;-]$/.test(word) ? word : 'x')).join(' ')
+  if (!pragmaShape.test(shape))
+    throw withPlace(new Error('this pragma has a syntax error: check that it ends with a semicolon'), statement)
+
+  return parsePragma(tokens)
+}
+
+/** Adds the statement to an error's message. */
+export function withPlace(error: unknown, { sql, number }: ScriptStatement): unknown {
+  if (error instanceof StorageFailure || !isError(error)) return error
+
+  const line = sql.replaceAll(/\s+/g, ' ')
+  const shown = line.length > shownLength ? `${line.slice(0, shownLength).toWellFormed()}…` : line
+  return new Error(`${messageOf(error)}\nin statement ${number}: ${shown}`)
+}
