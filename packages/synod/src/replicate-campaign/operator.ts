@@ -1,3 +1,4 @@
+import { resumeDisturbances } from '../testing/replicas/simulated-replicas.ts'
 import { ignoreFailure, pause, type AnyReplicas, type Trial } from './trial.ts'
 
 const joiningName = 'new'
@@ -41,7 +42,7 @@ async function untilAllSteady(trial: Trial): Promise<void> {
   await awaitMembers(Infinity)
 
   trial.noteFault('*', 'the random faults resume')
-  replicas.resumeDisturbances()
+  resumeDisturbances(replicas)
 }
 
 /** Waits until one process of the member has served for a while. Returns false if `deadline` passes first. */

@@ -544,11 +544,6 @@ export class SimulatedReplicas<
     while (new Set(commandCounts()).size > 1) await this.sleep(pollEveryMs)
   }
 
-  /** @internal Begins the random crashes and partitions again, after `heal`. */
-  resumeDisturbances(): void {
-    this.disturbances?.resume()
-  }
-
   /** Runs the simulation until the scenario ends. Rejects with the scenario's error, or with the first `fault`. */
   async play(scenario: (replicas: this) => Promise<void>): Promise<void> {
     try {
@@ -613,3 +608,8 @@ export class SimulatedReplicas<
 }
 
 function ignore(): void {}
+
+/** Begins the random crashes and partitions again, after `heal`. As a method, it would be part of the public type. */
+export function resumeDisturbances<State, Command, Result>(replicas: SimulatedReplicas<State, Command, Result>): void {
+  replicas['disturbances']?.resume()
+}
