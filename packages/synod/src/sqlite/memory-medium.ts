@@ -13,6 +13,9 @@ export class MemoryMedium implements Medium {
   constructor() {
     if (typeof this.db.serialize !== 'function')
       throw new Error(`simulating sqlite() needs Node.js 26.1 or later, but this is Node.js ${process.version}`)
+
+    // As in a real file. Without this, the database could not shrink after a switch to pages.
+    this.db.exec('PRAGMA auto_vacuum = INCREMENTAL')
   }
 
   commit(): void {
