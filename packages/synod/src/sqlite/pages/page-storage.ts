@@ -12,7 +12,7 @@ import { failureOf, orFail } from '../node-sqlite.ts'
 import { queryInChildProcess } from '../operator/query.ts'
 import { DatabaseFile } from './file/database-file.ts'
 import { freePagesIn, newImage, pageBytes } from './file/page.ts'
-import { obstacleToWritingIndex } from './file/probe.ts'
+import { obstacleInSimulation, obstacleToWritingIndex } from './file/probe.ts'
 import { PageDatabase } from './page-database.ts'
 import { PageQueries } from './page-queries.ts'
 import { assessWrite } from './sql/assessment.ts'
@@ -102,7 +102,7 @@ export class PageStorage {
     const { path, isDurable, isNew = false, log, statementTimeLimit = Infinity, readTimeLimit = Infinity } = options
     const { bookmark, sums, isVerified } = recover(path)
 
-    const obstacle = obstacleToWritingIndex(dirname(path))
+    const obstacle = isDurable ? obstacleToWritingIndex(dirname(path)) : obstacleInSimulation(dirname(path))
     if (obstacle !== undefined)
       log?.info(
         `applying other members' writes in a slower way, and running all statements without threads, because ${obstacle}`,

@@ -1,5 +1,5 @@
 import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../../core/index.ts'
 import { DatabaseFile } from './database-file.ts'
@@ -33,6 +33,19 @@ export function obstacleToWritingIndex(directory: string): string | undefined {
     removeWal(path)
     rmSync(path)
   }
+}
+
+/** The directories in whose subdirectories a simulation has passed the trial. */
+const provenPlaces = new Set<string>()
+
+/** Like `obstacleToWritingIndex`. A simulation opens dozens of storages side by side, and one trial does for all. */
+export function obstacleInSimulation(directory: string): string | undefined {
+  const place = dirname(directory)
+  if (process.platform === 'linux' && provenPlaces.has(place)) return undefined
+
+  const obstacle = obstacleToWritingIndex(directory)
+  if (obstacle === undefined) provenPlaces.add(place)
+  return obstacle
 }
 
 /** Lets Synod and SQLite commit in turn, and throws unless each sees the other's commits. */

@@ -37,13 +37,19 @@ export class PendingCommits {
   private readonly changed = new Map<number, PageVersion>()
   /** The file's `copiedFrames` when the newest transaction began. */
   private copiedFrames = 0
-  private readonly encoder = new PartEncoder()
+  /** Its buffer has some megabytes, so it is made only for a storage that writes. */
+  private lazyEncoder: PartEncoder | undefined
   private readonly before = newImage()
   private readonly unwritten = newImage()
 
   constructor(file: DatabaseFile, applied: AppliedPages) {
     this.file = file
     this.applied = applied
+  }
+
+  private get encoder(): PartEncoder {
+    this.lazyEncoder ??= new PartEncoder()
+    return this.lazyEncoder
   }
 
   get length(): number {
