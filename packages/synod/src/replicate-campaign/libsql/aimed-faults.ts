@@ -1,12 +1,13 @@
-import { pause, type AnyReplicas, type Trial } from '../trial.ts'
+import { areAmple, outageMs } from '../timeouts.ts'
+import type { AnyReplicas, Trial } from '../trial.ts'
 import { chooseFrom } from './caller.ts'
+import type { LibsqlPlan } from './plan.ts'
 
 interface Target extends Pick<Trial, 'noteFault'> {
+  readonly plan: Pick<LibsqlPlan, 'limits' | 'sleepsPerFault'>
   readonly replicas: AnyReplicas
 }
 
-/** On average, one sleep in this many is followed by a fault. */
-const sleepsPerFault = 12
 /** Long enough, at times, for the leader to take the lock and for the others to discard the log. */
 const faultMsMax = 1000
 
@@ -34,7 +35,7 @@ export class AimedFaults {
   }
 
   /** Call this when a transaction sleeps on this member. One call in `callsPerFault` starts a fault, and returns true. */
-  mayStrike(holder: string, callsPerFault: number = sleepsPerFault): boolean {
+  mayStrike(holder: string, callsPerFault: number = this.trial.plan.sleepsPerFault): boolean {
     const isPossible = this.isEnabled && this.active === undefined
     if (!isPossible || this.trial.replicas.choose(callsPerFault) !== 0) return false
 
@@ -51,9 +52,17 @@ export class AimedFaults {
 
     noteFault(member, `${canSend ? 'stops receiving' : 'is cut off'} during a transaction on ${holder}`)
     const reconnect = replicas.isolate(member, { canSend })
-    await pause(this.trial, faultMsMax)
+    await replicas.sleep(this.drawLength())
 
     reconnect()
     this.active = undefined
+  }
+
+  private drawLength(): number {
+    const { plan, replicas } = this.trial
+    const { timeouts } = plan.limits
+
+    const isOutage = !areAmple(timeouts) && replicas.choose(2) === 0
+    return isOutage ? outageMs(replicas, timeouts) : 1 + replicas.choose(faultMsMax)
   }
 }

@@ -21,6 +21,14 @@ export interface Caller {
   record(call: Call): void
 }
 
+export type WholeClient = Caller['client'] & Pick<LibsqlClient, 'executeMultiple'>
+
+/** A caller in a member's own process, which has more than one client. */
+export interface EmbeddedCaller extends Caller {
+  /** Lends `use` a client that no other caller has meanwhile. */
+  borrowClient(use: (client: WholeClient) => Promise<unknown>): Promise<void>
+}
+
 /** A call in progress. Its program adds what it sees to `before` and `after`, which are explained at `Call`. */
 export interface Attempt {
   readonly caller: Caller

@@ -1,14 +1,13 @@
-import { isDeepStrictEqual } from 'node:util'
 import { expect, test } from 'vitest'
 import { testSeed } from '../../../../../scripts/seed.ts'
+import { areAmple } from '../timeouts.ts'
 import { longRunGuarantees, type LibsqlCoverageGoal } from './guarantees.ts'
-import { ampleTimeLimit, libsqlPlanOf, type LibsqlPlan } from './plan.ts'
+import { ampleTimeLimit } from './limits.ts'
+import { libsqlPlanOf, type LibsqlPlan } from './plan.ts'
 import { runLibsqlPlan } from './run.ts'
 
 // Goal: transactions are strictly serializable through faults, and succeed without them.
 // Method: run the campaign of `synod simulate libsql`, from seeds that change with every commit.
-
-type PlanKind = Pick<LibsqlPlan, 'faults' | 'timeLimit' | 'storage' | 'hasLargeTransactions' | 'hasThreads'>
 
 /** Every run with threads reaches these many times. */
 const usualGoals: LibsqlCoverageGoal[] = [
@@ -18,29 +17,25 @@ const usualGoals: LibsqlCoverageGoal[] = [
   'writes and commits on threads',
 ]
 
-/**
- * Returns the first plan of this kind from the test's seed on, so that the command can repeat it by its seed. A plan with
- * an archive has migrations too.
- */
-function freshPlan(kind: PlanKind, hasArchive: boolean): LibsqlPlan {
+/** Returns the first suitable plan from the test's seed on, so that the command can repeat it by its seed. */
+function freshPlan(isSuitable: (plan: LibsqlPlan) => boolean): LibsqlPlan {
   for (let seed = testSeed(); ; seed++) {
     const plan = libsqlPlanOf(seed)
-    const isOfKind =
-      plan.transition === undefined && plan.members === 3 && isDeepStrictEqual(plan, { ...plan, ...kind })
-    const hasRightArchive = hasArchive ? plan.archive?.skewMs === 0 : plan.archive === undefined
-    if (isOfKind && hasRightArchive && plan.hasMigrations === hasArchive) return plan
+    if (plan.transition === undefined && plan.members === 3 && isSuitable(plan)) return plan
   }
 }
 
-test('a fresh seed with an ample time limit and a switch to pages with threads makes every check, and passes it', async () => {
-  const kind = {
-    faults: 'aimed',
-    timeLimit: ampleTimeLimit,
-    storage: 'switch',
-    hasLargeTransactions: false,
-    hasThreads: true,
-  } as const
-  const plan = freshPlan(kind, /* hasArchive */ true)
+test('a fresh seed with ample limits and a switch to pages with threads makes every check, and passes it', async () => {
+  const plan = freshPlan(
+    ({ faults, limits, storage, hasThreads, hasLargeTransactions, hasMigrations, archive }) =>
+      faults === 'aimed' &&
+      limits.timeLimits.contended === ampleTimeLimit &&
+      storage === 'switch' &&
+      hasThreads &&
+      !hasLargeTransactions &&
+      hasMigrations &&
+      archive?.skewMs === 0,
+  )
 
   const { failure, checks } = await runLibsqlPlan(plan)
 
@@ -50,17 +45,33 @@ test('a fresh seed with an ample time limit and a switch to pages with threads m
 })
 
 test('a fresh seed with a short time limit and large transactions violates no guarantee', async () => {
-  const kind = {
-    faults: 'random',
-    timeLimit: 30,
-    storage: 'pages',
-    hasLargeTransactions: true,
-    hasThreads: false,
-  } as const
-  const plan = freshPlan(kind, /* hasArchive */ false)
+  const plan = freshPlan(
+    ({ faults, limits, storage, hasThreads, hasLargeTransactions, hasMigrations, archive }) =>
+      faults === 'random' &&
+      areAmple(limits.timeouts) &&
+      limits.timeLimits.contended === 30 &&
+      storage === 'pages' &&
+      !hasThreads &&
+      hasLargeTransactions &&
+      !hasMigrations &&
+      archive === undefined,
+  )
 
   const { failure, checks } = await runLibsqlPlan(plan)
 
   expect(failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
   expect(checks.counts.get('large transactions that were committed')).toBeGreaterThan(0)
+})
+
+test('a fresh seed with short timeouts violates no guarantee, and gives the same run twice', async () => {
+  const plan = freshPlan(
+    ({ limits, load, hasLargeTransactions }) =>
+      !areAmple(limits.timeouts) && load.thinkMsMax === 200 && !hasLargeTransactions,
+  )
+
+  const first = await runLibsqlPlan(plan)
+  const second = await runLibsqlPlan(plan)
+
+  expect(first.failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
+  expect(second, `npx synod simulate libsql --seed ${plan.seed}`).toEqual(first)
 })

@@ -105,6 +105,11 @@ const appendToLast = `INSERT INTO ledger (id, action, after, mark) SELECT ?, ?, 
 /** Takes the ID and the action. */
 export const append: string = `${appendToLast} RETURNING ${entryColumns}`
 
+/** Like `append`, for a script, which takes no arguments and returns nothing. */
+export function appendInScript(id: string, action: Action): string {
+  return appendToLast.replace('?, ?', `'${id}', '${action}'`)
+}
+
 /** Like `append`, but its result is the same on every state, so a conflict does not abort its transaction. */
 export const appendBlindly: string = `${appendToLast} RETURNING mark`
 
@@ -119,6 +124,8 @@ export const selectOwnEntry: string = `SELECT ${entryColumns}, (SELECT value FRO
 /** Like `failWithState`, for the state before that entry. */
 export const failAfterOwnEntry = `SELECT json_extract('{}', 'state ' || place || ' ' || mark)
   FROM ledger WHERE place = last_insert_rowid() - 1`
+
+export const incrementCounter = 'UPDATE counter SET value = value + 1 WHERE id = 1'
 
 /** A short query, which needs no thread. */
 export const selectCounter = 'SELECT value AS counter FROM counter WHERE id = 1'

@@ -4,13 +4,12 @@
  * @module
  */
 import { present } from '../../core/index.ts'
+import { writtenAnswerMax } from '../../machine/index.ts'
 import { expectError, recordCall, type Attempt, type Caller, type Program } from './caller.ts'
 import type { Call, Outcome } from './history.ts'
 import { append, failWithState, observationInMessage, observationsOf, rebuild, selectState } from './ledger.ts'
-import { appendAtOnce, failAfterOwnEntry, selectOwnEntry } from './ledger.ts'
+import { appendAtOnce, failAfterOwnEntry, incrementCounter, selectOwnEntry } from './ledger.ts'
 import { fillBulk, selectEntries, type BulkChange, type Entry, type FinalState } from './ledger.ts'
-
-const incrementCounter = 'UPDATE counter SET value = value + 1 WHERE id = 1'
 
 /** A read has its own entrance, because its record says which writes it must see. */
 export async function recordRead(caller: Caller, label: Pick<Call, 'id' | 'follows' | 'precedes'>): Promise<Call> {
@@ -58,6 +57,20 @@ export async function shortBatch({ caller, id, after }: Attempt): Promise<Outcom
   return 'committed'
 }
 
+/** Its result is about as long as a snapshot keeps. If it is longer, the leader must return the write to its member. */
+export async function writeWithLongResult({ caller, id, after }: Attempt): Promise<Outcome> {
+  const filler = 'x'.repeat(writtenAnswerMax / 2 + caller.choose(writtenAnswerMax))
+  const statements = [
+    { sql: appendAtOnce, args: [id, 'append'] },
+    { sql: 'SELECT ?', args: [filler] },
+  ]
+  const [entry, echo] = await caller.client.batch(statements, 'write')
+
+  if (echo?.rows[0]?.[0] !== filler) throw new Error('a long result has changed on its way')
+  after.push(...observationsOf(present(entry, 'each statement has a result')))
+  return 'committed'
+}
+
 export async function migrate({ caller, id, after }: Attempt): Promise<Outcome> {
   const results = await caller.client.migrate([...rebuild, { sql: append, args: [id, 'rebuild'] }, selectState])
   after.push(...results.flatMap((result) => observationsOf(result)))
@@ -93,7 +106,7 @@ export async function failingShortBatch({ caller, id, before }: Attempt): Promis
   return confirmError(caller.client.batch(statements, 'write'), before)
 }
 
-async function confirmError(call: Promise<unknown>, before: Attempt['before']): Promise<Outcome> {
+export async function confirmError(call: Promise<unknown>, before: Attempt['before']): Promise<Outcome> {
   const message = await expectError(call, 'SQLITE_ERROR')
   before.push(present(observationInMessage(message), `the error "${message}" names a state`))
   return 'confirmed'

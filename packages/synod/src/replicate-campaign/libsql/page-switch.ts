@@ -17,7 +17,7 @@ const switchMsMax = 10_000
 /** Resolves once a member has switched. `healed` is aborted when the other faults have ended. */
 export async function switchToPages(trial: LibsqlTrial, healed: AbortSignal): Promise<void> {
   const { plan, replicas, checks, slowStatements, noteFault } = trial
-  const statementOptions = { startThread: slowStatements?.startThread, checkpointFrames: plan.checkpointFrames }
+  const statementOptions = { startThread: slowStatements?.startThread, ...plan.limits.storage }
 
   for (const member of replicas.members) {
     await pause(trial, 1500)

@@ -2,7 +2,10 @@ import type { EngineName } from '../../assembly/names/index.ts'
 import type { RandomState } from '../../core/index.ts'
 import { chance, Draws, pick } from '../../simulator/index.ts'
 import { engines } from '../plan.ts'
+import { drawLimits, limitsTexts, type Allowance, type Limits } from './limits.ts'
+import { drawLoad, loadText, type Load } from './load.ts'
 import { transitionPlanOf, transitionPlanText, type TransitionPlan } from './transitions/plan.ts'
+import { usualWeights, type Weights } from './workload.ts'
 
 /** What one seed of `synod simulate libsql` does. The seed also determines the calls and the faults. */
 export interface LibsqlPlan {
@@ -11,8 +14,9 @@ export interface LibsqlPlan {
   readonly transition: TransitionPlan | undefined
   readonly engine: EngineName
   readonly members: 3 | 5
-  /** The limit on a transaction, in milliseconds. */
-  readonly timeLimit: number
+  readonly limits: Limits
+  /** The load during the faults, and in some checks of progress. */
+  readonly load: Load
   /**
    * What happens before the checks of progress.
    *
@@ -22,6 +26,8 @@ export interface LibsqlPlan {
    * - `failovers`: nothing. Instead, the leader crashes many times during those checks.
    */
   readonly faults: 'aimed' | 'random' | 'lone' | 'failovers'
+  /** On average, one in this many sleeps inside transactions is followed by a cut link. */
+  readonly sleepsPerFault: number
   /** Whether members keep their log as in production. Otherwise they replace it with snapshots all the time. */
   readonly keepsLog: boolean
   /** Undefined if the cluster has no archive. */
@@ -34,10 +40,6 @@ export interface LibsqlPlan {
   readonly hasLargeTransactions: boolean
   /** Whether statements that may be slow run on threads, where some of them take long. */
   readonly hasThreads: boolean
-  /** Whether most writes during the faults are short enough to be forwarded to the leader. */
-  readonly prefersShortWrites: boolean
-  /** With pages, a checkpoint is due at this many frames in the WAL. */
-  readonly checkpointFrames: number
 }
 
 export interface ArchivePlan {
@@ -49,9 +51,6 @@ export interface ArchivePlan {
 }
 
 const dayMs = 86_400_000
-
-/** With a shorter limit than this, a slow message suffices for the leader to take the lock from its holder. */
-export const ampleTimeLimit = 1000
 
 const faultTexts: Readonly<Record<LibsqlPlan['faults'], string>> = {
   aimed: 'faults during transactions',
@@ -67,39 +66,49 @@ const storageTexts: Readonly<Record<LibsqlPlan['storage'], string>> = {
 }
 
 export function libsqlPlanOf(seed: number): LibsqlPlan {
-  const stream = new Draws(seed).for('plan')
-  const faults = pick(stream, [
-    'aimed',
-    'aimed',
-    'aimed',
-    'random',
-    'random',
-    'lone',
-    'failovers',
-    'failovers',
-  ] as const)
+  const draws = new Draws(seed)
+  const stream = draws.for('plan')
+  const faults = pick(stream, ['aimed', 'aimed', 'aimed', 'random', 'random', 'lone', 'failovers'] as const)
+  const transition = transitionPlanOf(seed)
+  const allowance = transition === undefined ? drawAllowance(stream, faults) : 'ample timeouts'
+  const storage = drawStorage(draws.for('storage'), faults)
+
+  // The checks of the archive and of migrations need calls that succeed.
+  const hasAmpleTimeouts = allowance !== 'short timeouts'
 
   return {
     seed,
-    transition: transitionPlanOf(seed),
+    transition,
     engine: pick(stream, engines),
     members: chance(stream, 0.1) ? 5 : 3,
-    timeLimit: faults === 'failovers' ? ampleTimeLimit : pick(stream, [30, 150, ampleTimeLimit]),
+    limits: drawLimits(draws.for('limits'), allowance),
+    load: drawLoad(draws.for('load'), drawUsualWeights(stream, faults, storage)),
     faults,
+    sleepsPerFault: pick(stream, [8, 25, 80]),
     keepsLog: chance(stream, faults === 'failovers' ? 0.5 : 0.2),
-    archive: chance(stream, 0.5) ? drawArchivePlan(stream) : undefined,
-    hasMigrations: chance(stream, 0.5),
-    ...drawStorage(new Draws(seed).for('storage'), faults),
-    checkpointFrames: pick(stream, [8, 64, 512, 8192]),
+    archive: hasAmpleTimeouts && chance(stream, 0.5) ? drawArchivePlan(stream) : undefined,
+    hasMigrations: hasAmpleTimeouts && chance(stream, 0.6),
+    ...storage,
   }
 }
 
-function drawStorage(
-  stream: RandomState,
-  faults: LibsqlPlan['faults'],
-): Pick<LibsqlPlan, 'storage' | 'hasLargeTransactions' | 'hasThreads' | 'prefersShortWrites'> {
-  if (chance(stream, 0.15))
-    return { storage: 'replay', hasLargeTransactions: false, hasThreads: false, prefersShortWrites: false }
+function drawAllowance(stream: RandomState, faults: LibsqlPlan['faults']): Allowance {
+  if (faults === 'failovers') return 'all ample'
+  return chance(stream, 0.55) ? 'short timeouts' : 'ample timeouts'
+}
+
+/** Only short writes are forwarded to the leader, and only with pages. */
+function drawUsualWeights(stream: RandomState, faults: LibsqlPlan['faults'], { storage }: StoragePlan): Weights {
+  const prefersShortWrites = storage !== 'replay' && faults !== 'failovers' && chance(stream, 0.4)
+
+  if (faults === 'lone') return prefersShortWrites ? usualWeights['short and lone'] : usualWeights.lone
+  return prefersShortWrites ? usualWeights.short : usualWeights.all
+}
+
+type StoragePlan = Pick<LibsqlPlan, 'storage' | 'hasLargeTransactions' | 'hasThreads'>
+
+function drawStorage(stream: RandomState, faults: LibsqlPlan['faults']): StoragePlan {
+  if (chance(stream, 0.15)) return { storage: 'replay', hasLargeTransactions: false, hasThreads: false }
 
   // A switch restarts members, and a plan with failovers has no phase in which calls may fail.
   const switches = faults !== 'failovers' && chance(stream, 0.3)
@@ -107,7 +116,6 @@ function drawStorage(
     storage: switches ? 'switch' : 'pages',
     hasLargeTransactions: chance(stream, 0.25),
     hasThreads: chance(stream, 0.75),
-    prefersShortWrites: faults !== 'failovers' && chance(stream, 0.4),
   }
 }
 
@@ -123,14 +131,12 @@ export function libsqlPlanText(plan: LibsqlPlan): string {
   if (plan.transition !== undefined) return transitionPlanText(plan.transition, plan.engine)
 
   const parts = [`${plan.members} members of ${plan.engine}`, storageTexts[plan.storage], faultTexts[plan.faults]]
-  parts.push(`a time limit of ${plan.timeLimit} ms`)
   if (plan.keepsLog) parts.push('a long log')
   if (plan.archive !== undefined) parts.push(archiveText(plan.archive))
   if (plan.hasMigrations) parts.push('migrations')
   if (plan.hasLargeTransactions) parts.push('large transactions')
   if (plan.hasThreads) parts.push('threads')
-  if (plan.prefersShortWrites) parts.push('short writes')
-  if (plan.storage !== 'replay') parts.push(`a checkpoint at ${plan.checkpointFrames} frames`)
+  parts.push(loadText(plan.load), ...limitsTexts(plan.limits, { hasPages: plan.storage !== 'replay' }))
   return parts.join('; ')
 }
 

@@ -8,16 +8,17 @@ import { chooseFrom, recordCall } from './caller.ts'
 import type { LibsqlGuarantee } from './guarantees.ts'
 import type { Call } from './history.ts'
 import { fillAndClear } from './large-transactions.ts'
+import { ampleTimeLimit } from './limits.ts'
 import { recordRead, write } from './lone-calls.ts'
-import { ampleTimeLimit } from './plan.ts'
-import { commit, inTransaction, readAndWrite, recordReadTransaction } from './transactions.ts'
+import { commit, increment, inTransaction, readAndWrite, recordReadTransaction } from './transactions.ts'
 import type { LibsqlTrial } from './trial.ts'
-import { mixes, riskyKinds, type Mix } from './workload.ts'
+import { mixes, mixOf, riskyKinds } from './workload.ts'
 
 /** Long enough for an election, and for the leader to take the lock from a member that is gone. */
 const outageMs = 2 * ampleTimeLimit
 const manyFailovers = 8
-const mixesBesideCrashes: readonly Mix[] = [mixes.all, mixes['hot row'], mixes['hot row'], mixes.short]
+/** Under short timeouts, a healthy member gets this many attempts at a call. */
+const attemptsMax = 30
 
 export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<void>): Promise<void> {
   const { plan, replicas } = trial
@@ -28,9 +29,9 @@ export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<vo
     demandSuccess(trial, guarantee, await trial.underLoad(mix, async () => replicas.sleep(400)))
 
   await writeBesideReadTransaction(trial)
-  if (plan.timeLimit < ampleTimeLimit) return
+  if (plan.limits.timeLimits.contended < ampleTimeLimit) return
 
-  demandSuccess(trial, guarantee, await trial.underLoad(mixes.all, async () => replicas.sleep(1500)))
+  demandSuccess(trial, guarantee, await trial.underLoad(mixOf(plan.load.weights), async () => replicas.sleep(1500)))
   await readBesideTransaction(trial, backUp)
 
   for (let left = plan.faults === 'failovers' ? manyFailovers : 1; left > 0; left--) {
@@ -40,6 +41,31 @@ export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<vo
 
   await surviveCrash(trial, async () => crashHolder(trial))
   trial.checks.count('crashes of a lock holder that no other call noticed')
+}
+
+/** Short timeouts can make any call fail. But a member that has given up on calls must be able to serve later ones. */
+export async function checkRecovery(trial: LibsqlTrial): Promise<void> {
+  for (const member of trial.replicas.members) {
+    const caller = trial.callerOf(member)
+    const label = (kind: string): Pick<Call, 'id' | 'kind'> => ({ id: trial.newId(member), kind })
+
+    await demandEventualSuccess(trial, async () => recordCall(caller, label('write'), write))
+    await demandEventualSuccess(trial, async () => recordRead(caller, label('read')))
+    if (trial.plan.limits.timeLimits.contended < ampleTimeLimit) continue
+
+    await demandEventualSuccess(trial, async () => recordCall(caller, label('increment'), inTransaction(increment)))
+  }
+}
+
+async function demandEventualSuccess(trial: LibsqlTrial, makeCall: () => Promise<Call>): Promise<void> {
+  const hasFailed = ({ outcome }: Call): boolean => outcome === 'rejected' || outcome === 'unknown'
+
+  let call = await makeCall()
+  for (let attempts = 1; hasFailed(call) && attempts < attemptsMax; attempts++) {
+    await pause(trial, 200)
+    call = await makeCall()
+  }
+  trial.checks.demand('a member serves calls again after the faults', !hasFailed(call), () => JSON.stringify(call))
 }
 
 /** Large transactions must succeed among other writes, and must not make those fail. */
@@ -107,10 +133,11 @@ interface Victim {
 }
 
 async function surviveCrash(trial: LibsqlTrial, crashOne: () => Promise<Victim>): Promise<void> {
-  const { replicas } = trial
+  const { plan, replicas } = trial
   let lostClient: string | undefined
 
-  const calls = await trial.underLoad(chooseFrom(replicas, mixesBesideCrashes), async () => {
+  const mix = chooseFrom(replicas, [mixOf(plan.load.weights), mixes['hot row'], mixes['hot row'], mixes.short])
+  const calls = await trial.underLoad(mix, async () => {
     await pause(trial, 500)
     const { member, client } = await crashOne()
     lostClient = client

@@ -1,6 +1,7 @@
 import { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
 import { Backups } from '../backups.ts'
 import { Checks } from '../checks.ts'
+import { demandNoRepair } from '../repairs.ts'
 import { failureOf, memberNames, playToEnd, type Run } from '../run.ts'
 import { Timeline } from '../timeline.ts'
 import { archiverWith } from '../../replicate/archive/archiver.ts'
@@ -29,7 +30,7 @@ export async function runLibsqlPlan(
   const timeline = new Timeline(() => replicas.now, beat)
   const archive = plan.archive && new ArchiveTrial(plan.archive, plan.seed, () => trial)
   const slowStatements = plan.hasThreads ? new SlowStatements(() => trial) : undefined
-  const statementOptions = { startThread: slowStatements?.startThread, checkpointFrames: plan.checkpointFrames }
+  const statementOptions = { startThread: slowStatements?.startThread, ...plan.limits.storage }
 
   const replicas: LibsqlReplicas = new SimulatedReplicas(
     {
@@ -38,10 +39,11 @@ export async function runLibsqlPlan(
       members: memberNames.slice(0, plan.members),
       disturbances: plan.faults === 'random' || plan.faults === 'lone',
       keepsLog: plan.keepsLog,
+      timeouts: plan.limits.timeouts,
       ...(plan.hasLargeTransactions && { snapshotChunkBytes: largeChunkBytes }),
       writeBackup: backups.write,
       archive: archive && archiverWith(archive.settings),
-      observer: { disturbed: timeline.noteFault, warned: timeline.note },
+      observer: { disturbed: timeline.noteFault, warned: timeline.noteWarning },
     },
     plan.seed,
   )
@@ -52,6 +54,7 @@ export async function runLibsqlPlan(
     void archive?.disturb()
     await playLibsqlScenario(trial)
     await archive?.finish()
+    demandNoRepair(checks, timeline)
   })
   if (archive === undefined || run.failure !== undefined) return { ...run, checks }
 

@@ -1,5 +1,7 @@
 import type { SqlState } from '../../sqlite/interactive/contract.ts'
+import { withUsualTimeout } from '../../testing/replicas/simulated-replicas.ts'
 import { changeLeader } from '../operator.ts'
+import { areAmple, outlastTimeouts } from '../timeouts.ts'
 import { ignoreFailure, pause } from '../trial.ts'
 import { chooseFrom, failureOf, recordCall } from './caller.ts'
 import { checkHistory } from './history.ts'
@@ -8,10 +10,9 @@ import { createSchema, hasBulkRows, readDatabase, type FinalState } from './ledg
 import { fullMachine } from './machines.ts'
 import { playMigrations } from './migrations.ts'
 import { switchToPages } from './page-switch.ts'
-import type { LibsqlPlan } from './plan.ts'
-import { checkLargeTransactions, checkProgress } from './progress.ts'
+import { checkLargeTransactions, checkProgress, checkRecovery } from './progress.ts'
 import type { LibsqlTrial } from './trial.ts'
-import { mixes, type Mix } from './workload.ts'
+import { mixOf } from './workload.ts'
 
 const leaderChanges = 4
 
@@ -23,16 +24,23 @@ export async function playLibsqlScenario(trial: LibsqlTrial): Promise<void> {
   const { plan, checks, calls } = trial
   await createTables(trial)
   if (plan.faults !== 'failovers') await loadWithFaults(trial)
-  if (plan.hasLargeTransactions) await checkLargeTransactions(trial)
-  if (plan.hasMigrations) await playMigrations(trial)
+  await checkRecovery(trial)
 
-  await checkProgress(trial, async () => backUpAndRestore(trial))
+  if (areAmple(plan.limits.timeouts)) {
+    if (plan.hasLargeTransactions) await checkLargeTransactions(trial)
+    if (plan.hasMigrations) await playMigrations(trial)
+    await checkProgress(trial, async () => backUpAndRestore(trial))
+  }
+
   const states = await finalStates(trial)
   checkHistory(checks, calls, states)
 
   const applied = new Set(states[0]?.ledger.map(({ id }) => id))
-  for (const { id, outcome } of calls) {
-    if (outcome === 'unknown' && applied.has(id)) checks.count('calls with an unknown outcome that were applied')
+  for (const { id, outcome, error = '' } of calls) {
+    if (outcome !== 'unknown' || !applied.has(id)) continue
+
+    checks.count('calls with an unknown outcome that were applied')
+    if (error.includes('timed out')) checks.count('timeouts of a write that was applied')
   }
 }
 
@@ -52,7 +60,7 @@ export async function createTables(trial: LibsqlTrial): Promise<void> {
 async function loadWithFaults(trial: LibsqlTrial): Promise<void> {
   const { plan, replicas, checks, calls } = trial
 
-  await trial.underLoad(mixDuringFaults(plan), async () => {
+  await trial.underLoad(mixOf(plan.load.weights), async () => {
     const healing = new AbortController()
     const faults = playFaults(trial).then(() => healing.abort())
     await Promise.all([faults, plan.storage === 'switch' && switchToPages(trial, healing.signal)])
@@ -65,13 +73,9 @@ async function loadWithFaults(trial: LibsqlTrial): Promise<void> {
   checkHistory(checks, calls, await finalStates(trial))
 }
 
-function mixDuringFaults({ faults, prefersShortWrites }: LibsqlPlan): Mix {
-  if (faults === 'lone') return prefersShortWrites ? mixes['short and lone'] : mixes.lone
-  return prefersShortWrites ? mixes.short : mixes.all
-}
-
 async function playFaults(trial: LibsqlTrial): Promise<void> {
   const { plan, replicas, aimedFaults } = trial
+  const { timeouts } = plan.limits
   const operation = new AbortController()
   const backUp = async (): Promise<void> => backUpAndRestore(trial).catch(ignoreFailure)
 
@@ -79,6 +83,7 @@ async function playFaults(trial: LibsqlTrial): Promise<void> {
   await Promise.all([
     operate(trial).then(() => operation.abort()),
     keepBackingUp(trial, operation.signal),
+    !areAmple(timeouts) && outlastTimeouts(trial, timeouts, operation.signal),
     plan.hasLargeTransactions && writeLargeTransactions(trial, backUp, operation.signal),
   ])
 
@@ -138,5 +143,7 @@ async function finalStates({ replicas }: LibsqlTrial): Promise<FinalState[]> {
   // A call with an unknown outcome may still be on its way into the log.
   await replicas.sleep(1000)
 
-  return Promise.all(replicas.members.map(async (member) => replicas.replica(member).read(readDatabase)))
+  const stateOf = async (member: string): Promise<FinalState> =>
+    withUsualTimeout(replicas, async () => replicas.replica(member).read(readDatabase))
+  return Promise.all(replicas.members.map(stateOf))
 }

@@ -5,10 +5,8 @@ import type { StartThread } from '../../sqlite/pages/threads/sql-thread.ts'
 import type { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
 import type { AimedFaults } from './aimed-faults.ts'
 import type { LibsqlChecks } from './history.ts'
+import { ampleTimeLimit } from './limits.ts'
 import { simulatedThreads } from './simulated-threads.ts'
-
-/** The limit on a single write that runs on a thread. Only statements during the faults may reach it. */
-export const statementTimeLimit = 1000
 
 /** A member that is blocked for this long would lose its leadership, or the write lock. */
 const slowMs = 200
@@ -69,7 +67,7 @@ export class SlowStatements {
 
     if (aimedFaults.isEnabled) {
       const isSlow = replicas.choose(statementsPerSlowOne.duringFaults) === 0
-      const extraMsMax = replicas.choose(4) === 0 ? 1.5 * statementTimeLimit : slowMs
+      const extraMsMax = replicas.choose(4) === 0 ? 1.5 * ampleTimeLimit : slowMs
       return isSlow ? slowMs + replicas.choose(extraMsMax) : usualMs
     }
 

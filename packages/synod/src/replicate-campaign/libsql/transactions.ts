@@ -10,10 +10,11 @@ import { appendAfter, appendBlindly, observationsOf, schemaChanges, selectMatche
 import { selectCounter, statementsOf, type Action, type Observation } from './ledger.ts'
 import { recordRead } from './lone-calls.ts'
 
-type Transaction = Awaited<ReturnType<Caller['client']['transaction']>>
+/** What a program needs of its transaction. */
+export type Statements = Pick<Awaited<ReturnType<Caller['client']['transaction']>>, 'execute' | 'commit' | 'rollback'>
 
 /** The statements of a transaction, including the one that ends it. */
-type Body = (transaction: Transaction, attempt: Attempt) => Promise<Outcome>
+type Body = (transaction: Statements, attempt: Attempt) => Promise<Outcome>
 
 const duplicateRow = 'INTO counter VALUES (1, 0)'
 
@@ -29,13 +30,13 @@ export function inTransaction(body: Body, mode: 'write' | 'read' | 'deferred' = 
 }
 
 /** Reads the counter, and writes the next value. This loses an update unless transactions are isolated. */
-export async function increment(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+export async function increment(transaction: Statements, attempt: Attempt): Promise<Outcome> {
   await readAndWrite(transaction, attempt, 'increment')
   return commit(transaction, attempt)
 }
 
 /** Like `increment`, but it first undoes some writes with a savepoint, and continues after a statement that fails. */
-export async function incrementAfterDetours(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+export async function incrementAfterDetours(transaction: Statements, attempt: Attempt): Promise<Outcome> {
   await transaction.execute('SAVEPOINT detour')
   await readAndWrite(transaction, { ...attempt, after: [] }, 'discard')
   await transaction.execute('ROLLBACK TO detour')
@@ -46,14 +47,14 @@ export async function incrementAfterDetours(transaction: Transaction, attempt: A
 }
 
 /** Like `increment`, but it awaits a read outside the transaction, which must neither wait for it nor see its writes. */
-export async function incrementAroundRead(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+export async function incrementAroundRead(transaction: Statements, attempt: Attempt): Promise<Outcome> {
   await readAndWrite(transaction, attempt, 'increment')
   await recordRead(attempt.caller, { id: `${attempt.id} read` })
   return commit(transaction, attempt)
 }
 
 /** Like `increment`, but it takes about as long as it may. */
-export async function incrementSlowly(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+export async function incrementSlowly(transaction: Statements, attempt: Attempt): Promise<Outcome> {
   const { caller } = attempt
   await readAndWrite(transaction, attempt, 'increment')
   await caller.sleep(caller.timeLimit / 2 + caller.choose(caller.timeLimit))
@@ -61,7 +62,7 @@ export async function incrementSlowly(transaction: Transaction, attempt: Attempt
 }
 
 /** Its only result is the same on every state, so it can be repeated after any conflict. */
-export async function writeBlindly(transaction: Transaction, { caller, id, after }: Attempt): Promise<Outcome> {
+export async function writeBlindly(transaction: Statements, { caller, id, after }: Attempt): Promise<Outcome> {
   after.push(...observationsOf(await transaction.execute({ sql: appendBlindly, args: [id, 'append'] })))
   await pause(caller)
 
@@ -69,7 +70,7 @@ export async function writeBlindly(transaction: Transaction, { caller, id, after
   return 'committed'
 }
 
-export async function changeSchema(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+export async function changeSchema(transaction: Statements, attempt: Attempt): Promise<Outcome> {
   const change = chooseFrom(attempt.caller, schemaChanges)
   const state = await readState(transaction, attempt.before)
 
@@ -103,14 +104,14 @@ export async function recordReadTransaction(
   return recordCall(caller, label, inTransaction(readTwice, 'read'))
 }
 
-export async function rollBack(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+export async function rollBack(transaction: Statements, attempt: Attempt): Promise<Outcome> {
   await readAndWrite(transaction, attempt, 'discard')
   await transaction.rollback()
   return 'confirmed'
 }
 
 /** A conflict clause ends the transaction, so its next statement must not run. */
-export async function rollBackOnConflict(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+export async function rollBackOnConflict(transaction: Statements, attempt: Attempt): Promise<Outcome> {
   const state = await readAndWrite(transaction, attempt, 'discard')
   await expectError(transaction.execute(`INSERT OR ROLLBACK ${duplicateRow}`), 'SQLITE_CONSTRAINT')
 
@@ -118,20 +119,20 @@ export async function rollBackOnConflict(transaction: Transaction, attempt: Atte
   return 'confirmed'
 }
 
-export async function abandon(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+export async function abandon(transaction: Statements, attempt: Attempt): Promise<Outcome> {
   await readAndWrite(transaction, attempt, 'discard')
   return 'abandoned'
 }
 
 /** Returns to its transaction only after the time limit, when it must be too late to commit. */
-export async function forget(transaction: Transaction, attempt: Attempt): Promise<Outcome> {
+export async function forget(transaction: Statements, attempt: Attempt): Promise<Outcome> {
   await readAndWrite(transaction, attempt, 'discard')
   await attempt.caller.sleep(attempt.caller.timeLimit * 1.5)
   return commit(transaction, attempt)
 }
 
 /** Increments the counter, and appends an entry. Returns the state that it has read before. */
-export async function readAndWrite(transaction: Transaction, attempt: Attempt, action: Action): Promise<Observation> {
+export async function readAndWrite(transaction: Statements, attempt: Attempt, action: Action): Promise<Observation> {
   const state = await readState(transaction, attempt.before)
   await pause(attempt.caller)
 
@@ -145,14 +146,14 @@ export async function readAndWrite(transaction: Transaction, attempt: Attempt, a
 }
 
 /** Reads the transaction's own writes, and commits them. */
-export async function commit(transaction: Transaction, { after }: Attempt): Promise<Outcome> {
+export async function commit(transaction: Statements, { after }: Attempt): Promise<Outcome> {
   await readState(transaction, after)
   await transaction.commit()
   return 'committed'
 }
 
 /** Adds the state to `observations`, and returns it. */
-async function readState(transaction: Transaction, observations: Observation[]): Promise<Observation> {
+async function readState(transaction: Statements, observations: Observation[]): Promise<Observation> {
   const [row] = observationsOf(await transaction.execute(selectState))
   const state = present(row, 'the ledger is not empty')
   observations.push(state)
@@ -162,7 +163,7 @@ async function readState(transaction: Transaction, observations: Observation[]):
 }
 
 async function appendEntry(
-  transaction: Transaction,
+  transaction: Statements,
   { id, after }: Attempt,
   action: Action,
   { mark }: Observation,

@@ -4,6 +4,7 @@ import { guestWrites } from '../../libsql/client/portable-writes.ts'
 import { Gate } from '../../libsql/gate.ts'
 import { runSetup } from '../../libsql/setup.ts'
 import type { SqlSource } from '../../libsql/source.ts'
+import { Upkeep } from '../../libsql/upkeep.ts'
 import { libsqlVersions } from '../../machine/index.ts'
 import type { Replica } from '../../replicate/replica.ts'
 import { replicaOf } from '../../replicate/replicated.ts'
@@ -13,12 +14,12 @@ import type { SimulatedReplicas } from '../../testing/replicas/simulated-replica
 import type { Backups } from '../backups.ts'
 import { pause } from '../trial.ts'
 import { AimedFaults } from './aimed-faults.ts'
-import type { Caller } from './caller.ts'
-import type { LibsqlCoverageGoal } from './guarantees.ts'
+import { goalsOf } from './call-coverage.ts'
+import type { EmbeddedCaller } from './caller.ts'
 import type { Call, LibsqlChecks } from './history.ts'
 import { OrderExceptions } from './order-exceptions.ts'
 import type { LibsqlPlan } from './plan.ts'
-import { statementTimeLimit, type SlowStatements } from './slow-statements.ts'
+import type { SlowStatements } from './slow-statements.ts'
 import { callOnce, type Mix } from './workload.ts'
 import { countingWrites } from './write-coverage.ts'
 
@@ -36,9 +37,11 @@ interface TrialParts {
 }
 
 /** The caller of one incarnation of a member. */
-interface SimulatedCaller extends Caller {
+interface SimulatedCaller extends EmbeddedCaller {
   readonly client: LibsqlClient
   readonly transactions: Transactions<SqlState, SqlChange>
+  /** Does what a real member does four times a second. */
+  maintain(): Promise<void>
 }
 
 /** It is well above the 30 seconds after which the leader takes the lock from a member that is out of reach. */
@@ -123,11 +126,10 @@ export class LibsqlTrial {
   /** With a `gate`, the caller's calls wait for that. */
   private newCaller(member: string, gate?: Gate): SimulatedCaller {
     const { replicas, checks } = this
-    const { timeLimit } = this.plan
+    const { timeLimits } = this.plan.limits
     const handle = replicas.replica(member)
     const readsLocally = replicas.choose(4) === 0
 
-    const timeLimits = { contended: timeLimit, uncontended: timeLimit, statement: statementTimeLimit }
     const reads = readsLocally ? 'local' : 'linearizable'
     const transactions = new Transactions<SqlState, SqlChange>(handle, {
       timeLimits,
@@ -145,13 +147,28 @@ export class LibsqlTrial {
     const replicaNamed = (other: string): Replica => replicaOf(replicas.replica(other))
     const source = countingWrites(exceptions.watching(gate ?? transactions), { checks, replica, replicaNamed })
 
+    const idleClients: LibsqlClient[] = []
+    const borrowClient: EmbeddedCaller['borrowClient'] = async (use) => {
+      const client = idleClients.pop() ?? new LibsqlClient(source, { intMode: 'number', close: async () => {} })
+      await use(client)
+      idleClients.push(client)
+    }
+
+    const writeForUpkeep: SqlSource['write'] = async (work, options) => {
+      checks.count('transactions of the upkeep')
+      return source.write(work, options)
+    }
+    const upkeep = new Upkeep({ replica, source: { write: writeForUpkeep }, log: replica.parts.log })
+
     return {
       client: new LibsqlClient(source, { intMode: 'number', close }),
+      borrowClient,
       transactions,
+      maintain: async () => (gate?.isOpen === false ? undefined : upkeep.review()),
       name: `${member}${this.callers.size}`,
       readsLocally,
-      timeLimit,
-      pauseMax: 12,
+      timeLimit: timeLimits.uncontended,
+      pauseMax: this.plan.load.pauseMax,
       choose: (alternatives) => replicas.choose(alternatives),
       sleep: async (milliseconds) => {
         this.aimedFaults.mayStrike(member)
@@ -180,7 +197,7 @@ export class LibsqlTrial {
   }
 
   /** Makes calls on all members for as long as `work` runs. Returns them once all have ended. */
-  async underLoad(mix: Mix, work: () => Promise<void>): Promise<Call[]> {
+  async underLoad(mix: Mix<EmbeddedCaller>, work: () => Promise<void>): Promise<Call[]> {
     const callsBefore = this.calls.length
     const load = new AbortController()
     const pending = new Set<string>()
@@ -192,19 +209,31 @@ export class LibsqlTrial {
         await callOnce(this.callerOf(member), id, mix)
         pending.delete(id)
 
-        await pause(this, 200)
+        await pause(this, this.plan.load.thinkMsMax)
       }
     }
     const callers = this.replicas.members.flatMap((member) =>
       Array.from({ length: callersPerMember[this.plan.members] }, async () => keepCalling(member)),
     )
 
+    const keepMaintaining = async (member: string): Promise<void> => {
+      while (!load.signal.aborted) {
+        const id = `the upkeep on ${member}`
+        pending.add(id)
+        await this.callerOf(member).maintain()
+        pending.delete(id)
+
+        await pause(this, 500)
+      }
+    }
+    const maintenance = this.replicas.members.map(keepMaintaining)
+
     const workAndStop = async (): Promise<void> => {
       await work()
       load.abort()
       await this.demandEnd(pending)
     }
-    await Promise.all([workAndStop(), ...callers])
+    await Promise.all([workAndStop(), ...callers, ...maintenance])
     return this.calls.slice(callsBefore)
   }
 
@@ -213,28 +242,5 @@ export class LibsqlTrial {
 
     const details = (): string => `still in progress: ${[...pending].join(', ')}`
     this.checks.demand('every call ends after the faults', pending.size === 0, details)
-  }
-}
-
-function goalsOf({ kind, outcome, reason, isLocal }: Call): LibsqlCoverageGoal[] {
-  switch (outcome) {
-    case 'committed':
-      if (kind === 'fill') return ['calls that were committed', 'large transactions that were committed']
-      return kind === 'schema' || kind === 'migrate'
-        ? ['calls that were committed', 'schema changes']
-        : ['calls that were committed']
-    case 'confirmed':
-      if (kind === 'backup') return ['backups that were restored']
-      if (kind === 'read') return isLocal === true ? ['reads', 'reads that were local'] : ['reads']
-      if (kind.startsWith('failing')) return ['errors that were confirmed']
-      return ['rollbacks and read-only transactions that were confirmed']
-    case 'rejected':
-      if (reason === 'too-slow') return ['calls that were rejected', 'transactions that reached the time limit']
-      if (reason === 'conflict') return ['calls that were rejected', 'transactions that a conflict aborted']
-      return ['calls that were rejected']
-    case 'unknown':
-      return ['calls with an unknown outcome']
-    case 'abandoned':
-      return []
   }
 }

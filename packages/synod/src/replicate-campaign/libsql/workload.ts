@@ -1,15 +1,20 @@
-import { chooseFrom, recordCall, type Caller, type Program } from './caller.ts'
+import { present } from '../../core/index.ts'
+import { chooseFrom, recordCall, type Caller, type EmbeddedCaller, type Program } from './caller.ts'
 import type { Call } from './history.ts'
 import { batch, failingBatch, failingWrite, migrate, recordRead, write } from './lone-calls.ts'
-import { failingShortBatch, shortBatch, shortWrite } from './lone-calls.ts'
+import { failingShortBatch, shortBatch, shortWrite, writeWithLongResult } from './lone-calls.ts'
+import * as sqlControl from './sql-control.ts'
 import * as transactions from './transactions.ts'
 import { inTransaction, recordReadTransaction } from './transactions.ts'
 
 /** One kind of activity. It makes one or more calls, and records them. */
-type Activity = (caller: Caller, id: string) => Promise<unknown>
+type Activity<Who> = (caller: Who, id: string) => Promise<unknown>
 
 /** The activities to choose from. Each occurs in proportion to its frequency. */
-export type Mix = readonly Activity[]
+export type Mix<Who = Caller> = readonly Activity<Who>[]
+
+/** The frequency of each activity in a mix, by its name. */
+export type Weights = Readonly<Record<string, number>>
 
 /** These kinds of call may be rejected by their own fault: they reach the time limit, or write after a stale read. */
 export const riskyKinds: readonly string[] = ['slow', 'forget', 'write in a read transaction']
@@ -17,16 +22,17 @@ export const riskyKinds: readonly string[] = ['slow', 'forget', 'write in a read
 /** Long enough for other members to commit meanwhile. */
 const readTransactionMsMax = 150
 
-function times(frequency: number, activity: Activity): Mix {
-  return Array.from({ length: frequency }, () => activity)
+function call(kind: string, program: Program): Activity<Caller> {
+  return async (caller, id) => recordCall(caller, { id, kind }, program)
 }
 
-function calls(frequency: number, kind: string, program: Program): Mix {
-  return times(frequency, async (caller, id) => recordCall(caller, { id, kind }, program))
+/** SQL's BEGIN takes over its client, so such an activity cannot share one with the other callers. */
+function onOwnClient(activity: Activity<sqlControl.SoleCaller>): Activity<EmbeddedCaller> {
+  return async (caller, id) => caller.borrowClient(async (client) => activity({ ...caller, client }, id))
 }
 
 /** Reads between two writes, without awaiting any. If `isOrdered`, the read must see the first, and not the second. */
-function readBetween(program: Program, { isOrdered }: { isOrdered: boolean }): Activity {
+function readBetween(program: Program, { isOrdered }: { isOrdered: boolean }): Activity<Caller> {
   return async (caller, id) => {
     const laterId = `${id} later write`
     // A local read does not wait for a write that lacks a quorum.
@@ -42,12 +48,14 @@ function readBetween(program: Program, { isOrdered }: { isOrdered: boolean }): A
 }
 
 /** Makes several single writes without awaiting any. With pages they share a run, which one that fails must not spoil. */
-function writeAtOnce(succeeding: Program, failing: Program): Activity {
+function writeAtOnce(succeeding: Program, failing: Program): Activity<Caller> {
   return async (caller, id) => {
     const writes: Promise<Call>[] = []
     let order = {}
 
-    for (let left = 2 + caller.choose(4); left > 0; left--) {
+    // Now and then, they are more than one group takes.
+    const count = caller.choose(40) === 0 ? 60 + caller.choose(20) : 2 + caller.choose(4)
+    for (let left = count; left > 0; left--) {
       const label = { id: `${id} write ${writes.length}`, ...order }
       const fails = caller.choose(6) === 0
 
@@ -60,69 +68,122 @@ function writeAtOnce(succeeding: Program, failing: Program): Activity {
   }
 }
 
-const reads = times(16, async (caller, id) => recordRead(caller, { id }))
+/** Any caller can do these. */
+const commonActivities = {
+  read: async (caller: Caller, id: string): Promise<Call> => recordRead(caller, { id }),
+  'read transaction': async (caller: Caller, id: string): Promise<Call> =>
+    recordReadTransaction(caller, id, async () => caller.sleep(caller.choose(readTransactionMsMax))),
 
-const readTransactions = times(6, async (caller, id) =>
-  recordReadTransaction(caller, id, async () => caller.sleep(caller.choose(readTransactionMsMax))),
-)
+  'short write': call('write', shortWrite),
+  'short batch': call('batch', shortBatch),
+  'short writes at once': writeAtOnce(shortWrite, failingShortBatch),
+  'failing short batch': call('failing batch', failingShortBatch),
+  'long result': call('write', writeWithLongResult),
+  'read between short writes': readBetween(shortWrite, { isOrdered: true }),
+
+  write: call('write', write),
+  'writes at once': writeAtOnce(write, failingWrite),
+  batch: call('batch', batch),
+  migrate: call('migrate', migrate),
+  'failing write': call('failing write', failingWrite),
+  'failing batch': call('failing batch', failingBatch),
+  'read between writes': readBetween(write, { isOrdered: true }),
+  'unordered read between writes': readBetween(write, { isOrdered: false }),
+
+  increment: call('increment', inTransaction(transactions.increment)),
+  detours: call('detours', inTransaction(transactions.incrementAfterDetours, 'deferred')),
+  'around a read': call('around a read', inTransaction(transactions.incrementAroundRead)),
+  blind: call('blind', inTransaction(transactions.writeBlindly)),
+  schema: call('schema', inTransaction(transactions.changeSchema)),
+  'write in a read transaction': call('write in a read transaction', inTransaction(transactions.increment, 'read')),
+  rollback: call('rollback', inTransaction(transactions.rollBack)),
+  'or rollback': call('or rollback', inTransaction(transactions.rollBackOnConflict)),
+  abandon: call('abandon', inTransaction(transactions.abandon)),
+  slow: call('slow', inTransaction(transactions.incrementSlowly)),
+  forget: call('forget', inTransaction(transactions.forget)),
+}
+
+const activities = {
+  ...commonActivities,
+  script: onOwnClient(sqlControl.sendScript),
+  'script of two transactions': onOwnClient(sqlControl.sendTwoTransactions),
+  'BEGIN as SQL': onOwnClient(sqlControl.beginAsSql),
+  'BEGIN without waiting': onOwnClient(sqlControl.beginWithoutWaiting),
+}
 
 /** A member forwards its writes only while all that wait are of these kinds. */
-const shortWrites = [
-  ...calls(6, 'write', shortWrite),
-  ...calls(3, 'batch', shortBatch),
-  ...times(2, writeAtOnce(shortWrite, failingShortBatch)),
-  ...calls(1, 'failing batch', failingShortBatch),
-]
+const shortWrites = { 'short write': 6, 'short batch': 3, 'short writes at once': 2, 'failing short batch': 1 }
+const manyShortWrites = { 'short write': 18, 'short batch': 9, 'short writes at once': 6, 'failing short batch': 3 }
+const otherWrites = { write: 8, 'writes at once': 3, batch: 5, migrate: 1, 'failing write': 4, 'failing batch': 3 }
+const scripts = { script: 4, 'script of two transactions': 4 }
 
-const loneCalls = [
-  ...reads,
-  ...shortWrites,
-  ...calls(8, 'write', write),
-  ...times(3, writeAtOnce(write, failingWrite)),
-  ...calls(5, 'batch', batch),
-  ...calls(1, 'migrate', migrate),
-  ...calls(4, 'failing write', failingWrite),
-  ...calls(3, 'failing batch', failingBatch),
-]
+const loneCalls = { read: 16, ...shortWrites, ...otherWrites }
+const lone = { ...loneCalls, 'read between writes': 12 }
+const shortAndLone = { read: 16, ...manyShortWrites, 'read between short writes': 16 }
+// The other members forward their writes while one has the lock for a transaction or a slow write.
+const short = { ...shortAndLone, 'read between short writes': 8, 'read transaction': 6, increment: 3, write: 2 }
 
-const shortCalls = [...reads, ...shortWrites, ...shortWrites, ...shortWrites]
+const interactive = {
+  increment: 14,
+  detours: 6,
+  'around a read': 4,
+  blind: 8,
+  schema: 6,
+  'read transaction': 6,
+  'write in a read transaction': 2,
+  rollback: 10,
+  'or rollback': 2,
+  abandon: 2,
+  slow: 1,
+  forget: 1,
+}
 
-const increments = calls(14, 'increment', inTransaction(transactions.increment))
+type MixName = 'all' | 'lone' | 'short' | 'short and lone'
 
-const otherTransactions = [
-  ...calls(6, 'detours', inTransaction(transactions.incrementAfterDetours, 'deferred')),
-  ...calls(4, 'around a read', inTransaction(transactions.incrementAroundRead)),
-  ...calls(8, 'blind', inTransaction(transactions.writeBlindly)),
-  ...calls(6, 'schema', inTransaction(transactions.changeSchema)),
-  ...readTransactions,
-  ...calls(2, 'write in a read transaction', inTransaction(transactions.increment, 'read')),
-  ...calls(10, 'rollback', inTransaction(transactions.rollBack)),
-  ...calls(2, 'or rollback', inTransaction(transactions.rollBackOnConflict)),
-  ...calls(2, 'abandon', inTransaction(transactions.abandon)),
-  ...calls(1, 'slow', inTransaction(transactions.incrementSlowly)),
-  ...calls(1, 'forget', inTransaction(transactions.forget)),
-]
+/** A seed draws its own mix from one of these. */
+export const usualWeights: Readonly<Record<MixName, Weights>> = {
+  all: {
+    ...loneCalls,
+    ...interactive,
+    ...scripts,
+    'read between writes': 4,
+    'read between short writes': 2,
+    'long result': 1,
+    'BEGIN as SQL': 6,
+    'BEGIN without waiting': 4,
+  },
+  lone: { ...lone, ...scripts },
+  short: { ...short, 'long result': 3 },
+  'short and lone': { ...shortAndLone, 'long result': 3 },
+}
 
-type MixName = 'all' | 'lone' | 'short' | 'short and lone' | 'beside setups' | 'hot row'
-
-export const mixes: Readonly<Record<MixName, Mix>> = {
+/** The mixes that are the same for every seed. */
+export const mixes: Readonly<Record<MixName | 'beside setups' | 'hot row', Mix>> = {
   // Real processes run this mix too. They cannot tell when order-exceptions.ts applies, so it demands no order of reads.
-  all: [...loneCalls, ...increments, ...otherTransactions, ...times(4, readBetween(write, { isOrdered: false }))],
-  // The other members forward their writes while one has the lock for a transaction or a slow write.
-  short: [
-    ...shortCalls,
-    ...readTransactions,
-    ...times(8, readBetween(shortWrite, { isOrdered: true })),
-    ...calls(3, 'increment', inTransaction(transactions.increment)),
-    ...calls(2, 'write', write),
-  ],
-  lone: [...loneCalls, ...times(12, readBetween(write, { isOrdered: true }))],
-  'short and lone': [...shortCalls, ...times(16, readBetween(shortWrite, { isOrdered: true }))],
-  'beside setups': loneCalls,
-  'hot row': increments,
+  all: commonMixOf({ ...loneCalls, ...interactive, 'unordered read between writes': 4 }),
+  short: commonMixOf(short),
+  lone: commonMixOf(lone),
+  'short and lone': commonMixOf(shortAndLone),
+  'beside setups': commonMixOf(loneCalls),
+  'hot row': commonMixOf({ increment: 1 }),
+}
+
+function commonMixOf(weights: Weights): Mix {
+  return repeated(commonActivities, weights)
+}
+
+export function mixOf(weights: Weights): Mix<EmbeddedCaller> {
+  return repeated(activities, weights)
+}
+
+function repeated<Who>(named: Readonly<Record<string, Activity<Who>>>, weights: Weights): Mix<Who> {
+  return Object.entries(weights).flatMap(([name, weight]) => {
+    const activity = present(named[name], `there is an activity "${name}"`)
+    return Array.from({ length: weight }, () => activity)
+  })
 }
 
 /** Runs one activity of the mix. `id` must be unique in the cluster. */
-export async function callOnce(caller: Caller, id: string, mix: Mix): Promise<void> {
+export async function callOnce<Who extends Caller>(caller: Who, id: string, mix: Mix<Who>): Promise<void> {
   await chooseFrom(caller, mix)(caller, id)
 }

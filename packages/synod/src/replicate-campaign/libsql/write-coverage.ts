@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { overlay } from '../../core/index.ts'
+import { overlay, Unknown } from '../../core/index.ts'
 import type { SqlSource } from '../../libsql/source.ts'
 import type { Replica } from '../../replicate/replica.ts'
 import type { Groupable, WriteOptions, WritePlan } from '../../replicate/transactions/transaction-source.ts'
@@ -22,10 +22,15 @@ interface CoverageParts {
 export function countingWrites(source: SqlSource, parts: CoverageParts): SqlSource {
   const write: SqlSource['write'] = async (work, options = {}) => {
     const observer = new WriteObserver(parts)
-    const result = await source.write(work, observer.observe(options))
 
-    observer.succeeded()
-    return result
+    try {
+      const result = await source.write(work, observer.observe(options))
+      observer.succeeded()
+      return result
+    } catch (error) {
+      observer.failed(error)
+      throw error
+    }
   }
   return overlay(source, { write })
 }
@@ -85,6 +90,11 @@ class WriteObserver {
       leader: incarnationOf(replica.local.status.leader),
       holder: incarnationOf(replica.machine.state.writeLock.holder?.member),
     }
+  }
+
+  failed(error: unknown): void {
+    const hasTimedOut = error instanceof Unknown && error.detail.code === 'timeout'
+    if (hasTimedOut && this.forwarding !== undefined) this.parts.checks.count('timeouts of a forwarded write')
   }
 
   succeeded(): void {

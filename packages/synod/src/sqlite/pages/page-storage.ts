@@ -44,9 +44,10 @@ export interface StatementOptions {
   readonly paths?: PathCounts | undefined
   /** Gets the number of queries that wait for a thread. */
   readonly threadQueue?: WaitMeter | undefined
-  /** Only a simulation sets these two limits, so that its short runs reach them. */
+  /** Only a simulation sets these three limits, so that its short runs reach them. */
   readonly checkpointFrames?: number | undefined
   readonly undoLogBytes?: number | undefined
+  readonly sparePages?: number | undefined
 }
 
 export interface PageStorageOptions extends StatementOptions {
@@ -84,6 +85,7 @@ export class PageStorage {
   private readonly threads: Threads
   private readonly reserve: DiskReserve | undefined
   private readonly readTimeLimit: number
+  private readonly sparePages: number
   private readonly checkpoints: Checkpoints
   private readonly durable: DurableState | undefined
   /** The run between `replay` and `commit`. */
@@ -117,6 +119,7 @@ export class PageStorage {
     })
     this.threads = threads
     this.readTimeLimit = readTimeLimit
+    this.sparePages = options.sparePages ?? spare.pages
     this.reserve = isDurable ? new DiskReserve(path) : undefined
 
     const file = new DatabaseFile(path, obstacle === undefined, options.extensions)
@@ -284,7 +287,7 @@ export class PageStorage {
     if (!applied.isShared) return true
 
     const freePages = freePagesIn(orFail(() => applied.read(1, newImage())))
-    return freePages > spare.pages && freePages > spare.share * applied.pageCount
+    return freePages > this.sparePages && freePages > spare.share * applied.pageCount
   }
 
   // Files

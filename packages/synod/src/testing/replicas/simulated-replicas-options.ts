@@ -5,6 +5,14 @@ import type { WriteBackup } from '../../replicate/backup/live-backup.ts'
 import type { Perform } from '../../replicate/leader/effects.ts'
 import type { SystemLimits } from '../../machine/index.ts'
 
+/** @internal In simulated milliseconds. */
+export interface SimulatedTimeouts {
+  /** How long a call waits for a quorum, as with the option `timeout` of `replicate`. */
+  readonly call: number
+  /** How long a member waits for one proposal, before its replica may make another. */
+  readonly proposal: number
+}
+
 /**
  * The state machine and the cluster that `SimulatedReplicas` runs. `Piece` is the type of the values into which the
  * machine's `snapshot` splits its state. An `Effect` is an action on the outside world that a command requests.
@@ -32,6 +40,8 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly holding?: ReadonlySet<string>
   /** @internal The limits on the idempotency keys, clients, timers and events that the replicated state keeps. */
   readonly limits?: SystemLimits
+  /** @internal Replaces the usual timeouts. */
+  readonly timeouts?: SimulatedTimeouts
   /** @internal Whether members take snapshots and discard their log as rarely as in production. */
   readonly keepsLog?: boolean
   /** @internal The size of the chunks in which snapshots are sent, unless `keepsLog` is set. */

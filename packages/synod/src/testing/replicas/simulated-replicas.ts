@@ -7,6 +7,7 @@ import {
   present,
   random,
   readSwitch,
+  Rejected,
   sha256,
   simpleMembership,
   type Logger,
@@ -189,7 +190,7 @@ export class SimulatedReplicas<
       commandTimeLimit,
       keyRetention,
       log: this.loggerOf(self),
-      timeout: defaultTimeout(commandTimeLimit),
+      timeout: this.options.timeouts?.call ?? defaultTimeout(commandTimeLimit),
     })
 
     replica.signals.replayDiffered.on((index) => {
@@ -219,10 +220,11 @@ export class SimulatedReplicas<
   /** Small limits make even a short run take snapshots. Quick retries overlap with their first attempts. */
   private get memberOptions(): Partial<MemberOptions> {
     const small = present(smallMemberOptions.snapshots, 'the small options have limits for snapshots')
-    const { keepsLog, snapshotChunkBytes: chunkBytes = small.chunkBytes } = this.options
+    const { keepsLog, timeouts, snapshotChunkBytes: chunkBytes = small.chunkBytes } = this.options
 
     const snapshots = keepsLog === true ? defaultMemberOptions.snapshots : { ...small, chunkBytes }
-    return { ...smallMemberOptions, ...quickRetries, snapshots }
+    const proposals = { ...quickRetries.proposals, ...(timeouts && { patience: timeouts.proposal }) }
+    return { ...smallMemberOptions, proposals, snapshots }
   }
 
   private identityOf(self: NodeId): MemberIdentity {
@@ -537,7 +539,7 @@ export class SimulatedReplicas<
     for (const member of this.members) this.start(member)
 
     // A read returns only once its replica has caught up with the cluster.
-    for (const handle of this.handles.values()) await handle.read()
+    for (const handle of this.handles.values()) await withUsualTimeout(this, async () => handle.read())
 
     // `commands` is the number of commands that a replica has applied or rejected. Wait until it is the same on all.
     const commandCounts = (): number[] => [...this.replicas.values()].map(({ machine }) => machine.state.commands)
@@ -612,4 +614,21 @@ function ignore(): void {}
 /** Begins the random crashes and partitions again, after `heal`. As a method, it would be part of the public type. */
 export function resumeDisturbances<State, Command, Result>(replicas: SimulatedReplicas<State, Command, Result>): void {
   replicas['disturbances']?.resume()
+}
+
+/** Repeats a read that the option `timeouts` has ended early, until the usual timeout has passed. */
+export async function withUsualTimeout<Value>(
+  clock: { readonly now: number },
+  read: () => Promise<Value>,
+): Promise<Value> {
+  const deadline = clock.now + defaultTimeout()
+
+  for (;;) {
+    try {
+      return await read()
+    } catch (error) {
+      const hasTimedOut = error instanceof Rejected && error.detail.code === 'no-leader'
+      if (!hasTimedOut || clock.now >= deadline) throw error
+    }
+  }
 }

@@ -60,7 +60,7 @@ export class Cluster {
     const { plan, transition, stream, checks, timeline, archive, clusters } = site
     const backups = new Backups()
     const slowStatements = plan.hasThreads ? new SlowStatements(() => trial) : undefined
-    const statementOptions = { startThread: slowStatements?.startThread, checkpointFrames: plan.checkpointFrames }
+    const statementOptions = { startThread: slowStatements?.startThread, ...plan.limits.storage }
 
     const replicas: LibsqlReplicas = new SimulatedReplicas(
       {
@@ -74,7 +74,7 @@ export class Cluster {
         snapshotChunkBytes: transition.isLarge ? 256 * 1024 : 8192,
         writeBackup: backups.write,
         archive: archive && archiverWith({ store: archive.store, keepMs: 86_400_000 }),
-        observer: { disturbed: timeline.noteFault, warned: timeline.note },
+        observer: { disturbed: timeline.noteFault, warned: timeline.noteWarning },
       },
       choose(stream, 2 ** 31),
     )
