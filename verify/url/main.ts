@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { Checklist } from '../checklist.ts'
 import { balancerNames, findBalancer, type BalancerName } from './balancers.ts'
+import { checkMemory } from './memory.ts'
 import type { Scenario } from './scenario.ts'
 import { failures, idlePython, unsafeRetries } from './scenarios/failures.ts'
 import { foreignSteps } from './scenarios/foreign-steps.ts'
@@ -75,10 +76,10 @@ async function runScenario(list: Checklist, balancer: BalancerName, { name, load
 }
 
 const allSelectors = balancerNames.flatMap((balancer) => entries.flatMap((entry) => selectorsOf(balancer, entry)))
-const known = new Set(['types', ...allSelectors])
+const known = new Set(['types', 'memory', ...allSelectors])
 const unknown = named.find((name) => !known.has(name))
 if (unknown !== undefined) {
-  const choices = ['types', ...balancerNames, ...entries.map(({ name }) => name)]
+  const choices = ['types', 'memory', ...balancerNames, ...entries.map(({ name }) => name)]
   console.error(`There is no check "${unknown}". Choose from: ${choices.join(', ')}`)
   process.exit(2)
 }
@@ -95,6 +96,7 @@ if (isChosen(['types'])) {
     run(join(here, '../../node_modules/.bin/tsc'))
   })
 }
+if (isChosen(['memory'])) await checkMemory(list)
 for (const entry of entries) {
   const chosen = balancerNames.filter((balancer) => isChosen(selectorsOf(balancer, entry)))
   for (const balancer of chosen) await runScenario(list, balancer, entry)

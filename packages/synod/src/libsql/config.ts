@@ -20,6 +20,7 @@ import { pathInFileUrl } from './file-url.ts'
 import { checkHttp, type HttpOptions, type HttpSettings } from './http-options.ts'
 import { libsqlMachine } from './machine.ts'
 import { loadedReplayCode } from './replay-code.ts'
+import { usableMemory } from './usable-memory.ts'
 
 /** The options with which the member is started. */
 export type MemberConfig = ReplicateOptions<SqlState, never, unknown, unknown>
@@ -231,7 +232,10 @@ export function readConfig(config: Config): Settings {
   const file = url === undefined ? undefined : pathInFileUrl(url)
   const extensions = checkedExtensions(config.extensions ?? [])
   const counters = { paths: new PathCounts(), threadQueue: new WaitMeter(() => performance.now()) }
-  const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit, extensions, ...counters })
+
+  // The callers of a URL can keep all threads busy, and their memory is outside its budget.
+  const memoryBytes = config.http === undefined ? undefined : usableMemory()
+  const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit, memoryBytes, extensions, ...counters })
   const http = config.http === undefined ? undefined : checkHttp(config.http, member)
   const importedFile = readJoin(config.join) === true ? undefined : file
 

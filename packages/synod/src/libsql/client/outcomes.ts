@@ -14,7 +14,7 @@ import {
   type SqlResult,
   type SqlStatement,
 } from '../../sqlite/interactive/contract.ts'
-import { bytesOfRow, ResultRefused } from '../../sqlite/interactive/result-size.ts'
+import { countRow, ResultRefused } from '../../sqlite/interactive/result-size.ts'
 import type { IntMode, ResultSet } from './client-interface.ts'
 import { batchErrorOf, statementErrorOf } from './errors.ts'
 import { resultCodes } from './result-codes.ts'
@@ -103,15 +103,16 @@ export function untilFailure(
   run: (statement: Statement) => Eventual<SqlOutcome>,
   { session: { resultLimit } }: SqlContext,
 ): Eventual<SqlOutcome[]> {
-  let bytes = 0
+  const size = { bytes: 0, blobs: 0 }
   const checkSize = (outcome: SqlOutcome): SqlOutcome => {
     if (outcome.type === 'failure') return outcome
 
-    bytes += bytesOfRow(outcome.columns) + bytesOfRow(outcome.columnTypes)
-    for (const row of outcome.rows) bytes += bytesOfRow(row)
+    countRow(size, outcome.columns)
+    countRow(size, outcome.columnTypes)
+    for (const row of outcome.rows) countRow(size, row)
 
     try {
-      resultLimit?.check(bytes)
+      resultLimit?.check(size)
       return outcome
     } catch (error) {
       if (!(error instanceof ResultRefused)) throw error

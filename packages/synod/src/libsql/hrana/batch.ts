@@ -107,7 +107,7 @@ async function runTogether(
   statements: Statements,
 ): Promise<void> {
   const elapsedMs = statements.stopwatch()
-  const [attempt] = await Promise.allSettled([statements.stream.executeTogether(body)])
+  const [attempt] = await Promise.allSettled([statements.executeTogether(body)])
   const durationMs = elapsedMs()
 
   // No single statement is to blame. Clients look for errors in the order of the steps, so the BEGIN gets it.

@@ -79,6 +79,25 @@ export function encodeBaton({ session, place, ...flags }: Baton): string {
   return Buffer.from(JSON.stringify(fields)).toString('base64url')
 }
 
+/**
+ * Finds the baton in a request's body, or in its beginning, without parsing that. Returns `firstBaton` if it sees none.
+ * Unusual JSON can mislead it, so the result may decide where and when a message runs, but not what it does.
+ */
+export function peekBaton(body: Uint8Array): Baton {
+  const bytes = Buffer.from(body.buffer, body.byteOffset, body.length)
+  const key = bytes.indexOf('"baton"')
+  const field = key === -1 ? '' : bytes.toString('latin1', key, key + 2 * lengthMax)
+  const text = /^"baton"\s*:\s*"([^"]*)"/.exec(field)?.[1]
+
+  try {
+    return text === undefined ? firstBaton : decodeBaton(text)
+  } catch (error) {
+    // The parser reports this.
+    if (error instanceof Malformed) return firstBaton
+    throw error
+  }
+}
+
 /** Throws `Malformed`. */
 export function decodeBaton(text: string): Baton {
   try {

@@ -1,17 +1,15 @@
-import { once } from 'node:events'
-import { request as httpRequest, type ClientRequest, type IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
-import { text } from 'node:stream/consumers'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { patiently } from '../../../test/fixtures/libsql/members.ts'
 import {
+  begin,
   execute,
   RawStream,
   remote,
+  responseTo,
   send,
   servedAlone,
   servedWithLimits,
-  unlessBlocked,
 } from '../../../test/fixtures/libsql/url.ts'
 
 // Goal: input past a limit is refused, and changes nothing. Method: a real member, mostly with small limits.
@@ -22,18 +20,6 @@ const mebibyte = 2 ** 20
 
 function insertOf(length: number): string {
   return JSON.stringify({ requests: [execute(`INSERT INTO t VALUES ('${'a'.repeat(length)}')`), { type: 'close' }] })
-}
-
-/** Begins a request whose body the test sends. */
-function begin(url: string, headers: object = {}): ClientRequest {
-  const request = httpRequest(`${url}/v2/pipeline`, { method: 'POST', agent: false, headers: { ...headers } })
-  onTestFinished(() => void request.on('error', () => 'The test has ended it.').destroy())
-  return request
-}
-
-async function responseTo(request: ClientRequest): Promise<IncomingMessage> {
-  const [response] = await once(request, 'response')
-  return response
 }
 
 test('a request that announces too much is refused before its body, and one in chunks as soon as it has too much', async () => {
@@ -106,21 +92,6 @@ test.for([
   expect(JSON.stringify(results).length).toBeLessThan(2 * name.length)
 })
 
-test('a request in chunks keeps only the room that it needs while it waits for the lock', async () => {
-  const url = await servedWithLimits({ inputBytes: mebibyte })
-  const holder = new RawStream(url)
-  await holder.run('BEGIN')
-  const waiting = begin(url)
-  const response = responseTo(waiting)
-  await new Promise((resolve) => waiting.write(insertOf(100_000), resolve))
-  waiting.end()
-  await holder.run(count)
-
-  const outcomes = await unlessBlocked(holder.run(`INSERT INTO t VALUES ('${'a'.repeat(100_000)}')`, 'COMMIT'))
-
-  expect([outcomes, (await response).statusCode]).toEqual([['ok', 'ok'], 200])
-})
-
 test('requests that wait behind another on their connection no longer count once their client has gone', async () => {
   const url = await servedWithLimits({ runningRequests: 3 })
   const holder = new RawStream(url)
@@ -137,31 +108,6 @@ test('requests that wait behind another on their connection no longer count once
   await expect.poll(asking, patiently).toMatchObject({ status: 200 })
 })
 
-test('a large request waits while another has the room, and a small one does not', async () => {
-  const url = await servedWithLimits({ inputBytes: 1 })
-  const body = insertOf(mebibyte)
-  const first = begin(url, { 'content-length': body.length })
-  await new Promise((resolve) => first.write(body.slice(0, -1), resolve))
-  await new RawStream(url).run(count)
-
-  const second = send(`${url}/v2/pipeline`, insertOf(100_000))
-  for (let round = 0; round < 20; round++) expect(await new RawStream(url).run(count)).toEqual(['0'])
-  first.on('error', () => 'The test ends it on purpose.').destroy()
-
-  expect([(await second).status, await new RawStream(url).run(count)]).toEqual([200, ['1']])
-})
-
-test('a client that does not read its response loses it once others need the room', async () => {
-  const url = await servedWithLimits({ unsentBytes: 30 * mebibyte })
-  const large = `SELECT hex(zeroblob(${10 * mebibyte}))`
-  const unread = await responseTo(begin(url).end(JSON.stringify({ requests: [execute(large)] })))
-
-  const [value] = await new RawStream(url).run(large)
-
-  expect(value?.length).toBe(20 * mebibyte)
-  await expect(text(unread)).rejects.toThrow('aborted')
-})
-
 test('past the limit of open streams, a new one is refused, while single statements and the open ones go on', async () => {
   const url = await servedWithLimits({ keptStreams: 1 })
   const first = new RawStream(url)
@@ -169,6 +115,7 @@ test('past the limit of open streams, a new one is refused, while single stateme
 
   expect(await new RawStream(url).run('BEGIN READONLY', count)).toEqual(['SQLITE_BUSY', 'SQLITE_BUSY'])
   expect((await remote(url).execute(count)).rows).toHaveLength(1)
+  expect(await new RawStream(url).run(count)).toEqual(['0'])
   expect(await first.run(count, 'COMMIT')).toEqual(['0', 'ok'])
 })
 

@@ -1,13 +1,25 @@
-/** The limits of one member's URL. docs/replicate/url.md lists them for users. */
+import { sqliteValueBytesMax } from '../../sqlite/interactive/result-size.ts'
+
+/** The limits of one member's URL, for the callers with one kind of token. docs/replicate/url.md lists them for users. */
 export interface Limits {
   /** The size of one request's body. */
   readonly requestBytes: number
   /** The size of the results in one response. */
   readonly responseBytes: number
-  /** The total size of the large requests that are being read or run. Further ones wait. */
-  readonly inputBytes: number
-  /** The total size of the responses that clients have not read yet. Beyond it, the oldest are dropped. */
-  readonly unsentBytes: number
+  /** The size of one text, blob or stored row that a statement uses. */
+  readonly valueBytes: number
+  /** The memory for requests that are parsed, results that are built, and responses that are not read yet. */
+  readonly budgetBytes: number
+  /** The most that one request may cost. One that exceeds the budget runs alone. */
+  readonly requestCost: number
+  /** A message that costs no more than this needs none of the budget. The number of requests bounds their total. */
+  readonly smallMessageBytes: number
+  /** The total size of the large bodies that are arriving or being answered. Beyond it, uploads pause. */
+  readonly uploadBytes: number
+  /** For how long an upload or a download may make no progress while others wait for its memory. */
+  readonly stallMs: number
+  /** The total size of the statements in open transactions. */
+  readonly transactionBytes: number
   /** The total length of the SQL that all streams have stored. */
   readonly storedSqlLength: number
   /** How many texts one stream may store. */
@@ -34,21 +46,63 @@ export interface Limits {
 
 const mebibyte = 2 ** 20
 
-export const defaultLimits: Limits = {
-  requestBytes: 32 * mebibyte,
-  responseBytes: 32 * mebibyte,
-  inputBytes: 128 * mebibyte,
-  unsentBytes: 256 * mebibyte,
-  storedSqlLength: 128 * mebibyte,
-  storedTexts: 1000,
-  connections: 4096,
-  runningRequests: 2048,
-  keptStreams: 1024,
-  idleMs: 600_000,
-  idleMsUnderPressure: 10_000,
-  ownerSilenceMs: 10_000,
-  partBytes: mebibyte,
-  statementsPerSlice: 500,
-  noticeMs: 3000,
-  drainMs: 5000,
+/** The rows of a result, their JSON and the garbage of both take this many times what result-size.ts counts. */
+export const costPerResultByte = 4
+/** An encoded result is copied into the response, which in turn stays for a while after it was sent. */
+export const costPerEncodedByte = 2
+/** The objects that a blob needs, however short it is. */
+export const costPerBlob = 400
+
+export const moreMemory = 'give the member more memory'
+
+export function inMebibytes(bytes: number): string {
+  return `${Math.ceil(bytes / mebibyte)} MiB`
+}
+
+/** Returns the limits for the tokens that may write, on a member with this much memory. */
+export function limitsFor(memoryBytes: number): Limits {
+  const budgetBytes = memoryBytes / 4
+  const requestBytes = 32 * mebibyte
+
+  return {
+    requestBytes,
+    responseBytes: responseBytesWithin(budgetBytes, 32 * mebibyte),
+    valueBytes: Math.floor(Math.min(sqliteValueBytesMax, Math.max(requestBytes, memoryBytes / 16))),
+    budgetBytes,
+    requestCost: 1.5 * budgetBytes,
+    smallMessageBytes: memoryBytes / 8192,
+    uploadBytes: memoryBytes / 16,
+    stallMs: 3000,
+    transactionBytes: memoryBytes / 8,
+    storedSqlLength: Math.min(128 * mebibyte, memoryBytes / 32),
+    storedTexts: 1000,
+    connections: 4096,
+    runningRequests: 2048,
+    keptStreams: 1024,
+    idleMs: 600_000,
+    idleMsUnderPressure: 10_000,
+    ownerSilenceMs: 10_000,
+    partBytes: mebibyte,
+    statementsPerSlice: 500,
+    noticeMs: 3000,
+    drainMs: 5000,
+  }
+}
+
+/** Returns the limits for read-only tokens, which apply beside the others. */
+export function readOnlyLimitsOf(limits: Limits): Limits {
+  const budgetBytes = limits.budgetBytes / 2
+
+  return {
+    ...limits,
+    responseBytes: responseBytesWithin(budgetBytes, limits.responseBytes),
+    budgetBytes,
+    requestCost: limits.requestCost / 2,
+    uploadBytes: limits.uploadBytes / 2,
+    transactionBytes: limits.transactionBytes / 2,
+  }
+}
+
+function responseBytesWithin(budgetBytes: number, bytesMax: number): number {
+  return Math.min(bytesMax, Math.ceil(budgetBytes / costPerResultByte / mebibyte) * mebibyte)
 }

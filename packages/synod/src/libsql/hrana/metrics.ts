@@ -1,4 +1,5 @@
 import type { Metric } from '../../replicate/monitoring/prometheus.ts'
+import type { Traffic } from './traffic.ts'
 
 export interface UrlCounters {
   /** The number of responses to clients, by their status. */
@@ -6,6 +7,14 @@ export interface UrlCounters {
   readonly forwarded: number
   readonly lostStreams: number
   readonly keptStreams: number
+  /** The number of statements that have failed, by the error's code. */
+  readonly failures: ReadonlyMap<string, number>
+  /** By the token's access. */
+  readonly traffic: Readonly<Record<string, Traffic>>
+}
+
+function byAccess(valueOf: (traffic: Traffic) => number): Metric<UrlCounters>['read'] {
+  return ({ traffic }) => new Map(Object.entries(traffic).map(([access, ofAccess]) => [access, valueOf(ofAccess)]))
 }
 
 /** The metrics that a member with the option `http` has besides those of `replicate()`. */
@@ -37,5 +46,33 @@ export const urlMetrics: readonly Metric<UrlCounters>[] = [
     help: 'Streams that wait in this member for their next request, mostly in a transaction.',
     label: undefined,
     read: ({ keptStreams }) => keptStreams,
+  },
+  {
+    name: 'synod_http_failed_statements_total',
+    type: 'counter',
+    help: 'Statements at the URL that have failed, by the code that their client got.',
+    label: 'code',
+    read: ({ failures }) => failures,
+  },
+  {
+    name: 'synod_http_memory_budget_bytes',
+    type: 'gauge',
+    help: 'The memory budget for large requests and results, for the tokens that may write and those that only read.',
+    label: 'access',
+    read: byAccess(({ quota }) => Math.round(quota.budget.size)),
+  },
+  {
+    name: 'synod_http_memory_used_bytes',
+    type: 'gauge',
+    help: 'The part of that budget that is in use.',
+    label: 'access',
+    read: byAccess(({ quota }) => quota.budget.used),
+  },
+  {
+    name: 'synod_http_memory_waiting_requests',
+    type: 'gauge',
+    help: 'Requests that wait for that budget, or whose upload is paused.',
+    label: 'access',
+    read: byAccess(({ quota, uploads }) => quota.budget.waiting + uploads.waiting),
   },
 ]

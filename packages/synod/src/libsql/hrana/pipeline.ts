@@ -4,21 +4,20 @@
  * @module
  */
 import { runBatch } from './batch.ts'
+import type { UrlHost } from './host.ts'
 import type { StreamRequest } from './requests.ts'
 import type { Reply } from './responses.ts'
-import { Statements, type StatementsParts } from './statements.ts'
-import type { Stream } from './stream.ts'
+import type { Statements } from './statements.ts'
 
 export async function runRequests(
   requests: readonly StreamRequest[],
-  stream: Stream,
-  parts: StatementsParts,
+  statements: Statements,
+  host: UrlHost,
 ): Promise<Reply[]> {
-  const statements = new Statements(stream, parts)
   const replies: Reply[] = []
 
   for (const request of requests) {
-    if (statements.endsSlice()) await parts.host.nextTick()
+    if (statements.endsSlice()) await host.nextTick()
 
     try {
       statements.checkOpen()
@@ -28,7 +27,7 @@ export async function runRequests(
     }
   }
 
-  stream.endMessage()
+  statements.stream.endMessage()
   return replies
 }
 

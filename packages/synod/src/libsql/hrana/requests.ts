@@ -60,6 +60,28 @@ export function parseMessage(endpoint: Endpoint, body: Uint8Array): Message {
   return { endpoint, baton, requests: requestsIn(fields['requests']) }
 }
 
+interface SentText {
+  /** Undefined for a text that an earlier message has stored. */
+  readonly sql: string | undefined
+  readonly use: 'execute' | 'sequence' | 'describe'
+}
+
+/** Yields the texts that a message may run or describe. */
+export function* textsOf({ requests }: Message): Generator<SentText> {
+  const stored = new Map<number, string>()
+  const textOf = (reference: SqlReference): string | undefined =>
+    typeof reference === 'string' ? reference : stored.get(reference)
+
+  for (const request of requests) {
+    if (request.type === 'store_sql') stored.set(request.id, request.sql)
+    if (request.type === 'execute') yield { sql: textOf(request.statement.sql), use: 'execute' }
+    if (request.type === 'sequence' || request.type === 'describe')
+      yield { sql: textOf(request.sql), use: request.type }
+    if (request.type === 'batch')
+      for (const { statement } of request.steps) yield { sql: textOf(statement.sql), use: 'execute' }
+  }
+}
+
 function requestsIn(value: unknown): StreamRequest[] {
   const requests = listIn(value, 'requests')
   if (requests.length > requestsMax) throw new Malformed(`a pipeline may have ${requestsMax} requests: split it`)

@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { setImmediate as nextTick } from 'node:timers/promises'
 import type { SqlValue } from '../../sqlite/database.ts'
 import type { SqlResult } from '../../sqlite/interactive/contract.ts'
 import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
@@ -11,12 +10,16 @@ import { isInsert, tryStatementOf, type Statement } from '../../sqlite/pages/sql
 import { scanTokens, tokensOf } from '../../sqlite/statements/sql-tokens.ts'
 import { controlOf } from '../client/control.ts'
 import type { StatementError } from './errors.ts'
+import type { UrlHost } from './host.ts'
+import { Output, type Part } from './output.ts'
+import type { Endpoint } from './requests.ts'
 
 /** The parts of a statement's result, each in JSON. */
 export interface EncodedResult {
   readonly type: 'result'
   readonly columns: string
-  readonly rows: readonly string[]
+  /** In the form of the message's endpoint. */
+  readonly rows: readonly Part[]
   /** The fields with the number of changes and the rowid. */
   readonly counts: string
   /** The fields with the rows read and written, and the duration. A cursor does not send them. */
@@ -42,29 +45,69 @@ export type Reply =
   | { readonly type: 'get_autocommit'; readonly isAutocommit: boolean }
   | { readonly type: 'sequence' | 'store_sql' | 'close_sql' | 'close' }
 
-/** Encoding this many values takes some milliseconds. In between, the member serves its peers. */
-const valuesPerSlice = 20_000
+/** Encoding this many characters takes some milliseconds. In between, the member serves its peers. */
+const sliceLength = 2 ** 19
+/** A longer value is encoded in pieces. This is a multiple of 3, so that those of a blob need no padding. */
+const pieceLength = 3 * 2 ** 14
+
+const rowForms = {
+  pipeline: { separator: ',', opening: '[', closing: ']' },
+  cursor: { separator: '', opening: '{"type":"row","row":[', closing: ']}\n' },
+}
+
+export interface Encoding {
+  readonly sql: string
+  readonly wantsRows: boolean
+  readonly durationMs: number
+}
 
 export async function encodeResult(
   result: SqlResult,
-  sql: string,
-  wantsRows: boolean,
-  durationMs: number,
+  { sql, wantsRows, durationMs }: Encoding,
+  endpoint: Endpoint,
+  host: UrlHost,
 ): Promise<EncodedResult> {
-  const rows: string[] = []
-  const rowsPerSlice = Math.ceil(valuesPerSlice / result.columns.length)
-  let length = 0
+  const { separator, opening, closing } = rowForms[endpoint]
+  const rows = new Output()
+  let sliceEnd = sliceLength
 
   for (const values of wantsRows ? result.rows : []) {
-    const row = `[${values.map(valueJson).join(',')}]`
-    length += row.length
-    if (rows.push(row) % rowsPerSlice === 0) await nextTick()
+    rows.add(rows.length === 0 ? opening : separator + opening)
+    addValues(rows, values)
+    rows.add(closing)
+
+    if (rows.length < sliceEnd) continue
+    sliceEnd = rows.length + sliceLength
+    await host.nextTick()
   }
 
   const statement = tryStatementOf(sql)
   const counts = countsJson(result, statement)
   const statistics = statisticsJson(result, statement, durationMs)
-  return { type: 'result', columns: columnsJson(result), rows, counts, statistics, length }
+  return { type: 'result', columns: columnsJson(result), rows: rows.parts, counts, statistics, length: rows.length }
+}
+
+function addValues(output: Output, values: readonly SqlValue[]): void {
+  let separator = ''
+
+  for (const value of values) {
+    const isLong = (typeof value === 'string' || ArrayBuffer.isView(value)) && value.length > pieceLength
+    if (isLong) addLongValue(output, separator, value)
+    else output.add(separator + valueJson(value))
+    separator = ','
+  }
+}
+
+/** If a piece ends inside a surrogate pair, both halves are escaped, and every parser joins them again. */
+function addLongValue(output: Output, separator: string, value: string | Uint8Array): void {
+  const isText = typeof value === 'string'
+  output.add(separator + (isText ? '{"type":"text","value":"' : '{"type":"blob","base64":"'))
+
+  for (let start = 0; start < value.length; start += pieceLength) {
+    const end = start + pieceLength
+    output.add(isText ? JSON.stringify(value.slice(start, end)).slice(1, -1) : base64Of(value.subarray(start, end)))
+  }
+  output.add('"}')
 }
 
 function valueJson(value: SqlValue): string {
@@ -72,10 +115,13 @@ function valueJson(value: SqlValue): string {
   if (typeof value === 'bigint') return `{"type":"integer","value":"${value}"}`
   if (typeof value === 'string') return `{"type":"text","value":${JSON.stringify(value)}}`
   if (typeof value === 'number') return `{"type":"float","value":${floatJson(value)}}`
+  return `{"type":"blob","base64":"${base64Of(value)}"}`
+}
 
-  // The Go client reads a blob with padding as NULL.
-  const padded = Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
-  return `{"type":"blob","base64":"${padded.slice(0, Math.ceil((value.length * 4) / 3))}"}`
+/** The Go client reads a blob with padding as NULL. */
+function base64Of(blob: Uint8Array): string {
+  const padded = Buffer.from(blob.buffer, blob.byteOffset, blob.length).toString('base64')
+  return padded.slice(0, Math.ceil((blob.length * 4) / 3))
 }
 
 function floatJson(value: number): string {
@@ -121,30 +167,47 @@ function batonJson(baton: string | undefined): string {
 // Pipelines
 
 /** `baton` is undefined if the stream was closed. */
-export function pipelineBody(baton: string | undefined, replies: readonly Reply[]): string {
-  const results = replies.map((reply) =>
-    reply.type === 'error' ? JSON.stringify(reply) : `{"type":"ok","response":{${replyFields(reply)}}}`,
-  )
-  return `{${batonJson(baton)},"results":[${results.join(',')}]}`
+export function pipelineBody(baton: string | undefined, replies: readonly Reply[]): Uint8Array {
+  const output = new Output()
+  output.add(`{${batonJson(baton)},"results":[`)
+
+  for (const [at, reply] of replies.entries()) {
+    if (at > 0) output.add(',')
+    addReply(output, reply)
+  }
+
+  output.add(']}')
+  return output.toBytes()
 }
 
-function replyFields(reply: Exclude<Reply, Failure>): string {
-  const type = `"type":"${reply.type}"`
+function addReply(output: Output, reply: Reply): void {
+  if (reply.type === 'error') return output.add(JSON.stringify(reply))
+  output.add(`{"type":"ok","response":{"type":"${reply.type}"`)
 
-  if (reply.type === 'execute') return `${type},"result":${resultJson(reply.result)}`
-  if (reply.type === 'batch') return `${type},"result":${batchJson(reply.steps)}`
-  if (reply.type === 'describe') return `${type},"result":${reply.description}`
-  return reply.type === 'get_autocommit' ? `${type},"is_autocommit":${reply.isAutocommit}` : type
+  if (reply.type === 'execute') addResult(output, ',"result":', reply.result)
+  if (reply.type === 'batch') addBatch(output, reply.steps)
+  if (reply.type === 'describe') output.add(`,"result":${reply.description}`)
+  if (reply.type === 'get_autocommit') output.add(`,"is_autocommit":${reply.isAutocommit}`)
+  output.add('}}')
 }
 
-function resultJson({ columns, rows, counts, statistics }: EncodedResult): string {
-  return `{"cols":${columns},"rows":[${rows.join(',')}],${counts},${statistics}}`
+function addResult(output: Output, prefix: string, { columns, rows, counts, statistics }: EncodedResult): void {
+  output.add(`${prefix}{"cols":${columns},"rows":[`)
+  output.addParts(rows)
+  output.add(`],${counts},${statistics}}`)
 }
 
-function batchJson(steps: readonly StepOutcome[]): string {
-  const results = steps.map((step) => (step?.type === 'result' ? resultJson(step) : 'null'))
+function addBatch(output: Output, steps: readonly StepOutcome[]): void {
+  output.add(',"result":{"step_results":[')
+
+  for (const [at, step] of steps.entries()) {
+    const separator = at > 0 ? ',' : ''
+    if (step?.type === 'result') addResult(output, separator, step)
+    else output.add(`${separator}null`)
+  }
+
   const errors = steps.map((step) => (step?.type === 'error' ? step.error : null))
-  return `{"step_results":[${results.join(',')}],"step_errors":${JSON.stringify(errors)}}`
+  output.add(`],"step_errors":${JSON.stringify(errors)}}`)
 }
 
 export function descriptionJson(sql: string, result: SqlResult): string {
@@ -179,21 +242,22 @@ function isReadOnlyForSqlite(sql: string): boolean {
 // Cursors
 
 /** The first line has the baton, which depends on the outcome. So a cursor's batch has run before it is sent. */
-export function cursorBody(baton: string | undefined, replies: readonly Reply[]): string {
-  const lines = [`{${batonJson(baton)}}`]
+export function cursorBody(baton: string | undefined, replies: readonly Reply[]): Uint8Array {
+  const output = new Output()
+  output.add(`{${batonJson(baton)}}\n`)
 
   for (const reply of replies) {
-    if (reply.type === 'error') lines.push(JSON.stringify(reply))
-    if (reply.type === 'batch') for (const [step, outcome] of reply.steps.entries()) addStep(lines, step, outcome)
+    if (reply.type === 'error') output.add(`${JSON.stringify(reply)}\n`)
+    if (reply.type === 'batch') for (const [step, outcome] of reply.steps.entries()) addStep(output, step, outcome)
   }
-  return `${lines.join('\n')}\n`
+  return output.toBytes()
 }
 
-function addStep(lines: string[], step: number, outcome: StepOutcome): void {
-  if (outcome?.type === 'error') lines.push(JSON.stringify({ type: 'step_error', step, error: outcome.error }))
+function addStep(output: Output, step: number, outcome: StepOutcome): void {
+  if (outcome?.type === 'error') output.add(`${JSON.stringify({ type: 'step_error', step, error: outcome.error })}\n`)
   if (outcome?.type !== 'result') return
 
-  lines.push(`{"type":"step_begin","step":${step},"cols":${outcome.columns}}`)
-  for (const row of outcome.rows) lines.push(`{"type":"row","row":${row}}`)
-  lines.push(`{"type":"step_end",${outcome.counts}}`)
+  output.add(`{"type":"step_begin","step":${step},"cols":${outcome.columns}}\n`)
+  output.addParts(outcome.rows)
+  output.add(`{"type":"step_end",${outcome.counts}}\n`)
 }

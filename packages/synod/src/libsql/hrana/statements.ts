@@ -1,5 +1,5 @@
 import type { Logger } from '../../core/index.ts'
-import type { SqlResult } from '../../sqlite/interactive/contract.ts'
+import { SqlError, type SqlOutcome, type SqlResult } from '../../sqlite/interactive/contract.ts'
 import { resultTooLarge } from '../../sqlite/interactive/result-size.ts'
 import { statementsIn } from '../../sqlite/statements/split-statements.ts'
 import { controlOf } from '../client/control.ts'
@@ -9,16 +9,17 @@ import type { HttpSettings } from '../http-options.ts'
 import { valuesFor } from './arguments.ts'
 import { statementErrorFrom } from './errors.ts'
 import type { UrlHost } from './host.ts'
-import type { Limits } from './limits.ts'
-import type { SentStatement } from './requests.ts'
+import { isForLackOfRoom, type MessageMemory } from './message-memory.ts'
+import type { Endpoint, SentStatement } from './requests.ts'
 import { descriptionJson, encodeResult, type EncodedResult, type Failure } from './responses.ts'
 import type { Stream } from './stream.ts'
 
 export interface StatementsParts {
-  readonly limits: Limits
   readonly errors: HttpSettings['errors']
   readonly host: UrlHost
   readonly log: Logger
+  /** The number of errors that clients have got, by their code. */
+  readonly failures: Map<string, number>
 }
 
 const messageLengthMax = 10_000
@@ -27,12 +28,16 @@ const messageLengthWhenFull = 100
 /** Runs the statements of one message on its stream, and keeps their results within the limit of one response. */
 export class Statements {
   readonly stream: Stream
+  private readonly endpoint: Endpoint
+  private readonly memory: MessageMemory
   private readonly parts: StatementsParts
   private count = 0
   private resultLength = 0
 
-  constructor(stream: Stream, parts: StatementsParts) {
+  constructor(endpoint: Endpoint, stream: Stream, memory: MessageMemory, parts: StatementsParts) {
+    this.endpoint = endpoint
     this.stream = stream
+    this.memory = memory
     this.parts = parts
   }
 
@@ -51,11 +56,28 @@ export class Statements {
       if (statement.control === undefined) this.checkRoom()
 
       const elapsedMs = this.stopwatch()
-      const result = await this.stream.execute(statement)
+      const result = await this.executeWithRoom(statement)
       return await this.encode(result, statement.sql, sent.wantsRows, elapsedMs())
     } catch (error) {
       return this.failureOf(error)
     }
+  }
+
+  private async executeWithRoom(statement: Statement): Promise<SqlResult> {
+    // A COMMIT may repeat the statements of its transaction, which must then give the same results.
+    if (statement.control !== undefined) return this.stream.execute(statement)
+
+    const attempt = (): Promise<SqlOutcome> => this.stream.execute(statement).catch(lackOfRoomIn)
+    const outcome = await this.memory.withRoom(1, attempt, isForLackOfRoom)
+    if (outcome.type === 'failure') throw new SqlError(outcome)
+    return outcome
+  }
+
+  /** See `Stream.executeTogether`. */
+  executeTogether(statements: readonly Statement[]): Promise<SqlOutcome[]> {
+    const attempt = (): Promise<SqlOutcome[]> =>
+      this.stream.executeTogether(statements).catch((error: unknown) => [lackOfRoomIn(error)])
+    return this.memory.withRoom(statements.length, attempt, (outcomes) => isForLackOfRoom(outcomes.at(-1)))
   }
 
   /** Throws the error of the first statement that fails. */
@@ -72,7 +94,7 @@ export class Statements {
 
   /** Counts a statement or a request, and says whether the member must first have a turn. */
   endsSlice(): boolean {
-    return ++this.count % this.parts.limits.statementsPerSlice === 0
+    return ++this.count % this.stream.quota.limits.statementsPerSlice === 0
   }
 
   canExecuteTogether(statements: readonly Statement[]): boolean {
@@ -89,17 +111,18 @@ export class Statements {
     this.checkRoom()
 
     const description = descriptionJson(sql, await this.stream.describe(sql))
-    this.resultLength += description.length
+    this.noteEncoded(description.length)
     return description
   }
 
   /** A result that exists is always sent, because its statement may have written. It is the later ones that fail. */
   private checkRoom(): void {
-    if (this.isFull) throw new LibsqlError(resultTooLarge(this.parts.limits.responseBytes).message, 'SQLITE_TOOBIG')
+    if (this.isFull)
+      throw new LibsqlError(resultTooLarge(this.stream.quota.limits.responseBytes).message, 'SQLITE_TOOBIG')
   }
 
   private get isFull(): boolean {
-    return this.resultLength > this.parts.limits.responseBytes
+    return this.resultLength > this.stream.quota.limits.responseBytes
   }
 
   /** Returns a function that gives the milliseconds since this call. */
@@ -110,18 +133,31 @@ export class Statements {
   }
 
   async encode(result: SqlResult, sql: string, wantsRows: boolean, durationMs = 0): Promise<EncodedResult> {
-    const encoded = await encodeResult(result, sql, wantsRows, durationMs)
-    this.resultLength += encoded.length + encoded.columns.length
+    const encoded = await encodeResult(result, { sql, wantsRows, durationMs }, this.endpoint, this.parts.host)
+    this.noteEncoded(encoded.length + encoded.columns.length)
     return encoded
   }
 
+  private noteEncoded(length: number): void {
+    this.resultLength += length
+    this.memory.noteEncoded(length)
+  }
+
   failureOf(error: unknown): Failure {
-    const { message, code } = statementErrorFrom(error, this.parts.errors, this.parts.log)
+    const { errors, log, failures } = this.parts
+    const { message, code } = statementErrorFrom(error, errors, log)
+    failures.set(code, (failures.get(code) ?? 0) + 1)
 
     // An error may quote a long name or value.
     const lengthMax = this.isFull ? messageLengthWhenFull : messageLengthMax
     const shortened = message.length > lengthMax ? `${message.slice(0, lengthMax).toWellFormed()}…` : message
-    this.resultLength += shortened.length
+    this.noteEncoded(shortened.length)
     return { type: 'error', error: { message: shortened, code } }
   }
+}
+
+/** Returns the failure of a statement that has found no room for its rows. Throws any other error again. */
+function lackOfRoomIn(error: unknown): SqlOutcome {
+  if (error instanceof SqlError && isForLackOfRoom(error.failure)) return error.failure
+  throw error
 }

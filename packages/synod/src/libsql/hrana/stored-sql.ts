@@ -1,24 +1,17 @@
 import { cachedLengthMax } from '../../sqlite/pages/sql/statement-cache.ts'
 import { LibsqlError } from '../client/errors.ts'
 import { splitScript } from '../client/script.ts'
-import type { Limits } from './limits.ts'
-
-/** Counts the stored SQL of all of a member's streams. */
-export interface StoredTotal {
-  length: number
-}
+import type { Quota } from './quota.ts'
 
 /** The texts that one stream has stored, so that its later requests can name them by a number. */
 export class StoredSql {
   /** Whether it has ever had a text that can end a transaction. */
   mayEndTransaction = false
   private readonly texts = new Map<number, string>()
-  private readonly total: StoredTotal
-  private readonly limits: Limits
+  private readonly quota: Quota
 
-  constructor(total: StoredTotal, limits: Limits) {
-    this.total = total
-    this.limits = limits
+  constructor(quota: Quota) {
+    this.quota = quota
   }
 
   get isEmpty(): boolean {
@@ -31,7 +24,8 @@ export class StoredSql {
 
   /** Throws a `LibsqlError`. */
   add(id: number, sql: string): void {
-    const { texts, total, limits } = this
+    const { texts, quota } = this
+    const { limits } = quota
     if (texts.has(id)) throw new LibsqlError(`a text is already stored under the number ${id}`, 'SQL_STORE_EXISTS')
 
     if (texts.size >= limits.storedTexts)
@@ -39,16 +33,16 @@ export class StoredSql {
     // A longer text would be parsed again at each use.
     if (sql.length > cachedLengthMax)
       throw tooMany(`a stored text may have ${cachedLengthMax} characters: send it as \`sql\``)
-    if (total.length + sql.length > limits.storedSqlLength)
+    if (quota.storedSqlLength + sql.length > limits.storedSqlLength)
       throw tooMany("this member's connections have stored too much SQL: pass large values as arguments")
 
     texts.set(id, sql)
-    total.length += sql.length
+    quota.storedSqlLength += sql.length
     this.mayEndTransaction ||= mayEndTransaction(sql)
   }
 
   delete(id: number): void {
-    this.total.length -= this.texts.get(id)?.length ?? 0
+    this.quota.storedSqlLength -= this.texts.get(id)?.length ?? 0
     this.texts.delete(id)
   }
 

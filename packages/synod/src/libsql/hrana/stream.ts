@@ -11,8 +11,10 @@ import { statementWithoutValues, type Statement } from '../client/statement.ts'
 import type { SqlSource } from '../source.ts'
 import { firstBaton, fitsIntoBaton, type StreamState } from './baton.ts'
 import { lostCommit, lostTransaction } from './errors.ts'
+import type { Quota } from './quota.ts'
 import type { SqlReference } from './requests.ts'
-import type { StoredSql } from './stored-sql.ts'
+import { StoredSql } from './stored-sql.ts'
+import { TransactionSize } from './transaction-size.ts'
 
 /** A transaction that does not exist in the database, but whose statements must not run outside it either. */
 interface DeadTransaction {
@@ -31,6 +33,7 @@ interface DeadTransaction {
  */
 export class Stream {
   readonly session: SqlSession
+  readonly quota: Quota
   readonly storedSql: StoredSql
   /** Whether the message that has opened it on this member had the migration token. */
   readonly isForMigration: boolean
@@ -40,19 +43,14 @@ export class Stream {
   /** Whether the member has certainly finished with the session, so that another stream could have it. */
   isSettled = true
   private readonly connection: Connection
+  private readonly transactionSize: TransactionSize
   private deadTransaction: DeadTransaction | undefined
   private hasFailed: boolean
   private hasBegunWithSavepoint = false
   private isRunning = false
 
   /** If `state` has a transaction, that is lost. */
-  constructor(
-    source: SqlSource,
-    session: SqlSession,
-    storedSql: StoredSql,
-    state: StreamState,
-    isForMigration: boolean,
-  ) {
+  constructor(source: SqlSource, session: SqlSession, quota: Quota, state: StreamState, isForMigration: boolean) {
     session.state = state.session
     session.rebuildGuard = state.hasAskedForForeignKeys ? 'off' : 'until-asked'
 
@@ -64,7 +62,9 @@ export class Stream {
 
     this.isForMigration = isForMigration
     this.session = session
-    this.storedSql = storedSql
+    this.quota = quota
+    this.storedSql = new StoredSql(quota)
+    this.transactionSize = new TransactionSize(quota)
     this.connection = new Connection(source, 'bigint', session, hasForeignKeys)
     this.hasFailed = state.hasFailed
 
@@ -79,6 +79,10 @@ export class Stream {
   /** Whether it has a transaction that may yet commit. */
   get hasOpenTransaction(): boolean {
     return this.connection.transactionState === 'open'
+  }
+
+  get holdsWriteLock(): boolean {
+    return this.connection.holdsWriteLock
   }
 
   /** Whether a baton cannot carry its whole state. */
@@ -169,6 +173,7 @@ export class Stream {
 
     this.checkRunnable()
     this.checkAllowed(statement)
+    if (this.hasOpenTransaction && statement.control === undefined) this.transactionSize.add(statement)
     return this.connection.execute(statement)
   }
 
@@ -247,6 +252,7 @@ export class Stream {
       throw error
     } finally {
       this.isRunning = false
+      if (!this.hasOpenTransaction) this.transactionSize.clear()
       this.isSettled &&= this.connection.transactionState !== 'aborted'
     }
   }
@@ -256,6 +262,7 @@ export class Stream {
     if (this.isClosed) return
     this.isClosed = true
     this.storedSql.clear()
+    this.transactionSize.clear()
 
     if (this.isRunning || this.needsMemory) this.isSettled = false
     if (!this.isSettled) this.connection.abandon()

@@ -1,16 +1,18 @@
 import type { NodeId } from '../../core/index.ts'
-import { fixedLimit } from '../../sqlite/interactive/result-size.ts'
+import { fixedLimit, type ResultLimit } from '../../sqlite/interactive/result-size.ts'
 import { LibsqlError } from '../client/errors.ts'
 import type { SqlSource } from '../source.ts'
-import { encodeBaton, type Baton } from './baton.ts'
+import { encodeBaton, peekBaton, type Baton } from './baton.ts'
 import { busy } from './errors.ts'
+import type { Limits } from './limits.ts'
+import { MessageMemory } from './message-memory.ts'
 import { runRequests } from './pipeline.ts'
-import { refusalAfterLoss, refusalOfFutileStatement } from './refusals.ts'
-import type { Message } from './requests.ts'
+import { quotaOf, quotasFor, type Quota, type Quotas } from './quota.ts'
+import { mayNeedMemory, refusalAfterLoss, refusalOfFutileStatement } from './refusals.ts'
+import type { Endpoint, Message } from './requests.ts'
 import { cursorBody, pipelineBody } from './responses.ts'
 import { Sessions } from './sessions.ts'
-import type { StatementsParts } from './statements.ts'
-import { StoredSql, type StoredTotal } from './stored-sql.ts'
+import { Statements, type StatementsParts } from './statements.ts'
 import { Stream } from './stream.ts'
 
 /** The sender of one message. */
@@ -18,6 +20,8 @@ export interface Caller {
   readonly isReadOnly: boolean
   /** Whether it has the migration token. That matters only for opening a stream, so a tunnel does not say. */
   readonly isMigrator?: boolean
+  /** Whether it is another member. A tunnel has no token, so it may only continue a stream whose key it knows. */
+  readonly isTunnel?: boolean
   /** Whether it has stopped waiting for the response. */
   hasGone: boolean
   /** The code that works on the message sets this. It is called when `hasGone` becomes true. */
@@ -35,7 +39,11 @@ export interface Answer {
   readonly isKept: boolean
 }
 
-interface StreamsParts extends StatementsParts {
+/** For a caller that has gone, and for a tunnel whose stream is not here. */
+export const noAnswer: Answer = { body: new Uint8Array(0), isKept: false }
+
+interface StreamsParts extends Omit<StatementsParts, 'failures'> {
+  readonly limits: Limits
   readonly source: SqlSource
   /** This member's ID, or undefined before its start. */
   readonly self: () => NodeId | undefined
@@ -56,17 +64,20 @@ export class Streams {
   running = 0
   /** How many messages have found their stream gone. */
   losses = 0
-  private readonly parts: StreamsParts
+  readonly quotas: Quotas
+  /** See `StatementsParts`. */
+  readonly failures: Map<string, number> = new Map()
+  private readonly parts: StreamsParts & StatementsParts
   /** By key. The one that has waited longest is first. */
   private readonly kept = new Map<string, KeptStream>()
   private readonly sessions: Sessions
-  private readonly storedTotal: StoredTotal = { length: 0 }
   private readonly stopReviews: () => void
 
   constructor(parts: StreamsParts) {
-    this.parts = parts
+    this.parts = { ...parts, failures: this.failures }
+    this.quotas = quotasFor(parts.limits)
     this.sessions = new Sessions(parts.host)
-    this.stopReviews = parts.host.repeat(reviewMs, () => this.dropIdle(parts.limits.idleMs, Infinity))
+    this.stopReviews = parts.host.repeat(reviewMs, () => this.dropIdle(parts.limits.idleMs))
   }
 
   get keptCount(): number {
@@ -89,60 +100,105 @@ export class Streams {
     return this.has(baton) || owner === this.parts.self() ? undefined : owner
   }
 
-  /** Runs a message. If its baton names a stream that is not here, that stream counts as lost. */
-  async answer(message: Message, caller: Caller): Promise<Answer> {
-    const stream = this.resume(message.baton, caller) ?? this.open(message, caller)
-    stream.refusal ??= this.parts.obstacle() ?? refusalOfFutileStatement(message, stream.isForMigration)
+  /**
+   * Runs a message once there is memory for it. If its baton names a stream that is not here, that stream counts as
+   * lost. Throws `Malformed` or an `HttpError` if it refuses the whole message.
+   */
+  async answer(endpoint: Endpoint, body: Uint8Array, caller: Caller): Promise<Answer> {
+    const memory = new MessageMemory(quotaOf(this.quotas, caller))
+    const { place } = peekBaton(body)
+    const holdsWriteLock = this.kept.get(place?.key ?? '')?.stream.holdsWriteLock === true
 
-    caller.onGone = () => stream.close()
-    if (caller.hasGone) stream.close()
+    caller.onGone = () => memory.cancel()
+    if (caller.hasGone) memory.cancel()
 
     this.running++
     try {
-      const replies = await runRequests(message.requests, stream, this.parts)
-      const baton = this.suspend(stream)
+      const message = await memory.admit(endpoint, body, holdsWriteLock)
+      if (message === undefined) return this.giveUp(place?.key ?? '')
+      if (caller.isTunnel === true && !this.has(message.baton)) return noAnswer
 
-      const bodyOf = message.endpoint === 'cursor' ? cursorBody : pipelineBody
-      return { body: Buffer.from(bodyOf(baton && encodeBaton(baton), replies)), isKept: baton?.place !== undefined }
+      return await this.run(message, caller, memory)
     } finally {
       this.running--
+      memory.release()
     }
   }
 
-  private resume({ place }: Baton, caller: Caller): Stream | undefined {
-    const stream = place && this.kept.get(place.key)?.stream
-    if (place === undefined || stream === undefined) return undefined
-    this.kept.delete(place.key)
+  /** A caller that has gone gets no further baton, so its stream ends. */
+  private giveUp(key: string): Answer {
+    this.discard(key)
+    return noAnswer
+  }
 
-    if (caller.isReadOnly && !stream.session.isReadOnly)
+  private async run(message: Message, caller: Caller, memory: MessageMemory): Promise<Answer> {
+    const { endpoint, requests } = message
+    const stream = this.resume(message.baton, caller) ?? this.open(message, caller)
+    stream.refusal ??= this.parts.obstacle() ?? refusalOfFutileStatement(message, stream.isForMigration)
+
+    caller.onGone = () => {
+      stream.close()
+      memory.cancel()
+    }
+    if (caller.hasGone) caller.onGone()
+
+    // Between two messages, a transaction may repeat its statements. Their results then belong to no message.
+    const { responseBytes, valueBytes } = stream.quota.limits
+    const limit = fixedLimit(responseBytes, valueBytes)
+
+    stream.session.resultLimit = chargedLimit(limit, stream, memory)
+    const replies = await runRequests(requests, new Statements(endpoint, stream, memory, this.parts), this.parts.host)
+    stream.session.resultLimit = limit
+
+    const baton = this.suspend(stream)
+    const bodyOf = endpoint === 'cursor' ? cursorBody : pipelineBody
+    return { body: bodyOf(baton && encodeBaton(baton), replies), isKept: baton?.place !== undefined }
+  }
+
+  private resume({ place }: Baton, caller: Caller): Stream | undefined {
+    const stream = place && this.takeKept(place.key)
+
+    if (caller.isReadOnly && stream?.session.isReadOnly === false)
       stream.refusal = new LibsqlError('this token may only read, but the connection may write', 'SQLITE_READONLY')
     return stream
   }
 
+  private takeKept(key: string): Stream | undefined {
+    const stream = this.kept.get(key)?.stream
+    if (stream === undefined) return undefined
+
+    this.kept.delete(key)
+    stream.quota.keptStreams--
+    return stream
+  }
+
   private open(message: Message, caller: Caller): Stream {
-    const { source, limits } = this.parts
+    const quota = quotaOf(this.quotas, caller)
     const session = this.sessions.take()
-    session.resultLimit = fixedLimit(limits.responseBytes)
     session.isReadOnly = caller.isReadOnly
 
-    const storedSql = new StoredSql(this.storedTotal, limits)
-    const stream = new Stream(source, session, storedSql, message.baton, caller.isMigrator === true)
+    const stream = new Stream(this.parts.source, session, quota, message.baton, caller.isMigrator === true)
     if (message.baton.place !== undefined) {
       this.losses++
       stream.refusal = refusalAfterLoss(message)
     }
 
-    const mayBeKept = message.requests.at(-1)?.type !== 'close'
-    if (mayBeKept && !this.makeRoom())
-      stream.refusal ??= busy(`this member has ${limits.keptStreams} open streams: end transactions sooner`)
+    const { keptStreams } = quota.limits
+    const isFull = quota.keptStreams >= keptStreams
+    if (isFull && mayNeedMemory(message) && !this.makeRoom(quota))
+      stream.refusal ??= busy(`this member has ${keptStreams} open streams: end transactions sooner`)
     return stream
   }
 
-  private makeRoom(): boolean {
-    const { keptStreams, idleMsUnderPressure } = this.parts.limits
+  /** Closes the quota's streams that have been idle for a while, until it has room for one more. */
+  private makeRoom(quota: Quota): boolean {
+    const { keptStreams, idleMsUnderPressure } = quota.limits
 
-    this.dropIdle(idleMsUnderPressure, this.kept.size - keptStreams + 1)
-    return this.kept.size < keptStreams
+    for (const [key, { stream, since }] of this.kept) {
+      if (quota.keptStreams < keptStreams || this.parts.host.now() - since < idleMsUnderPressure) break
+      if (stream.quota === quota) this.discard(key)
+    }
+    return quota.keptStreams < keptStreams
   }
 
   /** Returns the baton for the stream's next message, or undefined if the stream is closed. */
@@ -153,6 +209,7 @@ export class Streams {
     if (state !== undefined && stream.needsMemory) {
       const key = this.parts.host.newKey()
       this.kept.set(key, { stream, since: this.parts.host.now() })
+      stream.quota.keptStreams++
       return { ...state, place: { owner, key } }
     }
 
@@ -161,20 +218,17 @@ export class Streams {
     return state && { ...state, place: undefined }
   }
 
-  /** Closes up to `count` streams that have waited for longer than `idleMs`. */
-  private dropIdle(idleMs: number, count: number): void {
-    let dropped = 0
-
-    for (const [key, { stream, since }] of this.kept) {
-      if (dropped >= count || this.parts.host.now() - since < idleMs) return
-
-      this.kept.delete(key)
-      this.discard(stream)
-      dropped++
+  private dropIdle(idleMs: number): void {
+    for (const [key, { since }] of this.kept) {
+      if (this.parts.host.now() - since < idleMs) return
+      this.discard(key)
     }
   }
 
-  private discard(stream: Stream): void {
+  private discard(key: string): void {
+    const stream = this.takeKept(key)
+    if (stream === undefined) return
+
     stream.close()
     stream.session.isClosed = true
   }
@@ -182,6 +236,17 @@ export class Streams {
   close(): void {
     this.stopReviews()
     this.sessions.close()
-    this.dropIdle(0, Infinity)
+    this.dropIdle(0)
+  }
+}
+
+/** Returns the same limit, but it also takes the memory for the rows. */
+function chargedLimit(limit: ResultLimit, stream: Stream, memory: MessageMemory): ResultLimit {
+  return {
+    valueBytesMax: limit.valueBytesMax,
+    check: (size) => {
+      limit.check(size)
+      memory.growForRows(size, stream.holdsWriteLock)
+    },
   }
 }

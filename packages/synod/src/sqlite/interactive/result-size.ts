@@ -12,21 +12,36 @@ export const bytesPerValue = 32
 /** SQLite's own limit on one text, blob or stored row. */
 export const sqliteValueBytesMax = 1_000_000_000
 
+/** SQLITE_TOOBIG */
+const tooBigCode = 18
+
+export interface ResultSize {
+  bytes: number
+  /** Each blob is an object of its own, which takes far more memory than `bytesPerValue`. */
+  blobs: number
+}
+
 export interface ResultLimit {
   /** SQLite fails a statement that needs a larger text, blob or stored row, if Node.js can tell it to. */
   readonly valueBytesMax: number
   /** Called with the size that a result has reached. Throws `ResultRefused` to stop its statement. */
-  check(bytes: number): void
+  check(size: Readonly<ResultSize>): void
 }
 
 export class ResultRefused extends Error {
-  /** SQLITE_TOOBIG, in the field in which Node.js reports SQLite's result code. */
-  readonly errcode: number = 18
+  /** The field in which Node.js reports SQLite's result code. */
+  readonly errcode: number
+
+  constructor(message: string, errcode: number) {
+    super(message)
+    this.errcode = errcode
+  }
 }
 
 export function resultTooLarge(bytesMax: number): ResultRefused {
   return new ResultRefused(
     `the result is larger than ${bytesMax / 2 ** 20} MiB: select fewer columns, or read the rows in parts with LIMIT`,
+    tooBigCode,
   )
 }
 
@@ -34,27 +49,31 @@ export function resultTooLarge(bytesMax: number): ResultRefused {
 export function fixedLimit(bytesMax: number, valueBytesMax: number = sqliteValueBytesMax): ResultLimit {
   return {
     valueBytesMax,
-    check: (bytes) => {
+    check: ({ bytes }) => {
       if (bytes > bytesMax) throw resultTooLarge(bytesMax)
     },
   }
 }
 
-export function bytesOfRow(row: readonly SqlValue[]): number {
-  let bytes = row.length * bytesPerValue
-  for (const value of row) if (typeof value === 'string' || ArrayBuffer.isView(value)) bytes += value.length
-  return bytes
+export function countRow(size: ResultSize, row: readonly SqlValue[]): void {
+  size.bytes += row.length * bytesPerValue
+
+  for (const value of row) {
+    const isBlob = ArrayBuffer.isView(value)
+    if (isBlob) size.blobs++
+    if (isBlob || typeof value === 'string') size.bytes += value.length
+  }
 }
 
 /** Throws `ResultRefused` at the first row beyond the limit. */
 export function rowsWithin(limit: ResultLimit, source: IterableIterator<SqlValue[]>): SqlValue[][] {
   const rows: SqlValue[][] = []
-  let bytes = 0
+  const size = { bytes: 0, blobs: 0 }
 
   try {
     for (const row of source) {
-      bytes += bytesOfRow(row)
-      limit.check(bytes)
+      countRow(size, row)
+      limit.check(size)
       rows.push(row)
     }
     return rows

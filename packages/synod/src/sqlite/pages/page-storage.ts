@@ -38,6 +38,8 @@ export interface StatementOptions {
   readonly readTimeLimit?: number | undefined
   /** To how many bytes reads may make the WAL grow. Default: 1 GiB. */
   readonly readWalLimit?: number | undefined
+  /** The memory of the process, if the number of threads for queries must suit it. */
+  readonly memoryBytes?: number | undefined
   /** By default, a real member starts worker threads, and a simulated one has no threads. */
   readonly startThread?: StartThread | undefined
   /** Gets the path of each statement. */
@@ -115,6 +117,7 @@ export class PageStorage {
     const threads = new Threads({
       startThread: obstacle === undefined ? startThread : undefined,
       statementTimeLimit,
+      memoryBytes: options.memoryBytes,
       log,
     })
     this.threads = threads

@@ -9,7 +9,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { SqlValue } from '../../database.ts'
 import { openWithExtensionsCode, type Extensions } from '../../extensions.ts'
-import { bytesPerValue } from '../../interactive/result-size.ts'
+import { bytesPerValue, type ResultSize } from '../../interactive/result-size.ts'
 import type { Authorizer, NativeArguments } from '../sql/database.ts'
 import { finalizeCode } from '../sql/finalize.ts'
 
@@ -47,7 +47,7 @@ export interface Execution {
 export interface Slice {
   readonly rows: SqlValue[][]
   /** The size of the result up to their end. */
-  readonly bytes: number
+  readonly size: ResultSize
 }
 
 /** The thread waits until the member has answered with a number. */
@@ -58,7 +58,7 @@ export interface Question {
 }
 
 /** What the thread may send before its response. It offers each slice but the last, and sends it if the answer is 1. */
-export type Interim = Question | { readonly offeredBytes: number } | { readonly rows: SqlValue[][] }
+export type Interim = Question | { readonly offeredSize: ResultSize } | { readonly rows: SqlValue[][] }
 
 export interface Response {
   readonly value?: unknown
@@ -69,6 +69,7 @@ export interface Response {
 
 /** Receiving a message blocks the member, so one has about this many bytes of rows at most. */
 const sliceBytes = 2 ** 18
+const smallBlobBytes = 1024
 /** For the same reason, the thread asks about any action once it has this many to report. */
 const actionsMax = 1000
 
@@ -131,24 +132,42 @@ export const program: string = `
     return connection.statements.get(statement)
   }
 
-  function sendInSlices(source) {
+  // A buffer for each small blob would take ten times its size in the member, and the allocator would keep that.
+  function withBlobsPacked(rows) {
+    const isSmallBlob = (value) => value?.byteLength <= ${smallBlobBytes}
+    const blobs = rows.flatMap((row) => row.filter(isSmallBlob))
+    const packed = new Uint8Array(blobs.reduce((sum, { length }) => sum + length, 0))
+
+    let end = 0
+    const pack = (blob) => {
+      packed.set(blob, end)
+      return packed.subarray(end, (end += blob.length))
+    }
+    return rows.map((row) => row.map((value) => (isSmallBlob(value) ? pack(value) : value)))
+  }
+
+  function sendInSlices(source, mayShareBuffers) {
     let rows = []
-    let bytes = 0
+    const size = { bytes: 0, blobs: 0 }
     let sentBytes = 0
 
     for (const row of source) {
       rows.push(row)
-      for (const value of row) bytes += ${bytesPerValue} + (value?.length ?? 0)
-      if (bytes - sentBytes < ${sliceBytes}) continue
-      if (ask({ offeredBytes: bytes }) !== 1) return undefined
+      for (const value of row) {
+        size.bytes += ${bytesPerValue} + (value?.length ?? 0)
+        if (ArrayBuffer.isView(value)) size.blobs++
+      }
+      if (size.bytes - sentBytes < ${sliceBytes}) continue
 
-      // A copy of a large blob would stay in this thread's memory until its next garbage collection.
-      const largeBlobs = row.filter((value) => value?.byteLength > ${sliceBytes})
-      send({ rows }, largeBlobs.map(({ buffer }) => buffer))
+      // A large blob would stay in this thread's memory until its next garbage collection, unless it is moved or emptied.
+      const largeBlobs = row.filter((value) => value?.byteLength > ${sliceBytes}).map(({ buffer }) => buffer)
+      if (ask({ offeredSize: size }) !== 1) return largeBlobs.forEach((buffer) => buffer.transfer(0))
+
+      send({ rows: mayShareBuffers && size.blobs > 0 ? withBlobsPacked(rows) : rows }, largeBlobs)
       rows = []
-      sentBytes = bytes
+      sentBytes = size.bytes
     }
-    return { rows, bytes }
+    return { rows, size }
   }
 
   const handlers = {
@@ -176,11 +195,11 @@ export const program: string = `
       const statement = statementToRun(connection, request)
 
       // Without a limit, a result that has no end must fill this thread's heap, and not the member's.
-      if (!request.isLimited) return sendInSlices(statement.all(...request.parameters))
+      if (!request.isLimited) return sendInSlices(statement.all(...request.parameters), false)
 
       const source = statement.iterate(...request.parameters)
       try {
-        return sendInSlices(source)
+        return sendInSlices(source, true)
       } finally {
         // This resets a statement that has failed. See result-size.ts.
         source.return()

@@ -10,10 +10,6 @@ import type { Threads } from './threads.ts'
 
 /** This many threads start as soon as queries have to wait. More start only if all are busy with slow ones. */
 const usualThreads = 2
-/** A thread whose statement has passed the time limit does not count. */
-const threadsMax = 8
-/** Read-only sessions get this many threads at most. Here a thread counts for as long as its statement runs. */
-const readOnlyThreadsMax = threadsMax / 2
 /** A thread that is not needed for this many calls of `review`, about half a minute, ends unless it is the last. */
 const idleReviewsMax = 600
 
@@ -117,7 +113,9 @@ export class ReadPool {
     if (this.readOnlyQueue.length === 0) return usualQueue
 
     const readOnlyThreads = [...this.busy].filter(({ isLentReadOnly }) => isLentReadOnly).length
-    if (readOnlyThreads >= readOnlyThreadsMax) return usualQueue
+
+    // They get half of the threads at most. Here one counts for as long as its statement runs.
+    if (readOnlyThreads >= Math.floor(this.threads.queryThreadsMax / 2)) return usualQueue
 
     const hasFewer = readOnlyThreads < this.busy.size - readOnlyThreads
     return hasFewer || usualQueue === undefined ? this.readOnlyQueue : usualQueue
@@ -164,7 +162,7 @@ export class ReadPool {
 
   /** Call it periodically. It starts and stops threads. */
   review(): void {
-    if (this.isStalled && this.starting === 0 && this.size < threadsMax) void this.grow()
+    if (this.isStalled && this.starting === 0 && this.size < this.threads.queryThreadsMax) void this.grow()
     this.isStalled = this.dueQueue !== undefined
 
     for (const unused of this.idle) unused.idleReviews++

@@ -1,7 +1,7 @@
 import type { StatementColumnMetadata, StatementResultingChanges } from 'node:sqlite'
 import type { SqlValue } from '../../database.ts'
 import { checkNothingFollows } from '../../interactive/one-statement.ts'
-import { sqliteValueBytesMax, type ResultLimit } from '../../interactive/result-size.ts'
+import { sqliteValueBytesMax, type ResultLimit, type ResultSize } from '../../interactive/result-size.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import type { Authorizer, Database, NativeArguments, NativeStatement } from '../sql/database.ts'
 import type { Execution, Question, Request, Response, Slice } from './program.ts'
@@ -9,7 +9,7 @@ import type { Execution, Question, Request, Response, Slice } from './program.ts
 /** Takes the slices of a result that is on its way from the thread. */
 export interface RowReceiver {
   /** Whether the result may have this size. */
-  accepts(bytes: number): boolean
+  accepts(size: ResultSize): boolean
   add(rows: readonly SqlValue[][]): void
 }
 
@@ -120,9 +120,9 @@ export class RemoteDatabase implements Database {
     let refusal: unknown
 
     const receiver: RowReceiver = {
-      accepts: (bytes) => {
+      accepts: (size) => {
         try {
-          limit?.check(bytes)
+          limit?.check(size)
           return true
         } catch (error) {
           refusal = error
@@ -136,7 +136,7 @@ export class RemoteDatabase implements Database {
 
     const request: Request = { type: 'all', connection: this.connection, ...execution, isLimited: limit !== undefined }
     const last = await this.start<Slice | undefined>(request, sql, receiver)
-    if (last === undefined || !receiver.accepts(last.bytes)) throw refusal
+    if (last === undefined || !receiver.accepts(last.size)) throw refusal
 
     receiver.add(last.rows)
     return rows

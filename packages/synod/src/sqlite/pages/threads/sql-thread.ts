@@ -145,7 +145,7 @@ export class WorkerThread implements SqlThread {
     if (exchange === undefined) return
 
     if ('question' in message) this.send(exchange.database.answer(message))
-    else if ('offeredBytes' in message) this.send(Number(exchange.receiver?.accepts(message.offeredBytes)))
+    else if ('offeredSize' in message) this.send(Number(exchange.receiver?.accepts(message.offeredSize)))
     else if ('rows' in message) exchange.receiver?.add(message.rows)
     else this.respond(message)
   }

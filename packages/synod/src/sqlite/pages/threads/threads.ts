@@ -6,15 +6,21 @@ interface ThreadsParts {
   readonly startThread: StartThread | undefined
   /** How long a statement may run without a warning, in milliseconds. */
   readonly statementTimeLimit: number
+  /** See `StatementOptions`. */
+  readonly memoryBytes?: number | undefined
   readonly log: Logger | undefined
 }
 
 const shownLength = 500
+/** A busy thread takes up to half of this: for its cache of pages, its heap, and what the allocator keeps for it. */
+const memoryPerThread = 2 ** 28
 
 /** Starts one member's threads, and warns of their statements that take too long. */
 export class Threads {
   /** False once a thread has failed to start. */
   canStart: boolean
+  /** How many may run queries. One whose statement has passed the time limit does not count. */
+  readonly queryThreadsMax: number
   private readonly parts: ThreadsParts
   private readonly threads = new Set<SqlThread>()
   private readonly overdue = new WeakSet<object>()
@@ -23,6 +29,9 @@ export class Threads {
   constructor(parts: ThreadsParts) {
     this.parts = parts
     this.canStart = parts.startThread !== undefined
+
+    const affordable = Math.round((parts.memoryBytes ?? Infinity) / memoryPerThread)
+    this.queryThreadsMax = Math.min(8, Math.max(2, affordable))
   }
 
   /** Returns undefined if that is not possible. */

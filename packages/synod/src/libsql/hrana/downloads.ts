@@ -1,0 +1,86 @@
+/**
+ * Sends responses. A large one counts toward the memory budget until its client has read it.
+ *
+ * @module
+ */
+import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
+import type { Budget } from './budget.ts'
+import { smallBodyBytes, type Exchange } from './exchange.ts'
+import { costPerEncodedByte, type Limits } from './limits.ts'
+
+interface Download {
+  readonly response: ServerResponse
+  readonly bytes: number
+  readonly uncharge: () => void
+  /** For how long its client has not read a further piece. */
+  silentMs: number
+}
+
+/** A response is written in pieces, because only the end of a write shows that its client is reading. */
+const pieceBytes = 2 ** 18
+
+export class Downloads {
+  private readonly budget: Budget
+  private readonly limits: Limits
+  /** The oldest is first. */
+  private readonly unsent = new Set<Download>()
+  private unsentBytes = 0
+
+  constructor(budget: Budget, limits: Limits) {
+    this.budget = budget
+    this.limits = limits
+  }
+
+  send({ response, ended }: Exchange, status: number, headers: OutgoingHttpHeaders, body: Uint8Array): void {
+    if (response.destroyed) return
+
+    response.writeHead(status, { ...headers, 'content-length': body.length })
+    if (body.length <= smallBodyBytes) return void response.end(body)
+
+    const uncharge = this.budget.charge(body.length * costPerEncodedByte)
+    const download = { response, bytes: body.length, uncharge, silentMs: 0 }
+    this.makeRoom(body.length)
+    this.unsent.add(download)
+    this.unsentBytes += body.length
+
+    void ended.then(() => this.forget(download))
+    writeInPieces(download, body)
+  }
+
+  /** Messages that wait for the budget never get this far. Those of the lock's holder and of other owners may. */
+  private makeRoom(bytes: number): void {
+    for (const older of this.unsent) {
+      if (this.unsentBytes + bytes <= this.budget.size) return
+      this.drop(older)
+    }
+  }
+
+  /** Call it periodically. A client that does not read its response must not keep the memory from those that wait. */
+  review(elapsedMs: number): void {
+    for (const download of this.unsent) {
+      download.silentMs += elapsedMs
+      if (download.silentMs > this.limits.stallMs && this.budget.waiting > 0) this.drop(download)
+    }
+  }
+
+  private drop(download: Download): void {
+    this.forget(download)
+    download.response.destroy()
+  }
+
+  private forget(download: Download): void {
+    if (!this.unsent.delete(download)) return
+
+    this.unsentBytes -= download.bytes
+    download.uncharge()
+  }
+}
+
+function writeInPieces(download: Download, rest: Uint8Array): void {
+  const { response } = download
+  download.silentMs = 0
+  if (rest.length <= pieceBytes) return void response.end(rest)
+
+  // An error means that the client has gone, which ends the exchange.
+  response.write(rest.subarray(0, pieceBytes), (error) => error || writeInPieces(download, rest.subarray(pieceBytes)))
+}

@@ -1,0 +1,120 @@
+/**
+ * Estimates the memory that a request needs until it is answered, in bytes. The factors include garbage that is not
+ * collected yet. They come from the scenario `memory` in verify/url.
+ *
+ * @module
+ */
+import { Malformed } from '../../core/index.ts'
+import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
+import { cachedLengthMax } from '../../sqlite/pages/sql/statement-cache.ts'
+import { statementsIn } from '../../sqlite/statements/split-statements.ts'
+import { tokenCountOf } from '../../sqlite/statements/sql-tokens.ts'
+import { controlOf } from '../client/control.ts'
+import { textsOf, type Message } from './requests.ts'
+
+/** A text is decoded, parsed, sent to a thread, and bound. */
+const costPerByte = 4
+/** For each bracket, comma and colon of the JSON. */
+const costPerDelimiter = 40
+/** This includes the reply, apart from its rows. A statement of a script has none. */
+const costPerStatement = 800
+const costPerScriptStatement = 200
+/** SQLite's syntax tree and bytecode. Only one statement of a message has them at a time. */
+const costPerToken = 50
+
+/** A condition of the greatest allowed depth needs two levels for each of its own. */
+const depthMax = 256
+
+const quote = 0x22
+const backslash = 0x5c
+
+/** Returns the cost of parsing a body. Throws `Malformed` if it is nested too deeply. Other faults are left to the parser. */
+export function costOfJson(body: Uint8Array): number {
+  let delimiters = 0
+  let depth = 0
+
+  for (let at = 0; at < body.length; at++) {
+    switch (body[at] as number) {
+      case quote:
+        at = endOfString(body, at)
+        break
+      case 0x5b: // [
+      case 0x7b: // {
+        if (++depth > depthMax) throw new Malformed(`the JSON has more than ${depthMax} levels of lists and objects`)
+        delimiters++
+        break
+      case 0x5d: // ]
+      case 0x7d: // }
+        depth--
+        break
+      case 0x2c: // ,
+      case 0x3a: // :
+        delimiters++
+        break
+      default:
+    }
+  }
+  return body.length * costPerByte + delimiters * costPerDelimiter
+}
+
+/** Returns the position of the closing quote, or one behind the body. */
+function endOfString(body: Uint8Array, opening: number): number {
+  let at = opening + 1
+  while (at < body.length && body[at] !== quote) at += body[at] === backslash ? 2 : 1
+  return at
+}
+
+/** What the SQL of a message adds to the cost of its JSON. */
+export interface SqlCost {
+  readonly bytes: number
+  /** Whether a script may build rows. They are dropped, but a script cannot stop and wait for their memory. */
+  readonly hasScriptWithRows: boolean
+}
+
+export function costOfSql(message: Message): SqlCost {
+  let bytes = 0
+  let mostTokens = 0
+  let hasScriptWithRows = false
+
+  const noteTokens = (sql: string): void => {
+    if (sql.length > cachedLengthMax) mostTokens = Math.max(mostTokens, tokenCountOf(sql))
+  }
+  const scripts = new Set<string | undefined>()
+
+  for (const { sql, use } of textsOf(message)) {
+    bytes += costPerStatement
+    if (use === 'sequence') scripts.add(sql)
+    else noteTokens(sql ?? '')
+  }
+
+  for (const script of scripts) {
+    hasScriptWithRows ||= script === undefined
+
+    for (const sql of statementsIn(script ?? '')) {
+      bytes += costPerScriptStatement
+      noteTokens(sql)
+      hasScriptWithRows ||= mayReturnRows(sql)
+    }
+  }
+  return { bytes: bytes + mostTokens * costPerToken, hasScriptWithRows }
+}
+
+/** Whether more than `count` of a message's statements may return rows. */
+export function hasMoreResultsThan(count: number, message: Message): boolean {
+  // A stored text may be named many times.
+  const judged = new Map<string | undefined, boolean>([[undefined, true]])
+  let results = 0
+
+  for (const { sql, use } of textsOf(message)) {
+    if (use !== 'execute') continue
+
+    const hasRows = judged.get(sql) ?? mayReturnRows(sql ?? '')
+    judged.set(sql, hasRows)
+    if (hasRows && ++results > count) return true
+  }
+  return false
+}
+
+function mayReturnRows(sql: string): boolean {
+  return controlOf(sql) === undefined && (isReadOnly(sql) || /\breturning\b/i.test(sql))
+}

@@ -1,0 +1,23 @@
+import { Downloads } from './downloads.ts'
+import type { Quota } from './quota.ts'
+import { Uploads } from './uploads.ts'
+
+/** The HTTP requests of the callers with one kind of token. */
+export class Traffic {
+  readonly quota: Quota
+  readonly uploads: Uploads
+  readonly downloads: Downloads
+  runningRequests = 0
+
+  constructor(quota: Quota) {
+    this.quota = quota
+    this.uploads = new Uploads(quota.limits)
+    this.downloads = new Downloads(quota.budget, quota.limits)
+  }
+
+  /** Time is counted in calls, so that a pause of this process does not make its clients look stalled. */
+  review(periodMs: number): void {
+    this.uploads.review(periodMs)
+    this.downloads.review(periodMs)
+  }
+}
