@@ -16,6 +16,7 @@ const libraryFlags = await bundledLibraryFlags()
 /** Three processes that run member.ts. */
 export class Cluster implements AsyncDisposable {
   readonly token: string = randomUUID()
+  readonly migrationToken: string = randomUUID()
   private readonly secret = randomUUID()
   private readonly processes = new Map<string, Subprocess>()
   private readonly folder: string
@@ -82,7 +83,7 @@ export class Cluster implements AsyncDisposable {
 
   private async startMember(node: string): Promise<void> {
     const members = Object.fromEntries(nodes.map((name, index) => [name, `127.0.0.1:${this.firstPort + index}`]))
-    const http = { listen: this.httpAddressOf(node), token: this.token }
+    const http = { listen: this.httpAddressOf(node), token: this.token, migrationToken: this.migrationToken }
     const config = { node, members, secret: this.secret, data: join(this.folder, node), http }
 
     const args = [...libraryFlags, join(import.meta.dirname, 'member.ts'), JSON.stringify(config)]

@@ -6,8 +6,9 @@ import { checkMemory } from './memory.ts'
 import type { Scenario } from './scenario.ts'
 import { failures, idlePython, unsafeRetries } from './scenarios/failures.ts'
 import { foreignSteps } from './scenarios/foreign-steps.ts'
+import { rebuilds } from './scenarios/rebuilds.ts'
 import { withSite } from './site.ts'
-import { foreignClients, missingToolchain } from './toolchains.ts'
+import { foreignClients, migrationTools, missingToolchain } from './toolchains.ts'
 
 // Goal: unmodified clients work at one URL, with the configurations and the code that the manual shows. Method: run each
 // scenario on three new members, behind each balancer. Arguments select scenarios, or one balancer's: `nginx/go`.
@@ -22,13 +23,24 @@ interface Entry {
 const here = import.meta.dirname
 
 /** Each has a file in `packages`. */
-const packages = ['libsql-client', 'serverless', 'drizzle', 'drizzle-kit', 'payload', 'lease', 'voltagent', 'sequelize']
+const packages = [
+  'libsql-client',
+  'serverless',
+  'drizzle',
+  'drizzle-kit',
+  'payload',
+  'payload-migrations',
+  'lease',
+  'voltagent',
+  'sequelize',
+]
 
 const sessionClients = ['libsql-client', 'serverless', 'python-libsql', 'python-serverless', 'go'] as const
 
 const entries: readonly Entry[] = [
   ...packages.map((name) => ({ name, load: async () => importScenario(name) })),
   ...foreignClients.map((name) => ({ name, load: () => foreignSteps(name), whySkipped: missingToolchain(name) })),
+  ...migrationTools.map((name) => ({ name, load: () => rebuilds(name), whySkipped: missingToolchain(name) })),
   ...sessionClients.map((name) => ({
     name: `${name}-failures`,
     load: () => failures(name),

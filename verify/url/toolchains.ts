@@ -10,6 +10,10 @@ export const foreignClients = ['python-libsql', 'python-serverless', 'sqlalchemy
 
 export type ForeignClient = (typeof foreignClients)[number]
 
+export const migrationTools = ['goose', 'atlas', 'alembic'] as const
+
+export type MigrationTool = (typeof migrationTools)[number]
+
 /** A program and its first arguments. */
 export type Command = readonly [string, ...string[]]
 
@@ -18,15 +22,21 @@ const goFolder = join(import.meta.dirname, 'go')
 
 /** Returns why the client cannot be tried on this machine, or undefined if it can. */
 export function missingToolchain(client: string): string | undefined {
-  if (!foreignClients.some((foreign) => foreign === client)) return undefined
+  if (![...foreignClients, ...migrationTools].some((foreign) => foreign === client)) return undefined
 
-  const tool = client === 'go' ? 'go' : 'python3'
+  const tool = ['go', 'goose', 'atlas'].includes(client) ? 'go' : 'python3'
   return findProgram(tool) === undefined ? `there is no ${tool} on the PATH` : undefined
 }
 
 /** Installs the client if necessary. Its program takes one more argument, `steps` or `session`. */
 export function commandOf(client: ForeignClient): Command {
-  return client === 'go' ? [buildGo()] : [installPython(), '-B', join(pythonFolder, 'main.py'), client]
+  return client === 'go' ? [buildGo('.', 'url-go')] : [installPython(), '-B', join(pythonFolder, 'main.py'), client]
+}
+
+/** Installs the tool if necessary. Its program rebuilds the table `authors`. */
+export function migratorOf(tool: MigrationTool): Command {
+  if (tool === 'alembic') return [installPython(), '-B', join(pythonFolder, 'alembic_rebuild.py')]
+  return [buildGo('./migrate', 'url-go-migrate'), tool]
 }
 
 function installPython(): string {
@@ -41,8 +51,8 @@ function installPython(): string {
 }
 
 /** Go has a cache of its own. */
-function buildGo(): string {
-  const program = join(root, '.cache/url-go')
-  execFileSync('go', ['build', '-buildvcs=false', '-o', program, '.'], { cwd: goFolder, stdio: 'inherit' })
+function buildGo(source: string, name: string): string {
+  const program = join(root, '.cache', name)
+  execFileSync('go', ['build', '-buildvcs=false', '-o', program, source], { cwd: goFolder, stdio: 'inherit' })
   return program
 }

@@ -22,8 +22,8 @@ class Project {
   }
 
   /** The dialect `sqlite` has no option for the token, so it is part of the URL. */
-  configure(dialect: Dialect): void {
-    const { url, authToken, folder } = this.site
+  configure(dialect: Dialect, authToken: string = this.site.authToken): void {
+    const { url, folder } = this.site
     const dbCredentials = dialect === 'sqlite' ? { url: `${url}?authToken=${authToken}` } : { url, authToken }
 
     const config = { dialect, schema: './schema.ts', out: './drizzle', dbCredentials }
@@ -112,9 +112,20 @@ export const scenario: Scenario = async (site, check) => {
       await assertBookRemains(site)
       const isRefused = await isNameRequired(site)
       assert.equal(isRefused, dialect === 'sqlite', pushing.output)
-      if (isRefused) assert.match(pushing.output, /foreign_keys/)
+      if (isRefused) assert.match(pushing.output, /foreign_keys.*http\.migrationToken/)
     })
   }
+
+  await check('push with the migration token rebuilds a table, and keeps the rows that refer to it', async () => {
+    project.configure('sqlite', site.cluster.migrationToken)
+    project.writeSchema(`${requiredName}, born: integer()`)
+
+    await project.run('push', '--force')
+
+    assert.equal(await isNameRequired(site), true)
+    await assertBookRemains(site)
+  })
+  project.configure('turso')
 
   await check('pull writes the schema, with its foreign key', async () => {
     await project.run('pull')

@@ -6,7 +6,7 @@ process.env['DISABLE_PAYLOAD_HMR'] = 'true'
 process.env['PAYLOAD_FORCE_DRIZZLE_PUSH'] = 'true'
 
 /** A blog with users, and posts that have tags and drafts. */
-export async function blogConfig(database: SQLiteAdapterArgs): Promise<SanitizedConfig> {
+export async function blogConfig(database: SQLiteAdapterArgs, defaultTitle?: string): Promise<SanitizedConfig> {
   return buildConfig({
     db: sqliteAdapter(database),
     secret: 'only for this check',
@@ -19,7 +19,7 @@ export async function blogConfig(database: SQLiteAdapterArgs): Promise<Sanitized
         slug: 'posts',
         versions: { drafts: true },
         fields: [
-          { name: 'title', type: 'text', unique: true },
+          { name: 'title', type: 'text', unique: true, defaultValue: defaultTitle },
           { name: 'author', type: 'relationship', relationTo: 'users' },
           { name: 'tags', type: 'array', fields: [{ name: 'name', type: 'text' }] },
         ],

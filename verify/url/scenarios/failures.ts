@@ -12,6 +12,9 @@ const idleMs = 65_000
 /** Go and `turso-serverless` report only an error's message, and not its code. */
 const notApplied = /SQLITE_BUSY|the transaction was lost/
 
+/** In the worst case, every third insert reaches member a with a probability of only one half. */
+const insertsMax = 100
+
 const createNotes = 'CREATE TABLE notes (text TEXT)'
 
 function insert(text: string): string {
@@ -34,8 +37,9 @@ async function insertUntilDeath(site: Site, session: Session): Promise<{ text: s
   await site.cluster.ask('a', { type: 'die-before-response', text: 'fatal' })
   const doomed = site.cluster.processOf('a')
 
-  // Some clients send two requests for a statement, and round robin brings one in three to each member.
-  for (let attempt = 1; attempt <= 2 * nodes.length; attempt++) {
+  // Go's client closes its previous stream in a request that races with the insert. So even with round robin, it is
+  // chance which of two members gets an insert.
+  for (let attempt = 1; attempt <= insertsMax; attempt++) {
     const text = `fatal ${attempt}`
     const failure = await failureOf(session, insert(text))
 
