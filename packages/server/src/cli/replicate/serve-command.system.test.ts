@@ -121,6 +121,11 @@ test.for([
     { SYNOD_HTTP_TOKEN: token },
     'or --http-insecure if a proxy provides TLS',
   ],
+  [
+    data,
+    { SYNOD_HTTP_TOKEN: token, SYNOD_HTTP_MIGRATION_TOKEN: token },
+    'SYNOD_HTTP_MIGRATION_TOKEN must differ from SYNOD_HTTP_TOKEN',
+  ],
   [data, { SYNOD_HTTP_TOKEN: '' }, 'SYNOD_HTTP_TOKEN is empty'],
   [data, { SYNOD_HTTP_TOKEN_FILE: '' }, 'SYNOD_HTTP_TOKEN_FILE is empty'],
   [[...data, '--http-token', token], {}, 'use --http-token-file or SYNOD_HTTP_TOKEN'],

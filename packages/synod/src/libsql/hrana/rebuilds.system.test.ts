@@ -78,6 +78,19 @@ describe('the DROP TABLE of a rebuild with foreign keys on is refused', () => {
     expect(await new RawStream(url, token).run(drop)).toEqual([refused])
   })
 
+  test('with unusual names and keys, beside a virtual table and a broken view, and changes no counter', async () => {
+    const { url } = await servedWith(`CREATE TABLE "a "" b" ("x y", z, PRIMARY KEY ("x y", z)) WITHOUT ROWID;
+      CREATE TABLE own ("x'", z, FOREIGN KEY ("x'", z) REFERENCES "a "" b" ON DELETE CASCADE);
+      CREATE VIRTUAL TABLE words USING fts5(z); CREATE VIEW broken AS SELECT * FROM missing;
+      INSERT INTO "a "" b" VALUES (1, 2); INSERT INTO own VALUES (1, 2); CREATE TABLE "[" AS SELECT * FROM "a "" b"`)
+    const stream = new RawStream(url, token)
+    await stream.run('INSERT INTO t (rowid) VALUES (7), (8)')
+
+    const outcomes = await stream.run('/* . */ drop table [A " B];', 'SELECT changes()', 'SELECT last_insert_rowid()')
+
+    expect(outcomes).toEqual([refused, '2', '8'])
+  })
+
   test('on every path, and on every member', async () => {
     const members = await servedCluster({}, tokens)
     const [first] = members

@@ -40,14 +40,15 @@ const actionsSql = `
  * wider table. It lists none if table ?1 does not exist. A table keeps its rowid in the schema when it is renamed.
  */
 const candidatesSql = `
+  WITH own AS MATERIALIZED (SELECT name FROM pragma_table_info(?1, 'main'))
   SELECT other.schema, other.name,
     json_group_array(own.name) FILTER (WHERE own.name IS NOT NULL),
-    max(count(*), (SELECT count(*) FROM pragma_table_info(?1, 'main')))
+    max(count(*), (SELECT count(*) FROM own))
   FROM main.sqlite_master AS original
     JOIN (SELECT 'main' AS schema, rowid AS position, type, name, rootpage FROM main.sqlite_master
       UNION ALL SELECT 'temp', rowid, type, name, rootpage FROM temp.sqlite_master) AS other
     JOIN pragma_table_info(other.name, other.schema) AS theirs
-    LEFT JOIN pragma_table_info(?1, 'main') AS own ON own.name = theirs.name COLLATE NOCASE
+    LEFT JOIN own ON own.name = theirs.name COLLATE NOCASE
   WHERE original.type = 'table' AND original.name = ?1 COLLATE NOCASE
     AND other.type = 'table' AND other.rootpage > 0 AND (other.schema = 'temp' OR other.position > original.rowid)
   GROUP BY other.schema, other.name`
