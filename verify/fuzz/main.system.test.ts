@@ -2,6 +2,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { runCommand } from './command.ts'
 import { Draw, mutate } from './draw.ts'
+import { withinLimits } from './limits.ts'
 import { readOptions } from './options.ts'
 import { accepts, checkRoundTrip } from './target.ts'
 import { targets } from './targets.ts'
@@ -65,6 +66,14 @@ describe('the oracle', () => {
     expect(accepts(() => 1, SyntaxError)).toBe(true)
     expect(accepts(throwSyntaxError, SyntaxError)).toBe(false)
     expect(() => accepts(throwSyntaxError, RangeError)).toThrow(SyntaxError)
+  })
+
+  test('reports an input that takes much memory, unless it is large itself', async () => {
+    // The pages of this buffer are never touched, so it is cheap.
+    const allocate = (): ArrayBuffer => new ArrayBuffer(2 ** 30)
+
+    await expect(withinLimits(2 ** 20, allocate)).rejects.toThrow('bytes of memory')
+    await expect(withinLimits(2 ** 28, allocate)).resolves.toBeInstanceOf(ArrayBuffer)
   })
 
   test('reports a round trip that changes the value', () => {

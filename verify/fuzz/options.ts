@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util'
 import { targets } from './targets.ts'
 
-export const usage: string = `Feeds edited inputs to decoders. A decoder may throw only its documented error, and must not hang or allocate much memory.
+export const usage: string = `Feeds edited inputs to decoders. A decoder may throw only its documented error, and its time and memory must be in proportion to the input.
 
   npm run fuzz -- [TARGET...] [--minutes N | --inputs N] [--seed S] [--input I]
 

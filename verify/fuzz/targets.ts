@@ -5,6 +5,7 @@ import { formatTargets } from './targets/formats.ts'
 import { frames } from './targets/frames.ts'
 import { historyTargets } from './targets/histories.ts'
 import { hpack } from './targets/hpack.ts'
+import { largeRequest } from './targets/hrana-large.ts'
 import { hranaTargets } from './targets/hrana.ts'
 import { http2 } from './targets/http2.ts'
 import { journalRecovery } from './targets/journal-recovery.ts'
@@ -24,6 +25,7 @@ export const targets: Targets = {
   ...historyTargets,
   ...hranaTargets,
   ...userFileTargets,
+  'hrana-large': largeRequest,
   'journal-recovery': journalRecovery,
   frames,
   http2,
@@ -34,6 +36,7 @@ export const targets: Targets = {
 
 /** The approximate time per input, relative to a binary codec. `--inputs` is divided by it. */
 export function costOf(name: string): number {
+  if (name === 'hrana-large') return 1000
   if (/^(?:bbolt|etcd-wal|frames|http2|journal-recovery|recording|scenario|settings-file|signers-file)$/.test(name))
     return 25
   return /^(?:history|machine|store)-|^(?:client-messages|gateway|journal|jwt|pem|replay|txn)$/.test(name) ? 4 : 1

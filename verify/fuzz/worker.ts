@@ -3,10 +3,10 @@
  * that the main thread can report an endless loop or a crash.
  */
 import { registerHooks } from 'node:module'
-import { getHeapStatistics } from 'node:v8'
 import { inspect } from 'node:util'
 import { parentPort, workerData } from 'node:worker_threads'
 import { resolveSourceDirectly } from '../mutants/runner/direct-resolve.ts'
+import { withinLimits } from './limits.ts'
 import type { Target } from './target.ts'
 
 /** The thread's parameters. */
@@ -31,13 +31,6 @@ export type Report =
 
 /** A target gets at least this many inputs, however slow the machine is. */
 const inputsMin = 200
-/** Limits for one input. The bytes are those allocated outside the heap, because the heap has its own limit. */
-const cpuMsMax = 2000
-const allocatedBytesMax = 128 * 1024 * 1024
-
-function usage(): { readonly cpuMs: number; readonly bytes: number } {
-  return { cpuMs: process.threadCpuUsage().user / 1000, bytes: getHeapStatistics().external_memory }
-}
 
 async function fuzz(
   target: Target,
@@ -55,12 +48,8 @@ async function fuzz(
     const draw = new Draw(seed, index)
     const input = target.input(draw)
 
-    const before = usage()
     try {
-      if (await target.run(input, draw)) accepted++
-      const { cpuMs, bytes } = usage()
-      if (cpuMs - before.cpuMs > cpuMsMax) throw new Error(`it took ${cpuMs - before.cpuMs} ms of CPU time`)
-      if (bytes - before.bytes > allocatedBytesMax) throw new Error(`it allocated ${bytes - before.bytes} bytes`)
+      if (await withinLimits(input.length, () => target.run(input, draw))) accepted++
     } catch (error) {
       return { type: 'failed', index, input, why: inspect(error) }
     }
