@@ -17,17 +17,17 @@ test('a cache of statements keeps only the latest of many long texts', () => {
 test.each([
   { table: 'plain', keepsFirst: true },
   { table: 'audited', keepsFirst: false },
-])('a connection keeps fewer statements if they have large triggers: $table', ({ table, keepsFirst }) => {
+])('a connection keeps fewer statements if they have large triggers: $table', async ({ table, keepsFirst }) => {
   const db = new DatabaseSync(':memory:')
   onTestFinished(() => db.close())
   db.exec(`CREATE TABLE plain (v); CREATE TABLE audited (v);
     CREATE TRIGGER audit AFTER UPDATE ON audited BEGIN ${'INSERT INTO plain VALUES (new.v);'.repeat(200)} END`)
   const connection = new SqlConnection(new LocalDatabase(db))
   const update = (value: number) => connection.describe(statementOf(`UPDATE ${table} SET v = ${value}`))
-  for (let value = 0; value < 50; value++) update(value)
+  for (let value = 0; value < 50; value++) await update(value)
   const prepare = vi.spyOn(db, 'prepare')
 
-  update(0)
+  await update(0)
 
   expect(prepare).toHaveBeenCalledTimes(keepsFirst ? 0 : 1)
 })
