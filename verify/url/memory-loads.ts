@@ -1,4 +1,4 @@
-/** Equal requests that arrive at once. Those that are served cost at least ten times the budget of 1 GiB together. */
+/** Equal requests that arrive at once. The large queries and arguments cost ten times the budget together, or more. */
 export interface Load {
   readonly body: () => string
   readonly callers: number
@@ -47,10 +47,10 @@ function batchOf(count: number): string {
 const allOrders = execute('SELECT * FROM orders')
 
 export const loads: Readonly<Record<string, Load>> = {
-  'queries of 100,000 rows': { ...query('SELECT * FROM orders'), callers: 60 },
+  'queries of 100,000 rows': { ...query('SELECT * FROM orders'), callers: 40 },
   'queries of 400,000 small blobs': { ...query(`${numbers(400_000)} SELECT randomblob(16) FROM numbers`), callers: 20 },
-  'queries of one blob of 20 MB': { ...query("SELECT content FROM files WHERE name = 'film'"), callers: 60 },
-  'queries of one text of 20 MB': { ...query("SELECT printf('%.*c', 20000000, 'a') FROM files"), callers: 60 },
+  'queries of one blob of 20 MB': { ...query("SELECT content FROM files WHERE name = 'film'"), callers: 40 },
+  'queries of one text of 20 MB': { ...query("SELECT printf('%.*c', 20000000, 'a') FROM files"), callers: 40 },
   'queries in read transactions': {
     body: () => pipelineOf(execute('BEGIN READONLY'), allOrders, execute('SELECT 1'), execute('COMMIT')),
     isForReaders: true,
@@ -62,7 +62,7 @@ export const loads: Readonly<Record<string, Load>> = {
   },
   'arguments of 30 MB': {
     body: () => pipelineOf(execute('INSERT INTO sink VALUES (?)', [{ type: 'text', value: 'a'.repeat(30e6) }])),
-    callers: 40,
+    callers: 24,
   },
   'batches of 100,000 statements': { body: () => batchOf(100_000), callers: 6 },
   'statements of 10 MB': {

@@ -56,8 +56,8 @@ function takePeakBytes(member: Member): number {
   return Number(kibibytes) * 1024
 }
 
-/** `titles` selects loads by a part of their title. Without any, all are sent, to one member. */
-export async function checkMemory(list: Checklist, titles: readonly string[] = []): Promise<void> {
+/** All loads go to one member, because memory that the allocator keeps after one load adds to the next. */
+export async function checkMemory(list: Checklist): Promise<void> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'synod-url-'))
   const listen = `127.0.0.1:${await freePorts(1)}`
   const config = JSON.stringify({ data: folder.path, http: { listen, ...tokens } })
@@ -72,8 +72,6 @@ export async function checkMemory(list: Checklist, titles: readonly string[] = [
     await send(member, { body: () => pipelineOf({ type: 'sequence', sql: schema }), callers: 1 })
 
     for (const [title, load] of Object.entries(loads)) {
-      if (titles.length > 0 && !titles.some((part) => title.includes(part))) continue
-
       await list.check(`memory: a member with 1 GiB survives ${load.callers} ${title}`, async () => {
         await send(member, load)
 

@@ -177,7 +177,7 @@ test('small blobs from a thread keep their bytes, although they share a buffer',
   const { rows } = await client.execute(`${numbers} SELECT n, CAST(n AS BLOB), x'' FROM numbers`)
 
   const textOf = (blob: unknown) => Buffer.from(blob as ArrayBuffer).toString()
-  expect(rows.map((row) => textOf(row[1]) + textOf(row[2]))).toEqual(rows.map((row) => String(row[0])))
+  expect(rows.map((row) => textOf(row[1]) + textOf(row[2]))).toEqual(rows.map((row) => String(Number(row[0]))))
 })
 
 test('the statements of open transactions are limited, and their end frees the room', async () => {

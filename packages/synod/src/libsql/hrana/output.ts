@@ -3,6 +3,14 @@ export type Part = string | Uint8Array
 
 const chunkLength = 2 ** 16
 
+/** The compiler's library is that of Node.js 20, which cannot run `synod/libsql`. */
+type Transferable = ArrayBuffer & { transfer(length: number): ArrayBuffer }
+
+function free(chunk: Uint8Array): void {
+  const buffer = chunk.buffer as Transferable
+  buffer.transfer(0)
+}
+
 /** Collects the text of a response. A long one leaves the heap in chunks, so that no large string is ever made or copied. */
 export class Output {
   /** The number of characters that `add` has got. */
@@ -43,7 +51,7 @@ export class Output {
 
     // The garbage collector would let the chunks of several responses pile up. A small one shares its buffer.
     const bytes = Buffer.concat([...this.chunks, last])
-    for (const { length, buffer } of this.chunks) if (length > Buffer.poolSize) (buffer as ArrayBuffer).transfer(0)
+    for (const chunk of this.chunks) if (chunk.length > Buffer.poolSize) free(chunk)
     return bytes
   }
 }
