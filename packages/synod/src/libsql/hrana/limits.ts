@@ -61,15 +61,14 @@ export function inMebibytes(bytes: number): string {
 
 /** Returns the limits for the tokens that may write, on a member with this much memory. */
 export function limitsFor(memoryBytes: number): Limits {
-  const budgetBytes = memoryBytes / 4
   const requestBytes = 32 * mebibyte
 
   return {
     requestBytes,
-    responseBytes: responseBytesWithin(budgetBytes, 32 * mebibyte),
+    responseBytes: Math.min(32, Math.ceil(memoryBytes / 32 / mebibyte)) * mebibyte,
     valueBytes: Math.floor(Math.min(sqliteValueBytesMax, Math.max(requestBytes, memoryBytes / 16))),
-    budgetBytes,
-    requestCost: 1.5 * budgetBytes,
+    budgetBytes: (memoryBytes * 3) / 16,
+    requestCost: (memoryBytes * 3) / 8,
     smallMessageBytes: memoryBytes / 8192,
     uploadBytes: memoryBytes / 16,
     stallMs: 3000,
@@ -91,18 +90,11 @@ export function limitsFor(memoryBytes: number): Limits {
 
 /** Returns the limits for read-only tokens, which apply beside the others. */
 export function readOnlyLimitsOf(limits: Limits): Limits {
-  const budgetBytes = limits.budgetBytes / 2
-
   return {
     ...limits,
-    responseBytes: responseBytesWithin(budgetBytes, limits.responseBytes),
-    budgetBytes,
+    budgetBytes: limits.budgetBytes / 2,
     requestCost: limits.requestCost / 2,
     uploadBytes: limits.uploadBytes / 2,
     transactionBytes: limits.transactionBytes / 2,
   }
-}
-
-function responseBytesWithin(budgetBytes: number, bytesMax: number): number {
-  return Math.min(bytesMax, Math.ceil(budgetBytes / costPerResultByte / mebibyte) * mebibyte)
 }

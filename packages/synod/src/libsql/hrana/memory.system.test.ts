@@ -282,6 +282,6 @@ test('with 1 GiB, every token gets the largest results, and with less, smaller o
 
   expect([resultsWith(1024), resultsWith(256)]).toEqual([
     [32, 32],
-    [16, 8],
+    [8, 8],
   ])
 })

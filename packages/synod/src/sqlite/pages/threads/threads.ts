@@ -12,8 +12,8 @@ interface ThreadsParts {
 }
 
 const shownLength = 500
-/** A busy thread takes up to half of this: for its cache of pages, its heap, and what the allocator keeps for it. */
-const memoryPerThread = 2 ** 28
+/** A busy thread takes up to 40 % of this: for its cache of pages, its heap, and what the allocator keeps for it. */
+const memoryPerThread = 2 ** 30 / 3
 
 /** Starts one member's threads, and warns of their statements that take too long. */
 export class Threads {
