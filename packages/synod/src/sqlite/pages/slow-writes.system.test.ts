@@ -138,6 +138,23 @@ test.each([
   expect(maker.finalBytes().equals(follower.finalBytes())).toBe(true)
 })
 
+test('the end of the next draft leaves the commits of a discarded one until its statement has ended', async () => {
+  const gate = new GatedThreads().newGate()
+  const { maker } = pairWithRow()
+  maker.propose("INSERT INTO t VALUES ('lost')")
+  const { ended } = maker.beginSlow(updateAt(gate), contextOf(new SqlSession()))
+  await gate.reached()
+  maker.discard()
+
+  // The statement has SQLite's write lock, which undoing would need.
+  expect(() => maker.recorder.openDraft().discard()).not.toThrow()
+  gate.open()
+  await Promise.allSettled([ended])
+  await until(() => !maker.pages.isRunning)
+
+  expect(maker.select('SELECT v FROM t')).toEqual([['replicated']])
+})
+
 test('a discarded write runs none of its later statements', async () => {
   const threads = new GatedThreads()
   const [first, second] = [threads.newGate(), threads.openGate()]
