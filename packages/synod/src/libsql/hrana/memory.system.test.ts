@@ -97,6 +97,20 @@ test('a write that has found no room for its rows is applied once', async () => 
   expect((await client.execute(count)).rows[0]?.[0]).toBe(6 * 15_000)
 })
 
+test('a batch that has found no room for its rows runs again with the counters that it had', async () => {
+  const url = await servedWithLimits({ budgetBytes: 90 * mebibyte, stallMs: 500 })
+  const largeValue = `hex(zeroblob(${10 * mebibyte}))`
+  const stream = new RawStream(url)
+  await stream.run('INSERT INTO t VALUES (0)')
+
+  // This response has a part of the budget until the batch has waited for it.
+  const unread = await responseTo(begin(url).end(bodyOf(`SELECT ${largeValue}`)))
+  await stream.pipeline(batchOf('INSERT INTO t VALUES (last_insert_rowid())', `SELECT ${largeValue}`))
+
+  await expect(text(unread)).rejects.toThrow('aborted')
+  expect(await stream.run('SELECT v FROM t WHERE rowid = 2')).toEqual(['1'])
+})
+
 test('a message with a large result takes the room for its later queries, which could not wait', async () => {
   const url = await servedWithLimits(small)
   const holder = new RawStream(url)

@@ -68,7 +68,7 @@ export class Statements {
     if (statement.control !== undefined) return this.stream.execute(statement)
 
     const attempt = (): Promise<SqlOutcome> => this.stream.execute(statement).catch(lackOfRoomIn)
-    const outcome = await this.memory.withRoom(1, attempt, isForLackOfRoom)
+    const outcome = await this.withRoom(1, attempt, isForLackOfRoom)
     if (outcome.type === 'failure') throw new SqlError(outcome)
     return outcome
   }
@@ -77,7 +77,23 @@ export class Statements {
   executeTogether(statements: readonly Statement[]): Promise<SqlOutcome[]> {
     const attempt = (): Promise<SqlOutcome[]> =>
       this.stream.executeTogether(statements).catch((error: unknown) => [lackOfRoomIn(error)])
-    return this.memory.withRoom(statements.length, attempt, (outcomes) => isForLackOfRoom(outcomes.at(-1)))
+    return this.withRoom(statements.length, attempt, (outcomes) => isForLackOfRoom(outcomes.at(-1)))
+  }
+
+  /** See `MessageMemory.withRoom`. A rollback keeps `last_insert_rowid()` and the settings, so this puts them back. */
+  private withRoom<Result>(
+    count: number,
+    attempt: () => Promise<Result>,
+    lacksRoom: (result: Result) => boolean,
+  ): Promise<Result> {
+    const { session } = this.stream
+    const { state } = session
+
+    const attemptFromStart = (): Promise<Result> => {
+      session.state = state
+      return attempt()
+    }
+    return this.memory.withRoom(count, attemptFromStart, lacksRoom)
   }
 
   /** Throws the error of the first statement that fails. */
