@@ -153,8 +153,9 @@ export class Stream {
     } catch (error) {
       this.hasFailed = true
 
-      const hasEnded = wasInTransaction && !this.isInTransaction
-      if (begins || hasEnded) this.failRestOfTransaction(error)
+      // A SAVEPOINT may fail after its transaction has begun. That is then aborted, and lasts until the ROLLBACK.
+      const expectsTransaction = begins || wasInTransaction
+      if (expectsTransaction && !this.isInTransaction) this.failRestOfTransaction(error)
       throw error
     }
   }
@@ -209,6 +210,9 @@ export class Stream {
         completed += Math.max(part.length, 1)
       }
     } catch (error) {
+      const missesBegin = this.canExecuteTogether([]) && startOfUnfinished(script, completed) < script.length
+      if (missesBegin) this.failRestOfTransaction(error)
+
       throw mayHaveCommitted && isRejection(error) ? interruptedScriptError(error, completed) : error
     }
   }

@@ -127,6 +127,7 @@ test('the statements behind a BEGIN that fails do not run outside their transact
 
 test.for([
   ['a script', [{ type: 'sequence', sql: 'BEGIN; INSERT INTO missing VALUES (1); COMMIT' }]],
+  ['a script before its BEGIN', [{ type: 'sequence', sql: 'INSERT INTO missing VALUES (1); BEGIN' }]],
   ['a COMMIT', ['BEGIN', 'INSERT INTO child VALUES (1, 2)', 'COMMIT'].map((sql) => execute(sql))],
 ] as const)('if %s fails, the statements before the ROLLBACK behind it do not run', async ([, failing]) => {
   const { url, embedded } = await servedAlone()
