@@ -22,6 +22,8 @@ export class HttpError extends Error {
 
 export type Access = 'write' | 'read' | 'migrate'
 
+type TokenSettings = Pick<HttpSettings, 'tokens' | 'readOnlyTokens' | 'migrationTokens'>
+
 /** A proxy on this machine would pass on requests from anywhere, and adds one of these headers. */
 const proxyHeaders = ['forwarded', 'x-forwarded-for', 'x-real-ip']
 
@@ -29,7 +31,7 @@ export class Tokens {
   /** By the token's hash, so that the time of a lookup says nothing about a token. */
   private readonly accessByHash = new Map<string, Access>()
 
-  constructor({ tokens, readOnlyTokens, migrationTokens }: HttpSettings) {
+  constructor({ tokens, readOnlyTokens, migrationTokens }: TokenSettings) {
     for (const token of tokens) this.accessByHash.set(hash('sha256', token), 'write')
     for (const token of readOnlyTokens) this.accessByHash.set(hash('sha256', token), 'read')
     for (const token of migrationTokens) this.accessByHash.set(hash('sha256', token), 'migrate')

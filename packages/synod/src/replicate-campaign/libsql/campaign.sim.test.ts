@@ -21,7 +21,8 @@ const usualGoals: LibsqlCoverageGoal[] = [
 function freshPlan(isSuitable: (plan: LibsqlPlan) => boolean): LibsqlPlan {
   for (let seed = testSeed(); ; seed++) {
     const plan = libsqlPlanOf(seed)
-    if (plan.transition === undefined && plan.members === 3 && isSuitable(plan)) return plan
+    const isLongRun = plan.transition === undefined && plan.url === undefined
+    if (isLongRun && plan.members === 3 && isSuitable(plan)) return plan
   }
 }
 

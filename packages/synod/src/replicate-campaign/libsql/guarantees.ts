@@ -1,4 +1,5 @@
 import { transitionCoverageGoals, transitionGuarantees, type TransitionCoverageGoal } from './transitions/guarantees.ts'
+import { urlCoverageGoals, urlGuarantees } from './url/guarantees.ts'
 
 /** The guarantees that a long run checks. */
 export const longRunGuarantees = [
@@ -34,10 +35,17 @@ export const longRunGuarantees = [
   'an idle cluster uploads nothing',
 ] as const
 
-export type LibsqlGuarantee = (typeof longRunGuarantees)[number] | (typeof transitionGuarantees)[number]
+export type LibsqlGuarantee =
+  | (typeof urlGuarantees)[number]
+  | (typeof longRunGuarantees)[number]
+  | (typeof transitionGuarantees)[number]
 
 /** The guarantees that `synod simulate libsql` checks. A failed run names one of them. */
-export const libsqlGuarantees: readonly LibsqlGuarantee[] = [...longRunGuarantees, ...transitionGuarantees]
+export const libsqlGuarantees: readonly LibsqlGuarantee[] = [
+  ...longRunGuarantees,
+  ...transitionGuarantees,
+  ...urlGuarantees,
+]
 
 const longRunGoals = [
   'archived objects that were deleted',
@@ -100,7 +108,14 @@ const longRunGoals = [
   'writes and commits on threads',
 ] as const
 
-export type LibsqlCoverageGoal = (typeof longRunGoals)[number] | TransitionCoverageGoal
+export type LibsqlCoverageGoal =
+  | (typeof longRunGoals)[number]
+  | TransitionCoverageGoal
+  | (typeof urlCoverageGoals)[number]
 
 /** Situations that some runs should reach. */
-export const libsqlCoverageGoals: readonly LibsqlCoverageGoal[] = [...longRunGoals, ...transitionCoverageGoals]
+export const libsqlCoverageGoals: readonly LibsqlCoverageGoal[] = [
+  ...longRunGoals,
+  ...transitionCoverageGoals,
+  ...urlCoverageGoals,
+]

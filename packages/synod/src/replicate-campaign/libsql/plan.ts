@@ -5,6 +5,7 @@ import { engines } from '../plan.ts'
 import { drawLimits, limitsTexts, type Allowance, type Limits } from './limits.ts'
 import { drawLoad, loadText, type Load } from './load.ts'
 import { transitionPlanOf, transitionPlanText, type TransitionPlan } from './transitions/plan.ts'
+import { urlPlanOf, urlPlanText, type UrlPlan } from './url/plan.ts'
 import { usualWeights, type Weights } from './workload.ts'
 
 /** What one seed of `synod simulate libsql` does. The seed also determines the calls and the faults. */
@@ -12,6 +13,8 @@ export interface LibsqlPlan {
   readonly seed: number
   /** If it is set, the run is a short one, and takes only its engine, its limits and its calls from this plan. */
   readonly transition: TransitionPlan | undefined
+  /** If it is set, the callers use the URL, in a scenario of their own. */
+  readonly url: UrlPlan | undefined
   readonly engine: EngineName
   readonly members: 3 | 5
   readonly limits: Limits
@@ -66,6 +69,28 @@ const storageTexts: Readonly<Record<LibsqlPlan['storage'], string>> = {
 }
 
 export function libsqlPlanOf(seed: number): LibsqlPlan {
+  const plan = drawPlan(seed)
+  const url = urlPlanOf(seed)
+  if (url === undefined) return plan
+
+  // Only with ample limits can a run demand that no statement fails, which is the sharpest check of the URL.
+  const stream = new Draws(seed).for('cluster behind the URL')
+  const allowance = pick(stream, ['all ample', 'all ample', 'ample timeouts', 'short timeouts'] as const)
+
+  // The URL needs pages, and its scenario has no other phases.
+  return {
+    ...plan,
+    url,
+    limits: drawLimits(stream, allowance),
+    faults: chance(stream, 0.25) ? 'random' : 'aimed',
+    storage: 'pages',
+    archive: undefined,
+    hasMigrations: false,
+    hasLargeTransactions: false,
+  }
+}
+
+function drawPlan(seed: number): LibsqlPlan {
   const draws = new Draws(seed)
   const stream = draws.for('plan')
   const faults = pick(stream, ['aimed', 'aimed', 'aimed', 'random', 'random', 'lone', 'failovers'] as const)
@@ -79,6 +104,7 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
   return {
     seed,
     transition,
+    url: undefined,
     engine: pick(stream, engines),
     members: chance(stream, 0.1) ? 5 : 3,
     limits: drawLimits(draws.for('limits'), allowance),
@@ -131,6 +157,7 @@ export function libsqlPlanText(plan: LibsqlPlan): string {
   if (plan.transition !== undefined) return transitionPlanText(plan.transition, plan.engine)
 
   const parts = [`${plan.members} members of ${plan.engine}`, storageTexts[plan.storage], faultTexts[plan.faults]]
+  if (plan.url !== undefined) parts.push(urlPlanText(plan.url))
   if (plan.keepsLog) parts.push('a long log')
   if (plan.archive !== undefined) parts.push(archiveText(plan.archive))
   if (plan.hasMigrations) parts.push('migrations')

@@ -14,6 +14,7 @@ import { playLibsqlScenario } from './scenario.ts'
 import { SlowStatements } from './slow-statements.ts'
 import { runTransition } from './transitions/run.ts'
 import { LibsqlTrial, type LibsqlReplicas } from './trial.ts'
+import { playUrlScenario } from './url/scenario.ts'
 
 /** In the simulator's usual chunks, a snapshot of some megabytes would take minutes. */
 const largeChunkBytes = 256 * 1024
@@ -52,7 +53,7 @@ export async function runLibsqlPlan(
 
   const run = await playToEnd(replicas, timeline, async () => {
     void archive?.disturb()
-    await playLibsqlScenario(trial)
+    await (plan.url === undefined ? playLibsqlScenario(trial) : playUrlScenario(trial, plan.url))
     await archive?.finish()
     demandNoRepair(checks, timeline)
   })

@@ -45,9 +45,9 @@ export async function playLibsqlScenario(trial: LibsqlTrial): Promise<void> {
 }
 
 /** Each member creates the tables, so that its local reads find them. */
-export async function createTables(trial: LibsqlTrial): Promise<void> {
+export async function createTables(trial: LibsqlTrial, more: readonly string[] = []): Promise<void> {
   const isCreatedOn = async (member: string): Promise<boolean> => {
-    const creation = trial.callerOf(member).client.batch([...createSchema], 'write')
+    const creation = trial.callerOf(member).client.batch([...createSchema, ...more], 'write')
     const { outcome } = await creation.then(() => ({ outcome: 'committed' }), failureOf)
     return outcome === 'committed'
   }
@@ -111,7 +111,7 @@ function cutAllPower({ replicas, noteFault }: LibsqlTrial): void {
   for (const member of replicas.members) replicas.start(member)
 }
 
-async function restart(trial: LibsqlTrial, member: string): Promise<void> {
+export async function restart(trial: LibsqlTrial, member: string): Promise<void> {
   trial.noteFault(member, 'closes its client, and restarts')
   await trial.callerOf(member).client.close()
   trial.replicas.start(member)
@@ -139,7 +139,7 @@ async function backUpAndRestore(trial: LibsqlTrial): Promise<void> {
   checks.inForce.add('a backup restores the state that it was taken from')
 }
 
-async function finalStates({ replicas }: LibsqlTrial): Promise<FinalState[]> {
+export async function finalStates({ replicas }: LibsqlTrial): Promise<FinalState[]> {
   // A call with an unknown outcome may still be on its way into the log.
   await replicas.sleep(1000)
 

@@ -86,6 +86,11 @@ export class LibsqlTrial {
     return id
   }
 
+  /** Reads the clock of the calls. */
+  now(): number {
+    return ++this.ticks
+  }
+
   /** Whether the member's latest incarnation replicates pages. */
   hasPages(member: string): boolean {
     return replicaOf(this.replicas.replica(member)).machine.state.version === libsqlVersions.pages
@@ -174,12 +179,12 @@ export class LibsqlTrial {
         this.aimedFaults.mayStrike(member)
         await replicas.sleep(milliseconds)
       },
-      now: () => ++this.ticks,
+      now: () => this.now(),
       record: (call) => this.record(exceptions.applyTo(call)),
     }
   }
 
-  private record(call: Call): void {
+  record(call: Call): void {
     const { outcome, began } = call
     this.calls.push(call)
 

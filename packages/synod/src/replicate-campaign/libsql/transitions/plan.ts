@@ -14,9 +14,6 @@ export interface TransitionPlan {
   readonly faults: readonly FaultKind[]
 }
 
-/** A long run takes as much CPU time as about ten short ones. */
-const seedsPerLongRun = 8
-
 const kindTexts: Readonly<Record<TransitionPlan['kind'], string>> = {
   switch: 'only a switch to pages',
   import: 'only an import',
@@ -24,9 +21,9 @@ const kindTexts: Readonly<Record<TransitionPlan['kind'], string>> = {
   lineage: 'only the start of a lineage',
 }
 
-/** Returns undefined for the seeds of long runs, which are 1, 9, 17 and so on. */
+/** Returns undefined for odd seeds, which make long runs or use the URL. */
 export function transitionPlanOf(seed: number): TransitionPlan | undefined {
-  if (seed % seedsPerLongRun === 1) return undefined
+  if (seed % 2 === 1) return undefined
 
   const stream = new Draws(seed).for('transition')
   const kind = pick(stream, [
