@@ -40,6 +40,21 @@ test.for([
   expect(await countIn(cluster, 'posts')).toBe(3)
 })
 
+test.for([
+  ['no pragma', rebuild],
+  ['deferred keys, as for D1', `PRAGMA defer_foreign_keys=ON; ${rebuild}`],
+  ['keys that are switched on', `${on} ${rebuild}`],
+] as const)('a rebuild that would delete child rows is refused, with advice that works: %s', async ([, script]) => {
+  const cluster = await blog()
+
+  const refused = await cluster.run('sql', '--write', script)
+  const advised = await cluster.run('sql', '--write', script.replace('DROP', `${off} DROP`))
+
+  expect(refused).toMatchObject(failure(1, 'put `PRAGMA foreign_keys = OFF;` before this statement'))
+  expect(advised).toMatchObject({ code: 0 })
+  expect(await countIn(cluster, 'posts')).toBe(3)
+})
+
 test('a violation fails the script if that checks its keys, or expects them to be on', async () => {
   const cluster = await blog()
   const violation = failure(1, 'a row of posts would refer to a row that users lacks')
@@ -55,10 +70,10 @@ test('a dry run counts the rows that foreign keys would change', async () => {
   const cluster = await blog()
 
   const deleting = await cluster.run('sql', '--write', '--dry-run', 'DELETE FROM users WHERE id = 1')
-  const rebuilding = await cluster.run('sql', '--write', '--dry-run', '--json', rebuild)
+  const dropping = await cluster.run('sql', '--write', '--dry-run', '--json', 'DROP TABLE users')
 
   expect(deleting.stdout).toBe('1 row would be changed, and 2 more by foreign keys or triggers. Nothing was written\n')
-  expect(JSON.parse(rebuilding.stdout)).toEqual({ statements: 4, changes: 2, indirectChanges: 3, dryRun: true })
+  expect(JSON.parse(dropping.stdout)).toEqual({ statements: 1, changes: 0, indirectChanges: 3, dryRun: true })
 })
 
 test('deleted rows that refer to later ones are put back', async () => {

@@ -207,6 +207,14 @@ describe('the migration token', () => {
     expect(await pooled.run('PRAGMA foreign_keys = OFF', drop, 'SELECT count(*) FROM tags')).toEqual(['ok', 'ok', '2'])
   })
 
+  test('is not advised to a script that has it, and has turned foreign keys on', async () => {
+    const { url } = await servedWith(blog + copy)
+
+    const dropping = remote(url, migrationToken).executeMultiple(`PRAGMA foreign_keys = ON; ${drop}`)
+
+    await expect(dropping).rejects.toThrow('To keep those rows, remove the `PRAGMA foreign_keys = ON`')
+  })
+
   test("changes no setting of a stream that another token has begun, and gives that token's streams nothing", async () => {
     const { url } = await servedWith(blog + copy)
     const ordinary = new RawStream(url, token)

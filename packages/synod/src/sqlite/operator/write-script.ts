@@ -6,8 +6,10 @@
 import { andThen, inSequence, orElse, type Eventual } from '../../platform/eventual.ts'
 import { dryRunCode, type WriteRequest, type WriteResult } from '../../replicate/admin/sql-access.ts'
 import type { SqlValue } from '../database.ts'
-import { ownContext, SqlError, type SqlChange, type SqlResult } from '../interactive/contract.ts'
+import { ownContext, SqlError, type SqlArguments, type SqlChange, type SqlResult } from '../interactive/contract.ts'
 import { kindOf, verbOf } from '../interactive/statement-kind.ts'
+import { checkNoHarmfulRebuild } from '../pages/sql/rebuild-guard.ts'
+import { statementOf } from '../pages/sql/statement.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
 import { planOf, pragmaOf, withPlace, type ScriptPlan, type ScriptStatement } from './script-plan.ts'
 import { checkStatement } from './write-checks.ts'
@@ -42,14 +44,22 @@ export function runScriptIn(change: SqlChange, request: WriteRequest, hasPages: 
   if (!hasPages) refuseKeysOff(plan, 'switch to pages, or run the SQL, with this pragma, through `executeMultiple`')
 
   const context = ownContext(plan.keysOff === undefined)
-  const resultOf = (sql: string, values: readonly SqlValue[] = []): Eventual<SqlResult> =>
+  const resultOf = (sql: string, values: SqlArguments = []): Eventual<SqlResult> =>
     andThen(change.execute(sql, values, context), (outcome) => {
       if (outcome.type === 'failure') throw new SqlError(outcome)
       return outcome
     })
 
+  const guardsRebuilds = hasPages && plan.keysOff === undefined
+  const execute = (sql: string): Eventual<SqlResult> => {
+    if (!guardsRebuilds || verbOf(scanTokens(sql)) !== 'DROP') return resultOf(sql)
+
+    const checking = checkNoHarmfulRebuild(statementOf(sql), { rebuildGuard: 'script', temporaryObjects: [] }, resultOf)
+    return andThen(checking, () => resultOf(sql))
+  }
+
   const target: ScriptTarget = {
-    execute: (sql) => andThen(resultOf(sql), ({ changes }) => changes),
+    execute: (sql) => andThen(execute(sql), ({ changes }) => changes),
     finish: () => andThen(change.flush?.(), () => change.finish()),
   }
   const selectRow: SelectRow = (sql, values) => andThen(resultOf(sql, values), ({ rows }) => rows[0])

@@ -2,8 +2,8 @@
  * Refuses the DROP TABLE of a table rebuild that runs with foreign keys on.
  *
  * A migration tool changes a table by copying it, and dropping the original. It first turns foreign keys off, because
- * DROP TABLE runs ON DELETE actions. A remote client may lose that setting with its connection, and nobody would notice.
- * Only the copy tells a rebuild from a program that means to drop its table.
+ * DROP TABLE runs ON DELETE actions. A remote client may lose that setting with its connection, a script may lack it, and
+ * nobody would notice. Only the copy tells a rebuild from a program that means to drop its table.
  *
  * @module
  */
@@ -16,6 +16,11 @@ import type { Statement } from './statement.ts'
 
 /** Runs a query in the statement's transaction, where it may be slow. */
 type Query = (sql: string, values?: SqlArguments) => Eventual<SqlResult>
+
+/** Who drops the table. The values of a session's `rebuildGuard` stand for the clients at the URL. */
+interface Caller extends Pick<SqlSession, 'temporaryObjects'> {
+  readonly rebuildGuard: SqlSession['rebuildGuard'] | 'script'
+}
 
 /** A table that may be a copy of the one that is dropped. */
 interface Candidate {
@@ -60,21 +65,21 @@ const copyMarker = /(?<![a-z])(?:new|old|tmp|temp|temporary|copy|backup|bak)(?![
 const refusalCode = 21
 
 /** Throws if the statement drops a table that has a copy, and would thereby change the rows that refer to the table. */
-export function checkNoHarmfulRebuild(statement: Statement, session: SqlSession, query: Query): Eventual<void> {
-  const table = droppedTableOf(statement, session)
+export function checkNoHarmfulRebuild(statement: Statement, caller: Caller, query: Query): Eventual<void> {
+  const table = droppedTableOf(statement, caller)
   if (table === undefined) return undefined
 
   return andThen(findAffectedChild(table, query), (child) => {
     if (child === undefined) return undefined
 
     return andThen(findCopy(table, query), (copy) => {
-      if (copy !== undefined) throw refusal(table, child, copy.name)
+      if (copy !== undefined) throw refusal(table, child, copy.name, adviceFor(caller))
     })
   })
 }
 
 /** Returns the name in lower case, or undefined unless the statement drops a table of the main schema. */
-function droppedTableOf({ sql, target }: Statement, { temporaryObjects }: SqlSession): string | undefined {
+function droppedTableOf({ sql, target }: Statement, { temporaryObjects }: Caller): string | undefined {
   // The longest head is `DROP TABLE IF EXISTS schema.name`.
   const tokens = firstTokensOf(sql, 7)
   if (tokens[1]?.word !== 'TABLE') return undefined
@@ -141,11 +146,19 @@ function isMarkedAsCopy(name: string, original: string): boolean {
   return copyMarker.test(prefix) || copyMarker.test(suffix)
 }
 
-function refusal(table: string, child: string, copy: string): Error {
+function adviceFor({ rebuildGuard }: Caller): string {
+  if (rebuildGuard === 'script') return 'put `PRAGMA foreign_keys = OFF;` before this statement'
+  // This is the migration token, whose connections begin with foreign keys off.
+  if (rebuildGuard === 'always') return 'remove the `PRAGMA foreign_keys = ON` that precedes it on this connection'
+
+  return 'migrate with the token of `http.migrationToken` (--http-migration-token-file), and leave foreign keys off'
+}
+
+function refusal(table: string, child: string, copy: string, advice: string): Error {
   const message =
     `DROP TABLE ${table} would delete or change rows of ${child}, because foreign keys are on for this connection, and ` +
-    `${copy} looks like a copy for a rebuild. To keep those rows, migrate with the token of \`http.migrationToken\` ` +
-    `(--http-migration-token-file), and leave foreign keys off. If you mean to lose them, first delete the rows of ${table}`
+    `${copy} looks like a copy for a rebuild. To keep those rows, ${advice}. ` +
+    `If you mean to lose them, first delete the rows of ${table}`
   return Object.assign(new Error(message), { errcode: refusalCode })
 }
 
