@@ -17,7 +17,8 @@ export interface Setting {
   readonly description: string
   /** The default value. */
   readonly fallback?: string | number
-  readonly parse?: (text: string) => string | number | boolean
+  /** `earlier` is the default, or the previous value if the flag is repeated. */
+  readonly parse?: (text: string, earlier?: unknown) => string | number | boolean
   readonly choices?: readonly string[]
   /**
    * Whether an environment variable can set it. Defaults to true. Use false for options that select data, where a

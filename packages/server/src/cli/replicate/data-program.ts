@@ -9,8 +9,14 @@ import type { ImportOptions } from './transfer-commands.ts'
 
 const rowLimit = integerIn(1, 1_000_000)
 
+/** The last value of a flag usually wins. Here, that would silently skip a migration. */
+function onlyFile(file: string, earlier: unknown): string {
+  if (earlier !== undefined) throw new UsageError('--file takes one file: run the command once for each')
+  return file
+}
+
 const sqlSettings: readonly Setting[] = [
-  { flag: '--file', argument: 'file', description: 'Read the SQL from this file' },
+  { flag: '--file', argument: 'file', parse: onlyFile, description: 'Read the SQL from this file' },
   { flag: '--write', description: 'Run statements that change the database, as one transaction' },
   { flag: '--dry-run', description: 'With --write: count the changed rows, and roll back' },
   {

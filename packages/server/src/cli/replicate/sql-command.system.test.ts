@@ -206,6 +206,8 @@ test.for([
   [['--database=x.db', '--file=missing.sql'], 'missing.sql cannot be read'],
   [['--database=missing.db', 'SELECT 1'], 'missing.db does not exist'],
   [['--database=x.db', 'SELECT 1\0 WHERE 0'], 'NUL character'],
+  [['--database=x.db', 'SELECT 1 -- none\rWHERE 0'], 'convert its line endings'],
+  [['--database=x.db', '--file=a.sql', '--file=b.sql'], '--file takes one file'],
   [['--database=x.db', ' '], 'the SQL is empty'],
 ] as const)('sql %j is a usage error', async ([args, message]) => {
   expect(await runCommandInProcess(['replicate', 'sql', ...args])).toMatchObject(failure(2, message))

@@ -1,7 +1,7 @@
 // `synod replicate sql`: a query of a cluster or of a local file, or a write to a cluster.
 
 import { Rejected, Unknown } from 'synod/internal/core'
-import { queryFile } from 'synod/internal/libsql/admin'
+import { hasLineHiddenInComment, queryFile } from 'synod/internal/libsql/admin'
 import type { QueryResult, WriteResult } from 'synod/internal/replicate/admin'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { readStandardInput, readText } from '../../base/input.ts'
@@ -75,6 +75,11 @@ async function readSql(argument: string | undefined, { file }: SqlOptions): Prom
     throw new UsageError(
       `the SQL has more than ${size(sqlBytesMax)}: split it into several transactions. To start from a large dump, ` +
         'load it into a file with sqlite3, and import that',
+    )
+  if (hasLineHiddenInComment(text))
+    throw new UsageError(
+      'a -- comment in the SQL ends with only a carriage return, so SQLite would ignore the lines after it: convert ' +
+        'its line endings to LF or CRLF',
     )
   return text
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { scanTokens, tokenCountOf } from './sql-tokens.ts'
+import { hasLineHiddenInComment, scanTokens, tokenCountOf } from './sql-tokens.ts'
 
 const wordCharacter = /[\w$\u0080-\uffff]/.source
 
@@ -40,4 +40,13 @@ test('skips the semicolons before the first statement, and removes the quotes fr
 
   expect(tokens.map(({ word }) => word)).toEqual(['SELECT', '"A""B"', ',', '[C]', ';'])
   expect(tokens.map(({ name }) => name)).toEqual(['select', 'a"b', ',', 'c', ';'])
+})
+
+test.for([
+  ['DELETE FROM t -- one row\rWHERE id = 1', true],
+  ['DELETE FROM t -- one row\r\nWHERE id = 1', false],
+  ['DELETE FROM t\rWHERE id = 1 -- one row\r\r', false],
+  ["INSERT INTO t VALUES ('-- a\rb') /* -- c\rd */", false],
+] as const)('a carriage return hides a line in %j: %s', ([sql, isHidden]) => {
+  expect(hasLineHiddenInComment(sql)).toBe(isHidden)
 })

@@ -47,6 +47,14 @@ export function leadingTokensOf(sql: string): LeadingTokens {
   return { tokens, start, length: sql.length }
 }
 
+/** Whether a `--` comment continues past a carriage return. An editor shows a new line there, but SQLite sees none. */
+export function hasLineHiddenInComment(sql: string): boolean {
+  if (!/\r[^\n]/.test(sql)) return false
+
+  for (const [text] of sql.matchAll(token)) if (text.startsWith('--') && text.trimEnd().includes('\r')) return true
+  return false
+}
+
 /** Some editors begin a file with a byte-order mark. */
 export function withoutByteOrderMark(sql: string): string {
   return sql.replace(/^\uFEFF/, '')
