@@ -26,6 +26,7 @@ const waiting = 'synod_http_memory_waiting_requests{access="write"}'
 const count = 'SELECT count(*) FROM t'
 const numbers = 'WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT 15000)'
 const manyRows = `${numbers} SELECT n FROM numbers`
+const largeValue = `SELECT hex(zeroblob(${10 * mebibyte})) AS a`
 
 function insertOf(length: number): string {
   return `INSERT INTO t VALUES ('${'a'.repeat(length)}')`
@@ -49,6 +50,13 @@ async function exhaust(url: string, bearer?: string): Promise<RawStream> {
 
   await until(url, used, bearer).toBeGreaterThan(3 * mebibyte)
   return holder
+}
+
+/** Lets an unread response take the whole budget, but not the write lock. It gives way once another message waits. */
+async function servedWithoutRoom(): Promise<string> {
+  const url = await servedWithLimits({ budgetBytes: 30 * mebibyte, smallMessageBytes: 2 ** 14, stallMs: 0 })
+  await responseTo(begin(url).end(bodyOf(largeValue)))
+  return url
 }
 
 /** Sends a part of a body, and no more. */
@@ -97,18 +105,35 @@ test('a write that has found no room for its rows is applied once', async () => 
   expect((await client.execute(count)).rows[0]?.[0]).toBe(6 * 15_000)
 })
 
-test('a batch that has found no room for its rows runs again with the counters that it had', async () => {
-  const url = await servedWithLimits({ budgetBytes: 90 * mebibyte, stallMs: 500 })
-  const largeValue = `hex(zeroblob(${10 * mebibyte}))`
-  const stream = new RawStream(url)
-  await stream.run('INSERT INTO t VALUES (0)')
+test('a batch that has found no room runs again with the counters that it had before', async () => {
+  const stream = new RawStream(await servedWithoutRoom())
+  await stream.run('INSERT INTO t (rowid) VALUES (7)')
 
-  // This response has a part of the budget until the batch has waited for it.
-  const unread = await responseTo(begin(url).end(bodyOf(`SELECT ${largeValue}`)))
-  await stream.pipeline(batchOf('INSERT INTO t VALUES (last_insert_rowid())', `SELECT ${largeValue}`))
+  await stream.pipeline(batchOf('INSERT INTO t VALUES (last_insert_rowid())', manyRows))
 
-  await expect(text(unread)).rejects.toThrow('aborted')
-  expect(await stream.run('SELECT v FROM t WHERE rowid = 2')).toEqual(['1'])
+  expect(await stream.run('SELECT max(v) FROM t', 'SELECT total_changes()')).toEqual(['7', '2'])
+})
+
+test('a write to a temporary table is not stopped for lack of room, which would lose the table', async () => {
+  const stream = new RawStream(await servedWithoutRoom())
+  await stream.run('CREATE TEMP TABLE own (v)')
+
+  const insert = `${numbers} INSERT INTO own SELECT n FROM numbers RETURNING v`
+  const outcomes = await stream.run(insert, 'SELECT count(*) FROM own')
+
+  expect(outcomes).toEqual(['1', '15000'])
+})
+
+test('a script is not stopped for lack of room after it has committed a statement', async () => {
+  const stream = new RawStream(await servedWithoutRoom())
+  await stream.run('CREATE TABLE parent AS SELECT 1 AS id', 'CREATE UNIQUE INDEX ids ON parent (id)')
+  await stream.run('CREATE TABLE child (up REFERENCES parent (id) ON DELETE CASCADE)', 'INSERT INTO child VALUES (1)')
+  for (let table = 0; table < 40; table++) await stream.run(`CREATE TABLE other${table} (id)`)
+
+  // The search for a copy of the table reads a row for each newer one, so this script has rows without a query.
+  const [reply] = await stream.pipeline({ type: 'sequence', sql: 'INSERT INTO t VALUES (1); DROP TABLE parent' })
+
+  expect([reply.type, await stream.run(count)]).toEqual(['ok', ['1']])
 })
 
 test('a message with a large result takes the room for its later queries, which could not wait', async () => {
@@ -234,10 +259,9 @@ test('uploads pause while the requests that have arrived fill their room, and al
 
 test('a client that does not read its response loses it once others wait for the budget', async () => {
   const url = await servedWithLimits({ budgetBytes: 90 * mebibyte, stallMs: 500 })
-  const large = `SELECT hex(zeroblob(${10 * mebibyte})) AS a`
-  const unread = await responseTo(begin(url).end(bodyOf(large)))
+  const unread = await responseTo(begin(url).end(bodyOf(largeValue)))
 
-  const [value] = await unlessBlocked(new RawStream(url).run(large))
+  const [value] = await unlessBlocked(new RawStream(url).run(largeValue))
 
   expect(value?.length).toBe(20 * mebibyte)
   await expect(text(unread)).rejects.toThrow('aborted')
@@ -245,7 +269,7 @@ test('a client that does not read its response loses it once others wait for the
 
 test('unread responses of transactions that had the lock do not exceed the budget either', async () => {
   const url = await servedWithLimits({ budgetBytes: 30 * mebibyte, stallMs: Infinity })
-  const statements = ['BEGIN', `SELECT hex(zeroblob(${10 * mebibyte})) AS a`, 'COMMIT']
+  const statements = ['BEGIN', largeValue, 'COMMIT']
   const body = JSON.stringify({ requests: statements.map((sql) => execute(sql)) })
   const unread = await responseTo(begin(url).end(body))
 

@@ -41,6 +41,8 @@ export class MessageMemory {
   private repeatable: number | undefined
   /** The share for which they must wait, once they were stopped. */
   private wanted = 0
+  /** Whether statements are running that must not fail for lack of room. */
+  private mustFinish = false
   private isCancelled = false
 
   constructor({ budget, limits }: MessageMemoryParts) {
@@ -115,12 +117,18 @@ export class MessageMemory {
     }
   }
 
+  /** Calls `run`, whose statements could not run again if they were stopped. Their rows may overdraw the budget. */
+  withoutStopping<Result>(run: () => Promise<Result>): Promise<Result> {
+    this.mustFinish = true
+    return run().finally(() => (this.mustFinish = false))
+  }
+
   /** Makes room for rows of this size, or throws `ResultRefused`. */
   growForRows({ bytes, blobs }: ResultSize, holdsWriteLock: boolean): void {
     const { message, repeatable, share } = this
     const needed = this.cost + bytes * costPerResultByte + blobs * costPerBlob
     if (needed <= share.bytes + this.limits.smallMessageBytes) return
-    if (holdsWriteLock) return this.budget.resize(share, needed)
+    if (holdsWriteLock || this.mustFinish) return this.budget.resize(share, needed)
 
     // Once the message has a share, its later statements cannot wait, so it must take their room now.
     if (share.bytes === 0 && message !== undefined) this.needsReserve = hasMoreResultsThan(repeatable ?? 0, message)

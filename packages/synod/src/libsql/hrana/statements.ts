@@ -1,6 +1,7 @@
 import type { Logger } from '../../core/index.ts'
 import { SqlError, type SqlOutcome, type SqlResult } from '../../sqlite/interactive/contract.ts'
 import { resultTooLarge } from '../../sqlite/interactive/result-size.ts'
+import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import { statementsIn } from '../../sqlite/statements/split-statements.ts'
 import { controlOf } from '../client/control.ts'
 import { LibsqlError } from '../client/errors.ts'
@@ -64,13 +65,20 @@ export class Statements {
   }
 
   private async executeWithRoom(statement: Statement): Promise<SqlResult> {
-    // A COMMIT may repeat the statements of its transaction, which must then give the same results.
-    if (statement.control !== undefined) return this.stream.execute(statement)
+    if (!this.canRunAgain(statement)) return this.memory.withoutStopping(() => this.stream.execute(statement))
 
     const attempt = (): Promise<SqlOutcome> => this.stream.execute(statement).catch(lackOfRoomIn)
     const outcome = await this.withRoom(1, attempt, isForLackOfRoom)
     if (outcome.type === 'failure') throw new SqlError(outcome)
     return outcome
+  }
+
+  private canRunAgain({ sql, control }: Statement): boolean {
+    // A COMMIT may repeat the statements of its transaction, which must then give the same results.
+    if (control !== undefined) return false
+
+    // SQLite commits a write even if its rows are refused, and only losing the temporary tables would undo that.
+    return this.stream.session.temporaryObjects.length === 0 || isReadOnly(sql)
   }
 
   /** See `Stream.executeTogether`. */
@@ -105,7 +113,9 @@ export class Statements {
     }
 
     this.checkOpen()
-    await this.stream.runScript(script)
+
+    // A lack of room is reported as SQLITE_BUSY, which would deny that the earlier statements are committed.
+    await this.memory.withoutStopping(() => this.stream.runScript(script))
   }
 
   /** Counts a statement or a request, and says whether the member must first have a turn. */
