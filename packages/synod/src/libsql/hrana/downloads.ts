@@ -56,10 +56,10 @@ export class Downloads {
   }
 
   /** Call it periodically. A client that does not read its response must not keep the memory from those that wait. */
-  review(elapsedMs: number): void {
+  review(elapsedMs: number, isMemoryAwaited: boolean): void {
     for (const download of this.unsent) {
       download.silentMs += elapsedMs
-      if (download.silentMs > this.limits.stallMs && this.budget.waiting > 0) this.drop(download)
+      if (download.silentMs > this.limits.stallMs && isMemoryAwaited) this.drop(download)
     }
   }
 

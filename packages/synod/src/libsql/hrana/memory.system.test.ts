@@ -267,6 +267,16 @@ test('a client that does not read its response loses it once others wait for the
   await expect(text(unread)).rejects.toThrow('aborted')
 })
 
+test('the unread response to a large request is dropped once uploads wait for its room', async () => {
+  const url = await servedWithLimits({ uploadBytes: mebibyte, stallMs: 500 })
+  const unread = await responseTo(begin(url).end(bodyOf(largeValue) + ' '.repeat(mebibyte)))
+
+  const outcomes = await unlessBlocked(new RawStream(url).run(insertOf(500_000)))
+
+  expect(outcomes).toEqual(['ok'])
+  await expect(text(unread)).rejects.toThrow('aborted')
+})
+
 test('unread responses of transactions that had the lock do not exceed the budget either', async () => {
   const url = await servedWithLimits({ budgetBytes: 30 * mebibyte, stallMs: Infinity })
   const statements = ['BEGIN', largeValue, 'COMMIT']

@@ -18,6 +18,9 @@ export class Traffic {
   /** Time is counted in calls, so that a pause of this process does not make its clients look stalled. */
   review(periodMs: number): void {
     this.uploads.review(periodMs)
-    this.downloads.review(periodMs)
+
+    // A request's body counts as an upload until its response has been read.
+    const isMemoryAwaited = this.quota.budget.waiting > 0 || this.uploads.waiting > 0
+    this.downloads.review(periodMs, isMemoryAwaited)
   }
 }
