@@ -85,7 +85,7 @@ export function encodeBaton({ session, place, ...flags }: Baton): string {
  */
 export function peekBaton(body: Uint8Array): Baton {
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length)
-  const key = bytes.indexOf('"baton"')
+  const key = positionOfKey(bytes)
   const field = key === -1 ? '' : bytes.toString('latin1', key, key + 2 * lengthMax)
   const text = /^"baton"\s*:\s*"([^"]*)"/.exec(field)?.[1]
 
@@ -96,6 +96,21 @@ export function peekBaton(body: Uint8Array): Baton {
     if (error instanceof Malformed) return firstBaton
     throw error
   }
+}
+
+const space = 0x20
+const colon = 0x3a
+
+/** An argument before the baton may have the same text as its key. */
+function positionOfKey(json: Buffer): number {
+  const key = '"baton"'
+
+  for (let start = json.indexOf(key); start !== -1; start = json.indexOf(key, start + key.length)) {
+    let next = start + key.length
+    while (next < json.length && json.readUInt8(next) <= space) next++
+    if (json[next] === colon) return start
+  }
+  return -1
 }
 
 /** Throws `Malformed`. */
