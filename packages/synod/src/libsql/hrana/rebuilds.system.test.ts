@@ -48,6 +48,7 @@ describe('the DROP TABLE of a rebuild with foreign keys on is refused', () => {
       `CREATE TABLE other (ID INTEGER PRIMARY KEY, title TEXT NOT NULL, views INTEGER, added);
        INSERT INTO other SELECT id, ifnull(title, ''), views, 0 FROM posts; ${drop}`,
     ],
+    ['a marked name with a number', `CREATE TABLE posts_new_3fa9c2 AS SELECT id FROM posts; ${drop}`],
     ['a temporary copy', `CREATE TEMP TABLE saved AS SELECT * FROM posts; ${drop}`],
     ['a backup table', `CREATE TABLE saved AS SELECT * FROM posts; VACUUM; ${drop}`],
     [
@@ -133,6 +134,7 @@ describe('a table is dropped', () => {
     ['without a copy', blog],
     ['beside a similar table', blog + like('pages', "(1, 'b', '10'), (2, NULL, '20')")],
     ['beside a similar table with a longer name', blog + like('posts_templates', "(1, 'b', '10')")],
+    ['beside a table whose name only contains a marker', blog + like('posts_backup_codes', "(1, 'b', '10')")],
     ['beside a table with more rows', blog + like('pages', `${sameRows}, (3, 'c', '30')`)],
     ['beside an older table with the same rows', like('pages', sameRows) + blog],
     ['beside a table that shares only the IDs', `${blog} CREATE TABLE likes AS SELECT id FROM posts`],

@@ -58,8 +58,11 @@ const candidatesSql = `
     AND other.type = 'table' AND other.rootpage > 0 AND (other.schema = 'temp' OR other.position > original.rowid)
   GROUP BY other.schema, other.name`
 
-/** Matches what tools and people add to a table's name for its copy, as in `__new_posts` or `_alembic_tmp_posts`. */
-const copyMarker = /(?<![a-z])(?:new|old|tmp|temp|temporary|copy|backup|bak)(?![a-z])/
+/**
+ * Matches what tools and people add to a table's name for its copy, as in `__new_posts` or `_alembic_tmp_posts`. Only a
+ * date or a hexadecimal number may follow the word, because `user_backup_codes` is not a copy of `user`.
+ */
+const copyMarker = /(?<![a-z])(?:new|old|tmp|temp|temporary|copy|backup|bak)(?![a-z])[^g-z]*$/
 
 /** SQLITE_MISUSE */
 const refusalCode = 21
