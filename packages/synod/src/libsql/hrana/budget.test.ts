@@ -8,11 +8,28 @@ test('claims are granted in their order, and a small one does not pass a large o
 
   void budget.claim(large, 8)
   void budget.claim(small, 2)
-  const whileHeld = [large.bytes, small.bytes, budget.tryResize(budget.newShare(), 1)]
+  const whileHeld = [large.bytes, small.bytes]
   budget.resize(holder, 0)
 
-  expect(whileHeld).toEqual([0, 0, false])
+  expect(whileHeld).toEqual([0, 0])
   expect([large.bytes, small.bytes, budget.used]).toEqual([8, 2, 10])
+})
+
+test('new shares get only the room that the oldest claim will not need', () => {
+  const budget = new Budget(10)
+  const [holder, large, first, second] = [budget.newShare(), budget.newShare(), budget.newShare(), budget.newShare()]
+  budget.resize(holder, 4)
+  void budget.claim(large, 7)
+
+  const attempts = [
+    budget.tryResize(first, 2),
+    budget.tryResize(second, 2),
+    budget.tryResize(first, 4),
+    budget.tryResize(second, 1),
+  ]
+  budget.resize(holder, 0)
+
+  expect([attempts, large.bytes]).toEqual([[true, false, false, true], 7])
 })
 
 test('a share is empty while it waits, so two that want to grow do not block each other', () => {

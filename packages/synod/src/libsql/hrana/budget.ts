@@ -12,8 +12,10 @@ interface Claim {
 export class Budget {
   readonly size: number
   used = 0
-  /** The oldest is first, and no later one passes it. */
+  /** They are granted in their order. */
   private readonly claims = new Map<Share, Claim>()
+  /** The shares that have begun while a claim was waiting. */
+  private readonly overtakers = new Set<Share>()
 
   constructor(size: number) {
     this.size = size
@@ -29,15 +31,17 @@ export class Budget {
 
   /** Changes a share at once, even if that overdraws the budget. */
   resize(share: Share, bytes: number): void {
+    if (bytes === 0) this.overtakers.delete(share)
+    else if (share.bytes === 0 && this.claims.size > 0) this.overtakers.add(share)
+
     this.used += bytes - share.bytes
     share.bytes = bytes
     this.grantClaims()
   }
 
-  /** Like `resize`, but only if there is room. An empty share may not pass those that wait. */
+  /** Like `resize`, but only if there is room, and the oldest claim does not need it. */
   tryResize(share: Share, bytes: number): boolean {
-    const mustQueue = share.bytes === 0 && this.claims.size > 0
-    const isPossible = bytes <= share.bytes || (!mustQueue && this.hasRoom(share, bytes))
+    const isPossible = bytes <= share.bytes || (this.hasRoom(share, bytes) && !this.delaysOldestClaim(share, bytes))
 
     if (isPossible) this.resize(share, bytes)
     return isPossible
@@ -62,6 +66,17 @@ export class Budget {
   private hasRoom(share: Share, bytes: number): boolean {
     const others = this.used - share.bytes
     return others === 0 || others + bytes <= this.size
+  }
+
+  /** The claim must fit beside all its overtakers, so that it waits only for the shares that were there before it. */
+  private delaysOldestClaim(share: Share, bytes: number): boolean {
+    const [oldest] = this.claims.values()
+    const isOvertaking = share.bytes === 0 || this.overtakers.has(share)
+    if (oldest === undefined || !isOvertaking) return false
+
+    let overtakingBytes = bytes - share.bytes
+    for (const overtaker of this.overtakers) overtakingBytes += overtaker.bytes
+    return overtakingBytes + oldest.bytes > this.size
   }
 
   private grantClaims(): void {

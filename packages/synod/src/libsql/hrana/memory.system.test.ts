@@ -159,6 +159,19 @@ test('small requests and the holder of the write lock do not wait for the budget
   expect([outsideTransaction, inTransaction, afterSmallRequest]).toEqual([['0'], ['ok', '1'], ['1']])
 })
 
+test('a modest result does not wait behind two writes that each need a reserve, and wait for the lock', async () => {
+  const url = await servedWithLimits(limitsFor(1024 * mebibyte))
+  const holder = new RawStream(url)
+  await holder.run('BEGIN')
+  const writes = [1, 2].map(() => new RawStream(url).run(`${insertOf(50_000)} RETURNING rowid`))
+  await until(url, waiting).toBe(1)
+
+  const read = await unlessBlocked(new RawStream(url).run('SELECT 1, zeroblob(50000)'))
+
+  expect([read, await metricOf(url, waiting), await holder.run('COMMIT')]).toEqual([['1'], 1, ['ok']])
+  expect((await Promise.all(writes)).flat().toSorted()).toEqual(['1', '2'])
+})
+
 test('a request whose caller goes while it waits for the budget is not run', async () => {
   const url = await servedWithLimits(small)
   const holder = await exhaust(url)
