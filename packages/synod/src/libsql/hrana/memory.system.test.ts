@@ -96,13 +96,15 @@ test('queries that together need ten times the budget all get their rows', async
   expect(new Set(results.map(({ rows }) => rows.length))).toEqual(new Set([15_000]))
 })
 
-test('a write that has found no room for its rows is applied once', async () => {
-  const client = remote(await servedWithLimits(small))
-  const insert = `${numbers} INSERT INTO t SELECT n FROM numbers RETURNING v`
+test.for([
+  ['alone', execute],
+  ['in a batch', batchOf],
+] as const)('a write that has found no room for its rows is applied once %s', async ([, requestOf]) => {
+  const stream = new RawStream(await servedWithoutRoom())
 
-  await Promise.all([1, 2, 3].flatMap(() => [client.execute(insert), client.batch([insert], 'write')]))
+  await stream.pipeline(requestOf(`${numbers} INSERT INTO t SELECT n FROM numbers RETURNING v`))
 
-  expect((await client.execute(count)).rows[0]?.[0]).toBe(6 * 15_000)
+  expect(await stream.run(count)).toEqual(['15000'])
 })
 
 test('a batch that has found no room runs again with the counters that it had before', async () => {
