@@ -49,6 +49,9 @@ const mistakes = [
   "SELECT json('{')",
 ]
 
+/** Three rows with this value are too much for a trial, so their query moves to a thread. */
+const wideText = `'${'w'.repeat(25_000)}' AS wide`
+
 /** These depend only on the rows of one area. */
 export function queryOfRows(context: Context): string {
   const { draw, area } = context
@@ -56,6 +59,9 @@ export function queryOfRows(context: Context): string {
 
   return oneOf(draw, [
     [4, () => `SELECT * FROM ${source}${maybe(draw, 0.5, 'ORDER BY label, id', 'ORDER BY amount DESC LIMIT 3')}`],
+    [2, () => `SELECT * FROM ${source} WHERE id > ${anyKey(draw)}${maybe(draw, 0.5, 'ORDER BY id DESC LIMIT 3')}`],
+    [1, () => `SELECT x.id, y.label FROM ${source} x LEFT JOIN ${anySource(context)} y ON y.id = x.parent`],
+    [1, () => `SELECT id, label, ${wideText} FROM ${source}`],
     [2, () => `SELECT count(*), total(amount), max(label), group_concat(id) FROM ${source}`],
     [1, () => `SELECT label, count(*), typeof(amount) FROM ${source} GROUP BY label`],
     [1, () => `SELECT x.id, y.label FROM ${source} x JOIN ${anySource(context)} y ON y.id = x.parent`],

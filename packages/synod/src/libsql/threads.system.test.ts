@@ -10,7 +10,8 @@ import type { Config } from './config.ts'
 
 // Goal: what a user sees of slow statements. Method: real members and threads, and a gate that holds a statement.
 
-const all = 'SELECT v FROM t'
+/** The filter makes it run on a thread. */
+const all = 'SELECT v FROM t WHERE v IS NOT NULL'
 
 async function clientWithRow(config: Config = { data: folder() }): Promise<Client> {
   const client = open(config)

@@ -130,6 +130,9 @@ export const incrementCounter = 'UPDATE counter SET value = value + 1 WHERE id =
 /** A short query, which needs no thread. */
 export const selectCounter = 'SELECT value AS counter FROM counter WHERE id = 1'
 
+/** Has the same result, but reads the whole table, in a trial. */
+export const scanCounter = 'SELECT value AS counter FROM counter'
+
 /** A write that fails. SQLite's message quotes the invalid JSON path, which holds the last entry's place and mark. */
 export const failWithState: string = `INSERT INTO ledger (id, action)
   SELECT 'failure', json_extract('{}', 'state ' || place || ' ' || mark) ${lastEntry}`

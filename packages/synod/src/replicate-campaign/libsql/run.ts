@@ -4,6 +4,7 @@ import { Checks } from '../checks.ts'
 import { demandNoRepair } from '../repairs.ts'
 import { failureOf, memberNames, playToEnd, type Run } from '../run.ts'
 import { Timeline } from '../timeline.ts'
+import { WatchedPaths } from '../watched-paths.ts'
 import { archiverWith } from '../../replicate/archive/archiver.ts'
 import { ArchiveTrial } from './archive.ts'
 import type { LibsqlCoverageGoal, LibsqlGuarantee } from './guarantees.ts'
@@ -31,7 +32,10 @@ export async function runLibsqlPlan(
   const timeline = new Timeline(() => replicas.now, beat)
   const archive = plan.archive && new ArchiveTrial(plan.archive, plan.seed, () => trial)
   const slowStatements = plan.hasThreads ? new SlowStatements(() => trial) : undefined
-  const statementOptions = { startThread: slowStatements?.startThread, ...plan.limits.storage }
+  const paths = new WatchedPaths((path) => {
+    if (path === 'query_on_trial') checks.count('queries that succeeded in a trial')
+  })
+  const statementOptions = { startThread: slowStatements?.startThread, paths, ...plan.limits.storage }
 
   const replicas: LibsqlReplicas = new SimulatedReplicas(
     {

@@ -7,7 +7,7 @@ import { present } from '../../core/index.ts'
 import { chooseFrom, expectError, recordCall, type Attempt, type Caller, type Program } from './caller.ts'
 import type { Call, Outcome } from './history.ts'
 import { appendAfter, appendBlindly, observationsOf, schemaChanges, selectMatches, selectState } from './ledger.ts'
-import { selectCounter, statementsOf, type Action, type Observation } from './ledger.ts'
+import { scanCounter, selectCounter, statementsOf, type Action, type Observation } from './ledger.ts'
 import { recordRead } from './lone-calls.ts'
 
 /** What a program needs of its transaction. */
@@ -94,6 +94,7 @@ export async function recordReadTransaction(
 
     // A short query and one that may be slow run on different connections.
     before.push(...observationsOf(await transaction.execute(selectCounter)))
+    before.push(...observationsOf(await transaction.execute(scanCounter)))
     await readState(transaction, before)
 
     await transaction.commit()

@@ -38,6 +38,8 @@ export const pagesCoverageGoals = [
   "queries beside their client's transaction",
   'queries on a view of an earlier state',
   'queries on threads',
+  'queries that moved from a trial to a thread',
+  'queries that succeeded in a trial',
   'results that were too large',
   'snapshots that were installed',
   'statements that needed a lost temporary object',

@@ -9,6 +9,7 @@ import { isLocalError } from '../../sqlite/node-sqlite.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
 import { reopenedFailure } from '../../sqlite/pages/sql/failures.ts'
 import { simulatedThreads, type SimulatedThread, type StatementTiming } from '../libsql/simulated-threads.ts'
+import { WatchedPaths } from '../watched-paths.ts'
 import type { Accident } from './plan.ts'
 import type { Observed, State } from './reference.ts'
 import { createsTemporaryObject, type Script } from './scripts.ts'
@@ -109,7 +110,7 @@ export class Host {
   }
 
   private open(): LibsqlStorage {
-    const { plan, clock } = this.trial
+    const { plan, clock, checks } = this.trial
     const newThread = simulatedThreads({ sleep: clock.sleep, timingOf: () => this.drawTiming() })
 
     const startThread = async (): Promise<SimulatedThread> => {
@@ -117,8 +118,13 @@ export class Host {
       this.threads.push(thread)
       return thread
     }
+    const paths = new WatchedPaths((path) => {
+      if (path === 'query_on_trial') checks.count('queries that succeeded in a trial')
+      if (path === 'query_after_trial') checks.count('queries that moved from a trial to a thread')
+    })
+
     const warn = (message: string): void => this.warned(message)
-    return openStorage(this.volume.path, { ...silent, warn, error: warn }, { ...plan.limits, startThread })
+    return openStorage(this.volume.path, { ...silent, warn, error: warn }, { ...plan.limits, startThread, paths })
   }
 
   /** A few statements take so long that the member copies its database to get rid of them. */

@@ -29,6 +29,9 @@ const generalQueries = [
   'PRAGMA application_id',
 ]
 
+/** It makes a value that is too large for a trial, so on a view it moves to a thread. */
+const largeValueQuery = `SELECT '${'m'.repeat(2 ** 16)}' || rowid > '' AS isPresent FROM t LIMIT 1`
+
 const tablesQuery = `SELECT name, wr FROM pragma_table_list
   WHERE schema = 'main' AND type IN ('table', 'virtual') AND name <> 'sqlite_schema' ORDER BY name`
 
@@ -72,6 +75,8 @@ export class Reference {
       const columns = lacksRowid === 1n ? '*' : 'rowid, *'
       return name === 't' ? longValuesQuery : `SELECT ${columns} FROM ${identifier(String(name))} ORDER BY 1`
     })
+    if (tableQueries.includes(longValuesQuery)) tableQueries.push(largeValueQuery)
+
     return [...generalQueries, ...tableQueries].map((sql) => executeIn(reader, { sql, values: [] }))
   }
 

@@ -12,6 +12,9 @@ import { withDatabase } from '../node-sqlite.ts'
 // Goal: a write on a thread harms nobody, even if it is given up or never ends. See "Threads" in README.md.
 // Method: two storages with real threads and files. A gate holds the statement for as long as the test needs.
 
+/** The filter makes it run on a thread. */
+const scan = 'SELECT v FROM t WHERE v IS NOT NULL'
+
 function autocommit(): SqlContext {
   return contextOf(new SqlSession(), true)
 }
@@ -61,10 +64,10 @@ test('a slow write runs once on a thread, and reads see the applied state until 
 
   const proposing = maker.proposeSlow(updateAt(gate))
   await gate.reached()
-  const duringStatement = await maker.read('SELECT v FROM t')
+  const duringStatement = await maker.read(scan)
   gate.open()
   const entries = await proposing
-  const whilePending = await maker.read('SELECT v FROM t')
+  const whilePending = await maker.read(scan)
   commit(entries)
 
   expect([duringStatement, whilePending]).toEqual([[['replicated']], [['replicated']]])
@@ -113,7 +116,7 @@ test('a read does not see what a thread has committed before the member knows of
   await ended
 
   expect(await reading).toEqual([['replicated']])
-  expect(await maker.read('SELECT v FROM t')).toEqual([['replicated']])
+  expect(await maker.read(scan)).toEqual([['replicated']])
 })
 
 test.each([
@@ -201,7 +204,7 @@ test('a member copies its database to get rid of a discarded write that does not
   gate.open()
   await ended
   expect(maker.select('SELECT v FROM t')).toEqual([['REPLICATED'], ['NEXT']])
-  expect(await rowsIn(view, 'SELECT v FROM t')).toEqual([['replicated']])
+  expect(await rowsIn(view, scan)).toEqual([['replicated']])
   view.close()
   expect(maker.finalBytes().equals(follower.finalBytes())).toBe(true)
   await threads.exited()
@@ -221,7 +224,7 @@ test('a copy ends the views of earlier commits, and lets the reads go on that ha
   await leaveStatementBehind(maker)
 
   expect(await waiting).toEqual([['second']])
-  await expect(rowsIn(view, 'SELECT v FROM t')).rejects.toThrow('has had to empty its WAL')
+  await expect(rowsIn(view, scan)).rejects.toThrow('has had to empty its WAL')
 })
 
 test('a write that ends just as the member moves to a copy runs no checkpoint', async () => {
@@ -318,7 +321,7 @@ test('the thread for writes, with its temporary tables, stays in use after anoth
   commit(await maker.proposeSlow("CREATE TEMP TABLE notes AS SELECT 'kept on ' AS v", contextOf(session)))
 
   threads.isForbidden = true
-  await maker.read('SELECT v FROM t')
+  await maker.read(scan)
   commit(await maker.proposeSlow(`UPDATE t SET v = (SELECT v FROM notes) || ${gate.sql}`, contextOf(session)))
 
   expect([maker.value('SELECT v FROM t'), threads.started.length]).toEqual(['kept on thread', 1])

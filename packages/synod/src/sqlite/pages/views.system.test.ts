@@ -5,11 +5,13 @@ import { GatedThreads, skipTime } from '../../../test/fixtures/sqlite/gated-thre
 import { chunksOf, insertPages, PagePair, rowsIn, type PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
 import { ViewEnded, type SqlView } from '../interactive/contract.ts'
 import type { StatementOptions } from './page-storage.ts'
+import { WorkerThread } from './threads/sql-thread.ts'
 
 // Goal: a view shows one applied state or fails, and delays checkpoints only within its limits. See "Threads" in README.md.
 // Method: two storages with real threads and files. A gate holds a query for as long as the test needs.
 
-const scan = 'SELECT v FROM t'
+/** The filter makes it run on a thread. */
+const scan = 'SELECT v FROM t WHERE v IS NOT NULL'
 const lookup = 'SELECT v FROM t WHERE rowid = 1'
 
 /** A checkpoint of this many pages runs on a thread. */
@@ -76,7 +78,7 @@ test('many views each keep their own state and schema', async () => {
 
   for (const [number, view] of [...views.entries()].toReversed()) {
     const expected = [[`state ${number}`, ...numbers.slice(0, number + 1).map(() => null)]]
-    expect(await rowsIn(view, 'SELECT * FROM t')).toEqual(expected)
+    expect(await rowsIn(view, 'SELECT * FROM t WHERE v IS NOT NULL')).toEqual(expected)
     expect(await rowsIn(view, 'SELECT * FROM t WHERE rowid = 1')).toEqual(expected)
   }
 })
@@ -223,6 +225,20 @@ test.each(['a restart', 'a snapshot'])(
     expect(maker.finalBytes().equals(follower.finalBytes())).toBe(true)
   },
 )
+
+test('a query on a thread blocks the member for one request if there is a new commit, and otherwise for none', async () => {
+  const { maker, write } = new PagePair()
+  await maker.read(scan)
+  const call = vi.spyOn(WorkerThread.prototype, 'call')
+  onTestFinished(() => call.mockRestore())
+
+  await maker.read(scan)
+  expect(call).toHaveBeenCalledTimes(0)
+
+  write("INSERT INTO t VALUES ('new')")
+  expect(await maker.read(scan)).toContainEqual(['new'])
+  expect(call).toHaveBeenCalledTimes(1)
+})
 
 test('queries get more threads while the first ones are busy', async () => {
   const threads = new GatedThreads()

@@ -241,18 +241,23 @@ export class DatabaseFile {
 
   /**
    * Begins a read transaction that sees a commit since the last checkpoint. `isWriting` says that one of the member's
-   * own connections may have the write lock.
+   * own connections may have the write lock. `begin` can send other statements along with `beginReadSql`.
    *
    * Returns false if that commit cannot be shown, or not before the statement of `writingThread` has ended.
    */
-  beginRead(db: Connection, header: IndexHeader, isWriting: boolean): boolean {
+  beginRead(
+    db: Connection,
+    header: IndexHeader,
+    isWriting: boolean,
+    begin = (): void => db.exec(beginReadSql),
+  ): boolean {
     const { writingThread } = this
     const { index } = this.files.opened
-    if (writingThread?.statement !== undefined) return this.beginReadBesideThread(db, header)
+    if (writingThread?.statement !== undefined) return this.beginReadBesideThread(db, header, begin)
 
     const newest = writingThread === undefined ? this.header : index.readHeader(this.header)
     if (header === newest) {
-      db.exec(beginReadSql)
+      begin()
       return true
     }
     if (!this.canShowEarlier(header)) return false
@@ -260,7 +265,7 @@ export class DatabaseFile {
     const hasLocked = this.lockUnlessOurs(isWriting)
     try {
       index.writeHeader(header)
-      db.exec(beginReadSql)
+      begin()
     } finally {
       index.writeHeader(newest)
       if (hasLocked) this.files.unlock()
@@ -277,11 +282,11 @@ export class DatabaseFile {
   }
 
   /** A writer that saw an earlier header in the index would overwrite committed frames, so only the newest can be read. */
-  private beginReadBesideThread(db: Connection, header: IndexHeader): boolean {
+  private beginReadBesideThread(db: Connection, header: IndexHeader, begin: () => void): boolean {
     const isNewest = (): boolean => this.files.opened.index.readHeader(header) === header
     if (!isNewest()) return false
 
-    db.exec(beginReadSql)
+    begin()
     if (isNewest()) return true
 
     db.exec('COMMIT')

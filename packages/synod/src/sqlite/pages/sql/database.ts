@@ -39,6 +39,8 @@ export interface Database {
   exec(sql: string): void
   /** Runs one of Synod's own statements, and keeps it prepared. */
   rows(sql: string): SqlValue[][]
+  /** Like `exec` and then `rows`, with only one request to another thread. */
+  rowsAfter(script: string, sql: string): SqlValue[][]
   /** Throws if another statement follows the first. */
   prepare(sql: string): NativeStatement
   /** Like `prepare`, for a statement for which that may take long. */
@@ -97,6 +99,11 @@ export class LocalDatabase implements Database {
       this.ownStatements.set(sql, native)
     }
     return native.all()
+  }
+
+  rowsAfter(script: string, sql: string): SqlValue[][] {
+    this.exec(script)
+    return this.rows(sql)
   }
 
   prepare(sql: string): NativeStatement {

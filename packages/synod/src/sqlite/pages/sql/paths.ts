@@ -8,6 +8,8 @@ const paths = [
   'query_at_once',
   'query_on_own_connection',
   'query_on_view',
+  'query_on_trial',
+  'query_after_trial',
   'query_on_thread',
   'query_as_write',
   'write_at_once',

@@ -9,6 +9,7 @@ import { initialSessionState, type SessionState } from '../../interactive/sessio
 import { connectionSettings, hasEffect } from '../../interactive/statement-kind.ts'
 import { isCorruption, sqliteConstants } from '../../node-sqlite.ts'
 import { foldCase } from '../../statements/sql-tokens.ts'
+import { beginReadSql } from '../file/opened.ts'
 import { showSameCommit, type IndexHeader } from '../file/wal-index.ts'
 import { withCallsReplaced } from './counter-calls.ts'
 import { counterFunctions, type Counter, type CounterValues } from './counters.ts'
@@ -141,12 +142,13 @@ export class SqlConnection {
    * Notes that the connection has moved on to this commit, at which a read of it must begin or have begun. Returns false
    * if it has not, because a virtual table or an extension has left an earlier read open, as R*Tree can after a rollback.
    * SQLite then keeps showing the old state without any error, but also keeps the connection's `data_version`.
+   * `knownDataVersion` is what `restartRead` has returned for that read.
    */
-  tryAdvanceTo(header: IndexHeader): boolean {
+  tryAdvanceTo(header: IndexHeader, knownDataVersion?: bigint): boolean {
     const { lastSeen } = this
     if (lastSeen !== undefined && isSameHeader(lastSeen.header, header)) return true
 
-    const dataVersion = this.pragma('data_version')
+    const dataVersion = knownDataVersion ?? this.pragma('data_version')
     if (dataVersion === lastSeen?.dataVersion) return showSameCommit(lastSeen.header, header)
 
     this.lastSeen = { header, dataVersion }
@@ -176,6 +178,15 @@ export class SqlConnection {
 
     this.db.exec('COMMIT')
     this.renewDeferral()
+  }
+
+  /** Ends the open read, if any, and begins another, with one request to a thread. Returns SQLite's `data_version`. */
+  restartRead(): bigint {
+    // The client's pragma must be repeated in between, and its text cannot be joined to others.
+    if (this.settings.has(deferral)) this.endRead()
+
+    const script = this.db.isTransaction ? `COMMIT; ${beginReadSql}` : beginReadSql
+    return this.db.rowsAfter(script, 'PRAGMA data_version')[0]?.[0] as bigint
   }
 
   close(): void {

@@ -25,7 +25,9 @@ export interface ThreadData {
 
 export type Request = { readonly connection: number } & (
   | { readonly type: 'open'; readonly path: string; readonly options: object; readonly extensions: Extensions }
-  | { readonly type: 'exec' | 'rows'; readonly sql: string }
+  | { readonly type: 'exec'; readonly sql: string }
+  /** The script runs first. */
+  | { readonly type: 'rows'; readonly script?: string; readonly sql: string }
   /** The thread keeps the statement under this number until it gets `finalize`, to which it sends no response. */
   | { readonly type: 'prepare'; readonly statement: number; readonly sql: string }
   | { readonly type: 'finalize'; readonly statement: number; readonly isSilent: true }
@@ -177,7 +179,8 @@ export const program: string = `
       connections.set(connection, { db, statements: new Map(), ownStatements: new Map() })
     },
     exec: ({ db }, { sql }) => db.exec(sql),
-    rows({ db, ownStatements }, { sql }) {
+    rows({ db, ownStatements }, { script, sql }) {
+      if (script !== undefined) db.exec(script)
       if (!ownStatements.has(sql)) ownStatements.set(sql, prepare(db, sql))
       return ownStatements.get(sql).all()
     },

@@ -36,14 +36,18 @@ export class ReadThread {
     if (this.reader !== undefined && !isFit(this.reader, view.settings, view.schemaId)) this.reader.close()
     if (this.reader?.db.isOpen !== true) this.reader = newReader(this.file.connectOn(this.thread, { readOnly: true }))
     const { reader } = this
-    const isReadOpen = this.header === header && reader.db.isTransaction
-    if (isReadOpen && reader.hasForeignKeys === view.hasForeignKeys) return reader
 
-    this.endRead()
+    if (reader.hasForeignKeys !== view.hasForeignKeys) this.endRead()
     reader.useForeignKeys(view.hasForeignKeys)
+    if (this.header === header && reader.db.isTransaction) return reader
+
+    // The member blocks for each request, so there is only one.
+    let dataVersion: bigint | undefined
+    const restart = (): void => void (dataVersion = reader.restartRead())
+    if (!this.file.beginRead(reader.db, header, isWriting, restart)) return undefined
+
     this.header = header
-    if (!this.file.beginRead(reader.db, header, isWriting)) return undefined
-    if (reader.tryAdvanceTo(header)) return reader
+    if (reader.tryAdvanceTo(header, dataVersion)) return reader
 
     reader.close()
     return this.at(header, view, isWriting)

@@ -71,6 +71,10 @@ export class RemoteDatabase implements Database {
     return this.call({ type: 'rows', connection: this.connection, sql }) as SqlValue[][]
   }
 
+  rowsAfter(script: string, sql: string): SqlValue[][] {
+    return this.call({ type: 'rows', connection: this.connection, script, sql }) as SqlValue[][]
+  }
+
   prepare(sql: string): NativeStatement {
     const request = this.preparationOf(sql)
     return this.statementFrom(request, this.call(request) as Description)
