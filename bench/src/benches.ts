@@ -84,6 +84,14 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'synod/libsql at a URL: CPU time for a read against a bare HTTP server, and writes against PostgreSQL',
     run: async (options) => (await import('./url/main.ts')).main(options),
   },
+  mixed: {
+    about: 'synod/libsql against PostgreSQL under a mix of joins and writes, embedded and at a URL: rates and latency',
+    run: async (options) => (await import('./libsql/mixed-load.ts')).main(options),
+  },
+  dqlite: {
+    about: 'synod/libsql against dqlite: reads, inserts and transactions',
+    run: async (options) => (await import('./dqlite/main.ts')).main(options),
+  },
   archive: {
     about: 'throughput with an archive, the writes that a total loss costs, and the memory and time of a restore',
     run: async (options) => (await import('./archive/main.ts')).main(options),

@@ -40,6 +40,8 @@ test.each([
   { line: 'replicate --rounds 0', reason: '--rounds is 0: expected a positive integer' },
   { line: 'execution --only prisma', reason: '--only names prisma: expected one of drizzle, insert, collections' },
   { line: 'libsql --rows delete', reason: '--rows names delete: expected one of transaction-leader' },
+  { line: 'url --against /nowhere', reason: '--against: /nowhere/packages/synod/src/api/libsql.ts is missing' },
+  { line: 'dqlite --profile profiles', reason: "--profile: dqlite's members are not Node.js processes" },
   { line: 'real-size --only vacuum', reason: '--only names vacuum: expected one of reports, read-transaction' },
   { line: 'failover --round 1', reason: "Unknown option '--round'" },
   { line: 'capacity --keys 1e12', reason: '--keys is 1000000000000: they need about' },

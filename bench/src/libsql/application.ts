@@ -7,12 +7,13 @@ import { median } from '../median.ts'
 import { forkMember, stopMembers } from '../replicate/forked-members.ts'
 import type { Timing } from '../replicate/timed-calls.ts'
 import type { CallerSettings, Methods } from './caller-process.ts'
+import type { Sample } from './mix.ts'
 import { placeMembers } from './placements.ts'
 import { remoteCall } from './remote-methods.ts'
-import type { Access, WorkloadName } from './workloads.ts'
+import { invoicesPerAccount, type Access, type WorkloadName } from './workloads.ts'
 
 export interface Load extends Access {
-  readonly workload: WorkloadName
+  readonly workload: WorkloadName | 'mixed'
   readonly callers: number
   /** The members in which the callers run. With `all`, they are divided evenly. */
   readonly on: 'leader' | 'follower' | 'all'
@@ -22,6 +23,8 @@ export interface Load extends Access {
 export interface Measurement extends Timing {
   /** The CPU time of all the application's main threads for each call, in microseconds. */
   readonly cpuUs: number
+  /** Each call of the mixed load. Other loads have none. */
+  readonly samples: readonly Sample[]
 }
 
 export const processCount = 3
@@ -29,11 +32,11 @@ export const processCount = 3
 const callerProgram = join(import.meta.dirname, 'caller-process.ts')
 const call = remoteCall<Methods>()
 
-/** The application's processes: three Synod members, or the processes that call PostgreSQL or a URL. */
+/** The application's processes: three members of Synod or dqlite, or the processes that call PostgreSQL or a URL. */
 export class Application implements AsyncDisposable {
   private readonly processes: readonly Subprocess[]
   /** The writes that callers have seen succeed. */
-  private readonly acknowledged = { events: 0, deposits: 0 }
+  private readonly acknowledged = { events: 0, deposits: 0, raised: 0 }
 
   /** A client's `library` may be the URL of `synod/libsql` in another clone. */
   static async onSynod(
@@ -46,19 +49,25 @@ export class Application implements AsyncDisposable {
   }
 
   /** Starts members that serve HTTP on these ports of loopback. */
-  static async servingUrls(folder: string, ports: readonly number[], token: string): Promise<Application> {
+  static async servingUrls(
+    folder: string,
+    ports: readonly number[],
+    token: string,
+    library: string,
+  ): Promise<Application> {
     const placements = await placeMembers(mkdtempSync(join(folder, 'url-')))
 
     const starting = placements.map(async (place, index) => {
       const placement = { ...place, http: { listen: `127.0.0.1:${ports[index]}`, token } }
-      return fork({ kind: 'client', placement, library: 'synod/libsql' })
+      return fork({ kind: 'client', placement, library })
     })
     return new Application(await Promise.all(starting))
   }
 
-  /** Starts one process of callers. It checks the data through `port`. */
-  static async onUrl(port: number, token: string): Promise<Application> {
-    return new Application([await fork({ kind: 'url', port, token })])
+  /** Starts processes of callers. They check the data through `port`. */
+  static async onUrl(port: number, token: string, count: number = 1): Promise<Application> {
+    const starting = Array.from({ length: count }, async () => fork({ kind: 'url', port, token }))
+    return new Application(await Promise.all(starting))
   }
 
   static async onPostgres(url: string, poolSizes: readonly number[]): Promise<Application> {
@@ -68,7 +77,8 @@ export class Application implements AsyncDisposable {
     return new Application(processes)
   }
 
-  private constructor(processes: readonly Subprocess[]) {
+  /** The processes serve the methods of caller-process.ts. */
+  constructor(processes: readonly Subprocess[]) {
     this.processes = processes
   }
 
@@ -87,8 +97,9 @@ export class Application implements AsyncDisposable {
     await warnUnlessLeading(leader, 'a measurement may have had its callers on the wrong member')
 
     const calls = total(timings.map((timing) => timing.calls))
-    if (load.workload === 'insert' || load.workload === 'bare-insert') this.acknowledged.events += calls
-    if (['deposit', 'hot-deposit', 'batch'].includes(load.workload)) this.acknowledged.deposits += calls
+    const samples = timings.flatMap((timing) => timing.samples ?? [])
+    if (load.workload === 'mixed') for (const { workload } of samples) this.acknowledge(workload, 1)
+    else this.acknowledge(load.workload, calls)
 
     // Members finish at different times, so the sum of their rates would be too high.
     const longestSeconds = Math.max(...timings.map((timing) => timing.calls / timing.perSecond))
@@ -96,6 +107,7 @@ export class Application implements AsyncDisposable {
       perSecond: calls / longestSeconds,
       latency: median(timings.map(({ latency }) => latency)),
       cpuUs: (cpuAfter - cpuBefore) / calls,
+      samples,
     }
   }
 
@@ -144,6 +156,12 @@ export class Application implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await stopMembers(this.processes)
+  }
+
+  private acknowledge(workload: WorkloadName, calls: number): void {
+    if (workload === 'insert' || workload === 'bare-insert') this.acknowledged.events += calls
+    if (['deposit', 'hot-deposit', 'bare-deposit', 'batch'].includes(workload)) this.acknowledged.deposits += calls
+    if (workload === 'range-update') this.acknowledged.raised += calls * invoicesPerAccount
   }
 
   /** Waits until every member has applied all writes. Returns the CPU time that their main threads have used. */

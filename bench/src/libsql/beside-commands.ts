@@ -8,7 +8,7 @@ import { Application, type Load, type Measurement } from './application.ts'
 import { measureRow, scheduleOf, scheduleOptions, scheduleUsage, warmUp, type Schedule, type Side } from './schedule.ts'
 
 interface Figure {
-  readonly field: keyof Measurement
+  readonly field: Exclude<keyof Measurement, 'samples'>
   readonly unit: string
   readonly decimals: number
 }

@@ -1,13 +1,11 @@
-import { existsSync } from 'node:fs'
-import { resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { table } from '../engines/tables.ts'
 import { conditions } from '../machine.ts'
 import { median } from '../median.ts'
-import { readOptions, runProgram, WrongOption } from '../options.ts'
+import { readOptions, runProgram } from '../options.ts'
 import { formatMedian, ratioWithRange } from '../rounds.ts'
 import { scratchFolder } from '../scratch-folder.ts'
 import { Application, processCount, type Load } from './application.ts'
+import { againstUsage, libraryIn } from './clone.ts'
 import { poolSizes, startPostgres } from './postgres-cluster.ts'
 import { measureRow, scheduleOf, scheduleOptions, scheduleUsage, warmUp, type Schedule, type Side } from './schedule.ts'
 import type { WorkloadName } from './workloads.ts'
@@ -58,8 +56,7 @@ commit. Both run the same Drizzle code, and are loaded in turn.
 
   npm run bench -- postgres [options]
 
-${scheduleUsage(rowNames)}  --against FOLDER compare with Synod in another clone, in which npm ci has run, instead of PostgreSQL
-`
+${scheduleUsage(rowNames)}${againstUsage}`
 
 interface Options extends Schedule {
   /** The URL of `synod/libsql` in the clone of `--against`. */
@@ -74,15 +71,6 @@ export async function main(args: string[]): Promise<number> {
 function read(args: string[]): Options {
   const { against, ...values } = readOptions(args, { ...scheduleOptions, against: { type: 'string' } })
   return { ...scheduleOf(values, rowNames), otherLibrary: against === undefined ? undefined : libraryIn(against) }
-}
-
-function libraryIn(clone: string): string {
-  const source = resolve(clone, 'packages/synod/src/api/libsql.ts')
-  // Without packages of its own, a clone inside this one would run this source.
-  const missing = [source, resolve(clone, 'node_modules/synod')].find((path) => !existsSync(path))
-  if (missing === undefined) return pathToFileURL(source).href
-
-  throw new WrongOption(`--against: ${missing} is missing: name a clone of 0.3.0 or later, and run npm ci in it`)
 }
 
 async function run({ otherLibrary, ...schedule }: Options): Promise<number> {

@@ -1,6 +1,7 @@
 import { processCpuUs, startProfile, threadCpuUs } from '../cpu-profile.ts'
 import type { Placement } from '../replicate/services.ts'
-import { timeCalls, type Callers, type CountedTiming } from '../replicate/timed-calls.ts'
+import { timeCalls, type Callers } from '../replicate/timed-calls.ts'
+import { timeMix, type SampledTiming } from './mix.ts'
 import { serveMethods } from './remote-methods.ts'
 import type { Access, Database, WorkloadName } from './workloads.ts'
 
@@ -44,10 +45,16 @@ const methods = {
     return threadCpuUs()
   },
 
-  async load(load: Callers & Access & { workload: WorkloadName }): Promise<CountedTiming> {
-    const call = database.workloads(load)[load.workload]
-    if (call === undefined) throw new Error(`${settings.kind} has no workload ${load.workload}`)
-    return timeCalls(load, call)
+  async load({ workload, ...load }: Callers & Access & { workload: WorkloadName | 'mixed' }): Promise<SampledTiming> {
+    const workloads = database.workloads(load)
+
+    function callOf(name: WorkloadName): () => Promise<unknown> {
+      const call = workloads[name]
+      if (call === undefined) throw new Error(`${settings.kind} has no workload ${name}`)
+      return call
+    }
+
+    return workload === 'mixed' ? timeMix(load, async (drawn) => callOf(drawn)()) : timeCalls(load, callOf(workload))
   },
 
   async timeMigration(tables: number): Promise<number> {

@@ -1,10 +1,11 @@
 import { drizzle } from 'drizzle-orm/libsql'
 import type * as Libsql from 'synod/libsql'
 import type { Placement } from '../replicate/services.ts'
-import { insertSql } from '../replicate/sqlite-table.ts'
+import { bareSql } from './bare-sql.ts'
 import {
   drizzleWorkloads,
   eventBody,
+  randomAccount,
   readTotals,
   schemaScript,
   sqliteTables,
@@ -30,7 +31,9 @@ export async function openClient(placement: Placement, library: string): Promise
   const orm: Orm = { db: drizzle({ client }), tables: sqliteTables, forUpdate: (select) => select }
   const workloads = {
     ...drizzleWorkloads(orm),
-    'bare-insert': async () => client.execute({ sql: insertSql, args: [eventBody] }),
+    'bare-read': async () => readBalance(client, randomAccount()),
+    'bare-insert': async () => client.execute({ sql: bareSql.insert, args: [eventBody] }),
+    'bare-deposit': async () => deposit(client, randomAccount()),
   }
 
   return {
@@ -40,6 +43,22 @@ export async function openClient(placement: Placement, library: string): Promise
     totals: async () => readTotals(orm),
     timeMigration: async (tables) => timeMigration(client, tables),
   }
+}
+
+async function readBalance(client: Pick<Client, 'execute'>, account: number): Promise<number> {
+  const { rows } = await client.execute({ sql: bareSql.read, args: [account] })
+  const balance = rows[0]?.[0]
+  if (typeof balance !== 'number') throw new Error(`account ${account} is missing`)
+  return balance
+}
+
+async function deposit(client: Client, account: number): Promise<void> {
+  const transaction = await client.transaction('write')
+  const balance = (await readBalance(transaction, account)) + 1
+
+  await transaction.execute({ sql: bareSql.setBalance, args: [balance, account] })
+  await transaction.execute({ sql: bareSql.addDeposit, args: [account, balance] })
+  await transaction.commit()
 }
 
 async function timeMigration(client: Client, tables: number): Promise<number> {

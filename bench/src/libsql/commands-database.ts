@@ -3,15 +3,10 @@ import { replicate } from 'synod'
 import { drizzle } from 'synod/drizzle'
 import { sqlite } from 'synod/sqlite'
 import type { Placement } from '../replicate/services.ts'
-import { insertSql } from '../replicate/sqlite-table.ts'
+import { bareSql } from './bare-sql.ts'
 import { eventBody, schemaScript, sqliteTables, type Database, type Totals } from './workloads.ts'
 
 const { accounts, deposits } = sqliteTables
-
-const totalsSql = `SELECT
-  (SELECT count(*) FROM events) AS events,
-  (SELECT count(*) FROM deposits) AS deposits,
-  (SELECT sum(balance) FROM accounts) AS balance`
 
 /** Starts a member that has the transaction and the bare insert as declared commands. */
 export async function openCommands(placement: Placement): Promise<Database> {
@@ -19,7 +14,7 @@ export async function openCommands(placement: Placement): Promise<Database> {
     execution: 'leader',
     migrations: [schemaScript('INTEGER')],
     commands: {
-      insert: (db, body: string) => db.prepare(insertSql).run(body).changes,
+      insert: (db, body: string) => db.prepare(bareSql.insert).run(body).changes,
       deposit(db, id: number) {
         const orm = drizzle(db)
         const account = orm.select().from(accounts).where(eq(accounts.id, id)).get()
@@ -42,6 +37,6 @@ export async function openCommands(placement: Placement): Promise<Database> {
     leads: () => member.leads,
     workloads: () => workloads,
     catchUp: async () => member.read(() => undefined),
-    totals: async () => member.read((db) => db.prepare(totalsSql).get() as unknown as Totals),
+    totals: async () => member.read((db) => db.prepare(bareSql.totals).get() as unknown as Totals),
   }
 }

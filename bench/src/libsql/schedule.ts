@@ -3,7 +3,7 @@ import { positive, positiveInteger, type readOptions, someOf } from '../options.
 import { measureInTurn } from '../rounds.ts'
 import type { Application, Load, Measurement } from './application.ts'
 
-// The options and the order of measurements that the benchmarks `libsql` and `postgres` share.
+// The options and the order of measurements that the benchmarks of `synod/libsql` share.
 
 export interface Schedule {
   readonly rows: readonly string[]
@@ -19,6 +19,10 @@ export interface Side {
   readonly name: string
   readonly application: Application
   readonly load: Load
+}
+
+export interface TitledSide extends Side {
+  readonly title: string
 }
 
 export const profileSeconds = 3

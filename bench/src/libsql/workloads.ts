@@ -1,9 +1,10 @@
-import { count, eq, sql, sum } from 'drizzle-orm'
+import { count, desc, eq, sql, sum } from 'drizzle-orm'
 import { integer, sqliteTable, text, type BaseSQLiteDatabase } from 'drizzle-orm/sqlite-core'
 import { rowOf } from '../replicate/sqlite-table.ts'
 
 export const accountCount = 1000
-const invoicesPerAccount = 20
+export const invoicesPerAccount = 20
+const invoicesPerPage = 10
 
 /** The text of each inserted event. */
 export const eventBody = rowOf(256)
@@ -45,12 +46,28 @@ export function schemaScript(generatedKey: string): string {
 /**
  * - `read` selects one of the accounts by its key.
  * - `range-read` selects the invoices of an account, through an index that is not unique.
- * - `insert` adds an event through Drizzle, and `bare-insert` does so with an SQL text.
+ * - `key-join` selects an invoice by its key, together with its account.
+ * - `range-join` selects the ten largest invoices of an account, together with that account.
+ * - `insert` adds an event.
+ * - `range-update` increments the amount of each invoice of an account.
  * - `hot-deposit` is a transaction that reads the first account, increments its balance, and inserts a deposit.
  * - `deposit` does the same with a random account.
  * - `batch` increments a random account's balance and inserts a deposit, atomically, without reading.
+ * - `bare-read`, `bare-insert` and `bare-deposit` use SQL texts instead of Drizzle.
  */
-export type WorkloadName = 'read' | 'range-read' | 'insert' | 'bare-insert' | 'hot-deposit' | 'deposit' | 'batch'
+export type WorkloadName =
+  | 'read'
+  | 'range-read'
+  | 'key-join'
+  | 'range-join'
+  | 'insert'
+  | 'range-update'
+  | 'hot-deposit'
+  | 'deposit'
+  | 'batch'
+  | 'bare-read'
+  | 'bare-insert'
+  | 'bare-deposit'
 
 export type Workloads = Partial<Record<WorkloadName, () => Promise<unknown>>>
 
@@ -59,6 +76,8 @@ export interface Totals {
   readonly events: number
   readonly deposits: number
   readonly balance: number
+  /** The total by which the invoices' amounts have grown. Each begins as the invoice's ID. */
+  readonly raised: number
 }
 
 /** How callers reach a database in other processes. */
@@ -94,8 +113,12 @@ export interface Orm {
 }
 
 /** The application's code, which is the same for Synod and for PostgreSQL. */
-export function drizzleWorkloads({ db, tables, forUpdate, batch }: Orm): Workloads {
-  const { accounts, deposits, events, invoices } = tables
+export function drizzleWorkloads(orm: Orm): Workloads {
+  return { ...readWorkloads(orm), ...writeWorkloads(orm) }
+}
+
+function readWorkloads({ db, tables }: Orm): Workloads {
+  const { accounts, invoices } = tables
 
   async function read(id: number): Promise<void> {
     const [account] = await db.select().from(accounts).where(eq(accounts.id, id))
@@ -105,6 +128,36 @@ export function drizzleWorkloads({ db, tables, forUpdate, batch }: Orm): Workloa
   async function readInvoices(id: number): Promise<void> {
     const found = await db.select().from(invoices).where(eq(invoices.account, id))
     if (found.length !== invoicesPerAccount) throw new Error(`account ${id} has ${found.length} invoices`)
+  }
+
+  function selectJoined() {
+    return db.select().from(invoices).innerJoin(accounts, eq(accounts.id, invoices.account))
+  }
+
+  async function joinInvoice(id: number): Promise<void> {
+    const [found] = await selectJoined().where(eq(invoices.id, id))
+    if (found?.invoices.id !== id) throw new Error(`reading invoice ${id} returned ${JSON.stringify(found)}`)
+  }
+
+  async function joinLargestInvoices(id: number): Promise<void> {
+    const found = await selectJoined().where(eq(accounts.id, id)).orderBy(desc(invoices.amount)).limit(invoicesPerPage)
+    if (found.length !== invoicesPerPage) throw new Error(`a page of account ${id} has ${found.length} invoices`)
+  }
+
+  return {
+    read: async () => read(randomAccount()),
+    'range-read': async () => readInvoices(randomAccount()),
+    'key-join': async () => joinInvoice(randomInvoice()),
+    'range-join': async () => joinLargestInvoices(randomAccount()),
+  }
+}
+
+function writeWorkloads({ db, tables, forUpdate, batch }: Orm): Workloads {
+  const { accounts, deposits, events, invoices } = tables
+
+  async function raiseInvoices(id: number): Promise<unknown> {
+    const incremented = sql`${invoices.amount} + 1`
+    return db.update(invoices).set({ amount: incremented }).where(eq(invoices.account, id))
   }
 
   async function deposit(id: number): Promise<unknown> {
@@ -130,19 +183,29 @@ export function drizzleWorkloads({ db, tables, forUpdate, batch }: Orm): Workloa
 
   return {
     ...(batch === undefined ? {} : { batch: async () => batch(blindDeposit) }),
-    read: async () => read(randomAccount()),
-    'range-read': async () => readInvoices(randomAccount()),
     insert: async () => db.insert(events).values({ body: eventBody }),
+    'range-update': async () => raiseInvoices(randomAccount()),
     'hot-deposit': async () => deposit(1),
     deposit: async () => deposit(randomAccount()),
   }
 }
 
-export async function readTotals({ db, tables: { accounts, deposits, events } }: Orm): Promise<Totals> {
+export async function readTotals({ db, tables: { accounts, deposits, events, invoices } }: Orm): Promise<Totals> {
   const [eventRows] = await db.select({ total: count() }).from(events)
   const [depositRows] = await db.select({ total: count() }).from(deposits)
   const [balances] = await db.select({ total: sum(accounts.balance) }).from(accounts)
-  return { events: Number(eventRows?.total), deposits: Number(depositRows?.total), balance: Number(balances?.total) }
+  const [raises] = await db.select({ total: sum(sql`${invoices.amount} - ${invoices.id}`) }).from(invoices)
+
+  return {
+    events: Number(eventRows?.total),
+    deposits: Number(depositRows?.total),
+    balance: Number(balances?.total),
+    raised: Number(raises?.total),
+  }
+}
+
+function randomInvoice(): number {
+  return 1 + Math.floor(Math.random() * accountCount * invoicesPerAccount)
 }
 
 export function randomAccount(): number {

@@ -2,23 +2,19 @@ import { resolve } from 'node:path'
 import { table } from '../engines/tables.ts'
 import { Application, type Measurement } from '../libsql/application.ts'
 import { poolSizes, startPostgres } from '../libsql/postgres-cluster.ts'
-import { measureRow, profileSeconds, warmUp, type Schedule, type Side } from '../libsql/schedule.ts'
+import { measureRow, profileSeconds, warmUp, type Schedule, type TitledSide } from '../libsql/schedule.ts'
 import type { Access } from '../libsql/workloads.ts'
 import { median } from '../median.ts'
 import { formatMedian, ratioWithRange } from '../rounds.ts'
-import { callers, type Servers } from './servers.ts'
+import { callers, routes, type Servers } from './servers.ts'
 
 export const writeRows = ['insert', 'batch'] as const
 
 type WriteRow = (typeof writeRows)[number]
 
-interface TitledSide extends Side {
-  readonly title: string
-}
-
 /** Prints the rates of the same Drizzle code at the members' URLs and on PostgreSQL. */
 export async function compareWrites(rows: readonly WriteRow[], servers: Servers, schedule: Schedule): Promise<void> {
-  const { members, ports, leaderPort, token } = servers
+  const { members, leaderPort, token } = servers
   await using postgresServers = await startPostgres()
   await using postgres = await Application.onPostgres(postgresServers.url, poolSizes)
   await using remote = await Application.onUrl(leaderPort, token)
@@ -34,9 +30,7 @@ export async function compareWrites(rows: readonly WriteRow[], servers: Servers,
       ...poolSizes.map((size) =>
         side(`postgres-${size}`, `PostgreSQL, ${size} connections`, postgres, { poolSize: size }),
       ),
-      side('on-leader', 'Synod, on the leader', remote, { driver: 'minimal', ports: [leaderPort] }),
-      side('on-all', 'Synod, on all members', remote, { driver: 'minimal', ports }),
-      side('libsql', 'Synod, on all members, with `@libsql/client`', remote, { driver: 'libsql', ports }),
+      ...routes.map(({ name, title, accessTo }) => side(name, `Synod, ${title}`, remote, accessTo(servers))),
     ]
   }
 
@@ -56,7 +50,7 @@ export async function compareWrites(rows: readonly WriteRow[], servers: Servers,
 
 /** PostgreSQL's sides come first, and the ratios compare with the faster of them. */
 function print(row: WriteRow, sides: readonly TitledSide[], measurements: readonly Measurement[][]): void {
-  const figures = (side: number, name: keyof Measurement): number[] =>
+  const figures = (side: number, name: 'perSecond' | 'cpuUs'): number[] =>
     measurements[side]?.map((each) => each[name]) ?? []
 
   const postgresRates = poolSizes.map((_, side) => median(figures(side, 'perSecond')))
