@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { Checklist } from '../checklist.ts'
 import { balancerNames, findBalancer, type BalancerName } from './balancers.ts'
+import { checkLeaderKills } from './leader-kills.ts'
 import { checkMemory } from './memory.ts'
 import type { Scenario } from './scenario.ts'
 import { failures, idlePython, unsafeRetries } from './scenarios/failures.ts'
@@ -36,6 +37,9 @@ const packages = [
 ]
 
 const sessionClients = ['libsql-client', 'serverless', 'python-libsql', 'python-serverless', 'go'] as const
+
+/** These checks need neither a balancer nor the clients of the lockfile. */
+const standalone = ['memory', 'leader-kills']
 
 const entries: readonly Entry[] = [
   ...packages.map((name) => ({ name, load: async () => importScenario(name) })),
@@ -88,16 +92,16 @@ async function runScenario(list: Checklist, balancer: BalancerName, { name, load
 }
 
 const allSelectors = balancerNames.flatMap((balancer) => entries.flatMap((entry) => selectorsOf(balancer, entry)))
-const known = new Set(['types', 'memory', ...allSelectors])
+const known = new Set(['types', ...standalone, ...allSelectors])
 const unknown = named.find((name) => !known.has(name))
 if (unknown !== undefined) {
-  const choices = ['types', 'memory', ...balancerNames, ...entries.map(({ name }) => name)]
+  const choices = ['types', ...standalone, ...balancerNames, ...entries.map(({ name }) => name)]
   console.error(`There is no check "${unknown}". Choose from: ${choices.join(', ')}`)
   process.exit(2)
 }
 
 // Unlike `npm ci`, this keeps an installation that matches the lockfile.
-run('npm', 'install', '--no-save', '--prefix', here)
+if (isChosen(['types', ...allSelectors])) run('npm', 'install', '--no-save', '--prefix', here)
 
 // The scenarios start more than 100 processes, whose modules are then compiled only once.
 process.env['NODE_COMPILE_CACHE'] = join(here, 'node_modules/.cache/node-compile')
@@ -109,6 +113,7 @@ if (isChosen(['types'])) {
   })
 }
 if (isChosen(['memory'])) await checkMemory(list)
+if (isChosen(['leader-kills'])) await checkLeaderKills(list)
 for (const entry of entries) {
   const chosen = balancerNames.filter((balancer) => isChosen(selectorsOf(balancer, entry)))
   for (const balancer of chosen) await runScenario(list, balancer, entry)
