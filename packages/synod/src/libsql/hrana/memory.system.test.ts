@@ -26,6 +26,7 @@ const waiting = 'synod_http_memory_waiting_requests{access="write"}'
 const count = 'SELECT count(*) FROM t'
 const numbers = 'WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT 15000)'
 const manyRows = `${numbers} SELECT n FROM numbers`
+const manyColumns = `SELECT ${'*, '.repeat(200)}1 FROM (SELECT 1 AS ${'a'.repeat(2000)})`
 const largeValue = `SELECT hex(zeroblob(${10 * mebibyte})) AS a`
 
 function insertOf(length: number): string {
@@ -70,6 +71,8 @@ test.for([
   ['a query on a thread', [execute(manyRows)], '1'],
   ['a short query', [execute('SELECT zeroblob(500000)')], '1'],
   ['a query in a read transaction', [execute('BEGIN READONLY'), execute(manyRows), execute('COMMIT')], '1'],
+  ['a query with long column names', [execute(manyColumns)], '1'],
+  ['a long description', [{ type: 'describe', sql: 'SELECT ?32766' }], '1'],
   ['a batch', [batchOf(manyRows, count)], '1'],
   ['a script with a query', [{ type: 'sequence', sql: manyRows }], '1'],
   ['a large request', [execute(insertOf(500_000))], '2'],
@@ -138,17 +141,23 @@ test('a script is not stopped for lack of room after it has committed a statemen
   expect([reply.type, await stream.run(count)]).toEqual(['ok', ['1']])
 })
 
-test('a message with a large result takes the room for its later queries, which could not wait', async () => {
-  const url = await servedWithLimits(small)
-  const holder = new RawStream(url)
-  await holder.run('BEGIN')
+test.for([
+  ['result', execute('SELECT zeroblob(100000)')],
+  ['description', { type: 'describe', sql: 'SELECT ?10000' }],
+] as const)(
+  'a message with a large %s takes the room for its later queries, which could not wait',
+  async ([, first]) => {
+    const url = await servedWithLimits(small)
+    const holder = new RawStream(url)
+    await holder.run('BEGIN')
 
-  const answering = new RawStream(url).run('SELECT zeroblob(100000)', 'INSERT INTO t VALUES (1)', count)
+    const answering = new RawStream(url).pipeline(first, execute('INSERT INTO t VALUES (1)'), execute(count))
 
-  await until(url, used).toBeGreaterThanOrEqual(small.budgetBytes)
-  await holder.run('COMMIT')
-  expect(await answering).toEqual(['ok', 'ok', '1'])
-})
+    await until(url, used).toBeGreaterThanOrEqual(small.budgetBytes)
+    await holder.run('COMMIT')
+    expect((await answering).map(({ type }) => type)).toEqual(['ok', 'ok', 'ok'])
+  },
+)
 
 test('small requests and the holder of the write lock do not wait for the budget', async () => {
   const url = await servedWithLimits({ ...small, uploadBytes: 1 })

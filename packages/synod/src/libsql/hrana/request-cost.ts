@@ -99,18 +99,18 @@ export function costOfSql(message: Message): SqlCost {
   return { bytes: bytes + mostTokens * costPerToken, hasScriptWithRows }
 }
 
-/** Whether more than `count` of a message's statements may return rows. */
+/** Whether more than `count` of a message's statements may return rows, or are described. */
 export function hasMoreResultsThan(count: number, message: Message): boolean {
   // A stored text may be named many times.
   const judged = new Map<string | undefined, boolean>([[undefined, true]])
   let results = 0
 
   for (const { sql, use } of textsOf(message)) {
-    if (use !== 'execute') continue
+    if (use === 'sequence') continue
 
     const hasRows = judged.get(sql) ?? mayReturnRows(sql ?? '')
     judged.set(sql, hasRows)
-    if (hasRows && ++results > count) return true
+    if ((hasRows || use === 'describe') && ++results > count) return true
   }
   return false
 }

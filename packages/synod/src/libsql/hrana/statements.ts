@@ -1,10 +1,11 @@
 import type { Logger } from '../../core/index.ts'
-import { SqlError, type SqlOutcome, type SqlResult } from '../../sqlite/interactive/contract.ts'
-import { resultTooLarge } from '../../sqlite/interactive/result-size.ts'
+import { SqlError, type SqlFailure, type SqlOutcome, type SqlResult } from '../../sqlite/interactive/contract.ts'
+import { ResultRefused, resultTooLarge } from '../../sqlite/interactive/result-size.ts'
 import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import { statementsIn } from '../../sqlite/statements/split-statements.ts'
 import { controlOf } from '../client/control.ts'
 import { LibsqlError } from '../client/errors.ts'
+import { failureOf } from '../client/outcomes.ts'
 import { statementWithoutValues, type Statement } from '../client/statement.ts'
 import type { HttpSettings } from '../http-options.ts'
 import { valuesFor } from './arguments.ts'
@@ -136,8 +137,18 @@ export class Statements {
   async describe(sql: string): Promise<string> {
     this.checkRoom()
 
-    const description = descriptionJson(sql, await this.stream.describe(sql))
+    const attempt = (): Promise<string | SqlFailure> => this.describeIfRoom(sql).catch(lackOfRoomIn)
+    const description = await this.withRoom(1, attempt, (outcome) => typeof outcome !== 'string')
+    if (typeof description !== 'string') throw new SqlError(description)
+
     this.noteEncoded(description.length)
+    return description
+  }
+
+  /** A text as short as `SELECT ?32766` has a long description. */
+  private async describeIfRoom(sql: string): Promise<string> {
+    const description = descriptionJson(sql, await this.stream.describe(sql))
+    this.memory.growForRows({ bytes: description.length, blobs: 0 }, this.stream.holdsWriteLock)
     return description
   }
 
@@ -183,7 +194,8 @@ export class Statements {
 }
 
 /** Returns the failure of a statement that has found no room for its rows. Throws any other error again. */
-function lackOfRoomIn(error: unknown): SqlOutcome {
+function lackOfRoomIn(error: unknown): SqlFailure {
+  if (error instanceof ResultRefused) return { ...failureOf(error.message), code: error.errcode }
   if (error instanceof SqlError && isForLackOfRoom(error.failure)) return error.failure
   throw error
 }

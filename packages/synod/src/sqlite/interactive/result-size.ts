@@ -71,6 +71,14 @@ export function countRow(size: ResultSize, row: readonly SqlValue[]): void {
   }
 }
 
+/** A short query can have thousands of columns with long names. */
+export function sizeOfColumns(names: readonly string[], types: readonly string[]): ResultSize {
+  const size = { bytes: 0, blobs: 0 }
+  countRow(size, names)
+  countRow(size, types)
+  return size
+}
+
 /** Throws `ResultRefused` at the first row beyond the limit. */
 export function rowsWithin(limit: ResultLimit, source: IterableIterator<SqlValue[]>): SqlValue[][] {
   const rows: SqlValue[][] = []

@@ -4,7 +4,7 @@ import type { SqlValue } from '../../database.ts'
 import { NeedsTransaction, ViewEnded, type SqlArguments, type SqlResult } from '../../interactive/contract.ts'
 import { nativeArgumentsOf, slotValuesOf } from '../../interactive/parameters.ts'
 import { ignorePragma, noResult } from '../../interactive/pragmas.ts'
-import { sqliteValueBytesMax, type ResultLimit } from '../../interactive/result-size.ts'
+import { sizeOfColumns, sqliteValueBytesMax, type ResultLimit } from '../../interactive/result-size.ts'
 import { initialSessionState, type SessionState } from '../../interactive/session.ts'
 import { connectionSettings, hasEffect } from '../../interactive/statement-kind.ts'
 import { isCorruption, sqliteConstants } from '../../node-sqlite.ts'
@@ -474,11 +474,14 @@ export class SqlConnection {
 
     const { columns, columnTypes } = native
     const parameters = nativeArgumentsOf(slots, values)
-    if (columns.length > 0)
+    if (columns.length > 0) {
+      limit?.check(sizeOfColumns(columns, columnTypes))
+
       return andThen(native.all(parameters, limit), (rows): SqlResult => {
         const lastInsertRowid = isInsert(statement) ? this.lastInsertRowid() : undefined
         return { type: 'result', columns, columnTypes, rows, changes: 0, lastInsertRowid }
       })
+    }
 
     // `run` would stop at the first row, of which `incremental_vacuum` has an empty one for each page.
     if (pragma !== undefined) return andThen(native.all([], undefined), () => noResult)
