@@ -53,7 +53,7 @@ const settingForm = /^[+-]?\w{1,20}$/
 
 /** Whether a baton can carry these settings. It cannot if one has an unusual value, which SQLite accepts too. */
 export function fitsIntoBaton({ settings }: SessionState): boolean {
-  return settingValuesOf(settings).length === settings.size
+  return settings.size === 0 || settingValuesOf(settings).length === settings.size
 }
 
 function settingValuesOf(settings: SessionState['settings']): (readonly [name: string, value: string])[] {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
+import type { ServerResponse } from 'node:http'
 import type { Budget } from './budget.ts'
 import { smallBodyBytes, type Exchange } from './exchange.ts'
 import { costPerEncodedByte, type Limits } from './limits.ts'
@@ -31,10 +31,10 @@ export class Downloads {
     this.limits = limits
   }
 
-  send({ response, ended }: Exchange, status: number, headers: OutgoingHttpHeaders, body: Uint8Array): void {
+  send({ response, ended }: Exchange, status: number, type: string, body: Uint8Array): void {
     if (response.destroyed) return
 
-    response.writeHead(status, { ...headers, 'content-length': body.length })
+    response.writeHead(status, { 'content-type': type, 'content-length': body.length })
     if (body.length <= smallBodyBytes) return void response.end(body)
 
     const uncharge = this.budget.charge(body.length * costPerEncodedByte)

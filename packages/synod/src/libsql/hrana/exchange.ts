@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 
 /**
  * Bodies up to this size are not counted, because the number of requests bounds their total. So a COMMIT never waits
@@ -19,14 +20,28 @@ export interface Exchange {
  * its connection never closes if the client goes away.
  */
 export function endOf({ socket }: IncomingMessage, response: ServerResponse): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      socket.off('close', end)
-      resolve()
-    }
+  const endings = endingsOf(socket)
 
-    // A client may send any number of requests without waiting for their responses.
-    socket.setMaxListeners(0).on('close', end)
-    response.on('close', end)
+  return new Promise((resolve) => {
+    endings.add(resolve)
+    response.on('close', () => {
+      endings.delete(resolve)
+      resolve()
+    })
   })
+}
+
+/** Each function ends one exchange of its connection. A listener for each would cost several times as much. */
+const endingsBySocket = new WeakMap<Socket, Set<() => void>>()
+
+function endingsOf(socket: Socket): Set<() => void> {
+  const known = endingsBySocket.get(socket)
+  if (known !== undefined) return known
+
+  const endings = new Set<() => void>()
+  endingsBySocket.set(socket, endings)
+  socket.on('close', () => {
+    for (const end of endings) end()
+  })
+  return endings
 }

@@ -107,13 +107,17 @@ export class MessageMemory {
     // Any other message holds memory that it could not give back while it waits.
     const mayWait = this.share.bytes === 0
 
-    for (;;) {
-      this.repeatable = mayWait ? count : undefined
-      const result = await attempt().finally(() => (this.repeatable = undefined))
-      if (!mayWait || !lacksRoom(result)) return result
+    this.repeatable = mayWait ? count : undefined
+    try {
+      for (;;) {
+        const result = await attempt()
+        if (!mayWait || !lacksRoom(result)) return result
 
-      if (!this.isCancelled) await this.budget.claim(this.share, this.wanted)
-      if (this.isCancelled) return result
+        if (!this.isCancelled) await this.budget.claim(this.share, this.wanted)
+        if (this.isCancelled) return result
+      }
+    } finally {
+      this.repeatable = undefined
     }
   }
 

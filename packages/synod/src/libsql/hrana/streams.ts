@@ -104,9 +104,13 @@ export class Streams {
    * Runs a message once there is memory for it. If its baton names a stream that is not here, that stream counts as
    * lost. Throws `Malformed` or an `HttpError` if it refuses the whole message.
    */
-  async answer(endpoint: Endpoint, body: Uint8Array, caller: Caller): Promise<Answer> {
+  async answer(
+    endpoint: Endpoint,
+    body: Uint8Array,
+    caller: Caller,
+    { place }: Baton = peekBaton(body),
+  ): Promise<Answer> {
     const memory = new MessageMemory(quotaOf(this.quotas, caller))
-    const { place } = peekBaton(body)
     const holdsWriteLock = this.kept.get(place?.key ?? '')?.stream.holdsWriteLock === true
 
     caller.onGone = () => memory.cancel()

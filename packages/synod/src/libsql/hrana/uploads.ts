@@ -71,9 +71,9 @@ export class Uploads {
         if (upload !== undefined) this.complete(upload)
         resolve(Buffer.concat(chunks.splice(0)))
       })
-      void ended.finally(() => {
+      void ended.then(() => {
         if (upload !== undefined) this.forget(upload)
-        resolve(undefined)
+        return resolve(undefined)
       })
     })
   }
