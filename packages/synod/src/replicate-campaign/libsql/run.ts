@@ -1,4 +1,4 @@
-import { SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
+import { campaignReplicas } from '../../testing/replicas/simulated-replicas.ts'
 import { Backups } from '../backups.ts'
 import { Checks } from '../checks.ts'
 import { demandNoRepair } from '../repairs.ts'
@@ -37,7 +37,7 @@ export async function runLibsqlPlan(
   })
   const statementOptions = { startThread: slowStatements?.startThread, paths, ...plan.limits.storage }
 
-  const replicas: LibsqlReplicas = new SimulatedReplicas(
+  const replicas: LibsqlReplicas = campaignReplicas(
     {
       machine: plan.storage === 'pages' ? fullMachine(statementOptions) : replayMachine(),
       engine: plan.engine,

@@ -5,7 +5,7 @@ import type { WriteBackup } from '../../replicate/backup/live-backup.ts'
 import type { Perform } from '../../replicate/leader/effects.ts'
 import type { SystemLimits } from '../../machine/index.ts'
 
-/** @internal In simulated milliseconds. */
+/** In simulated milliseconds. */
 export interface SimulatedTimeouts {
   /** How long a call waits for a quorum, as with the option `timeout` of `replicate`. */
   readonly call: number
@@ -40,16 +40,10 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly holding?: ReadonlySet<string>
   /** @internal The limits on the idempotency keys, clients, timers and events that the replicated state keeps. */
   readonly limits?: SystemLimits
-  /** @internal Replaces the usual timeouts. */
-  readonly timeouts?: SimulatedTimeouts
   /** @internal Whether members take snapshots and discard their log as rarely as in production. */
   readonly keepsLog?: boolean
   /** @internal The size of the chunks in which snapshots are sent, unless `keepsLog` is set. */
   readonly snapshotChunkBytes?: number
-  /** @internal The members' data directories at the start, by member and by file name, and their cluster's ID. */
-  readonly directories?:
-    | { readonly cluster: string; readonly files: ReadonlyMap<string, ReadonlyMap<string, Uint8Array>> }
-    | undefined
   /** @internal Stores the backups that the scenario takes. */
   readonly writeBackup?: WriteBackup
   /** @internal Builds each member's archiver. */
@@ -59,4 +53,20 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
     readonly disturbed: (member: string, fault: string) => void
     readonly warned: (member: string, message: string) => void
   }
+}
+
+/** Adds the options that only Synod's own campaigns have. */
+export interface CampaignReplicasOptions<
+  State,
+  Command,
+  Result,
+  Piece,
+  Effect = never,
+> extends SimulatedReplicasOptions<State, Command, Result, Piece, Effect> {
+  /** Replaces the usual timeouts. */
+  readonly timeouts?: SimulatedTimeouts
+  /** The members' data directories at the start, by member and by file name, and their cluster's ID. */
+  readonly directories?:
+    | { readonly cluster: string; readonly files: ReadonlyMap<string, ReadonlyMap<string, Uint8Array>> }
+    | undefined
 }

@@ -34,7 +34,7 @@ import { IdleTime } from './idle-time.ts'
 import type { Fault } from './repeatable.ts'
 import { ScenarioActivity } from './scenario-activity.ts'
 import { ScenarioClock } from './scenario-clock.ts'
-import type { SimulatedReplicasOptions } from './simulated-replicas-options.ts'
+import type { CampaignReplicasOptions, SimulatedReplicasOptions } from './simulated-replicas-options.ts'
 import {
   bottleneckLimits,
   byzantineTiming,
@@ -87,7 +87,7 @@ export class SimulatedReplicas<
   fault: string | undefined
   /** If that bug is an exception from the state machine's `apply`, the exception, for its stack trace. */
   private faultCause: Error | undefined
-  private readonly options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>
+  private readonly options: CampaignReplicasOptions<State, Command, Result, Piece, Effect>
   private readonly initialMembers: readonly NodeId[]
   /** The same list as `members`, which `join` extends. */
   private readonly allMembers: NodeId[]
@@ -157,7 +157,7 @@ export class SimulatedReplicas<
         disturbed: options.observer?.disturbed,
       })
 
-    for (const [member, files] of options.directories?.files ?? []) this.diskOf(member).revert(files)
+    for (const [member, files] of this.options.directories?.files ?? []) this.world.node(member).disk.revert(files)
     for (const node of this.members) this.start(node)
   }
 
@@ -180,7 +180,7 @@ export class SimulatedReplicas<
       ...(isByzantine && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
       description: { name: nameIn(self), clientUrls: [] },
       host: this.hostOf(self, ports),
-      isRestored: this.diskOf(self).files.has(restoredMarker),
+      isRestored: this.world.node(self).disk.files.has(restoredMarker),
       perform,
       holdUpgrade: this.options.holding?.has(self),
       limits: this.options.limits,
@@ -375,11 +375,6 @@ export class SimulatedReplicas<
   /** @internal Lets the scenario propose any operation in a member's name, as a faulty member can. */
   localMember(member: NodeId): Pick<LocalMember, 'submit' | 'incarnation'> {
     return present(this.replicas.get(member), `there is a member ${member}`).local
-  }
-
-  /** @internal Returns a member's disk, so that the scenario can copy it or fill it. */
-  diskOf(member: NodeId): VirtualDisk {
-    return this.world.node(member).disk
   }
 
   /** Returns a random integer below `alternatives`, determined by the seed. */
@@ -611,7 +606,24 @@ export class SimulatedReplicas<
 
 function ignore(): void {}
 
-/** Begins the random crashes and partitions again, after `heal`. As a method, it would be part of the public type. */
+// The campaigns need these too. As methods and options of the class, they would be part of the public type.
+
+export function campaignReplicas<State, Command, Result, Piece, Effect = never>(
+  options: CampaignReplicasOptions<State, Command, Result, Piece, Effect>,
+  seed: number,
+): SimulatedReplicas<State, Command, Result, Piece, Effect> {
+  return new SimulatedReplicas(options, seed)
+}
+
+/** Returns a member's disk, so that the scenario can copy it or fill it. */
+export function diskOf<State, Command, Result>(
+  replicas: SimulatedReplicas<State, Command, Result>,
+  member: NodeId,
+): VirtualDisk {
+  return replicas['world'].node(member).disk
+}
+
+/** Begins the random crashes and partitions again, after `heal`. */
 export function resumeDisturbances<State, Command, Result>(replicas: SimulatedReplicas<State, Command, Result>): void {
   replicas['disturbances']?.resume()
 }

@@ -3,7 +3,7 @@ import { Upkeep } from '../../../libsql/upkeep.ts'
 import { archiverWith } from '../../../replicate/archive/archiver.ts'
 import type { Replica } from '../../../replicate/replica.ts'
 import { replicaOf } from '../../../replicate/replicated.ts'
-import { SimulatedReplicas } from '../../../testing/replicas/simulated-replicas.ts'
+import { campaignReplicas, diskOf } from '../../../testing/replicas/simulated-replicas.ts'
 import { Backups } from '../../backups.ts'
 import { pause } from '../../trial.ts'
 import { chooseFrom } from '../caller.ts'
@@ -62,7 +62,7 @@ export class Cluster {
     const slowStatements = plan.hasThreads ? new SlowStatements(() => trial) : undefined
     const statementOptions = { startThread: slowStatements?.startThread, ...plan.limits.storage }
 
-    const replicas: LibsqlReplicas = new SimulatedReplicas(
+    const replicas: LibsqlReplicas = campaignReplicas(
       {
         machine: fullMachine(statementOptions),
         ...(onlyReplays && { upgradeFrom: replayMachine() }),
@@ -241,7 +241,7 @@ export class Cluster {
   /** Returns what a copy of all disks at this moment has. */
   copyDirectories(): Directories {
     const { replicas, trial, hasTables } = this
-    const files = new Map(replicas.members.map((member) => [member, replicas.diskOf(member).copy()]))
+    const files = new Map(replicas.members.map((member) => [member, diskOf(replicas, member).copy()]))
     return { cluster: this.clusterId(), files, hasTables, requiredIds: [...trial.acknowledgedAt.keys()] }
   }
 }

@@ -1,5 +1,19 @@
 import { chance, Draws, pick } from '../../../simulator/index.ts'
-import { faultKinds, type FaultKind } from './step-faults.ts'
+
+const faultKinds = [
+  'power failure',
+  'kill',
+  'restart',
+  'total power failure',
+  'cut links',
+  'cut incoming links',
+  'pause',
+  'handover',
+  'full disk',
+  'failing store',
+] as const
+
+export type FaultKind = (typeof faultKinds)[number]
 
 /** A short run about one of the things that happen only once in a cluster's life. */
 export interface TransitionPlan {
@@ -21,7 +35,7 @@ const kindTexts: Readonly<Record<TransitionPlan['kind'], string>> = {
   lineage: 'only the start of a lineage',
 }
 
-/** Returns undefined for odd seeds, which make long runs or use the URL. */
+/** Returns undefined for the seeds of other runs. */
 export function transitionPlanOf(seed: number): TransitionPlan | undefined {
   if (seed % 2 === 1) return undefined
 

@@ -1,24 +1,11 @@
 import { replicaOf } from '../../../replicate/replicated.ts'
+import { diskOf } from '../../../testing/replicas/simulated-replicas.ts'
 import { ignoreFailure } from '../../trial.ts'
 import { chooseFrom } from '../caller.ts'
 import type { LibsqlReplicas, LibsqlTrial } from '../trial.ts'
+import type { FaultKind } from './plan.ts'
 import type { SharedArchive } from './shared-archive.ts'
 import { memberSteps, steps, type Step } from './steps.ts'
-
-export const faultKinds = [
-  'power failure',
-  'kill',
-  'restart',
-  'total power failure',
-  'cut links',
-  'cut incoming links',
-  'pause',
-  'handover',
-  'full disk',
-  'failing store',
-] as const
-
-export type FaultKind = (typeof faultKinds)[number]
 
 interface StepFaultsParts {
   readonly trial: LibsqlTrial
@@ -164,7 +151,7 @@ export class StepFaults {
         await replicas.replica(member).transferLeadership().catch(ignoreFailure)
         return undefined
       case 'full disk':
-        if (replicas.replica(member).ready) replicas.diskOf(member).faults.capacity = 0
+        if (replicas.replica(member).ready) diskOf(replicas, member).faults.capacity = 0
         return () => freeDisk(replicas, member)
       case 'failing store':
         return archive?.impair(chooseFrom(replicas, ['down', 'slow', 'hanging', 'full', 'flaky', 'flaky'] as const))
@@ -174,5 +161,5 @@ export class StepFaults {
 
 /** A running member survives a full disk, but none can start on one. */
 export function freeDisk(replicas: LibsqlReplicas, member: string): void {
-  replicas.diskOf(member).faults.capacity = undefined
+  diskOf(replicas, member).faults.capacity = undefined
 }
