@@ -14,7 +14,7 @@ const segmentsMax = 20_000
 /** A damaged segment spoils the log up to the next snapshot, so a write this long after the last one calls for another. */
 const snapshotAgeMsMax = 86_400_000
 /** Another cluster's upload may land behind the head, so a round looks for one among this many of the last segments. */
-const watchedSegments = 5
+export const watchedSegments = 5
 
 /** The end of a lineage, as a listing shows it. */
 export interface Survey {

@@ -213,7 +213,7 @@ export class Scenarios {
     if (archive === undefined) return
 
     await this.recovery.checkMoments(archive.moments.splice(0))
-    if (lineage === undefined) return
+    if (lineage === undefined || archive.hidesStragglerIn(lineage)) return
 
     const end = await this.recovery.endOf(archive.simulated.contents, lineage)
     const guarantee = archive.knowledge.hasCopies ? 'a second writer costs no write' : 'the archive catches up'

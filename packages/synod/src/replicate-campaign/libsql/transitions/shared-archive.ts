@@ -1,9 +1,11 @@
 import { overlay, present } from '../../../core/index.ts'
 import { latestKeyOf, parseKey } from '../../../replicate/archive/layout.ts'
+import { watchedSegments } from '../../../replicate/archive/lineage-writer.ts'
 import { parseParentKey } from '../../../replicate/archive/parents.ts'
 import type { RestoreRequest } from '../../../replicate/archive/restore/option.ts'
 import type { MemoryStore } from '../../../replicate/archive/stores/memory-store.ts'
 import type { ArchiveStore } from '../../../replicate/archive/stores/store.ts'
+import { surveyOf } from '../../archive/contents.ts'
 import { SimulatedStore } from '../../archive/simulated-store.ts'
 import type { StoreChange, StoreCondition, StoreWorld } from '../../archive/simulated-store.ts'
 import type { Timeline } from '../../timeline.ts'
@@ -43,7 +45,8 @@ export class SharedArchive {
   knowledge: Knowledge = { isOneHistory: true, hasCopies: false }
   /** Whether the running cluster can no longer reach the store. To the archive, it is lost. */
   isCutOff = false
-  hasHadStraggler = false
+  /** The key of the last straggler that has taken effect. */
+  private landedKey: string | undefined
   /** The last put of a lost cluster, which is still on its way. */
   straggler: { readonly key: string; readonly apply: () => void } | undefined
   private readonly checks: LibsqlChecks
@@ -119,12 +122,26 @@ export class SharedArchive {
     if (straggler === undefined) return
 
     this.straggler = undefined
-    this.hasHadStraggler = true
+    this.landedKey = straggler.key
     this.learn({ isOneHistory: false })
     this.checks.count('puts of a lost cluster that took effect late')
 
     straggler.apply()
     this.record(`the late put of ${straggler.key}`)
+  }
+
+  get hasHadStraggler(): boolean {
+    return this.landedKey !== undefined
+  }
+
+  /** Whether a copy's segment lies so far behind the end of this lineage that its writer need not have noticed it. */
+  hidesStragglerIn(lineage: string): boolean {
+    const { snapshots, segments } = surveyOf(this.simulated.contents, lineage).listing
+    const straggler = segments.find(({ key }) => key === this.landedKey)
+    if (straggler === undefined || !this.knowledge.hasCopies) return false
+
+    const laterSegments = segments.filter(({ after }) => after >= straggler.index)
+    return laterSegments.length >= watchedSegments || snapshots.some(({ index }) => index >= straggler.index)
   }
 
   private change({ type, key }: StoreChange, apply: () => void): void {
