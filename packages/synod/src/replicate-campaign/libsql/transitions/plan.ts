@@ -1,4 +1,5 @@
 import { chance, Draws, pick } from '../../../simulator/index.ts'
+import { kindOfRun } from '../kinds.ts'
 
 const faultKinds = [
   'power failure',
@@ -37,7 +38,7 @@ const kindTexts: Readonly<Record<TransitionPlan['kind'], string>> = {
 
 /** Returns undefined for the seeds of other runs. */
 export function transitionPlanOf(seed: number): TransitionPlan | undefined {
-  if (seed % 2 === 1) return undefined
+  if (kindOfRun(seed) !== 'transition') return undefined
 
   const stream = new Draws(seed).for('transition')
   const kind = pick(stream, [

@@ -2,6 +2,7 @@ import type { RandomState } from '../../../core/index.ts'
 import type { Limits } from '../../../libsql/hrana/limits.ts'
 import type { HttpSettings } from '../../../libsql/http-options.ts'
 import { chance, Draws, pick } from '../../../simulator/index.ts'
+import { kindOfRun } from '../kinds.ts'
 
 /** What the callers at the URL do in one run, and what happens to their messages. */
 export interface UrlPlan {
@@ -82,12 +83,9 @@ const crowdMix: Mix = {
   statements: { ...usualStatements, 'slow append': 1, read: 1, begin: 0, savepoint: 0, setting: 5, values: 1 },
 }
 
-/** The remainders of a seed by 8. So the URL gets about a third of the campaign's CPU time. */
-const remaindersOfUrlRuns = new Set([3, 5, 7])
-
 /** Returns undefined for the seeds of other runs. */
 export function urlPlanOf(seed: number): UrlPlan | undefined {
-  if (!remaindersOfUrlRuns.has(seed % 8)) return undefined
+  if (kindOfRun(seed) !== 'url') return undefined
 
   const stream = new Draws(seed).for('url')
   const hasCrowd = chance(stream, 0.45)
