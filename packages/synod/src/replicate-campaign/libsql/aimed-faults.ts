@@ -1,4 +1,5 @@
-import { areAmple, outageMs } from '../timeouts.ts'
+import { outageMs } from '../outages.ts'
+import { areAmple } from '../timeouts.ts'
 import type { AnyReplicas, Trial } from '../trial.ts'
 import { chooseFrom } from './caller.ts'
 import type { LibsqlPlan } from './plan.ts'
@@ -12,8 +13,8 @@ interface Target extends Pick<Trial, 'noteFault'> {
 const faultMsMax = 1000
 
 /**
- * Cuts links while a transaction is open. Random faults rarely hit that moment, but only then are commits lost after
- * later transactions have seen them.
+ * Cuts links while a transaction is open, or as a call begins. Random faults rarely hit those moments, but only then are
+ * commits lost after later transactions have seen them, or applied without their member's knowledge.
  */
 export class AimedFaults {
   isEnabled = false
@@ -34,7 +35,7 @@ export class AimedFaults {
     await this.active
   }
 
-  /** Call this when a transaction sleeps on this member. One call in `callsPerFault` starts a fault, and returns true. */
+  /** Call this at such a moment on this member. One call in `callsPerFault` starts a fault, and returns true. */
   mayStrike(holder: string, callsPerFault: number = this.trial.plan.sleepsPerFault): boolean {
     const isPossible = this.isEnabled && this.active === undefined
     if (!isPossible || this.trial.replicas.choose(callsPerFault) !== 0) return false
@@ -50,7 +51,7 @@ export class AimedFaults {
     // A member that can still send does not learn whether its commits were applied.
     const canSend = replicas.choose(2) === 0
 
-    noteFault(member, `${canSend ? 'stops receiving' : 'is cut off'} during a transaction on ${holder}`)
+    noteFault(member, `${canSend ? 'stops receiving' : 'is cut off'} during a call on ${holder}`)
     const reconnect = replicas.isolate(member, { canSend })
     await replicas.sleep(this.drawLength())
 

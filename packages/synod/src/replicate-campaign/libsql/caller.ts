@@ -1,6 +1,6 @@
 import { isError, present, Rejected } from '../../core/index.ts'
 import type { LibsqlClient } from '../../libsql/client/client.ts'
-import type { Call, Outcome } from './history.ts'
+import type { Call, LibsqlChecks, Outcome } from './history.ts'
 import type { Observation } from './ledger.ts'
 
 /** What the workload needs from the simulator or from a real process. Times are in milliseconds. */
@@ -27,6 +27,10 @@ export type WholeClient = Caller['client'] & Pick<LibsqlClient, 'executeMultiple
 export interface EmbeddedCaller extends Caller {
   /** Lends `use` a client that no other caller has meanwhile. */
   borrowClient(use: (client: WholeClient) => Promise<unknown>): Promise<void>
+  newClient(): LibsqlClient
+  /** Whether its member replicates pages. The replay allows a client neither temporary objects nor most settings. */
+  hasPages(): boolean
+  readonly checks: LibsqlChecks
 }
 
 /** A call in progress. Its program adds what it sees to `before` and `after`, which are explained at `Call`. */

@@ -3,6 +3,7 @@ import { testSeed } from '../../../../../scripts/seed.ts'
 import { areAmple } from '../timeouts.ts'
 import { longRunGuarantees, type LibsqlCoverageGoal } from './guarantees.ts'
 import { ampleTimeLimit } from './limits.ts'
+import { dominantWeight } from './load.ts'
 import { libsqlPlanOf, type LibsqlPlan } from './plan.ts'
 import { runLibsqlPlan } from './run.ts'
 
@@ -28,8 +29,9 @@ function freshPlan(isSuitable: (plan: LibsqlPlan) => boolean): LibsqlPlan {
 
 test('a fresh seed with ample limits and a switch to pages with threads makes every check, and passes it', async () => {
   const plan = freshPlan(
-    ({ faults, limits, storage, hasThreads, hasLargeTransactions, hasMigrations, archive }) =>
+    ({ faults, limits, load, storage, hasThreads, hasLargeTransactions, hasMigrations, archive }) =>
       faults === 'aimed' &&
+      load.weights['counters'] === dominantWeight &&
       limits.timeLimits.contended === ampleTimeLimit &&
       storage === 'switch' &&
       hasThreads &&

@@ -13,6 +13,7 @@ export const longRunGuarantees = [
   'a read sees no later write of its client',
   'a read transaction sees one state',
   'the writes of a client are applied in the order of their calls',
+  'a client keeps its counters, settings and temporary objects',
   'a backup restores the state that it was taken from',
   'all members keep running, with the same state',
   'every call ends after the faults',
@@ -25,6 +26,8 @@ export const longRunGuarantees = [
   'a migration is applied once',
   'a setup writes after no write that it has not seen',
   'an interrupted setup runs again unless it has committed',
+  'a setup that was refused a write does not succeed',
+  'a setup that has ended writes nothing',
   'a slow migration on a healthy member finishes',
   'the cluster switches to pages once all members agree',
   'a restore has the state that the cluster had then',
@@ -85,7 +88,9 @@ const longRunGoals = [
   'scripts that were interrupted after a commit',
   'scripts with two commits',
   'setups that failed after a commit',
+  'setups that ignored an error',
   'setups that ran again',
+  'setups that went on after their end',
   'slow queries',
   'slow writes',
   'switches to pages',
@@ -107,6 +112,7 @@ const longRunGoals = [
   'transactions that SQL began, and that were rejected',
   'transactions that went on after an error',
   'writes and commits on threads',
+  'writes to a temporary table',
 ] as const
 
 export type LibsqlCoverageGoal =

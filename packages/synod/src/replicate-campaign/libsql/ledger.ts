@@ -137,7 +137,13 @@ export const scanCounter = 'SELECT value AS counter FROM counter'
 export const failWithState: string = `INSERT INTO ledger (id, action)
   SELECT 'failure', json_extract('{}', 'state ' || place || ' ' || mark) ${lastEntry}`
 
-/** Returns undefined unless the message comes from `failWithState`. */
+/** Like `failWithState`, but the second statement's error ends the transaction, which removes the trigger again. */
+export const rollBackWithState: readonly [prepare: string, fail: string] = [
+  'CREATE TRIGGER refuse BEFORE INSERT ON counter BEGIN SELECT RAISE(ROLLBACK, new.value); END',
+  `INSERT INTO counter SELECT 2, quote('state ' || place || ' ' || mark) ${lastEntry}`,
+]
+
+/** Returns undefined unless the message comes from one of those two. */
 export function observationInMessage(message: string): Observation | undefined {
   const [, place, mark] = /'state (\d+) ([^']*)'/.exec(message) ?? []
   return mark === undefined ? undefined : { place: Number(place), mark }

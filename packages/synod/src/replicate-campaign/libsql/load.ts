@@ -1,6 +1,6 @@
 import type { RandomState } from '../../core/index.ts'
-import { chance, pick } from '../../simulator/index.ts'
-import type { Weights } from './workload.ts'
+import { pick } from '../../simulator/index.ts'
+import { drawWeights, weightsText, type Weights } from '../weights.ts'
 
 /** What the callers of one run do, and how fast. */
 export interface Load {
@@ -12,27 +12,16 @@ export interface Load {
 }
 
 /** A dominant activity then makes up about a quarter of a mix. */
-const dominantWeight = 30
+export const dominantWeight = 30
 
 export function drawLoad(stream: RandomState, usual: Weights): Load {
   return {
-    weights: drawWeights(stream, usual),
+    weights: drawWeights(stream, usual, dominantWeight),
     thinkMsMax: pick(stream, [40, 200, 200, 600]),
     pauseMax: pick(stream, [0, 12, 12, 25]),
   }
 }
 
-/**
- * Switches half of the activities off, and lets up to three dominate. With the same weights in every seed, a rare
- * activity would almost never meet a second rare condition.
- */
-export function drawWeights(stream: RandomState, usual: Weights): Weights {
-  const weights = Object.fromEntries(Object.entries(usual).filter(() => chance(stream, 0.5)))
-  for (let left = 3; left > 0; left--) weights[pick(stream, Object.keys(usual))] = dominantWeight
-  return weights
-}
-
 export function loadText({ weights, thinkMsMax }: Load): string {
-  const dominant = Object.entries(weights).filter(([, weight]) => weight === dominantWeight)
-  return `mostly ${dominant.map(([name]) => `"${name}"`).join(', ')}, with pauses of up to ${thinkMsMax} ms`
+  return `${weightsText(weights)}, with pauses of up to ${thinkMsMax} ms`
 }

@@ -106,8 +106,12 @@ export async function failingShortBatch({ caller, id, before }: Attempt): Promis
   return confirmError(caller.client.batch(statements, 'write'), before)
 }
 
-export async function confirmError(call: Promise<unknown>, before: Attempt['before']): Promise<Outcome> {
-  const message = await expectError(call, 'SQLITE_ERROR')
+export async function confirmError(
+  call: Promise<unknown>,
+  before: Attempt['before'],
+  code = 'SQLITE_ERROR',
+): Promise<Outcome> {
+  const message = await expectError(call, code)
   before.push(present(observationInMessage(message), `the error "${message}" names a state`))
   return 'confirmed'
 }

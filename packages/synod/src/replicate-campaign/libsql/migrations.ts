@@ -12,8 +12,8 @@ import type { MachineState } from '../../machine/index.ts'
 import { replicaOf } from '../../replicate/replicated.ts'
 import { pause } from '../trial.ts'
 import { chooseFrom, failureOf } from './caller.ts'
-import { setupTimeLimit, type LibsqlTrial } from './trial.ts'
-import { mixes } from './workload.ts'
+import type { LibsqlTrial } from './trial.ts'
+import { mixes, type Mix } from './workload.ts'
 
 /** A row has its migration and its run of `setup`. It also has the ledger's length, as that run read it and as it was. */
 const createJournal = 'CREATE TABLE IF NOT EXISTS journal (migration, run, seen_length, actual_length)'
@@ -24,19 +24,34 @@ const multiplyPrice = 'UPDATE prices SET cents = cents * 10'
 const migrationsPerDeployment = 2
 /** Each migration has two steps. Only an incident at the very first can come before any commit, so that is likelier. */
 const incidentSteps = [0, 0, 0, 1, 2, 3]
+/** It is well above the 30 seconds after which the leader takes the lock from a member that is out of reach. */
+const longTimeLimit = 90_000
+const shortTimeLimit = 2000
 /** A statement, its replay on the other members, and an election must fit into the time limit. */
-const slowStatementMsMax = setupTimeLimit / 2 - 5000
-/** Some faults outlast the setup's time limit. */
-const faultMsMax = 1.2 * setupTimeLimit
+const slowStatementMsMax = longTimeLimit / 2 - 5000
 
 /** Happens on a member whose migrator is at one of its steps. Resolves when it is over. */
-type Incident = (trial: LibsqlTrial, member: string) => Promise<void>
+type Incident = (trial: LibsqlTrial, member: string, timeLimit: number) => Promise<void>
+
+/** Some members restart with new migrations. */
+interface Deployment {
+  readonly members: readonly string[]
+  readonly incident: Incident | undefined
+  readonly timeLimit: number
+  /** The application's calls meanwhile. */
+  readonly mix: Mix
+  /** Whether the migrator goes on after a migration that has lost the lock. */
+  readonly ignoresConflicts: boolean
+}
 
 /** One call of `setup`. */
 interface SetupRun {
   readonly id: string
   /** `stopped` stands for a crash, and for the time limit. */
   ending: 'completed' | 'repeated' | 'interrupted' | 'stopped' | undefined
+  hasIgnoredConflict: boolean
+  /** The first migration that it has begun after its ending. */
+  firstLateMigration: number
 }
 
 export async function playMigrations(trial: LibsqlTrial): Promise<void> {
@@ -50,25 +65,41 @@ export async function playMigrations(trial: LibsqlTrial): Promise<void> {
   checks.demand('a slow migration on a healthy member finishes', hasFinished, () => JSON.stringify(setups.runs))
 
   // If all members restart, another migrator waits for the lock. If only one does, the application's writes do.
-  for (const members of [replicas.members, [chooseFrom(replicas, replicas.members)]]) {
-    const fault = chooseFrom(replicas, [pauseMember, cutOff, cutOff, takeLock, takeLock, takeLock, takeLock, crash])
-    await setups.deploy(members, fault)
-  }
+  const anyMember = (): string[] => [chooseFrom(replicas, replicas.members)]
+  for (const members of [replicas.members, anyMember(), anyMember()])
+    await setups.deploy(drawDeployment(trial, members))
 
   await replicas.heal()
   await checkJournal(trial, setups)
+}
+
+function drawDeployment({ replicas }: LibsqlTrial, members: readonly string[]): Deployment {
+  const incident = chooseFrom(replicas, [pauseMember, cutOff, cutOff, takeLock, takeLock, takeLock, crash, idle, idle])
+
+  // Without other writes, only its ending keeps a setup from writing.
+  const isQuiet = replicas.choose(incident === idle ? 2 : 8) === 0
+  const hasLongLimit = incident !== idle && replicas.choose(3) === 0
+
+  return {
+    members,
+    incident,
+    timeLimit: hasLongLimit ? longTimeLimit : shortTimeLimit,
+    mix: isQuiet ? mixes.reads : mixes['beside setups'],
+    ignoresConflicts: replicas.choose(2) === 0,
+  }
 }
 
 /** With threads, a slow statement blocks no member. */
 async function deploySlowMigration(trial: LibsqlTrial, setups: Setups): Promise<void> {
   const { replicas, slowStatements, noteFault } = trial
   const member = chooseFrom(replicas, replicas.members)
-  if (slowStatements === undefined) return setups.deploy([member], slowStatement)
+  const terms = { members: [member], timeLimit: longTimeLimit, mix: mixes['beside setups'], ignoresConflicts: false }
+  if (slowStatements === undefined) return setups.deploy({ ...terms, incident: slowStatement })
 
   const milliseconds = slowStatementMs(trial)
   noteFault(member, `runs a migration on a thread for ${milliseconds} ms`)
   slowStatements.plan(multiplyPrice, milliseconds)
-  return setups.deploy([member], undefined)
+  return setups.deploy({ ...terms, incident: undefined })
 }
 
 async function createTables(trial: LibsqlTrial): Promise<void> {
@@ -95,29 +126,31 @@ class Setups {
     this.trial = trial
   }
 
-  /** Restarts these members together, and again until the setup of each has completed. */
-  async deploy(members: readonly string[], incident: Incident | undefined): Promise<void> {
+  /** Restarts the members together, and again until the setup of each has completed. */
+  async deploy(deployment: Deployment): Promise<void> {
+    const { members, incident, mix } = deployment
     this.migrationCount += migrationsPerDeployment
     this.incident = incident
     this.stepsUntilIncident = chooseFrom(this.trial.replicas, incidentSteps)
 
-    await this.trial.underLoad(mixes['beside setups'], async () => {
-      await Promise.all(members.map(async (member) => this.restartUntilSetUp(member)))
+    await this.trial.underLoad(mix, async () => {
+      await Promise.all(members.map(async (member) => this.restartUntilSetUp(member, deployment)))
       await this.incidentEnd
     })
   }
 
-  private async restartUntilSetUp(member: string): Promise<void> {
+  private async restartUntilSetUp(member: string, deployment: Deployment): Promise<void> {
     let run: SetupRun | undefined
     const setup = async (client: LibsqlClient): Promise<void> => {
       if (run !== undefined) run.ending = 'repeated'
-      run = { id: this.trial.newId(member), ending: undefined }
+      run = { id: this.trial.newId(member), ending: undefined, hasIgnoredConflict: false, firstLateMigration: Infinity }
       this.runs.push(run)
-      await this.migrate(client, member, run.id)
+      await this.migrate(client, member, run, deployment)
     }
 
     for (;;) {
-      const ending = await this.trial.restartWithSetup(member, setup).then(() => 'completed' as const, endingOf)
+      const settingUp = this.trial.restartWithSetup(member, deployment.timeLimit, setup)
+      const ending = await settingUp.then(() => 'completed' as const, endingOf)
       if (run !== undefined) run.ending = ending
       if (ending === 'completed') return
 
@@ -127,20 +160,28 @@ class Setups {
   }
 
   /** Like Drizzle's migrator, it reads the journal outside the transactions of its migrations. */
-  private async migrate(client: LibsqlClient, member: string, run: string): Promise<void> {
+  private async migrate(client: LibsqlClient, member: string, run: SetupRun, deployment: Deployment): Promise<void> {
+    const step = (): boolean => this.step(member, deployment.timeLimit)
+    const mayIgnore = (error: unknown): void => {
+      if (!deployment.ignoresConflicts || failureOf(error).reason !== 'conflict') throw error
+      run.hasIgnoredConflict = true
+    }
+
     await client.execute(createJournal)
     const { rows } = await client.execute('SELECT (SELECT max(migration) FROM journal), count(*) FROM ledger')
     const { 0: newestApplied, 1: ledgerLength } = present(rows[0], 'a count has a row')
 
     for (let migration = Number(newestApplied) + 1; migration <= this.migrationCount; migration++) {
-      const statements = [multiplyPrice, { sql: addToJournal, args: [migration, run, Number(ledgerLength)] }]
+      const statements = [multiplyPrice, { sql: addToJournal, args: [migration, run.id, Number(ledgerLength)] }]
 
       // The incident strikes before the migration, or while it is on its way.
-      const isStruck = this.step(member)
+      const isIdling = this.incident === idle
+      const isStruck = step()
       // A simulated pause stops only the member. A real one would stop the migrator too.
-      if (isStruck && this.trial.replicas.choose(2) === 0) await this.incidentEnd
+      if (isStruck && (isIdling || this.trial.replicas.choose(2) === 0)) await this.incidentEnd
+      if (run.ending !== undefined) run.firstLateMigration = Math.min(run.firstLateMigration, migration)
 
-      await Promise.all([this.apply(client, statements), pause(this.trial, 30).then(() => this.step(member))])
+      await Promise.all([this.apply(client, statements).catch(mayIgnore), pause(this.trial, 30).then(step)])
     }
   }
 
@@ -163,12 +204,12 @@ class Setups {
   }
 
   /** Returns whether the incident has begun at this step. */
-  private step(member: string): boolean {
+  private step(member: string, timeLimit: number): boolean {
     const { incident } = this
     if (incident === undefined || this.stepsUntilIncident-- > 0) return false
 
     this.incident = undefined
-    this.incidentEnd = incident(this.trial, member)
+    this.incidentEnd = incident(this.trial, member, timeLimit)
     return true
   }
 }
@@ -192,6 +233,11 @@ function anyLength({ replicas }: LibsqlTrial, millisecondsMax: number): number {
   return 1 + replicas.choose(Math.ceil(millisecondsMax / divisor))
 }
 
+/** Some faults outlast the setup's time limit. */
+function faultMs(trial: LibsqlTrial, timeLimit: number): number {
+  return anyLength(trial, 1.2 * timeLimit)
+}
+
 function slowStatementMs(trial: LibsqlTrial): number {
   return trial.replicas.choose(2) === 0 ? slowStatementMsMax : anyLength(trial, slowStatementMsMax)
 }
@@ -209,17 +255,17 @@ async function slowStatement(trial: LibsqlTrial, member: string): Promise<void> 
   await replicas.sleep(milliseconds)
 }
 
-async function pauseMember(trial: LibsqlTrial, member: string): Promise<void> {
-  const milliseconds = anyLength(trial, faultMsMax)
+async function pauseMember(trial: LibsqlTrial, member: string, timeLimit: number): Promise<void> {
+  const milliseconds = faultMs(trial, timeLimit)
 
   trial.noteFault(member, `is paused for ${milliseconds} ms in its setup`)
   trial.replicas.pause(member, milliseconds)
   await trial.replicas.sleep(milliseconds)
 }
 
-async function cutOff(trial: LibsqlTrial, member: string): Promise<void> {
+async function cutOff(trial: LibsqlTrial, member: string, timeLimit: number): Promise<void> {
   const { replicas, noteFault } = trial
-  const milliseconds = anyLength(trial, faultMsMax)
+  const milliseconds = faultMs(trial, timeLimit)
   const canSend = replicas.choose(2) === 0
 
   noteFault(member, `${canSend ? 'stops receiving' : 'is cut off'} for ${milliseconds} ms in its setup`)
@@ -244,6 +290,14 @@ async function takeLock(trial: LibsqlTrial, member: string): Promise<void> {
 
   const { id } = ticket
   await replicas.localMember(chooseFrom(replicas, others)).submit({ type: 'unlock', member, id, stamp: undefined })
+  await replicas.sleep(milliseconds)
+}
+
+/** The migrator waits for something else until about its time limit, and then goes on. */
+async function idle({ replicas, noteFault }: LibsqlTrial, member: string, timeLimit: number): Promise<void> {
+  const milliseconds = timeLimit - 100 + replicas.choose(300)
+
+  noteFault(member, `does nothing for ${milliseconds} ms in its setup`)
   await replicas.sleep(milliseconds)
 }
 
@@ -275,11 +329,19 @@ async function checkJournal({ replicas, checks }: LibsqlTrial, { runs, migration
   const hasSeenAll = journal.every(({ seenLength, actualLength }) => seenLength === actualLength)
   checks.demand('a setup writes after no write that it has not seen', hasSeenAll, details)
 
-  for (const { id, ending } of runs) {
+  for (const { id, ending, hasIgnoredConflict, firstLateMigration } of runs) {
     const hasCommitted = journal.some(({ run }) => run === id)
     const isWrong = ending === (hasCommitted ? 'repeated' : 'interrupted')
     checks.demand('an interrupted setup runs again unless it has committed', !isWrong, details)
 
+    const hidesConflict = hasIgnoredConflict && ending === 'completed'
+    checks.demand('a setup that was refused a write does not succeed', !hidesConflict, details)
+
+    const hasWrittenLate = journal.some(({ run, migration }) => run === id && migration >= firstLateMigration)
+    checks.demand('a setup that has ended writes nothing', !hasWrittenLate, details)
+
+    if (hasIgnoredConflict) checks.count('setups that ignored an error')
+    if (firstLateMigration < Infinity) checks.count('setups that went on after their end')
     if (ending === 'repeated') checks.count('setups that ran again')
     if (ending === 'interrupted') checks.count('setups that failed after a commit')
   }

@@ -2,11 +2,12 @@ import type { EngineName } from '../../assembly/names/index.ts'
 import type { RandomState } from '../../core/index.ts'
 import { chance, Draws, pick } from '../../simulator/index.ts'
 import { engines } from '../plan.ts'
+import type { Weights } from '../weights.ts'
 import { drawLimits, limitsTexts, type Allowance, type Limits } from './limits.ts'
 import { drawLoad, loadText, type Load } from './load.ts'
 import { transitionPlanOf, transitionPlanText, type TransitionPlan } from './transitions/plan.ts'
 import { urlPlanOf, urlPlanText, type UrlPlan } from './url/plan.ts'
-import { usualWeights, type Weights } from './workload.ts'
+import { usualWeights } from './workload.ts'
 
 /** What one seed of `synod simulate libsql` does. The seed also determines the calls and the faults. */
 export interface LibsqlPlan {

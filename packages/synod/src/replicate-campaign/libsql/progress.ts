@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { attemptsUnderShortTimeouts } from '../timeouts.ts'
 import { pause } from '../trial.ts'
 import { chooseFrom, recordCall } from './caller.ts'
 import type { LibsqlGuarantee } from './guarantees.ts'
@@ -17,8 +18,6 @@ import { mixes, mixOf, riskyKinds } from './workload.ts'
 /** Long enough for an election, and for the leader to take the lock from a member that is gone. */
 const outageMs = 2 * ampleTimeLimit
 const manyFailovers = 8
-/** Under short timeouts, a healthy member gets this many attempts at a call. */
-const attemptsMax = 30
 
 export async function checkProgress(trial: LibsqlTrial, backUp: () => Promise<void>): Promise<void> {
   const { plan, replicas } = trial
@@ -61,7 +60,7 @@ async function demandEventualSuccess(trial: LibsqlTrial, makeCall: () => Promise
   const hasFailed = ({ outcome }: Call): boolean => outcome === 'rejected' || outcome === 'unknown'
 
   let call = await makeCall()
-  for (let attempts = 1; hasFailed(call) && attempts < attemptsMax; attempts++) {
+  for (let attempts = 1; hasFailed(call) && attempts < attemptsUnderShortTimeouts; attempts++) {
     await pause(trial, 200)
     call = await makeCall()
   }

@@ -7,8 +7,8 @@ import { present } from '../../core/index.ts'
 import { chooseFrom, expectError, recordCall, type Attempt, type Caller, type Program } from './caller.ts'
 import type { Call, Outcome } from './history.ts'
 import { appendAfter, appendBlindly, observationsOf, schemaChanges, selectMatches, selectState } from './ledger.ts'
-import { scanCounter, selectCounter, statementsOf, type Action, type Observation } from './ledger.ts'
-import { recordRead } from './lone-calls.ts'
+import { rollBackWithState, scanCounter, selectCounter, statementsOf, type Action, type Observation } from './ledger.ts'
+import { confirmError, recordRead } from './lone-calls.ts'
 
 /** What a program needs of its transaction. */
 export type Statements = Pick<Awaited<ReturnType<Caller['client']['transaction']>>, 'execute' | 'commit' | 'rollback'>
@@ -118,6 +118,15 @@ export async function rollBackOnConflict(transaction: Statements, attempt: Attem
 
   await expectError(appendEntry(transaction, attempt, 'discard', state), 'TRANSACTION_CLOSED', 'SQLITE_CONSTRAINT')
   return 'confirmed'
+}
+
+/** Its only result that depends on the state is the error that ends it. */
+export async function failWithoutLooking(transaction: Statements, { caller, before }: Attempt): Promise<Outcome> {
+  const [prepare, fail] = rollBackWithState
+  await transaction.execute(prepare)
+  await pause(caller)
+
+  return confirmError(transaction.execute(fail), before, 'SQLITE_CONSTRAINT')
 }
 
 export async function abandon(transaction: Statements, attempt: Attempt): Promise<Outcome> {

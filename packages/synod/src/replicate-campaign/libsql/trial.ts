@@ -44,9 +44,8 @@ interface SimulatedCaller extends EmbeddedCaller {
   maintain(): Promise<void>
 }
 
-/** It is well above the 30 seconds after which the leader takes the lock from a member that is out of reach. */
-export const setupTimeLimit = 90_000
-
+/** A fault is aimed at the start of an activity this many times less often than at a sleep inside one. */
+const startRarity = 2
 const callersPerMember = { 3: 3, 5: 2 }
 /** How long the calls in progress may take once the load has ended. Each of them may keep the lock for a while. */
 const lastCallsMsMax = 20_000
@@ -105,7 +104,11 @@ export class LibsqlTrial {
   }
 
   /** Restarts a member as `createClient` does with the option `setup`. Throws if that fails. */
-  async restartWithSetup(member: string, setup: (client: LibsqlClient) => Promise<void>): Promise<void> {
+  async restartWithSetup(
+    member: string,
+    timeLimit: number,
+    setup: (client: LibsqlClient) => Promise<void>,
+  ): Promise<void> {
     await this.callerOf(member).client.close()
     this.replicas.start(member)
 
@@ -120,7 +123,7 @@ export class LibsqlTrial {
       setup(new LibsqlClient(source, { intMode: 'number', close: async () => {} }))
 
     try {
-      await runSetup({ transactions, timeLimit: setupTimeLimit, log }, callSetup)
+      await runSetup({ transactions, timeLimit, log }, callSetup)
       gate.open(transactions)
     } catch (error) {
       gate.shut(new Rejected('the setup has failed', { code: 'stopping' }))
@@ -152,9 +155,10 @@ export class LibsqlTrial {
     const replicaNamed = (other: string): Replica => replicaOf(replicas.replica(other))
     const source = countingWrites(exceptions.watching(gate ?? transactions), { checks, replica, replicaNamed })
 
+    const newClient = (): LibsqlClient => new LibsqlClient(source, { intMode: 'number', close: async () => {} })
     const idleClients: LibsqlClient[] = []
     const borrowClient: EmbeddedCaller['borrowClient'] = async (use) => {
-      const client = idleClients.pop() ?? new LibsqlClient(source, { intMode: 'number', close: async () => {} })
+      const client = idleClients.pop() ?? newClient()
       await use(client)
       idleClients.push(client)
     }
@@ -168,6 +172,9 @@ export class LibsqlTrial {
     return {
       client: new LibsqlClient(source, { intMode: 'number', close }),
       borrowClient,
+      newClient,
+      hasPages: () => replica.machine.state.version === libsqlVersions.pages,
+      checks,
       transactions,
       maintain: async () => (gate?.isOpen === false ? undefined : upkeep.review()),
       name: `${member}${this.callers.size}`,
@@ -211,6 +218,7 @@ export class LibsqlTrial {
       while (!load.signal.aborted) {
         const id = this.newId(member)
         pending.add(id)
+        this.aimedFaults.mayStrike(member, startRarity * this.plan.sleepsPerFault)
         await callOnce(this.callerOf(member), id, mix)
         pending.delete(id)
 

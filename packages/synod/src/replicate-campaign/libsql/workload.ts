@@ -1,8 +1,11 @@
 import { present } from '../../core/index.ts'
+import { weightedNames, type Weights } from '../weights.ts'
 import { chooseFrom, recordCall, type Caller, type EmbeddedCaller, type Program } from './caller.ts'
+import { useCounters, useTemporaryTable } from './connection-state.ts'
 import type { Call } from './history.ts'
 import { batch, failingBatch, failingWrite, migrate, recordRead, write } from './lone-calls.ts'
 import { failingShortBatch, shortBatch, shortWrite, writeWithLongResult } from './lone-calls.ts'
+import { pipelineAnyCalls, pipelineShortCalls } from './pipeline.ts'
 import * as sqlControl from './sql-control.ts'
 import * as transactions from './transactions.ts'
 import { inTransaction, recordReadTransaction } from './transactions.ts'
@@ -12,9 +15,6 @@ type Activity<Who> = (caller: Who, id: string) => Promise<unknown>
 
 /** The activities to choose from. Each occurs in proportion to its frequency. */
 export type Mix<Who = Caller> = readonly Activity<Who>[]
-
-/** The frequency of each activity in a mix, by its name. */
-export type Weights = Readonly<Record<string, number>>
 
 /** These kinds of call may be rejected by their own fault: they reach the time limit, or write after a stale read. */
 export const riskyKinds: readonly string[] = ['slow', 'forget', 'write in a read transaction']
@@ -107,6 +107,11 @@ const activities = {
   ...commonActivities,
   script: onOwnClient(sqlControl.sendScript),
   'script of two transactions': onOwnClient(sqlControl.sendTwoTransactions),
+  'failing transaction': call('failing transaction', inTransaction(transactions.failWithoutLooking)),
+  'short pipeline': pipelineShortCalls,
+  pipeline: pipelineAnyCalls,
+  counters: useCounters,
+  'temporary table': useTemporaryTable,
   'BEGIN as SQL': onOwnClient(sqlControl.beginAsSql),
   'BEGIN without waiting': onOwnClient(sqlControl.beginWithoutWaiting),
 }
@@ -115,6 +120,7 @@ const activities = {
 const shortWrites = { 'short write': 6, 'short batch': 3, 'short writes at once': 2, 'failing short batch': 1 }
 const manyShortWrites = { 'short write': 18, 'short batch': 9, 'short writes at once': 6, 'failing short batch': 3 }
 const otherWrites = { write: 8, 'writes at once': 3, batch: 5, migrate: 1, 'failing write': 4, 'failing batch': 3 }
+const unusualShortCalls = { 'long result': 3, 'short pipeline': 16, counters: 4, 'temporary table': 3 }
 const scripts = { script: 4, 'script of two transactions': 4 }
 
 const loneCalls = { read: 16, ...shortWrites, ...otherWrites }
@@ -149,22 +155,27 @@ export const usualWeights: Readonly<Record<MixName, Weights>> = {
     'read between writes': 4,
     'read between short writes': 2,
     'long result': 1,
+    'failing transaction': 4,
+    pipeline: 16,
+    counters: 2,
+    'temporary table': 3,
     'BEGIN as SQL': 6,
     'BEGIN without waiting': 4,
   },
-  lone: { ...lone, ...scripts },
-  short: { ...short, 'long result': 3 },
-  'short and lone': { ...shortAndLone, 'long result': 3 },
+  lone: { ...lone, ...scripts, ...unusualShortCalls },
+  short: { ...short, ...unusualShortCalls, pipeline: 4 },
+  'short and lone': { ...shortAndLone, ...unusualShortCalls },
 }
 
 /** The mixes that are the same for every seed. */
-export const mixes: Readonly<Record<MixName | 'beside setups' | 'hot row', Mix>> = {
+export const mixes: Readonly<Record<MixName | 'beside setups' | 'reads' | 'hot row', Mix>> = {
   // Real processes run this mix too. They cannot tell when order-exceptions.ts applies, so it demands no order of reads.
   all: commonMixOf({ ...loneCalls, ...interactive, 'unordered read between writes': 4 }),
   short: commonMixOf(short),
   lone: commonMixOf(lone),
   'short and lone': commonMixOf(shortAndLone),
   'beside setups': commonMixOf(loneCalls),
+  reads: commonMixOf({ read: 1 }),
   'hot row': commonMixOf({ increment: 1 }),
 }
 
@@ -177,10 +188,7 @@ export function mixOf(weights: Weights): Mix<EmbeddedCaller> {
 }
 
 function repeated<Who>(named: Readonly<Record<string, Activity<Who>>>, weights: Weights): Mix<Who> {
-  return Object.entries(weights).flatMap(([name, weight]) => {
-    const activity = present(named[name], `there is an activity "${name}"`)
-    return Array.from({ length: weight }, () => activity)
-  })
+  return weightedNames(weights).map((name) => present(named[name], `there is an activity "${name}"`))
 }
 
 /** Runs one activity of the mix. `id` must be unique in the cluster. */

@@ -1,6 +1,7 @@
 import { withResolvers } from '../../../platform/index.ts'
 import { changeLeader } from '../../operator.ts'
-import { areAmple, outlastTimeouts } from '../../timeouts.ts'
+import { outlastTimeouts } from '../../outages.ts'
+import { areAmple } from '../../timeouts.ts'
 import { pause } from '../../trial.ts'
 import { chooseFrom } from '../caller.ts'
 import { checkHistory } from '../history.ts'
