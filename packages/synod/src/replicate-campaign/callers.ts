@@ -1,10 +1,10 @@
 import { Rejected, Unknown } from '../core/index.ts'
 import { purposefulFailure, type CommandName, type Entry } from './ledger-commands.ts'
 import type { Request, Response } from './ledger-history.ts'
+import { attemptsUnderShortTimeouts } from './timeouts.ts'
 import { pause, type CallingTrial } from './trial.ts'
+import { weightedNames } from './weights.ts'
 
-const usualMix: readonly CommandName[] = ['append', 'append', 'append', 'plan', 'extra', 'look', 'fail']
-const mixWithOverflows: readonly CommandName[] = [...usualMix, 'rewrite', 'rewrite', 'overflow']
 /** One call in this many is slow, if the plan has slow commands. Each stops all others for a while. */
 const callsPerSlowCall = 100
 /** The errors of a stack overflow that a command has thrown, and of one that it has caught in a SQL statement. */
@@ -27,7 +27,7 @@ function drawCommand({ plan, replicas }: CallingTrial): CommandName {
   if (plan.hasSlowCommands && replicas.choose(callsPerSlowCall) === 0)
     return replicas.choose(2) === 0 ? 'slow' : 'planSlow'
 
-  const mix = plan.hasOverflows ? mixWithOverflows : usualMix
+  const mix = weightedNames(plan.commands)
   return mix[replicas.choose(mix.length)] ?? 'append'
 }
 
@@ -50,8 +50,20 @@ async function callImpatiently(trial: CallingTrial, member: string, request: Req
   await call(trial, member, request, { ...options, signal: abort.signal })
 }
 
-export async function expectSuccess(trial: CallingTrial, member: string): Promise<void> {
-  const response = await call(trial, member, trial.history.begin('append'), {})
+/** A short timeout can make any call fail. But a member that has given up on calls must be able to serve a later one. */
+export async function expectSuccess(
+  trial: CallingTrial,
+  member: string,
+  { hasShortTimeouts }: { readonly hasShortTimeouts: boolean },
+): Promise<void> {
+  const append = async (): Promise<Response> => call(trial, member, trial.history.begin('append'), {})
+  const attemptsMax = hasShortTimeouts ? attemptsUnderShortTimeouts : 1
+
+  let response = await append()
+  for (let attempts = 1; response.type !== 'outcome' && attempts < attemptsMax; attempts++) {
+    await pause(trial, 200)
+    response = await append()
+  }
 
   const details = (): string => `a call on ${member} gets ${JSON.stringify(response)}`
   trial.checks.demand('calls succeed after the faults', response.type === 'outcome', details)

@@ -16,6 +16,7 @@ export const guarantees = [
   'a backup restores the state that it was taken from',
   'without faults, slow commands and timers are applied',
   'all members keep running, with the same state',
+  'no member repairs anything on a healthy disk',
   'the time never passes every correct clock',
   'the time never goes back',
   'the time lags by at most its bound',
@@ -38,6 +39,8 @@ export const coverageGoals = [
   'reads',
   'runs whose faults paused for a member to catch up',
   'slow commands and timers that were applied',
+  'timeouts that rejected a call',
+  'timeouts with a command in doubt',
 ] as const
 
 export type CoverageGoal = (typeof coverageGoals)[number]

@@ -51,6 +51,10 @@ export class LedgerHistory {
     request.responses.push(response)
     this.checks.count(goalOfResponse[response.type])
     if (response.type === 'outcome') this.saw(request.id, response.entry)
+    if (response.type === 'unknown' && response.code === 'timeout')
+      this.checks.count('timeouts with a command in doubt')
+    if (response.type === 'rejected' && response.code === 'no-leader')
+      this.checks.count('timeouts that rejected a call')
   }
 
   saw(by: string, entry: Entry): void {

@@ -1,7 +1,12 @@
 import { engineNames, faultModels, type EngineName } from '../assembly/names/index.ts'
 import { chance, Draws, pick } from '../simulator/index.ts'
 import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
+import type { SimulatedTimeouts } from '../testing/replicas/simulated-replicas-options.ts'
+import { drawCommands } from './command-mix.ts'
+import type { CommandName } from './ledger-commands.ts'
 import { timePlanOf, timePlanText, type TimePlan } from './time/plan.ts'
+import { drawTimeouts, timeoutsText } from './timeouts.ts'
+import { weightsText, type Weights } from './weights.ts'
 
 /** What a seed does that deploys code under load. The seed also determines the calls and the faults. */
 export interface Plan {
@@ -17,6 +22,9 @@ export interface Plan {
   readonly hasJoin: boolean
   readonly hasOverflows: boolean
   readonly hasSlowCommands: boolean
+  /** The mix of the commands, except for the slow ones. */
+  readonly commands: Weights<CommandName>
+  readonly timeouts: SimulatedTimeouts
   /** Tests set this for a lighter load. The default depends on the number of members. */
   readonly callersPerMember?: number
 }
@@ -41,13 +49,14 @@ export function isTimePlan(plan: Plan | TimePlan): plan is TimePlan {
 
 /** On a Node.js that cannot run `sqlite()`, the seeds that would use it use collections. */
 function deploymentPlanOf(seed: number): Plan {
-  const stream = new Draws(seed).for('plan')
+  const draws = new Draws(seed)
+  const stream = draws.for('plan')
   const engine = pick(stream, engines)
   const change = pick(stream, ['code', 'code', 'option', 'adoption', 'conversion'] as const)
   const wantsSqlite = chance(stream, 0.4) && change !== 'conversion'
   const hasSlowCommands = chance(stream, 0.35)
 
-  return {
+  const plan = {
     seed,
     engine,
     storage: wantsSqlite && hasNodeSqlite() ? 'sqlite' : 'collections',
@@ -59,6 +68,16 @@ function deploymentPlanOf(seed: number): Plan {
     hasJoin: chance(stream, change === 'adoption' ? 0.8 : 0.25),
     hasOverflows: chance(stream, 0.5),
     hasSlowCommands,
+  } as const
+
+  // A slow command must be applied after the faults, and would outlast a short timeout.
+  const timeoutStream = draws.for('timeouts')
+  const areShort = !hasSlowCommands && chance(timeoutStream, 0.5)
+
+  return {
+    ...plan,
+    commands: drawCommands(draws.for('commands'), plan),
+    timeouts: drawTimeouts(timeoutStream, { areShort }),
   }
 }
 
@@ -70,5 +89,6 @@ export function planText(plan: Plan | TimePlan): string {
   if (plan.hasJoin) parts.push('a member joins')
   if (plan.hasOverflows) parts.push('stack overflows')
   if (plan.hasSlowCommands) parts.push('slow commands')
+  parts.push(weightsText(plan.commands), timeoutsText(plan.timeouts))
   return parts.join('; ')
 }

@@ -1,5 +1,5 @@
 import { isError } from '../core/index.ts'
-import { SimulatedReplicas } from '../testing/replicas/simulated-replicas.ts'
+import { campaignReplicas } from '../testing/replicas/simulated-replicas.ts'
 import { Backups } from './backups.ts'
 import { Builds, commandTimeLimit } from './builds.ts'
 import { Checks } from './checks.ts'
@@ -7,6 +7,7 @@ import { Violation, type CoverageGoal, type Guarantee } from './guarantees.ts'
 import type { Entry } from './ledger-commands.ts'
 import { LedgerHistory } from './ledger-history.ts'
 import { isTimePlan, type Plan } from './plan.ts'
+import { demandNoRepair } from './repairs.ts'
 import { playScenario } from './scenario.ts'
 import type { TimePlan } from './time/plan.ts'
 import { TimeScenario } from './time/scenario.ts'
@@ -43,7 +44,7 @@ async function runTimePlan(plan: TimePlan, beat: (() => void) | undefined): Prom
   const checks = new Checks()
   const timeline = new Timeline(() => replicas.now, beat)
 
-  const replicas: TimeReplicas = new SimulatedReplicas(
+  const replicas: TimeReplicas = campaignReplicas(
     {
       machine: stampMachine(plan.isVersioned),
       engine: plan.engine,
@@ -64,22 +65,27 @@ async function runDeploymentPlan(plan: Plan, beat: (() => void) | undefined): Pr
   const backups = new Backups()
   const timeline = new Timeline(() => replicas.now, beat)
 
-  const replicas: Replicas = new SimulatedReplicas(
+  const replicas: Replicas = campaignReplicas(
     {
       machine: builds.next(0),
       engine: plan.engine,
       members: memberNames.slice(0, plan.members),
       commandTimeLimit,
       keepsLog: plan.keepsLog,
+      timeouts: plan.timeouts,
       writeBackup: backups.write,
       perform: (effect: Entry, { id }) => history.performed(id, effect),
-      observer: { disturbed: timeline.noteFault, warned: timeline.note },
+      observer: { disturbed: timeline.noteFault, warned: timeline.noteWarning },
     },
     plan.seed,
   )
   const trial = { plan, replicas, backups, builds, history, checks, noteFault: timeline.noteFault }
 
-  return { ...(await playToEnd(replicas, timeline, async () => playScenario(trial))), checks }
+  const run = await playToEnd(replicas, timeline, async () => {
+    await playScenario(trial)
+    demandNoRepair(checks, timeline)
+  })
+  return { ...run, checks }
 }
 
 /** Plays a scenario until it has passed or failed. */

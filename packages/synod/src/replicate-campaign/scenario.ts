@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { withUsualTimeout } from '../testing/replicas/simulated-replicas.ts'
 import { expectSuccess, keepCalling } from './callers.ts'
 import type { Entry } from './ledger-commands.ts'
 import { reader } from './ledger-machines.ts'
@@ -6,6 +7,8 @@ import { backUpAndRestore, checkNotesOf, firstPosition, keepBackingUp } from './
 import { keepCheckingNotes, keepReading, subscribe } from './observers.ts'
 import { operate } from './operator.ts'
 import { checkSlowCommands } from './slow-commands.ts'
+import { outlastTimeouts } from './outages.ts'
+import { areAmple } from './timeouts.ts'
 import { ignoreFailure, type Trial } from './trial.ts'
 
 const defaultCallersPerMember = { 3: 3, 5: 2 }
@@ -35,9 +38,11 @@ async function loadWithFaults(trial: Trial): Promise<void> {
   const { callersPerMember = defaultCallersPerMember[plan.members] } = plan
   const load = new AbortController()
 
+  const outages = areAmple(plan.timeouts) ? undefined : outlastTimeouts(trial, plan.timeouts, load.signal)
   const operateAndHeal = async (): Promise<void> => {
     await operate(trial)
     load.abort()
+    await outages
     await replicas.heal()
   }
   const callers = replicas.members.flatMap((member) =>
@@ -48,26 +53,32 @@ async function loadWithFaults(trial: Trial): Promise<void> {
 }
 
 async function checkAfterFaults(trial: Trial): Promise<void> {
-  const { replicas, builds, history, checks } = trial
+  const { plan, replicas, builds, history, checks } = trial
+  const hasShortTimeouts = !areAmple(plan.timeouts)
 
   builds.refusesSomeInputs = false
-  for (const member of replicas.members) await expectSuccess(trial, member)
+  for (const member of replicas.members) await expectSuccess(trial, member, { hasShortTimeouts })
 
-  if (trial.plan.hasSlowCommands) {
+  if (plan.hasSlowCommands) {
     await settledLedger(trial)
     await checkSlowCommands(trial)
   }
 
-  await backUpAndRestore(trial)
+  await withUsualTimeout(replicas, async () => backUpAndRestore(trial))
   const ledger = await settledLedger(trial)
   history.check(ledger)
 
   for (const member of replicas.members) {
-    const own = await replicas.replica(member).read(reader.entriesOf)
+    const own = await ledgerOf(trial, member)
     const isSame = isDeepStrictEqual(own, ledger)
     checks.demand('all members keep running, with the same state', isSame, () => `${member} has another ledger`)
     await checkNotesOf(trial, replicas.replica(member))
   }
+}
+
+/** By default, it reads on a random member. */
+async function ledgerOf({ replicas }: Trial, member?: string): Promise<readonly Entry[]> {
+  return withUsualTimeout(replicas, async () => replicas.replica(member).read(reader.entriesOf))
 }
 
 /** Returns the ledger once it has stopped growing, and its events and effects have arrived. */
@@ -80,7 +91,7 @@ async function settledLedger(trial: Trial): Promise<readonly Entry[]> {
     await replicas.sleep(1000)
 
     const lengthBefore = ledger.length
-    ledger = await replicas.replica().read(reader.entriesOf)
+    ledger = await ledgerOf(trial)
     const hasEffects = replicas.replica().metrics().waitingEffects > 0
     if (ledger.length === lengthBefore && history.events.length >= ledger.length && !hasEffects) break
   }
@@ -90,7 +101,7 @@ async function settledLedger(trial: Trial): Promise<readonly Entry[]> {
 /** A timer may fail only because three leaders in a row were lost with it. */
 async function retryFailedTimers(trial: Trial): Promise<void> {
   const { replicas, checks } = trial
-  const failed = await replicas.replica().failedTimers()
+  const failed = await withUsualTimeout(replicas, async () => replicas.replica().failedTimers())
   if (failed.length === 0) return
 
   for (const timer of failed) {

@@ -28,7 +28,7 @@ export interface Trial {
 
 /** The part of a trial that its callers need. */
 export interface CallingTrial {
-  readonly plan: Pick<Plan, 'storage' | 'hasOverflows' | 'hasSlowCommands'>
+  readonly plan: Pick<Plan, 'storage' | 'commands' | 'hasSlowCommands'>
   readonly replicas: Pick<Replicas, 'members' | 'choose' | 'sleep'> & {
     replica(member: string): Pick<ReturnType<Replicas['replica']>, 'calls'>
   }

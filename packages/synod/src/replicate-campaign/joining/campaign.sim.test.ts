@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { JoiningCoverageGoal } from './guarantees.ts'
-import type { JoiningPlan } from './plan.ts'
+import { ampleCallTimeout, type JoiningPlan } from './plan.ts'
 import { runJoiningPlan } from './run.ts'
 
 // Goal: `join: 'auto'` keeps its guarantees while disks are wiped and duplicates start.
@@ -14,6 +14,7 @@ const calm: Omit<JoiningPlan, 'seed'> = {
   incidents: [],
   mayLoseQuorum: false,
   faultSpacing: Infinity,
+  callTimeout: ampleCallTimeout,
 }
 
 interface Case {

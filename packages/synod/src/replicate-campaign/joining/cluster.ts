@@ -1,6 +1,7 @@
 import { membersOf, present, simpleMembership, type Membership, type NodeId } from '../../core/index.ts'
 import { nameIn } from '../../replicate/base/names.ts'
 import { keepCalling } from '../callers.ts'
+import { usualCommands } from '../command-mix.ts'
 import { LedgerHistory } from '../ledger-history.ts'
 import type { CallingTrial } from '../trial.ts'
 import type { Handle, Process, Surroundings } from './surroundings.ts'
@@ -69,7 +70,7 @@ export class Cluster {
   callingTrial(): CallingTrial {
     const { deployment, processes, history } = this
     return {
-      plan: { storage: 'collections', hasOverflows: false, hasSlowCommands: false },
+      plan: { storage: 'collections', commands: usualCommands, hasSlowCommands: false },
       history,
       checks: deployment.parts.checks,
       replicas: {

@@ -49,6 +49,8 @@ export const joiningCoverageGoals = [
   'runs that ended with several clusters',
   'runs that ended without a quorum',
   'runs that healed',
+  'timeouts that rejected a call',
+  'timeouts with a command in doubt',
 ] as const
 
 export type JoiningCoverageGoal = (typeof joiningCoverageGoals)[number]

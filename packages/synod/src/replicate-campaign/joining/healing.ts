@@ -4,11 +4,13 @@
  * @module
  */
 import { isDeepStrictEqual } from 'node:util'
+import { withUsualTimeout } from '../../testing/replicas/simulated-replicas.ts'
 import { expectSuccess } from '../callers.ts'
 import type { Entry } from '../ledger-commands.ts'
 import { reader } from '../ledger-machines.ts'
 import { isQuorum, type Cluster } from './cluster.ts'
 import { add, replaceDisk } from './incidents.ts'
+import { ampleCallTimeout } from './plan.ts'
 import type { Computer } from './surroundings.ts'
 import type { JoiningTrial } from './trial.ts'
 import { textOf } from './watch.ts'
@@ -130,10 +132,13 @@ async function checkLedger(trial: JoiningTrial, cluster: Cluster): Promise<void>
   for (const { process } of deployment.inService)
     if (process !== undefined) cluster.callOn(process, deployment.watch.load.signal)
   await deployment.sleep(settlingMs)
-  for (const name of deployment.names) await expectSuccess(cluster.callingTrial(), name)
+  const hasShortTimeouts = trial.plan.callTimeout < ampleCallTimeout
+  for (const name of deployment.names) await expectSuccess(cluster.callingTrial(), name, { hasShortTimeouts })
   await deployment.sleep(settlingMs)
 
-  const [ledger = [], ...others] = await Promise.all(deployment.names.map(async (name) => ledgerOf(cluster, name)))
+  const [ledger = [], ...others] = await Promise.all(
+    deployment.names.map(async (name) => ledgerOf(trial, cluster, name)),
+  )
   const missing = [ledger, ...others].map((own) => history.missingFrom(own)).find((entry) => entry !== undefined)
   checks.demand('no acknowledged command is lost', missing === undefined, () => JSON.stringify(missing))
   history.checkCalls(ledger)
@@ -142,6 +147,6 @@ async function checkLedger(trial: JoiningTrial, cluster: Cluster): Promise<void>
   checks.demand('all members keep running, with the same state', areEqual, () => 'the ledgers differ')
 }
 
-async function ledgerOf(cluster: Cluster, name: string): Promise<readonly Entry[]> {
-  return cluster.handleOf(name).read(reader.entriesOf)
+async function ledgerOf({ deployment }: JoiningTrial, cluster: Cluster, name: string): Promise<readonly Entry[]> {
+  return withUsualTimeout(deployment, async () => cluster.handleOf(name).read(reader.entriesOf))
 }

@@ -1,6 +1,7 @@
 import type { EngineName } from '../../assembly/names/index.ts'
 import { chance, Draws, pick } from '../../simulator/index.ts'
 import { engines } from '../plan.ts'
+import { drawWeights, weightedNames, type Weights } from '../weights.ts'
 
 export type IncidentName =
   | 'wipe'
@@ -17,20 +18,18 @@ export type IncidentName =
   | 'removeAndAdd'
 
 const incidentsPerRun = 5
-const incidentMix: readonly IncidentName[] = [
-  'wipe',
-  'wipeTwice',
-  'wipeTwice',
-  'wipeSeveral',
-  'wipeLeader',
-  'foundAgain',
-  'startDuplicate',
-  'startDuplicate',
-  'startOlderCopy',
-  'bringBackOldDirectory',
-  'removeAndAdd',
-  'removeAndAdd',
-]
+const usualIncidents: Weights<IncidentName> = {
+  wipe: 1,
+  wipeTwice: 2,
+  wipeSeveral: 1,
+  wipeLeader: 1,
+  foundAgain: 1,
+  startDuplicate: 2,
+  startOlderCopy: 1,
+  bringBackOldDirectory: 1,
+  removeAndAdd: 2,
+}
+const dominantWeight = 4
 /** The incidents that may precede the others, during the first start. */
 const earlyMix: readonly IncidentName[] = [
   'wipe',
@@ -40,6 +39,9 @@ const earlyMix: readonly IncidentName[] = [
   'startDuplicate',
   'bringBackOldDirectory',
 ]
+
+/** Without faults, a call succeeds within this time. */
+export const ampleCallTimeout = 1000
 
 /** What one seed of `synod simulate joining` does. The seed also determines the calls and the faults. */
 export interface JoiningPlan {
@@ -55,10 +57,14 @@ export interface JoiningPlan {
   readonly mayLoseQuorum: boolean
   /** Only one in this many of the simulator's faults happens. With all of them, few replacements would finish. */
   readonly faultSpacing: number
+  /** How long a call or a membership change may take, in milliseconds. */
+  readonly callTimeout: number
 }
 
 export function joiningPlanOf(seed: number): JoiningPlan {
   const stream = new Draws(seed).for('plan')
+  const incidentMix = weightedNames(drawWeights(stream, usualIncidents, dominantWeight))
+
   return {
     seed,
     engine: pick(stream, engines),
@@ -67,6 +73,7 @@ export function joiningPlanOf(seed: number): JoiningPlan {
     earlyIncidents: Array.from({ length: pick(stream, [0, 0, 0, 0, 1, 1, 2]) }, () => pick(stream, earlyMix)),
     mayLoseQuorum: chance(stream, 0.25),
     faultSpacing: pick(stream, [1, 3, 3, 8]),
+    callTimeout: pick(stream, [250, ampleCallTimeout, ampleCallTimeout, 4000]),
   }
 }
 
@@ -74,5 +81,6 @@ export function joiningPlanText(plan: JoiningPlan): string {
   const parts = [`${plan.sizes.join(', then ')} members of ${plan.engine}`]
   if (plan.earlyIncidents.length > 0) parts.push('incidents during the first start')
   if (plan.mayLoseQuorum) parts.push('a majority may lose its disks')
+  parts.push(`a timeout of ${plan.callTimeout} ms`)
   return parts.join('; ')
 }

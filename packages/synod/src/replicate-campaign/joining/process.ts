@@ -19,8 +19,6 @@ import { ask } from './inquiries.ts'
 import { SimulatedTransport } from './transport.ts'
 
 export const electionTimeout: number = crashFaultTiming.electionTimeoutMin
-/** How long a call or a membership change may take, in milliseconds. */
-export const callTimeout = 1000
 /** The simulated transport dials much more often than a real one. */
 const dialInterval = 400
 
@@ -158,6 +156,7 @@ export class SimulatedProcess implements Process {
     const { deployment, computer } = this
     const warn = (message: string): void => deployment.note(computer.id, message)
     const configured = Object.fromEntries(Object.entries(this.urls).map(([name, url]) => [name, [url]]))
+    const { callTimeout } = deployment.parts.plan
     const own = configured[computer.name] ?? []
 
     const replica = new Replica({

@@ -4,7 +4,7 @@ import { nameIn } from '../../replicate/base/names.ts'
 import { tokenIn } from '../../replicate/joining/removed-names.ts'
 import { Cluster, isQuorum } from './cluster.ts'
 import type { JoiningChecks } from './guarantees.ts'
-import { callTimeout, electionTimeout } from './process.ts'
+import { electionTimeout } from './process.ts'
 import { Silences } from './silences.ts'
 import type { Process, Surroundings } from './surroundings.ts'
 
@@ -204,6 +204,7 @@ export class Watch {
 
     // The change may have waited for its turn.
     const { now, inService } = this.deployment
+    const { callTimeout } = this.deployment.parts.plan
     const hasMissed = (voter: NodeId): boolean =>
       voter !== former && this.silences.lastSilentAt(voter, former, now) >= now - callTimeout
     const details = (): string => `${id} replaces ${former} in ${textOf(before)}`
