@@ -2,9 +2,11 @@ import type { EngineName } from 'synod/internal/assembly/names'
 import type { RandomState } from 'synod/internal/core'
 import { chance, drawBottlenecks, Draws, pick } from 'synod/internal/simulator'
 import type { Bottleneck } from 'synod/internal/simulator'
+import type { ServerConfig } from '../../config/server-config.ts'
 import type { FaultType } from '../fault-types.ts'
 import { memberNames, simulatedEngines } from '../member-configs.ts'
 import type { Overload } from './overload.ts'
+import { drawRegisterLoad, type RegisterLoad } from './registers.ts'
 
 /** A fault at one member that lasts until the end of the run. */
 export interface Outage {
@@ -33,6 +35,10 @@ export interface Plan {
   readonly outage: Outage
   /** The links, disks and state machines that are slow for the whole run. */
   readonly bottlenecks: readonly Bottleneck[]
+  /** Replaces the usual sizes at which members take a snapshot and begin a new journal file. */
+  readonly limits?: Pick<ServerConfig, 'snapshotEntries' | 'journalSegmentBytes'>
+  /** Replaces the usual mix of reads and writes. */
+  readonly registerLoad?: RegisterLoad
   /** If set, there are bursts of values of this size. */
   readonly largeValueBytes?: number | undefined
   /**
@@ -114,6 +120,13 @@ function drawOverload(random: RandomState): Overload {
   }
 }
 
+function drawLimits(random: RandomState): NonNullable<Plan['limits']> {
+  return {
+    snapshotEntries: pick(random, [20, 500, 500, 100_000]),
+    journalSegmentBytes: 1024 * pick(random, [16, 64, 64, 4096]),
+  }
+}
+
 /** Draws the plan of a seed. The same seed always gives the same plan. */
 export function planOf(seed: number): Plan {
   // Each aspect of the plan has a random generator of its own, so that a change to one aspect leaves the others as is.
@@ -149,6 +162,8 @@ export function planOf(seed: number): Plan {
     extraFaults: (['clock-jump', 'compaction', 'replace-member'] as const).filter(() => chance(extraFaultRandom, 0.4)),
     leaderPriorities: chance(priorityRandom, 1 / 3) ? names.map(() => pick(priorityRandom, [0, 1, 2])) : undefined,
     bottlenecks,
+    limits: drawLimits(draws.for('campaign: limits')),
+    registerLoad: drawRegisterLoad(draws.for('campaign: registers')),
     largeValueBytes: hasLargeValues ? pick(linkRandom, [20_000, 100_000, 1_000_000]) : undefined,
     engine: pick(random, simulatedEngines),
     hasUsers: chance(random, 0.5),

@@ -1,8 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client, Condition, Written } from '@synod/client'
 import { Rejected } from '@synod/client'
+import type { Unknown } from '@synod/client'
+import type { RandomState } from 'synod/internal/core'
 import { check as checkHistory, Recorder, register, verdictText } from 'synod/internal/history'
 import type { RegisterOperation, RegisterResult } from 'synod/internal/history'
+import { chance, pick } from 'synod/internal/simulator'
 import { scenarioHost } from '../os/speeds.ts'
 import { isFailure, root, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
@@ -18,12 +21,37 @@ import type { Trial } from './trial.ts'
 
 const keys = ['kv/a', 'kv/b', 'kv/c']
 
+/** What the clients of the registers do in one seed. */
+export interface RegisterLoad {
+  /** The shares of the writes and of the compare-and-sets. All other calls are reads. */
+  readonly shares: { readonly write: number; readonly cas: number }
+  /** If set, some calls have this timeout, which can expire at any step of a call, even without a fault. */
+  readonly shortTimeoutMs?: number | undefined
+}
+
+const usualLoad: RegisterLoad = { shares: { write: 0.3, cas: 0.2 } }
+/** With many more unknown outcomes, the search for a linearization would take too long. */
+const shareWithShortTimeout = 0.2
+
+export function drawRegisterLoad(random: RandomState): RegisterLoad {
+  const lopsided = [
+    { write: 0.6, cas: 0 },
+    { write: 0.1, cas: 0.6 },
+    { write: 0.1, cas: 0.05 },
+  ]
+  return {
+    shares: pick(random, [usualLoad.shares, ...lopsided]),
+    shortTimeoutMs: chance(random, 0.7) ? pick(random, [5, 50, 500, 3000]) : undefined,
+  }
+}
+
 /**
  * Treats each of a few keys as a register: a single value that clients read, write and compare-and-set (`cas`). It
  * records when each call began and ended, and `check` verifies at the end that each key's history is linearizable.
  */
 export class Registers {
   private readonly trial: Trial
+  private readonly load: RegisterLoad
   private readonly recorders = keys.map((key) => ({
     key,
     recorder: new Recorder<RegisterOperation, RegisterResult>('register'),
@@ -32,14 +60,17 @@ export class Registers {
   /** Every write uses a new number as its value, so that a read reveals exactly which write it has seen. */
   private lastValue = 0
 
-  constructor(trial: Trial) {
+  constructor(trial: Trial, load: RegisterLoad = usualLoad) {
     this.trial = trial
+    this.load = load
   }
 
   /** The workload of the simulated process `name`. Several processes run it at once. */
   async run(name: string): Promise<void> {
     const { trial } = this
+    const { shares, shortTimeoutMs } = this.load
     await using client = trial.connect()
+    await using impatientClient = shortTimeoutMs === undefined ? undefined : trial.connectImpatiently(shortTimeoutMs)
     // In a history, a session makes one call at a time. A call from before a crash may still take effect, so after each
     // restart the process needs a new session.
     this.sessionCount++
@@ -51,10 +82,13 @@ export class Registers {
       for (const { key, recorder } of this.recorders) {
         this.lastValue++
         const value = String(this.lastValue)
-        const operation = drawOperation(value, guesses.get(key) ?? null)
+        const operation = drawOperation(shares, value, guesses.get(key) ?? null)
 
         recorder.invoke(session, trial.now, operation)
-        const outcome = await trial.call(name, operation.type, async () => this.perform(client, key, operation))
+        const isImpatient = impatientClient !== undefined && Math.random() < shareWithShortTimeout
+        const outcome = isImpatient
+          ? await this.performImpatiently(impatientClient, key, operation)
+          : await trial.call(name, operation.type, async () => this.perform(client, key, operation))
 
         if (!isFailure(outcome)) {
           recorder.ok(session, trial.now, outcome)
@@ -88,6 +122,22 @@ export class Registers {
     return outcome.succeeded
   }
 
+  /** Like `perform`, but returns the failure, which even a healthy cluster may cause. */
+  private async performImpatiently(
+    client: Client,
+    key: string,
+    operation: RegisterOperation,
+  ): Promise<RegisterResult | Rejected | Unknown> {
+    try {
+      return await this.perform(client, key, operation)
+    } catch (error) {
+      if (!isFailure(error)) throw error
+
+      this.trial.count(`calls with a short timeout that failed as ${error.name}`)
+      return error
+    }
+  }
+
   /** Lists an acknowledged write for the checks of the watches, which expect to see its revision. */
   private recordWrite({ revision }: Written): void {
     this.trial.writes.push({ revision, at: this.trial.now })
@@ -106,10 +156,10 @@ export class Registers {
 }
 
 /** `value` is what a write would store. `guess` is what a compare-and-set would expect, with null for an absent key. */
-function drawOperation(value: string, guess: RegisterResult): RegisterOperation {
+function drawOperation(shares: RegisterLoad['shares'], value: string, guess: RegisterResult): RegisterOperation {
   const dice = Math.random()
-  if (dice < 0.3) return { type: 'write', value }
-  if (dice < 0.5) return { type: 'cas', from: guess, to: value }
+  if (dice < shares.write) return { type: 'write', value }
+  if (dice < shares.write + shares.cas) return { type: 'cas', from: guess, to: value }
   return { type: 'read' }
 }
 

@@ -48,7 +48,7 @@ export function campaignSetup(plan: Plan, counts: Map<string, number>, inForce: 
   const { members, engine, hasUsers, randomFaultsMs, bottlenecks } = plan
   return {
     configs: memberConfigs(members, engine).map((config, i) =>
-      Object.assign(config, { leaderPriority: plan.leaderPriorities?.[i] ?? 0 }),
+      Object.assign(config, plan.limits, { leaderPriority: plan.leaderPriorities?.[i] ?? 0 }),
     ),
     faults: randomFaultsMs > 0 ? [...defaultFaultTypes, ...(plan.extraFaults ?? [])] : [],
     bottlenecks,
@@ -69,7 +69,7 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   const { randomFaultsMs, outage, largeValueBytes, restoresVolumes, overload } = plan
   const { world } = trial
   // These two workloads keep histories for phase 3: of reads and writes of single keys, and of a watch's events.
-  const registers = new Registers(trial)
+  const registers = new Registers(trial, plan.registerLoad)
   const changeWatcher = new ChangeWatcher(trial)
 
   // Start each workload in a simulated process of its own.

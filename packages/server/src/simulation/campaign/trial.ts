@@ -93,9 +93,23 @@ export class Trial {
   }
 
   /** A client that knows all members, and tries the one with the index `first` before the others. */
-  connect(user: Credentials = root, first: number = Math.floor(Math.random() * this.world.members.length)): Client {
+  connect(user: Credentials = root, first: number = this.anyMemberIndex()): Client {
+    return connect(this.endpointsFrom(first), this.hasUsers ? { user } : {})
+  }
+
+  /** A client that gives up on each call after `timeout` milliseconds. It tries a random member first. */
+  connectImpatiently(timeout: number): Client {
+    const endpoints = this.endpointsFrom(this.anyMemberIndex())
+    return connect(endpoints, { timeout, ...(this.hasUsers && { user: root }) })
+  }
+
+  private anyMemberIndex(): number {
+    return Math.floor(Math.random() * this.world.members.length)
+  }
+
+  private endpointsFrom(first: number): string[] {
     const { endpoints } = this.world
-    return connect([...endpoints.slice(first), ...endpoints.slice(0, first)], this.hasUsers ? { user } : {})
+    return [...endpoints.slice(first), ...endpoints.slice(0, first)]
   }
 
   /** A client that knows only this member. */
