@@ -26,6 +26,10 @@ const waiting = 'synod_http_memory_waiting_requests{access="write"}'
 const count = 'SELECT count(*) FROM t'
 const numbers = 'WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT 15000)'
 const manyRows = `${numbers} SELECT n FROM numbers`
+/** A small request whose result has 60 kB. */
+const withinTrial = execute(`SELECT 1 FROM t UNION ALL SELECT ${Array(60).fill('?1').join(' || ')}`, {
+  args: [{ type: 'text', value: 'a'.repeat(1000) }],
+})
 const manyColumns = `SELECT ${'*, '.repeat(200)}1 FROM (SELECT 1 AS ${'a'.repeat(2000)})`
 const largeValue = `SELECT hex(zeroblob(${10 * mebibyte})) AS a`
 
@@ -70,6 +74,7 @@ async function stall(url: string, sentBytes: number): Promise<ClientRequest> {
 test.for([
   ['a query on a thread', [execute(manyRows)], '1'],
   ['a short query', [execute('SELECT zeroblob(500000)')], '1'],
+  ['a query in a trial', [withinTrial], '1'],
   ['a query in a read transaction', [execute('BEGIN READONLY'), execute(manyRows), execute('COMMIT')], '1'],
   ['a query with long column names', [execute(manyColumns)], '1'],
   ['a long description', [{ type: 'describe', sql: 'SELECT ?32766' }], '1'],
