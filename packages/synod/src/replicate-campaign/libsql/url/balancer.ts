@@ -24,6 +24,8 @@ interface BalancerParts {
 export interface Delivery {
   /** Whether the balancer may send the request twice. */
   readonly isRepeatable: boolean
+  /** Whether it may end a transaction that an earlier request has begun. */
+  readonly endsTransaction?: boolean
   /** For a request in a burst, which takes no time to arrive. */
   readonly burst?: Burst | undefined
 }
@@ -64,13 +66,19 @@ export class Balancer {
   }
 
   /** Resolves with undefined if the client gets no response. The request may then still be on its way. */
-  async send(request: HttpRequest, { isRepeatable, burst }: Delivery): Promise<HttpResponse | undefined> {
+  async send(
+    request: HttpRequest,
+    { isRepeatable, endsTransaction = false, burst }: Delivery,
+  ): Promise<HttpResponse | undefined> {
     const { replicas } = this.trial
     if (this.meets('lost request')) return undefined
 
     const isLate = this.meets('delay')
     let responding = this.deliver(request, isLate ? pause(this.trial, delayMsMax) : undefined, burst)
-    if (isRepeatable && this.meets('repetition')) responding = this.repeat(request, responding)
+
+    // Few messages end a transaction, but the error for their second copy decides whether it is applied twice.
+    const isAimedAt = endsTransaction && this.hasFaults && replicas.choose(2) === 0
+    if (isRepeatable && (isAimedAt || this.meets('repetition'))) responding = this.repeat(request, responding)
 
     if (isLate && replicas.choose(2) === 0) return undefined
 

@@ -10,7 +10,7 @@ import type { Demand } from './connection-model.ts'
 import { invalidVariantOf } from './invalid-requests.ts'
 import type { Mix, UrlPlan } from './plan.ts'
 import { tokens, type HttpRequest } from './server.ts'
-import { rollback } from './statements.ts'
+import { rollback, type Statement } from './statements.ts'
 import { failuresIn, StreamModel, type Sending } from './stream-model.ts'
 import { messageJson, parseResponse, statementsOf, type Message } from './wire.ts'
 
@@ -22,7 +22,7 @@ export interface ClientParts {
 }
 
 export interface Habits {
-  readonly mix: Mix
+  readonly mixes: readonly Mix[]
   /** If it is set, the client waits for this before each message. */
   readonly nextBurst?: () => Promise<Burst>
 }
@@ -31,12 +31,14 @@ export interface Habits {
 const longPauseMsMax = 1600
 /** How many more messages a client sends to end its transaction. */
 const extraMessagesMax = 4
+const messagesPerInvalidOne = 25
 const transcriptLineMax = 4000
 
 /** The client of one stream. */
 export class StreamClient {
   private readonly parts: ClientParts
   private readonly habits: Habits
+  private readonly mix: Mix
   private readonly name: string
   private readonly model: StreamModel
   /** A careless client goes on after an error, instead of rolling back. */
@@ -53,16 +55,18 @@ export class StreamClient {
     const { trial, plan, commits } = parts
     this.parts = parts
     this.habits = habits
+    this.mix = chooseFrom(trial.replicas, habits.mixes)
     this.name = trial.newId('stream')
     this.isCareless = trial.replicas.choose(2) === 0
 
-    const hasSpecialToken = plan.hasTokens && trial.replicas.choose(5) === 0
+    const hasSpecialToken = plan.hasTokens && trial.replicas.choose(plan.streamsPerSpecialToken) === 0
     this.access = hasSpecialToken ? chooseFrom<Access>(trial.replicas, ['read', 'migrate']) : 'write'
 
     const isMigrator = this.access === 'migrate'
     this.model = new StreamModel({
       stream: this.name,
       isMigrator,
+      mayLoseObjects: parts.balancer.hasFaults || !trial.plan.keepsLog,
       plan,
       commits,
       checks: trial.checks,
@@ -97,7 +101,10 @@ export class StreamClient {
       const mayChangeToken = plan.hasTokens && balancer.hasFaults && this.access === 'write'
       if (mayChangeToken && replicas.choose(100) === 0) this.access = 'read'
     }
-    if (!this.isEnded) await this.send({ endpoint: 'pipeline', requests: [{ type: 'close' }] })
+
+    // A client that abandons its transaction would make the others wait, and may do so only during the faults.
+    const close: Message = { endpoint: 'pipeline', requests: [{ type: 'close' }] }
+    while (!this.isEnded) await this.send(close)
   }
 
   private nextMessage(left: number): Message {
@@ -107,7 +114,7 @@ export class StreamClient {
     if (this.hasMetError && !this.isCareless && savepoints.length > 0)
       return { endpoint: 'pipeline', requests: [{ type: 'execute', statement: rollback }] }
 
-    const composer = new Composer(trial.replicas, this.habits.mix, {
+    const composer = new Composer(trial.replicas, this.mix, {
       stream: this.name,
       savepoints,
       stored,
@@ -123,16 +130,19 @@ export class StreamClient {
     const authorization = `Bearer ${tokens[this.access]}`
     const request = { endpoint: message.endpoint, headers: { host: 'localhost', authorization }, body: bodyOf(json) }
 
-    if (balancer.meets('invalid message')) return this.sendInvalid(invalidVariantOf(request, plan, trial.replicas))
+    const isInvalid = trial.replicas.choose(messagesPerInvalidOne) === 0
+    if (isInvalid) return this.sendInvalid(invalidVariantOf(request, plan, trial.replicas))
 
     const began = trial.now()
     trial.checks.count('URL: messages')
     this.note(`> (${this.access}) ${JSON.stringify({ ...json, baton: undefined })}`)
-    const response = await balancer.send(request, { isRepeatable: this.isRepeatable(message), burst })
+    const delivery = { isRepeatable: this.isRepeatable(message), endsTransaction: this.endsTransaction(message), burst }
+    const response = await balancer.send(request, delivery)
 
     this.note(`< ${response?.body ?? 'no response'}`)
     this.isLocal ||= response?.readsLocally === true
-    const sending = { began, isReadOnly: this.isReadOnly, isLocal: this.isLocal, faultCodes: this.faultCodes }
+    const { isReadOnly, isLocal, faultCodes } = this
+    const sending = { began, isReadOnly, isLocal, hasFaults: balancer.hasFaults, faultCodes }
     if (response === undefined) return this.followUnanswered(message, sending)
 
     // Nothing of such a message may run, and its baton stays valid.
@@ -169,6 +179,12 @@ export class StreamClient {
   private isRepeatable({ requests }: Message): boolean {
     const hasOwner = this.baton !== null && decodeBaton(this.baton).place !== undefined
     return hasOwner || !requests.flatMap(statementsOf).some(({ meaning }) => meaning.type === 'append')
+  }
+
+  private endsTransaction({ requests }: Message): boolean {
+    const isEnding = ({ meaning: { type } }: Statement): boolean =>
+      type === 'commit' || type === 'rollback' || type === 'release'
+    return this.model.savepoints.length > 0 && requests.flatMap(statementsOf).some(isEnding)
   }
 
   private get faultCodes(): string[] {

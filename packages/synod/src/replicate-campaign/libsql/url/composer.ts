@@ -73,12 +73,12 @@ export class Composer {
       case 'atomic batch':
         return void requests.push({
           type: 'batch',
-          steps: this.atomicSteps(this.several(() => this.atomicStatement())),
+          steps: this.atomicSteps(this.atomicBody()),
         })
       case 'irregular transaction':
         return void requests.push({ type: 'batch', steps: this.irregularSteps() })
       case 'rebuild':
-        return void requests.push({ type: 'batch', steps: this.rebuildSteps() })
+        return this.addRebuild()
       case 'script':
         return void requests.push({ type: 'sequence', script: this.script() })
       case 'stored text':
@@ -105,8 +105,10 @@ export class Composer {
     return this.savepoints.length === 0 ? this.mayDefer(statement) : statement
   }
 
-  private atomicStatement(): Statement {
-    return this.mayDefer(this.ordinary())
+  /** A member may run these statements several times, or elsewhere. The first shows the state in which they begin. */
+  private atomicBody(): Statement[] {
+    const probes = this.random.choose(2) === 0 ? [sql.counters(this.random)] : []
+    return [...probes, ...this.several(() => this.mayDefer(this.ordinary()))]
   }
 
   /** Lets some violations show only at the commit. That must be part of the same request, and end the transaction. */
@@ -137,7 +139,13 @@ export class Composer {
     const { random } = this
     const [outermost] = this.savepoints.splice(0)
 
+    // A member cannot see what a stored text does, if it has lost the stream.
+    const isStored = ([number, { meaning }]: [number, Statement]): boolean =>
+      meaning.type === 'commit' && this.situation.stored.has(number)
+    const [, storedCommit] = [...this.stored].find(isStored) ?? []
+
     if (random.choose(4) === 0) return sql.rollback
+    if (storedCommit !== undefined) return storedCommit
     return outermost !== undefined && random.choose(4) > 0 ? sql.savepoint('release', outermost) : sql.commit(random)
   }
 
@@ -201,7 +209,13 @@ export class Composer {
     // As with a prepared statement, the text is stored directly before its first use.
     const ordinary = this.ordinary()
     const usesIt = ordinary.storedAs === undefined && random.choose(2) === 0
-    const controls = [sql.begin(random), sql.commit(random), sql.rollback, sql.savepoint('release', 'level0')]
+    const controls = [
+      sql.begin(random),
+      sql.commit(random),
+      sql.commit(random),
+      sql.rollback,
+      sql.savepoint('release', 'level0'),
+    ]
     const statement = usesIt ? ordinary : chooseFrom(random, controls)
 
     const id = this.situation.newNumber()
@@ -252,13 +266,19 @@ export class Composer {
     return this.isComplete ? steps : [...steps, ...undoing]
   }
 
-  private rebuildSteps(): Step[] {
+  /** As a migration tool does, it sets foreign keys before the rebuild or after it. */
+  private addRebuild(): void {
+    const { random, requests } = this
     const condition: Condition = { type: 'ok', step: 0 }
-    return [
-      { statement: sql.begin(this.random) },
+    const steps = [
+      { statement: sql.begin(random) },
       { statement: sql.dropForRebuild, condition },
       { statement: sql.rollback, condition },
     ]
+
+    const pragma: Request = { type: 'execute', statement: sql.changeSetting(random, 'foreign_keys') }
+    const rebuild: Request = { type: 'batch', steps }
+    requests.push(...chooseFrom(random, [[rebuild], [pragma, rebuild], [rebuild, pragma]]))
   }
 
   /** Makes one step depend only on the BEGIN, so that it runs after an error, or on a random condition as well. */
@@ -280,6 +300,7 @@ export class Composer {
     const begins = !wasOpen && random.choose(3) > 0
 
     const script = begins && random.choose(3) > 0 ? [] : this.several(() => this.scriptStatement())
+    if (!wasOpen && random.choose(4) === 0) script.splice(random.choose(script.length + 1), 0, sql.largeQueryInScript)
     if (begins) script.push(this.begin(), ...this.several(() => this.scriptStatement()).slice(random.choose(2)))
 
     const fails = random.choose(6) === 0

@@ -11,6 +11,8 @@ export interface ConnectionParts {
   readonly stream: string
   /** Whether its client has the migration token. */
   readonly isMigrator: boolean
+  /** Whether a fault or a snapshot may cost it its temporary objects. */
+  readonly mayLoseObjects: boolean
   readonly plan: UrlPlan
   readonly demand: Demand
 }
@@ -139,8 +141,9 @@ export class ConnectionModel {
     const { code, message } = failure
     const mayViolateKey = code === 'SQLITE_CONSTRAINT' && this.mayBe('foreign_keys', '1')
 
-    // A member loses temporary objects when it gets a snapshot, for example, and must then say so.
-    if (message.includes('is lost')) return /\bown\b/.test(sql) && this.facts.temporary !== 'none'
+    // A member that has lost temporary objects must say so.
+    const mayMissTable = this.parts.mayLoseObjects && /\bown\b/.test(sql) && this.facts.temporary !== 'none'
+    if (message.includes('is lost')) return mayMissTable
 
     if (meaning.type === 'failure') return this.isExpected(meaning, failure)
     if (meaning.type === 'violation')
@@ -154,6 +157,16 @@ export class ConnectionModel {
 
   isExpected({ codes, quotes = '' }: ExpectedFailure, { sentCode, message }: Failure): boolean {
     return sentCode === codes[this.parts.plan.errors] && message.includes(quotes)
+  }
+
+  /** In sqld's style, SQLite's errors have a prefix. Those that say whether a write was applied are Synod's own. */
+  checkStyle({ sentCode, message }: Failure): void {
+    const hasPrefix = message.startsWith('SQLite error: ')
+    const isSqld = this.parts.plan.errors === 'sqld'
+
+    const needsPrefix = isSqld && (sentCode === 'SQLITE_CONSTRAINT' || sentCode === 'SQLITE_UNKNOWN')
+    const mayHavePrefix = isSqld && sentCode !== 'SQLITE_BUSY' && sentCode !== 'SYNOD_OUTCOME_UNKNOWN'
+    this.demand(ownResult, hasPrefix ? mayHavePrefix : !needsPrefix, `the error has the wrong style: ${message}`)
   }
 
   /** A statement that has failed may have run, and what it has changed in the connection may remain. */

@@ -22,8 +22,9 @@ export function invalidVariantOf(request: HttpRequest, { hasTokens }: UrlPlan, r
   const headers = chooseFrom<HttpRequest['headers']>(random, hasTokens ? wrongTokens : strangers)
   const baton = Buffer.from(JSON.stringify(chooseFrom(random, damagedBatons))).toString('base64url')
 
+  if (random.choose(3) === 0) return { ...request, headers: { ...request.headers, ...headers } }
+
   return chooseFrom(random, [
-    { ...request, headers: { ...request.headers, ...headers } },
     withText(text.replace(/"baton":[^,]+/, `"baton":"${baton}"`)),
     withText(text.slice(0, random.choose(text.length))),
     // The last request or step is invalid, and the valid ones before it must not run.

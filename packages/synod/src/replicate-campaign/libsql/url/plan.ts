@@ -18,13 +18,16 @@ export interface UrlPlan {
   readonly strictLimits: Partial<Limits>
   readonly errors: HttpSettings['errors']
   readonly hasTokens: boolean
+  /** On average, one stream in this many has the read-only token or the migration token. */
+  readonly streamsPerSpecialToken: number
   /** How many messages in a thousand meet each mishap during the faults. */
   readonly mishaps: Readonly<Record<Mishap, number>>
 }
 
 export interface Population {
   readonly count: number
-  readonly mix: Mix
+  /** Each stream chooses one of these, so the rare statements of one kind also meet within a stream. */
+  readonly mixes: readonly Mix[]
 }
 
 /** How often a client chooses each kind of request, and of statement. */
@@ -35,15 +38,14 @@ export interface Mix {
 
 const usualMishaps = {
   'lost request': 10,
-  'lost response': 20,
-  delay: 20,
-  repetition: 80,
-  departure: 40,
+  'lost response': 15,
+  delay: 15,
+  repetition: 40,
+  departure: 30,
   crash: 4,
   'broken tunnel': 20,
   'stalled tunnel': 4,
   'long pause': 8,
-  'invalid message': 15,
 }
 
 const usualRequests = {
@@ -56,7 +58,7 @@ const usualRequests = {
   'stored text': 3,
   description: 1,
   autocommit: 1,
-  rebuild: 1,
+  rebuild: 2,
 }
 
 const usualStatements = {
@@ -96,15 +98,20 @@ export function urlPlanOf(seed: number): UrlPlan | undefined {
   const mix = { requests: { ...usualRequests, script }, statements: usualStatements }
 
   return {
-    clients: { count: pick(stream, hasCrowd ? [0, 0, 2] : [3, 6, 12]), mix: drawMix(stream, mix) },
-    crowd: { count: hasCrowd ? pick(stream, [6, 20, 80]) : 0, mix: drawMix(stream, crowdMix) },
+    clients: { count: pick(stream, hasCrowd ? [0, 0, 2] : [3, 6, 12]), mixes: drawMixes(stream, mix) },
+    crowd: { count: hasCrowd ? pick(stream, [6, 20, 80]) : 0, mixes: drawMixes(stream, crowdMix) },
     hasEmbeddedCaller: chance(stream, 0.3),
     pacingLimits: drawPacingLimits(stream),
     strictLimits,
     errors: pick(stream, ['synod', 'sqld'] as const),
-    hasTokens: chance(stream, 0.7),
+    hasTokens: chance(stream, 0.6),
+    streamsPerSpecialToken: pick(stream, [2, 5, 10]),
     mishaps: drawWeights(stream, usualMishaps),
   }
+}
+
+function drawMixes(stream: RandomState, usual: Mix): Mix[] {
+  return Array.from({ length: pick(stream, [1, 4, 8]) }, () => drawMix(stream, usual))
 }
 
 function drawMix(stream: RandomState, usual: Mix): Mix {
@@ -120,7 +127,7 @@ function drawMix(stream: RandomState, usual: Mix): Mix {
 /** Switches some kinds off, and lets a few dominate. */
 function drawWeights<Kind extends string>(stream: RandomState, usual: Record<Kind, number>): Record<Kind, number> {
   const weights = { ...usual }
-  for (const kind in usual) weights[kind] = usual[kind] * pick(stream, [0, 0, 1, 1, 1, 5])
+  for (const kind in usual) weights[kind] = usual[kind] * pick(stream, [0, 0, 1, 1, 1, 8])
   return weights
 }
 

@@ -89,8 +89,8 @@ async function underLoad(parts: ClientParts, work: () => Promise<void>): Promise
   const bursts = new Bursts(trial, plan.crowd.count)
   await Promise.all([
     workAndStop(),
-    ...startClients(plan.clients.count, { mix: plan.clients.mix }),
-    ...startClients(plan.crowd.count, { mix: plan.crowd.mix, nextBurst: async () => bursts.next() }),
+    ...startClients(plan.clients.count, { mixes: plan.clients.mixes }),
+    ...startClients(plan.crowd.count, { mixes: plan.crowd.mixes, nextBurst: async () => bursts.next() }),
     plan.hasEmbeddedCaller && keepRunning(callEmbedded, 200),
   ])
   balancer.close()

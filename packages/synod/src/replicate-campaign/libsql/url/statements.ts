@@ -133,7 +133,7 @@ const appendQuietly = appendAtOnce.replace(/\s+RETURNING.*/, '')
 /** A member may forward this write to the leader. */
 export function shortAppend(random: Chooser, id: string): Statement {
   const usual = chooseFrom(random, [appendAtOnce, appendQuietly])
-  const sql = random.choose(10) === 0 ? `${appendAtOnce}, ${padding}` : usual
+  const sql = random.choose(5) === 0 ? `${appendAtOnce}, ${padding}` : usual
   return { ...appendInScript(id), sql, args: [id, 'append'], omitsRows: random.choose(10) === 0 }
 }
 
@@ -210,6 +210,9 @@ export function failure(random: Chooser, unique: number): Statement {
 }
 
 // Queries
+
+/** A script drops its rows, but they still take memory. */
+export const largeQueryInScript: Statement = { sql: 'SELECT zeroblob(5000)', meaning: { type: 'values', rows: [] } }
 
 export function read(random: Chooser): Statement {
   const selectLast = 'SELECT place, mark FROM ledger WHERE place = (SELECT max(place) FROM ledger)'
@@ -297,9 +300,10 @@ const reportedSettings: readonly Setting[] = ['foreign_keys', 'ignore_check_cons
 /** SQLite accepts this for "on", but a member may be unable to pass it to another. */
 export const unusualValue = "'1.0'"
 
-export function changeSetting(random: Chooser): Statement {
-  const name = chooseFrom<Setting>(random, [...reportedSettings, 'foreign_keys', 'case_sensitive_like'])
-  const isDefault = random.choose(3) === 0
+const changedSettings: readonly Setting[] = [...reportedSettings, 'foreign_keys', 'case_sensitive_like']
+
+export function changeSetting(random: Chooser, name: Setting = chooseFrom(random, changedSettings)): Statement {
+  const isDefault = random.choose(5) < 2
   const isOn = isDefault === (initialFacts[name] === '1')
 
   const text = isOn ? chooseFrom(random, ['ON', '1', name === 'recursive_triggers' ? unusualValue : 'yes']) : 'OFF'

@@ -19,6 +19,8 @@ export interface Sending {
   readonly isReadOnly: boolean
   /** Whether any of the stream's messages has reached a member with local reads. */
   readonly isLocal: boolean
+  /** Whether its stream may be lost. */
+  readonly hasFaults: boolean
   /** The codes with which a fault or a limit can make any statement fail. */
   readonly faultCodes: readonly string[]
 }
@@ -56,7 +58,7 @@ export class StreamModel {
   private lastWrite: string | undefined
 
   // These concern the message that is being followed.
-  private sending: Sending = { began: 0, isReadOnly: false, isLocal: false, faultCodes: [] }
+  private sending: Sending = { began: 0, isReadOnly: false, isLocal: false, hasFaults: false, faultCodes: [] }
   /** A transaction has failed to begin or to end, so nothing may run until the next COMMIT or ROLLBACK. */
   private mustFail = false
   /** After such a failure, only the baton says whether a transaction remains. */
@@ -115,7 +117,8 @@ export class StreamModel {
     const mayHaveOwner = isInTransaction || this.mayNeedMemory
     demand('only a stream that needs memory has an owner', place === undefined || mayHaveOwner, 'it has an owner')
 
-    if (!this.hasProvedAlive || replies.flatMap(failuresIn).some(({ code }) => isFaultCode(code))) {
+    const hasFaultCode = replies.flatMap(failuresIn).some(({ code }) => isFaultCode(code))
+    if (this.sending.hasFaults && (hasFaultCode || !this.hasProvedAlive)) {
       this.stored.clear()
       this.connection.mayBeLost()
     }
@@ -309,6 +312,8 @@ export class StreamModel {
     if (reply.type !== 'error') return
     const { demand, checks } = this.parts
     const { code, message } = reply
+    this.connection.checkStyle(reply)
+
     if (/transaction (was lost|is gone)|were lost/.test(message)) checks.count('URL: statements of a lost stream')
     if (code === 'SQLITE_TOOBIG') checks.count('URL: results that were too large')
 
