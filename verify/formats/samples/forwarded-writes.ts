@@ -2,6 +2,7 @@ import { portableOf } from '../../../packages/synod/src/libsql/client/portable-w
 import {
   decodeForwardingMessage,
   encodeForwardingMessage,
+  version,
   type ForwardingMessage,
 } from '../../../packages/synod/src/replicate/transactions/forwarding-messages.ts'
 import { SqlSession } from '../../../packages/synod/src/sqlite/interactive/session.ts'
@@ -18,29 +19,41 @@ session.state = {
 }
 
 const statements = [
-  { sql: 'INSERT INTO t VALUES (?, ?, ?, ?, ?, ?)', values: [null, 'é', 1.5, -0, Infinity, 2n ** 60n] },
-  { sql: 'UPDATE t SET v = :blob', values: { blob: Uint8Array.of(0, 255) } },
+  {
+    sql: 'INSERT INTO t VALUES (?, ?, ?, ?, ?, ?)',
+    values: [null, 'é', 1.5, -0, Infinity, 2n ** 60n],
+    control: undefined,
+  },
+  { sql: 'UPDATE t SET v = :blob', values: { blob: Uint8Array.of(0, 255) }, control: undefined },
 ]
 
 // The client's own code describes the write, so that the golden bytes also record the JSON inside a bundle.
 const context = { session, hasForeignKeys: true, isAutocommit: false }
-const portable = portableOf({ statements, context, intMode: 'bigint' }, (outcomes) => outcomes)
-const description = JSON.stringify(portable.describeWrite())
+const portable = portableOf([{ statements, context, intMode: 'bigint', caller: { hasGone: false } }])
+const description = JSON.stringify(portable.describe(() => 0, false))
+
+const slowDelete = '[true,false,[[0,["0","0","0"],[]]],[[0,true,"number",[["DELETE FROM t WHERE v = 1",[]]]]]]'
 
 const messages = valuesOf<ForwardingMessage>({
   bundle: [
     {
-      connection: JSON.stringify(portable.describeConnection()),
+      version,
       writes: [
         { call, description },
-        { call: { ...call, sequence: 6 }, description: '[true,false,"number",[["DELETE FROM t WHERE id = 1",[]]]]' },
+        { call: { ...call, sequence: 6 }, description: slowDelete },
       ],
     },
   ],
   returned: [{ call }],
 }).map(([name, value]): Sample => {
-  return { name, value, encode: () => encodeForwardingMessage(value), decode: decodeForwardingMessage }
+  return { name, value, encode: () => encodeForwardingMessage(value), decode }
 })
 
-/** These messages have no version of their own. Only the members of a cluster with SQLite pages send them. */
-export const formats: readonly Format[] = [{ name: 'forwarded-writes', version: 1, samples: messages }]
+/** In version 1, a bundle described its only connection in the place of the version. */
+function decode(bytes: Uint8Array, recordedVersion: number): unknown {
+  const message = decodeForwardingMessage(bytes)
+  return recordedVersion === 1 && message.type === 'bundle' ? { ...message, connection: message.version } : message
+}
+
+/** Only the members of a cluster with SQLite pages send these messages. */
+export const formats: readonly Format[] = [{ name: 'forwarded-writes', version: Number(version), samples: messages }]

@@ -166,7 +166,7 @@ export class Incarnation implements Claimant {
     await claimDirectory(member.data, this).catch(throwWithCode)
 
     const replicated = await this.launch().catch(throwWithCode)
-    const options = { timeLimits, reads, guestWrites: guestWrites() }
+    const options = { timeLimits, reads, guestWrites }
     const running = { replicated, transactions: new Transactions<SqlState, SqlChange>(replicated, options) }
 
     this.url?.started(replicated, () => this.sqlMetrics(running))

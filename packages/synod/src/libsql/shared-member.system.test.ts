@@ -155,7 +155,8 @@ test.runIf(process.platform === 'linux')(
     const kept = createClient(config)
     await kept.execute('CREATE TABLE t (v)')
 
-    for (let i = 0; i < 20; i++) await createClient(config).execute('INSERT INTO t VALUES (1)')
+    // Only a client with a temporary object has a connection of its own.
+    for (let i = 0; i < 20; i++) await createClient(config).execute('CREATE TEMP TABLE own (v)')
     const before = openFiles()
     for (let i = 0; i < 100 && openFiles() > before - 15; i++) {
       collectGarbage()

@@ -4,7 +4,6 @@
  * @module
  */
 import { andThen, inSequence, type Eventual } from '../../platform/eventual.ts'
-import { present } from '../../core/assert.ts'
 import {
   type SqlChange,
   type SqlContext,
@@ -12,13 +11,12 @@ import {
   type SqlFailure,
   type SqlOutcome,
   type SqlResult,
-  type SqlStatement,
 } from '../../sqlite/interactive/contract.ts'
 import { countRow, ResultRefused } from '../../sqlite/interactive/result-size.ts'
 import type { IntMode, ResultSet } from './client-interface.ts'
 import { batchErrorOf, statementErrorOf } from './errors.ts'
 import { resultCodes } from './result-codes.ts'
-import { resultSetInSlices, LibsqlResultSet } from './result-set.ts'
+import { resultSetInSlices, LibsqlResultSet, unsafeIntegerMessage } from './result-set.ts'
 import type { Statement } from './statement.ts'
 
 export const emptyResult: SqlResult = {
@@ -42,6 +40,9 @@ export const needsWriteLock: SqlFailure = {
   ),
   code: resultCodes.readOnly,
 }
+
+/** Takes the place of a batch's result. Its code is none of SQLite's, and identifies it even after a trip to the leader. */
+export const integerOutOfRange: SqlFailure = { ...failureOf(unsafeIntegerMessage), code: -1 }
 
 const endInBatch = failureOf(
   'a batch is one transaction, so it cannot contain COMMIT or ROLLBACK: remove that statement',
@@ -126,22 +127,6 @@ export function untilFailure(
   return inSequence(statements, runOne, ({ type }) => type === 'failure')
 }
 
-/**
- * Runs statements that the program has called outside any transaction. A failure is returned, so that the write commits
- * what SQLite keeps of the statement, as with OR FAIL.
- */
-export function eachOutcomeOf(
-  change: SqlChange,
-  statements: readonly SqlStatement[],
-  context: SqlContext,
-): Eventual<SqlOutcome[]> {
-  const [first, second] = statements
-  if (first !== undefined && second === undefined)
-    return andThen(change.execute(first.sql, first.values, context), (outcome) => [unlessFatal(outcome)])
-
-  return present(change.executeEach?.(statements, context), 'only pages have groups')
-}
-
 /** Throws a failure that ends the transaction. An error of a step aborts it, so that no queued statement runs. */
 export function unlessFatal<Outcome extends SqlOutcome | undefined>(outcome: Outcome): Outcome {
   if (outcome?.type === 'failure' && outcome.endsTransaction) throw new SqlError(outcome)
@@ -154,8 +139,10 @@ export function throwFailure(outcome: SqlOutcome | undefined): void {
 
 /** Returns the result of the batch's statement at `index`, or throws its error. */
 export function batchResultOf(outcome: SqlOutcome, index: number, intMode: IntMode): ResultSet {
-  if (outcome.type === 'failure') throw batchErrorOf(statementErrorOf(outcome), index)
-  return new LibsqlResultSet(outcome, intMode)
+  if (outcome.type === 'result') return new LibsqlResultSet(outcome, intMode)
+
+  if (outcome.code === integerOutOfRange.code) throw new RangeError(outcome.message)
+  throw batchErrorOf(statementErrorOf(outcome), index)
 }
 
 /** Like `batchResultOf`, outside any write, where a large result may take its time. */

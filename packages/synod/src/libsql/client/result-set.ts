@@ -60,6 +60,8 @@ async function convertInSlices(result: SqlResult, intMode: IntMode): Promise<Res
   return converted
 }
 
+export const unsafeIntegerMessage = 'Received integer which cannot be safely represented as a JavaScript number'
+
 /** Whether `intMode` can represent all integers of the result. */
 export function isRepresentable(result: SqlResult, intMode: IntMode): boolean {
   return intMode !== 'number' || !result.rows.some((values) => values.some(isUnsafeInteger))
@@ -98,8 +100,7 @@ function integerOf(value: bigint, intMode: IntMode): Value {
   if (intMode === 'bigint') return value
   if (intMode === 'string') return value.toString()
 
-  if (isUnsafeInteger(value))
-    throw new RangeError('Received integer which cannot be safely represented as a JavaScript number')
+  if (isUnsafeInteger(value)) throw new RangeError(unsafeIntegerMessage)
   return Number(value)
 }
 

@@ -84,10 +84,13 @@ test('writes that wait for the lock are not applied once their callers have gone
   const insert = 'INSERT INTO t VALUES (1)'
 
   const leaving = new AbortController()
-  const calls = [execute(insert), batchOf(insert, insert), { type: 'sequence', sql: insert }].map(async (request) => {
-    const stream = Object.assign(new RawStream(url), { options: { signal: leaving.signal } })
-    return stream.pipeline(request)
-  })
+  // With its pragma, the batch joins no group, so the metric counts it.
+  const calls = [execute(insert), batchOf(insert, 'PRAGMA user_version'), { type: 'sequence', sql: insert }].map(
+    async (request) => {
+      const stream = Object.assign(new RawStream(url), { options: { signal: leaving.signal } })
+      return stream.pipeline(request)
+    },
+  )
   await expect.poll(() => metricOf(url, waitingTransactions), patiently).toBe(calls.length)
 
   leaving.abort()

@@ -40,14 +40,11 @@ export class Stream {
   isClosed = false
   /** While this is set, nothing runs, and each statement fails with it. */
   refusal: LibsqlError | undefined
-  /** Whether the member has certainly finished with the session, so that another stream could have it. */
-  isSettled = true
   private readonly connection: Connection
   private readonly transactionSize: TransactionSize
   private deadTransaction: DeadTransaction | undefined
   private hasFailed: boolean
   private hasBegunWithSavepoint = false
-  private isRunning = false
 
   /** If `state` has a transaction, that is lost. */
   constructor(source: SqlSource, session: SqlSession, quota: Quota, state: StreamState, isForMigration: boolean) {
@@ -244,20 +241,15 @@ export class Stream {
   }
 
   private async call<Result>(start: () => Promise<Result>): Promise<Result> {
-    this.isRunning = true
     try {
       const result = await start()
       this.hasFailed = false
       return result
     } catch (error) {
-      // The member may undo the call's work only later, and then writes to the session.
-      this.isSettled = false
       this.hasFailed = true
       throw error
     } finally {
-      this.isRunning = false
       if (!this.hasOpenTransaction) this.transactionSize.clear()
-      this.isSettled &&= this.connection.transactionState !== 'aborted'
     }
   }
 
@@ -267,9 +259,7 @@ export class Stream {
     this.isClosed = true
     this.storedSql.clear()
     this.transactionSize.clear()
-
-    if (this.isRunning || this.needsMemory) this.isSettled = false
-    if (!this.isSettled) this.connection.abandon()
+    this.connection.abandon()
   }
 }
 

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../core/index.ts'
 import { fixedLimit, type ResultLimit } from '../../sqlite/interactive/result-size.ts'
+import { SqlSession } from '../../sqlite/interactive/session.ts'
 import { LibsqlError } from '../client/errors.ts'
 import type { SqlSource } from '../source.ts'
 import { encodeBaton, peekBaton, type Baton } from './baton.ts'
@@ -11,7 +12,6 @@ import { quotaOf, quotasFor, type Quota, type Quotas } from './quota.ts'
 import { mayNeedMemory, refusalAfterLoss, refusalOfFutileStatement } from './refusals.ts'
 import type { Endpoint, Message } from './requests.ts'
 import { cursorBody, pipelineBody } from './responses.ts'
-import { Sessions } from './sessions.ts'
 import { Statements, type StatementsParts } from './statements.ts'
 import { Stream } from './stream.ts'
 
@@ -70,13 +70,11 @@ export class Streams {
   private readonly parts: StreamsParts & StatementsParts
   /** By key. The one that has waited longest is first. */
   private readonly kept = new Map<string, KeptStream>()
-  private readonly sessions: Sessions
   private readonly stopReviews: () => void
 
   constructor(parts: StreamsParts) {
     this.parts = { ...parts, failures: this.failures }
     this.quotas = quotasFor(parts.limits)
-    this.sessions = new Sessions(parts.host)
     this.stopReviews = parts.host.repeat(reviewMs, () => this.dropIdle(parts.limits.idleMs))
   }
 
@@ -178,7 +176,7 @@ export class Streams {
 
   private open(message: Message, caller: Caller): Stream {
     const quota = quotaOf(this.quotas, caller)
-    const session = this.sessions.take()
+    const session = new SqlSession()
     session.isReadOnly = caller.isReadOnly
 
     const stream = new Stream(this.parts.source, session, quota, message.baton, caller.isMigrator === true)
@@ -218,7 +216,6 @@ export class Streams {
     }
 
     stream.close()
-    if (stream.isSettled) this.sessions.giveBack(stream.session)
     return state && { ...state, place: undefined }
   }
 
@@ -230,16 +227,11 @@ export class Streams {
   }
 
   private discard(key: string): void {
-    const stream = this.takeKept(key)
-    if (stream === undefined) return
-
-    stream.close()
-    stream.session.isClosed = true
+    this.takeKept(key)?.close()
   }
 
   close(): void {
     this.stopReviews()
-    this.sessions.close()
     this.dropIdle(0)
   }
 }

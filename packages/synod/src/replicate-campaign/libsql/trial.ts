@@ -40,6 +40,8 @@ interface TrialParts {
 interface SimulatedCaller extends EmbeddedCaller {
   readonly client: LibsqlClient
   readonly transactions: Transactions<SqlState, SqlChange>
+  /** The source for the member's URL. A read of the embedded client may overtake its transactions too. */
+  readonly remote: SqlSource
   /** Does what a real member does four times a second. */
   maintain(): Promise<void>
 }
@@ -142,7 +144,7 @@ export class LibsqlTrial {
     const transactions = new Transactions<SqlState, SqlChange>(handle, {
       timeLimits,
       reads,
-      guestWrites: guestWrites(),
+      guestWrites,
     })
     const close = async (): Promise<void> => {
       await transactions.drain()
@@ -176,6 +178,7 @@ export class LibsqlTrial {
       hasPages: () => replica.machine.state.version === libsqlVersions.pages,
       checks,
       transactions,
+      remote: countingWrites(exceptions.watching(transactions.remote), { checks, replica, replicaNamed }),
       maintain: async () => (gate?.isOpen === false ? undefined : upkeep.review()),
       name: `${member}${this.callers.size}`,
       readsLocally,

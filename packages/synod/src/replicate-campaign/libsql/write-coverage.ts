@@ -5,10 +5,11 @@
  * @module
  */
 import { overlay, Unknown } from '../../core/index.ts'
+import type { SqlWrite } from '../../libsql/client/writes.ts'
 import type { SqlSource } from '../../libsql/source.ts'
 import type { Replica } from '../../replicate/replica.ts'
-import type { Groupable, WriteOptions, WritePlan } from '../../replicate/transactions/transaction-source.ts'
-import type { SqlChange, SqlState } from '../../sqlite/interactive/contract.ts'
+import type { Groupable, Portable, WriteOptions, WritePlan } from '../../replicate/transactions/transaction-source.ts'
+import { firstContextsOf, type SqlChange, type SqlState } from '../../sqlite/interactive/contract.ts'
 import type { LibsqlChecks } from './history.ts'
 
 interface CoverageParts {
@@ -41,6 +42,9 @@ class WriteObserver {
   /** The incarnations that led and that held the lock when the write was first forwarded. */
   private forwarding: { readonly leader: Replica | undefined; readonly holder: Replica | undefined } | undefined
   private hasRunOnLeader = false
+  private isSlow = false
+  /** The writes of its group, if it has begun one. */
+  private items: readonly unknown[] = []
 
   constructor(parts: CoverageParts) {
     this.parts = parts
@@ -58,9 +62,13 @@ class WriteObserver {
   private observeGroup(groupable: Groupable<SqlState, SqlChange>): Groupable<SqlState, SqlChange> {
     return {
       ...groupable,
-      planAll: (items) => this.observePlan(groupable.planAll(items)),
+      planAll: (items) => {
+        this.items = items
+        return this.observePlan(groupable.planAll(items))
+      },
       runAll: (change, items) => {
         if (items.length > 1) this.parts.checks.count('groups of writes that shared a run')
+        if (hasSeveralConnections(items)) this.parts.checks.count('groups of several connections that ran locally')
         return groupable.runAll(change, items)
       },
     }
@@ -70,15 +78,16 @@ class WriteObserver {
     const { portable } = plan
     if (portable === undefined) return plan
 
-    const describeWrite = (): unknown => {
+    const describe: Portable['describe'] = (numberOf, mayBeSlow) => {
       this.noteForwarding()
-      return portable.describeWrite()
+      this.isSlow = mayBeSlow
+      return portable.describe(numberOf, mayBeSlow)
     }
     const conclude = (answer: unknown): unknown => {
       this.hasRunOnLeader = true
       return portable.conclude(answer)
     }
-    return { ...plan, portable: { ...portable, describeWrite, conclude } }
+    return { ...plan, portable: { ...portable, describe, conclude } }
   }
 
   private noteForwarding(): void {
@@ -103,7 +112,14 @@ class WriteObserver {
 
     const { leader, holder } = this.forwarding
     checks.count(this.hasRunOnLeader ? 'forwarded writes that the leader ran' : 'forwarded writes that were taken back')
+    if (this.hasRunOnLeader && this.isSlow) checks.count("forwarded writes that ran on the leader's thread")
+    if (this.hasRunOnLeader && hasSeveralConnections(this.items))
+      checks.count('groups of several connections that the leader ran')
     if (leader?.state.name === 'stopped') checks.count('forwarded writes that survived the leader')
     if (holder?.state.name === 'stopped') checks.count('forwarded writes that survived the lock holder')
   }
+}
+
+function hasSeveralConnections(items: readonly unknown[]): boolean {
+  return firstContextsOf(items as readonly SqlWrite[]).length > 1
 }

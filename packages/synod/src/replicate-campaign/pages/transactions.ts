@@ -3,8 +3,9 @@
  *
  * @module
  */
+import { andThen } from '../../platform/eventual.ts'
 import { chance } from '../../simulator/index.ts'
-import { SqlError, type SqlOutcome } from '../../sqlite/interactive/contract.ts'
+import { SqlError, type GroupedWrite, type SqlOutcome } from '../../sqlite/interactive/contract.ts'
 import { fixedLimit } from '../../sqlite/interactive/result-size.ts'
 import { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
@@ -129,7 +130,11 @@ function* runTogether(host: Host, { script, context }: Job, change: PageChange):
     return isComparable ? { observed: [observe('the script', failure)], script, isRolledBack: false } : undefined
   }
 
-  const outcomes = yield* resultOf(member.enter(() => change.executeEach(statements, context)))
+  const writes = statements.map(({ sql, values }): GroupedWrite => ({
+    context,
+    run: () => andThen(change.execute(sql, values), (outcome) => [outcome]),
+  }))
+  const outcomes = (yield* resultOf(member.enter(() => change.executeGroup(writes)))).flat()
   if (outcomes.some((outcome) => isExcused(host, outcome))) return undefined
 
   const observed = outcomes.map((outcome, at) => observe(statements[at]?.sql ?? '', outcome))

@@ -2,7 +2,7 @@ import { Unknown, type Failure } from '../../core/index.ts'
 import type { ReplicatedMachine, RunOperation } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { isRetryable } from '../calls/proposer.ts'
-import { guestOrder, type TransactionJob } from './job.ts'
+import type { TransactionJob } from './job.ts'
 import { PartSender } from './part-sender.ts'
 
 interface ChainParts {
@@ -47,9 +47,9 @@ export class AttemptChain {
     return this.partSender !== undefined
   }
 
-  /** Returns the newest of this member's own jobs in flight whose `order` is at most this one. */
+  /** Returns the newest of the ordered jobs in flight whose `order` is at most this one. */
   newestOwnThrough(lastOrder: number): TransactionJob | undefined {
-    return this.jobs.findLast(({ phase, order }) => phase === 'inFlight' && order !== guestOrder && order <= lastOrder)
+    return this.jobs.findLast(({ phase, isOrdered, order }) => phase === 'inFlight' && isOrdered && order <= lastOrder)
   }
 
   propose(job: TransactionJob, run: RunOperation): void {

@@ -13,10 +13,16 @@ export interface CallNumber {
   readonly lowest: number
 }
 
-/** Consecutive writes of one connection. The descriptions are JSON texts. */
+/**
+ * The version of the descriptions. Release 0.4.0 has a JSON list in its place, and returns a bundle that has none. So
+ * the members of both releases return each other's writes.
+ */
+export const version = '2'
+
+/** Writes that must be applied in this order. The descriptions are JSON texts. */
 export interface Bundle {
   readonly type: 'bundle'
-  readonly connection: string
+  readonly version: string
   readonly writes: readonly { readonly call: CallNumber; readonly description: string }[]
 }
 
@@ -44,7 +50,7 @@ export function encodeForwardingMessage(message: ForwardingMessage): Uint8Array 
     return out.written
   }
 
-  out.text(message.connection)
+  out.text(message.version)
   out.u32(message.writes.length)
   for (const { call, description } of message.writes) {
     writeCall(out, call)
@@ -60,9 +66,9 @@ export function decodeForwardingMessage(bytes: Uint8Array): ForwardingMessage {
   if (kind === kinds.returned) return { type: 'returned', call: readCall(input) }
   if (kind !== kinds.bundle) throw new Malformed(`a message about writes has the unknown kind ${kind}`)
 
-  const connection = input.text()
+  const sentVersion = input.text()
   const writes = Array.from({ length: input.count(1) }, () => ({ call: readCall(input), description: input.text() }))
-  return { type: 'bundle', connection, writes }
+  return { type: 'bundle', version: sentVersion, writes }
 }
 
 function writeCall(out: Writer, { session, sequence, lowest }: CallNumber): void {

@@ -1,20 +1,21 @@
-import { describe, expect, test } from 'vitest'
-import { firstColumn, insert, namesOn, withClients } from '../../../test/fixtures/libsql/simulated-clients.ts'
+import { describe, expect, test, vi } from 'vitest'
+import {
+  firstColumn,
+  insert,
+  namesOn,
+  rivalWrites,
+  taking,
+  withClients,
+} from '../../../test/fixtures/libsql/simulated-clients.ts'
 import type { ClientCluster } from '../../../test/fixtures/libsql/simulated-clients.ts'
+import { elect } from '../../../test/fixtures/replicate/leadership.ts'
 import type { InStatement } from '../../libsql/client/client-interface.ts'
 import { LibsqlClient } from '../../libsql/client/client.ts'
 import { replicaOf } from '../replicated.ts'
+import { decodeForwardingMessage, encodeForwardingMessage, isForwardingMessage } from './forwarding-messages.ts'
 
 // Goal: a write that the leader runs for another member behaves like one that the member runs itself.
 // Method: in a simulated cluster that member a leads, member b writes directly after it has seen another member's write.
-
-/** Makes member b forward its next writes. */
-async function rivalWrites({ on, replicas, until }: ClientCluster): Promise<void> {
-  const stampOn = (member: string): number => replicaOf(replicas.replica(member)).machine.state.stamp
-
-  await on('a').execute('DELETE FROM items WHERE id = 0')
-  await until(() => stampOn('b') === stampOn('a'))
-}
 
 /** A short query, which runs on its member's own thread. */
 const selectFirstTwo = 'SELECT (SELECT name FROM items WHERE id = 1), (SELECT name FROM items WHERE id = 2)'
@@ -129,7 +130,7 @@ describe('results', () => {
 
       const result = await client.execute("INSERT INTO items (name) VALUES ('a' LIKE 'A') RETURNING name")
 
-      expect(cluster.guests).toEqual(['b'])
+      expect(cluster.guests).toHaveLength(1)
       expect(firstColumn(result)).toEqual([0])
     })
   })
@@ -139,25 +140,31 @@ describe('results', () => {
       const client = cluster.on('b')
       await rivalWrites(cluster)
 
-      const write = ['INSERT INTO items (name) VALUES (last_insert_rowid())']
-      await Promise.all([1, 2, 3].map(async () => client.batch(write, 'write')))
+      // The queries keep the writes from becoming one group.
+      const write = 'INSERT INTO items (name) VALUES (last_insert_rowid())'
+      await Promise.all([write, 'SELECT 1', write, 'SELECT 1', write].map(async (sql) => client.execute(sql)))
 
-      expect(cluster.guests).toEqual(['b', 'b', 'b'])
+      expect(cluster.guests).toHaveLength(3)
       expect(await namesOn(client)).toEqual([0, 1, 2])
     })
   })
 
-  test('a batch that fails on the leader fails on its own member, and the later writes follow it', async () => {
+  test('a write whose result is too long for the leader runs on its own member, and the later writes follow it', async () => {
     await withClients({}, async (cluster) => {
       const client = cluster.on('b')
       await rivalWrites(cluster)
 
-      const batches = [[insert('first')], [insert('undone'), "INSERT INTO items VALUES (1, '')"], [insert('last')]]
-      const outcomes = await Promise.allSettled(batches.map(async (batch) => client.batch(batch, 'write')))
+      const calls = [
+        insert('first'),
+        'SELECT 1',
+        `${insert('returned')} RETURNING zeroblob(20000)`,
+        'SELECT 1',
+        insert('last'),
+      ]
+      await Promise.race([Promise.all(calls.map(async (sql) => client.execute(sql))), cluster.replicas.sleep(2000)])
 
-      expect(cluster.guests).toEqual(['b', 'b'])
-      expect(outcomes[1]).toMatchObject({ reason: { code: 'SQLITE_CONSTRAINT' } })
-      expect(await namesOn(client)).toEqual(['first', 'last'])
+      expect(cluster.guests).toHaveLength(2)
+      expect(await namesOn(cluster.on('a'))).toEqual(['first', 'returned', 'last'])
     })
   })
 })
@@ -169,7 +176,7 @@ describe('the order of reads', () => {
 
       const names = await readBetweenWrites(cluster)
 
-      expect(cluster.guests).toEqual(['b', 'b'])
+      expect(cluster.guests).toHaveLength(2)
       expect(names).toEqual(['before', null])
     })
   })
@@ -185,7 +192,7 @@ describe('the order of reads', () => {
       reconnect()
 
       expect(await reading).toEqual(['before', null])
-      expect(guests).toEqual(['b', 'b'])
+      expect(guests).toHaveLength(2)
     })
   })
 
@@ -226,7 +233,7 @@ describe('the order of reads', () => {
       // The read is called while the second transaction is open, and the forwarded write is in flight.
       const committed = first.commit()
       const second = await opening
-      expect(guests).toEqual(['b'])
+      expect(guests).toHaveLength(1)
       const reading = namesOn(on('a'))
 
       expect(await Promise.race([reading, replicas.sleep(1000)])).toBeDefined()
@@ -295,6 +302,143 @@ describe.each(['raft', 'multi-paxos'] as const)('crashes on %s', (engine) => {
 
       expect(await namesOn(on('a'))).toEqual(['first', 'second'])
     })
+  })
+})
+
+describe('remote callers', () => {
+  test('a later write goes to the leader while an earlier one is still under way', async () => {
+    await withClients({}, async (cluster) => {
+      const { replicas, remoteAt, until, guests } = cluster
+      await rivalWrites(cluster)
+
+      const reconnect = replicas.isolate('b', { canSend: true })
+      const first = remoteAt('b').execute(insert('first'))
+      await until(() => guests.length === 1)
+      const second = remoteAt('b').execute(insert('second'))
+      await replicas.sleep(40)
+      const guestsWhileIsolated = guests.length
+      reconnect()
+
+      expect(guestsWhileIsolated).toBe(2)
+      expect(await Promise.all([first, second])).toMatchObject([{ lastInsertRowid: 1n }, { lastInsertRowid: 2n }])
+    })
+  })
+
+  test("writes pass another caller's transaction that waits for the lock, and an embedded client's keep their order", async () => {
+    await withClients({}, async ({ replicas, on, remoteAt, until, holderSeenBy, bundles }) => {
+      const leaders = await on('a').transaction('write')
+      await until(() => holderSeenBy('b') === 'a')
+
+      const script = `BEGIN; ${insert('locked')}; COMMIT`
+      const calls = [
+        on('b').executeMultiple(script),
+        on('b').execute(insert('behind')),
+        remoteAt('b').execute(insert('remote')),
+      ]
+      await replicas.sleep(40)
+      const bundlesWhileLocked = bundles.length
+      await Promise.all([leaders.commit(), ...calls])
+
+      const names = await namesOn(on('a'))
+      expect(bundlesWhileLocked).toBe(1)
+      expect(names.filter((name) => name !== 'remote')).toEqual(['locked', 'behind'])
+    })
+  })
+
+  test("an embedded client's write waits for its earlier one at the leader, even if its member gets the lock", async () => {
+    await withClients({}, async (cluster) => {
+      const { replicas, on, remoteAt, until } = cluster
+      await rivalWrites(cluster)
+
+      // The network loses the first write.
+      const sending = vi.spyOn(replicaOf(replicas.replica('b')).local, 'sendToPeer').mockReturnValueOnce(true)
+      const first = on('b').execute(insert('first'))
+      await until(() => sending.mock.calls.length > 0)
+
+      const beginning = remoteAt('b').transaction('write')
+      const second = on('b').execute(insert('second'))
+      await (await beginning).commit()
+      await Promise.all([first, second])
+
+      expect(await namesOn(on('a'))).toEqual(['first', 'second'])
+    })
+  })
+})
+
+describe('a write with a loop', () => {
+  const update = 'UPDATE items SET name = name + 1 WHERE id < 3'
+
+  /** Runs a write on member b while the lock is free, and returns whether the leader has got it. */
+  async function isForwarded(cluster: ClientCluster, sql: string): Promise<boolean> {
+    await cluster.until(() => cluster.holderSeenBy('b') === undefined)
+    await rivalWrites(cluster)
+    const bundlesBefore = cluster.bundles.length
+
+    await cluster.on('b').execute(sql)
+    return cluster.bundles.length > bundlesBefore
+  }
+
+  test("runs on the leader's thread for as long as it has recently been quick", async () => {
+    await withClients({}, async (cluster) => {
+      await cluster.on('a').execute('INSERT INTO items (name) VALUES (0)')
+
+      const forwarded = [await isForwarded(cluster, update), await isForwarded(cluster, update)]
+      await cluster.replicas.sleep(10_000)
+      forwarded.push(await isForwarded(cluster, update))
+
+      expect(forwarded).toEqual([false, true, false])
+      expect(cluster.guests).toEqual(['a'])
+      expect(cluster.threadStatements.filter((sql) => sql === update)).toHaveLength(3)
+      expect(await namesOn(cluster.on('c'))).toEqual([3])
+    })
+  })
+
+  test('stays on its member if it was slow there', async () => {
+    await withClients({}, async (cluster) => {
+      const slow = taking(120, update)
+
+      expect([await isForwarded(cluster, slow), await isForwarded(cluster, slow)]).toEqual([false, false])
+    })
+  })
+
+  test('goes to no second leader', async () => {
+    await withClients({}, async (cluster) => {
+      const { replicas, on, until, guests } = cluster
+      await on('a').execute('INSERT INTO items (name) VALUES (0)')
+      await isForwarded(cluster, update)
+      await until(() => cluster.holderSeenBy('b') === undefined)
+      await rivalWrites(cluster)
+
+      // Member b cannot tell a write that was lost from one that occupies the leader.
+      const sending = vi.spyOn(replicaOf(replicas.replica('b')).local, 'sendToPeer').mockReturnValueOnce(true)
+      vi.spyOn(cluster.transactionsOf('b')['scheduler'].forwarding, 'isWorthwhile', 'get').mockReturnValue(true)
+      const writing = on('b').execute(update)
+      await until(() => sending.mock.calls.length > 0)
+      await elect(replicas, 'c')
+      await writing
+
+      expect([sending.mock.calls.length, guests.length]).toEqual([1, 0])
+      expect(await namesOn(on('c'))).toEqual([2])
+    })
+  })
+})
+
+test('the leader returns the writes of release 0.4.0', async () => {
+  await withClients({}, async (cluster) => {
+    const [leader, follower] = ['a', 'b'].map((member) => replicaOf(cluster.replicas.replica(member)))
+    const answers: unknown[] = []
+    follower?.signals.received.on(
+      ({ bytes }) => isForwardingMessage(bytes) && answers.push(decodeForwardingMessage(bytes)),
+    )
+
+    const call = { session: 1, sequence: 9, lowest: 9 }
+    const writes = [{ call, description: JSON.stringify([true, true, 'number', [[insert('old'), []]]]) }]
+    const bundle = encodeForwardingMessage({ type: 'bundle', version: '[["0","0","0"],[]]', writes })
+    follower?.local.enter(() => follower.local.sendToPeer(leader?.local.self ?? '', bundle))
+    await cluster.until(() => answers.length > 0)
+
+    expect(answers).toEqual([{ type: 'returned', call }])
+    expect(cluster.bundles).toEqual([])
   })
 })
 

@@ -1,14 +1,16 @@
+import { andThen, type Eventual } from '../../platform/eventual.ts'
 import { present, Rejected, type NodeId } from '../../core/index.ts'
 import {
   writtenAnswerMax,
   isShortPlain,
+  type OpenChange,
   type Outcome,
   type RunOperation,
   type Speculation,
 } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { encodeForwardingMessage, type Bundle, type CallNumber } from './forwarding-messages.ts'
-import { guestOrder, settle, TransactionJob, type JobParts } from './job.ts'
+import { encodeForwardingMessage, version, type Bundle, type CallNumber } from './forwarding-messages.ts'
+import { settle, TransactionJob, unordered, type JobParts } from './job.ts'
 import type { GuestWrite, GuestWrites } from './transaction-source.ts'
 
 interface GuestsParts<State, Change> {
@@ -43,9 +45,11 @@ export function receiveBundle<State, Change>(parts: GuestsParts<State, Change>, 
   const giveBack = (call: CallNumber): void =>
     void member.sendToPeer(origin, encodeForwardingMessage({ type: 'returned', call }))
 
+  if (bundle.version !== version) return giveBack(first.call)
+
   const opened = settle(() => {
     const descriptions = bundle.writes.map(({ description }): unknown => JSON.parse(description))
-    return writesOf?.(origin, JSON.parse(bundle.connection), descriptions)
+    return writesOf?.(descriptions)
   })
   const writes = 'result' in opened ? (opened.result as readonly GuestWrite<State, Change>[] | undefined) : undefined
   if (writes === undefined || !isWelcome()) return giveBack(first.call)
@@ -61,16 +65,14 @@ export function receiveBundle<State, Change>(parts: GuestsParts<State, Change>, 
 const returned = new Rejected('the write was returned to its member', { code: 'aborted' })
 
 /** Another member's write. Its run has that member's call, and the result, which so outlasts this member. */
-class GuestJob<State, Change> extends TransactionJob {
-  readonly isInteractive = false
-  readonly hasWork = true
-  readonly needsLock = false
+export class GuestJob<State, Change> extends TransactionJob {
+  readonly isInteractive: boolean = false
   private readonly visit: Visit
   private readonly position: number
   private readonly write: GuestWrite<State, Change>
 
   constructor(parts: JobParts, visit: Visit, position: number, write: GuestWrite<State, Change>) {
-    super(parts, guestOrder)
+    super(parts, unordered)
     this.visit = visit
     this.position = position
     this.write = write
@@ -103,13 +105,25 @@ class GuestJob<State, Change> extends TransactionJob {
     return this.position < this.visit.end && this.visit.isWelcome() ? undefined : returned
   }
 
-  isOpenIn(): boolean {
-    return false
+  get needsLock(): boolean {
+    return this.write.mayBeSlow
+  }
+
+  get hasWork(): boolean {
+    return !this.isRunning
+  }
+
+  isOpenIn({ openChange }: Pick<Speculation, 'openChange'>): boolean {
+    return openChange !== undefined && openChange === this.awaitedChange
   }
 
   protected work(speculation: Speculation): RunOperation | undefined {
     const made = settle(() => this.makeRun(speculation))
-    if ('result' in made) return this.noteAttempt(made.result as RunOperation, { result: undefined })
+
+    if ('result' in made) {
+      const run = made.result as RunOperation | undefined
+      return run && this.noteAttempt(run, { result: undefined })
+    }
 
     // The write's own member will get the same error, or do without the limits here.
     speculation.rollBackChange()
@@ -117,12 +131,14 @@ class GuestJob<State, Change> extends TransactionJob {
     return undefined
   }
 
-  private makeRun(speculation: Speculation): RunOperation {
-    if (this.parts.assess(this.write) !== 'portable') throw returned
+  /** Returns undefined while a statement runs on the thread. */
+  private makeRun(speculation: Speculation): RunOperation | undefined {
+    const open = this.isOpenIn(speculation)
+      ? present(speculation.openChange, 'the job has a change')
+      : this.beginChange(speculation)
 
-    const { change } = speculation.beginChange({ ...this.inputsIn(speculation, false), mustBeSmall: true })
-    this.beginStep(0)
-    const answerOf = this.write.work(change as Change)
+    const answerOf = this.resultIn(open, () => this.writeIn(open))
+    if (answerOf === undefined) return undefined
 
     const answer = (): unknown => {
       // A snapshot would not keep a longer one.
@@ -131,6 +147,19 @@ class GuestJob<State, Change> extends TransactionJob {
       return wrapped
     }
     return speculation.commitChange(this.call, answer, this.visit.maker)
+  }
+
+  private beginChange(speculation: Speculation): OpenChange {
+    const kind = this.parts.assess(this.write)
+    const usesThread = kind === 'portableSlow' && this.write.mayBeSlow
+    if (kind !== 'portable' && !usesThread) throw returned
+
+    return speculation.beginChange({ ...this.inputsIn(speculation, usesThread), mustBeSmall: true })
+  }
+
+  private writeIn({ change }: OpenChange): Eventual<() => unknown> {
+    this.beginStep(0)
+    return andThen(this.write.work(change as Change), (answerOf) => andThen(change.flush?.(), () => answerOf))
   }
 
   protected conclude(): void {}

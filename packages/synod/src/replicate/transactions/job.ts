@@ -5,6 +5,7 @@ import type { CallIdentity, ChangeInputs, OpenChange, Outcome, RunOperation, Spe
 import type { Proposer } from '../calls/proposer.ts'
 import type { SentCommand } from '../execution/execution.ts'
 import type { ExclusiveWork } from './exclusive-work.ts'
+import type { QuickWrites } from './quick-writes.ts'
 import type { Portable, WriteKind, WritePlan } from './transaction-source.ts'
 
 /** What a callback has returned or thrown. */
@@ -39,8 +40,11 @@ interface Awaited {
 /** The number of the attempts that the leader makes. The member's own are numbered from 1. */
 const leadersAttempt = 0
 
-/** The `order` of another member's write. This member's own jobs are numbered from 1, so no read holds it back. */
-export const guestOrder = 0
+/**
+ * The `order` of another member's write, and of a job whose caller awaits each of its calls. Such a job may pass others.
+ * The ordered jobs are numbered from 1, so no read holds it back.
+ */
+export const unordered = 0
 
 /** Gets a job's outcome. */
 type Recipient = Pick<SentCommand, 'applied' | 'failed'>
@@ -67,6 +71,7 @@ export interface JobParts {
   readonly assess: (plan: Pick<WritePlan<never>, 'assess'>) => WriteKind | undefined
   /** Why the member takes no calls, once it has stopped. */
   readonly refusal: () => Rejected | undefined
+  readonly quickWrites: QuickWrites
   readonly now: () => number
   readonly seed: () => string
   /** The work to which the job belongs, if any. */
@@ -78,7 +83,7 @@ export interface JobParts {
  * number in the member's session, so at most one is applied, and the session then remembers which one.
  */
 export abstract class TransactionJob {
-  /** Jobs are numbered in the order of their calls. */
+  /** Jobs are numbered in the order of their calls, unless they are `unordered`. */
   readonly order: number
   /** It is `numbering` while the proposer has the job, and `open` while it is the one that the scheduler works on. */
   phase: 'numbering' | 'waiting' | 'open' | 'inFlight' | 'forwarded' | 'ended' = 'numbering'
@@ -119,6 +124,10 @@ export abstract class TransactionJob {
     this.waitingSince = parts.now()
   }
 
+  get isOrdered(): boolean {
+    return this.order !== unordered
+  }
+
   /** Whether the job has ever run. */
   get hasBegun(): boolean {
     return this.time !== undefined
@@ -138,6 +147,16 @@ export abstract class TransactionJob {
   /** Describes the job to the leader, if that may run it. */
   get portable(): Portable | undefined {
     return undefined
+  }
+
+  /** Whether it is a single write that runs on another thread. */
+  get mayBeSlow(): boolean {
+    return false
+  }
+
+  /** Whether it should first wait for the end of the tick, because further writes may join it. */
+  get gathers(): boolean {
+    return false
   }
 
   /** Whether the job waits for a statement on another thread. */

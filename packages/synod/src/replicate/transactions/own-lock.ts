@@ -1,4 +1,4 @@
-import type { Failure } from '../../core/index.ts'
+import type { Failure, NodeId } from '../../core/index.ts'
 import type { LockTicket, MachineContext, MachineState, Operation } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 
@@ -25,6 +25,8 @@ export class OwnLock implements MachineContext {
   /** The terms of that ticket, once it has been asked for. */
   private terms: LockTerms | undefined
   private operationsInFlight = 0
+  /** Whether the last operation was that of `leave`. */
+  private isLeaving = false
   /** Whether another member has held the lock since this one asked for its ticket. */
   private hasWaited = false
 
@@ -38,9 +40,13 @@ export class OwnLock implements MachineContext {
     return holder?.id === this.id && holder.member === this.parts.member.self
   }
 
-  /** Whether nobody holds the lock, and this member has not asked for it. */
+  /** Whether nobody holds the lock behind this member's operations in flight, as far as it can tell. */
   get isFree(): boolean {
-    return this.parts.machine.writeLock.holder === undefined && this.operationsInFlight === 0
+    const { holder } = this.parts.machine.writeLock
+    if (this.operationsInFlight === 0) return holder === undefined
+
+    // To ask again would make the member leave again too, and so each of its later writes would wait for the lock.
+    return this.isLeaving && holder?.member === this.parts.member.self && !this.isContended
   }
 
   /** Whether anyone waits behind the holder. */
@@ -57,6 +63,13 @@ export class OwnLock implements MachineContext {
   get isHeldForTransaction(): boolean {
     const { holder } = this.parts.machine.writeLock
     return holder !== undefined && holder.limit > 0 && holder.member !== this.parts.member.self
+  }
+
+  /** Whether this other member has its turn first, as far as the queue shows. */
+  isBehind(other: NodeId | undefined): boolean {
+    const { machine, member } = this.parts
+    const first = machine.writeLock.queue.find((ticket) => ticket.member === other || ticket.member === member.self)
+    return first !== undefined && first.member === other
   }
 
   /** Whether the member is in the queue, or may be about to be. */
@@ -117,6 +130,7 @@ export class OwnLock implements MachineContext {
 
     this.send({ type: 'unlock', member: ticket.member, id: ticket.id, stamp: undefined })
     this.forgetTicket()
+    this.isLeaving = true
   }
 
   private forgetTicket(): void {
@@ -126,6 +140,7 @@ export class OwnLock implements MachineContext {
   }
 
   private send(operation: Operation): void {
+    this.isLeaving = false
     this.operationsInFlight++
     this.parts.member.sendAccepted(operation, this)
   }

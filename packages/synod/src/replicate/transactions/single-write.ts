@@ -2,13 +2,17 @@ import { andThen, type Eventual } from '../../platform/eventual.ts'
 import { present } from '../../core/index.ts'
 import type { OpenChange, RunOperation, Speculation } from '../../machine/index.ts'
 import { settleEventually, TransactionJob, type JobParts, type Settlement } from './job.ts'
-import type { Portable, WriteKind, WritePlan } from './transaction-source.ts'
+import { isPortable, isSlow, type Portable, type WriteKind, type WritePlan } from './transaction-source.ts'
 
 export interface Write<Change> {
   readonly work: (change: Change) => unknown
   readonly needsLock: boolean
   readonly plan: WritePlan<never> | undefined
+  readonly isGroup?: boolean
 }
+
+/** How many leaders may get a job, before it runs on its own member. Nothing can interrupt a slow one. */
+const leadersMax = { short: 2, slow: 1 }
 
 /** A transaction that is one function. Its caller sees no result before the commit, so it can simply run again. */
 export class SingleWrite<Change> extends TransactionJob {
@@ -24,7 +28,7 @@ export class SingleWrite<Change> extends TransactionJob {
     this.conclude = conclude
   }
 
-  get kind(): WriteKind {
+  private get kind(): WriteKind {
     const { plan } = this.write
     if (plan !== undefined) this.assessed ??= this.parts.assess(plan)
     return this.assessed ?? 'short'
@@ -35,13 +39,33 @@ export class SingleWrite<Change> extends TransactionJob {
     this.assessed = undefined
   }
 
+  override get mayBeSlow(): boolean {
+    return isSlow(this.kind)
+  }
+
+  /** The requests of other processes arrive in callbacks of their own, whereas a program's calls come in a row. */
+  override get gathers(): boolean {
+    return this.write.isGroup === true && !this.isOrdered
+  }
+
   get needsLock(): boolean {
-    return this.write.needsLock || this.forwardings > 0 || this.kind === 'slow'
+    return this.write.needsLock || this.forwardings > 0 || this.mayBeSlow
   }
 
   override get portable(): Portable | undefined {
-    const isFresh = !this.hasBegun && !this.write.needsLock
-    return isFresh && this.kind === 'portable' ? this.write.plan?.portable : undefined
+    const { needsLock, plan } = this.write
+    if (this.hasBegun || needsLock || plan?.portable === undefined || !isPortable(this.kind)) return undefined
+
+    const isSuitable = this.mayBeSlow
+      ? this.forwardings < leadersMax.slow && this.parts.quickWrites.hasAll(plan.portable.texts())
+      : this.forwardings < leadersMax.short
+    return isSuitable ? plan.portable : undefined
+  }
+
+  private noteDuration(milliseconds: number): void {
+    const portable = this.write.plan?.portable
+    if (portable !== undefined && this.kind === 'portableSlow')
+      this.parts.quickWrites.note(portable.texts(), milliseconds)
   }
 
   get hasWork(): boolean {
@@ -55,7 +79,7 @@ export class SingleWrite<Change> extends TransactionJob {
   protected work(speculation: Speculation): RunOperation | undefined {
     const open = this.isOpenIn(speculation)
       ? present(speculation.openChange, 'the job has a change')
-      : speculation.beginChange(this.inputsIn(speculation, this.kind === 'slow'))
+      : speculation.beginChange(this.inputsIn(speculation, this.mayBeSlow))
 
     const settlement = this.resultIn(open, () => this.writeIn(open))
     if (settlement === undefined) return undefined
@@ -65,12 +89,14 @@ export class SingleWrite<Change> extends TransactionJob {
   }
 
   private writeIn({ change }: OpenChange): Eventual<Settlement> {
+    const began = this.parts.now()
     this.beginStep(0)
 
-    return andThen(
-      settleEventually(() => this.write.work(change as Change)),
-      (settlement) => ('error' in settlement ? settlement : andThen(change.flush?.(), () => settlement)),
-    )
+    const working = settleEventually(() => this.write.work(change as Change))
+    return andThen(working, (settlement) => {
+      this.noteDuration(this.parts.now() - began)
+      return 'error' in settlement ? settlement : andThen(change.flush?.(), () => settlement)
+    })
   }
 
   protected override resultOfAnswer(answer: unknown): unknown {

@@ -1,42 +1,52 @@
 import type { Eventual } from '../../platform/eventual.ts'
-import type { Settlement, TransactionJob } from './job.ts'
-import type { Groupable, WritePlan } from './transaction-source.ts'
+import type { JobParts, Settlement } from './job.ts'
+import { SingleWrite } from './single-write.ts'
+import type { Groupable } from './transaction-source.ts'
 
-/** A larger group would gain little, and could need a run with parts. */
-const writesMax = 64
+/** A larger group would gain little, and might not fit into a run without parts, or into the leader's answer. */
+const weightMax = 64
 /** A write that joins a group shares its timeout, so it must not be much younger. */
 const joinMs = 50
 
 /**
- * Consecutive single writes that wait together, and so become one job. A commit of pages costs far more than a small
- * statement, and the writes of a group mostly change the same pages.
+ * Single writes that wait together, and so become one job. A commit of pages costs far more than a small statement, and
+ * the writes of a group mostly change the same pages.
  */
 export class WriteGroup<State, Change> {
-  readonly plan: WritePlan<State>
-  private readonly groupable: Groupable<State, Change>
+  readonly job: SingleWrite<Change>
+  private readonly parts: JobParts
   private readonly items: unknown[] = []
   private readonly callers: ((settlement: Settlement) => void)[] = []
+  private weight = 0
 
-  constructor(groupable: Groupable<State, Change>) {
-    this.groupable = groupable
-    this.plan = groupable.planAll(this.items)
+  /** The group is empty at first. `first` is the write that will be added first. */
+  constructor(parts: JobParts, order: number, first: Groupable<State, Change>) {
+    const work = (change: Change): Eventual<readonly unknown[]> => first.runAll(change, this.items)
+    const write = { work, needsLock: false, plan: first.planAll(this.items), isGroup: true }
+
+    this.parts = parts
+    this.job = new SingleWrite(parts, order, write, (settlement) => this.conclude(settlement))
   }
 
-  /** `job` is this group's. */
-  canTake({ key }: Groupable<State, Change>, job: TransactionJob, now: number): boolean {
-    const isWaiting = !job.hasBegun && job.forwardings === 0 && job.phase !== 'ended' && now - job.waitingSince < joinMs
-    return isWaiting && key === this.groupable.key && this.items.length < writesMax
+  get size(): number {
+    return this.items.length
   }
 
-  add(item: unknown, conclude: (settlement: Settlement) => void): void {
+  canTake({ weight }: Groupable<State, Change>): boolean {
+    const { job } = this
+    const isWaiting = !job.hasBegun && job.forwardings === 0 && job.phase !== 'ended'
+    return isWaiting && this.weight + weight <= weightMax && this.parts.now() - job.waitingSince < joinMs
+  }
+
+  add({ item, weight }: Groupable<State, Change>, conclude: (settlement: Settlement) => void): void {
     this.items.push(item)
     this.callers.push(conclude)
+    this.weight += weight
+    this.job.assessAgain()
   }
 
-  /** Returns the result of each write. */
-  readonly work = (change: Change): Eventual<readonly unknown[]> => this.groupable.runAll(change, this.items)
-
-  readonly conclude = (settlement: Settlement): void => {
+  /** The job's result has the result of each write. */
+  private conclude(settlement: Settlement): void {
     for (const [at, conclude] of this.callers.entries())
       conclude('error' in settlement ? settlement : { result: (settlement.result as readonly unknown[])[at] })
   }

@@ -81,6 +81,8 @@ describe.each(accidents)('after $accident', ({ cause }) => {
     choose()
     const pair = pairWithWal()
     pair.write(insertPages(100))
+    // This client keeps its connection, so the next one needs a new one.
+    pair.write('CREATE TEMP TABLE own (v)')
 
     cause(pair.maker)
     pair.write("UPDATE t SET v = v || '!'")

@@ -32,15 +32,14 @@ export class PageDraft implements Draft {
 
   /** Returns the oldest of the session's transactions that are open or in flight. */
   firstChangeOf(session: SqlSession): PageChange | undefined {
-    for (const { change } of this.runs) if (change?.writer?.session === session) return change
-    return this.current?.writer?.session === session ? this.current : undefined
+    for (const { change } of this.runs) if (change?.statesAtStart.has(session) === true) return change
+    return this.current?.statesAtStart.has(session) === true ? this.current : undefined
   }
 
-  /** Counts the pending commits of all other sessions. */
+  /** Counts the pending commits in which other sessions have a part. */
   commitsOfOthers(session: SqlSession): number {
     if (!this.isOpen) return 0
-    return [...this.runs].filter(({ change }) => change?.commit !== undefined && change.writer?.session !== session)
-      .length
+    return [...this.runs].filter(({ change }) => change?.commit !== undefined && change.onlySession !== session).length
   }
 
   /** Whether a transaction that is open or in flight has run on this connection. */

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { rowsOf } from '../../../test/fixtures/sqlite/interactive.ts'
 import { chunksOf, contextOf, forbidWritingIndex, insertPages } from '../../../test/fixtures/sqlite/page-members.ts'
 import { backupOf, PageMember, PagePair } from '../../../test/fixtures/sqlite/page-members.ts'
+import type { SqlOutcome } from '../interactive/contract.ts'
 import { NeedsTransaction } from '../interactive/contract.ts'
 import { SqlSession } from '../interactive/session.ts'
 
@@ -134,16 +135,16 @@ test('a statement of a group that violates a deferred key of a temporary table f
   const session = new SqlSession()
   write('CREATE TEMP TABLE parents (id INTEGER PRIMARY KEY)', contextOf(session))
   write('CREATE TEMP TABLE children (id REFERENCES parents DEFERRABLE INITIALLY DEFERRED)', contextOf(session))
-  const statements = ['INSERT INTO children VALUES (1)', 'INSERT INTO parents VALUES (1)'].map((sql) => ({
-    sql,
-    values: [],
-  }))
 
   const change = maker.begin()
-  const outcomes = maker.enter(() => change.executeEach(statements, contextOf(session, true)))
+  const writes = ['INSERT INTO children VALUES (1)', 'INSERT INTO parents VALUES (1)'].map((sql) => ({
+    context: contextOf(session, true),
+    run: () => [change.execute(sql, []) as SqlOutcome],
+  }))
+  const outcomes = maker.enter(() => change.executeGroup(writes))
   commit([maker.finish(change)])
 
-  expect(outcomes).toMatchObject([{ type: 'failure' }, { type: 'result' }])
+  expect(outcomes).toMatchObject([[{ type: 'failure' }], [{ type: 'result' }]])
 })
 
 describe('with writable_schema', () => {

@@ -9,10 +9,8 @@ import type { Endpoint } from '../../../libsql/hrana/requests.ts'
 import { leave, Streams, type Answer, type Caller } from '../../../libsql/hrana/streams.ts'
 import { withResolvers } from '../../../platform/index.ts'
 import type { MemberHost } from '../../../replicate/base/member-host.ts'
-import type { Replica } from '../../../replicate/replica.ts'
 import { replicaOf } from '../../../replicate/replicated.ts'
 import type { LibsqlTrial } from '../trial.ts'
-import { countingWrites } from '../write-coverage.ts'
 import type { UrlPlan } from './plan.ts'
 import type { SimulatedSocket } from './tunnel.ts'
 
@@ -62,13 +60,12 @@ export class SimulatedServer {
 
   constructor(member: string, parts: ServerParts) {
     const { trial, plan, limits } = parts
-    const { transactions, readsLocally } = trial.callerOf(member)
+    const { remote, readsLocally } = trial.callerOf(member)
     this.parts = parts
     this.readsLocally = readsLocally
 
-    const replicaNamed = (name: string): Replica => replicaOf(trial.replicas.replica(name))
-    const replica = replicaNamed(member)
-    this.gate.open(countingWrites(transactions.remote, { checks: trial.checks, replica, replicaNamed }))
+    const replica = replicaOf(trial.replicas.replica(member))
+    this.gate.open(remote)
 
     const listed = (token: string): string[] => (plan.hasTokens ? [token] : [])
     this.tokens = new Tokens({

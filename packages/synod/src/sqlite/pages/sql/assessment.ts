@@ -1,4 +1,4 @@
-import type { WriteKind } from '../../../replicate/transactions/transaction-source.ts'
+import { writeKindOf, type WriteKind } from '../../../replicate/transactions/transaction-source.ts'
 import type { SqlContext, SqlStatement } from '../../interactive/contract.ts'
 import { bytesOf } from '../../interactive/parameters.ts'
 import type { SqlSession } from '../../interactive/session.ts'
@@ -65,19 +65,23 @@ export function assessWrite(
   }
 
   let bytes = 0
-  let kind: WriteKind = isSessionPortable(session) ? 'portable' : 'short'
+  const traits = { isSlow: false, isPortable: isSessionPortable(session) }
+
   for (const { sql, values } of given) {
     const statement = tryStatementOf(sql)
-    if (statement === undefined) return 'short'
+    if (statement === undefined) return traits.isSlow ? 'slow' : 'short'
 
     // The later statements would have other plans.
-    const changesPlans = statement.kind === 'schema' && given.length > 1
-    if (changesPlans || !plans.of(statement, hasForeignKeys).isShort) return 'slow'
+    if (statement.kind === 'schema' && given.length > 1) return 'slow'
 
     bytes += sql.length + bytesOf(Object.values(values))
-    if (bytes > portableBytesMax || !isPortable(statement)) kind = 'short'
+    traits.isSlow ||= !plans.of(statement, hasForeignKeys).isShort
+    traits.isPortable &&= bytes <= portableBytesMax && isPortable(statement)
+
+    // Without a thread, another member's slow write would block the leader.
+    if (traits.isSlow && !(traits.isPortable && writers.canUseThread)) return 'slow'
   }
-  return kind
+  return writeKindOf(traits)
 }
 
 function isSessionPortable({ isReadOnly, lostObjects, state: { settings } }: SqlSession): boolean {

@@ -53,7 +53,7 @@ test('the connection of an idle client is closed, because it would prevent check
   const pair = new PagePair()
   const writer = writerAfterWrite(pair, new SqlSession())
   leaveReadOpen(writer)
-  pair.write('INSERT INTO t VALUES (2)')
+  pair.writeElsewhere('INSERT INTO t VALUES (2)')
 
   pair.maker.files.verify?.()
 

@@ -31,10 +31,11 @@ describe('the place where a write runs', () => {
       'INSERT INTO notes (user) VALUES (last_insert_rowid())': 'portable',
       'INSERT INTO notes (user) VALUES (changes())': 'short',
       'INSERT INTO stamps DEFAULT VALUES': 'short',
-      "UPDATE users SET score = 1 WHERE city = 'Oslo'": 'slow',
-      'DELETE FROM users WHERE id = 1': 'slow',
-      'INSERT INTO resets DEFAULT VALUES': 'slow',
-      'WITH RECURSIVE r (n) AS (SELECT 1 UNION SELECT n + 1 FROM r) INSERT INTO notes (id) SELECT n FROM r': 'slow',
+      "UPDATE users SET score = 1 WHERE city = 'Oslo'": 'portableSlow',
+      'DELETE FROM users WHERE id = 1': 'portableSlow',
+      'INSERT INTO resets DEFAULT VALUES': 'portableSlow',
+      'WITH RECURSIVE r (n) AS (SELECT 1 UNION SELECT n + 1 FROM r) INSERT INTO notes (id) SELECT n FROM r':
+        'portableSlow',
       VACUUM: 'slow',
     }
 
@@ -66,7 +67,7 @@ describe('the place where a write runs', () => {
     const withIndex = assess("UPDATE jobs SET tries = 1 WHERE name = 'a' AND state = 'open'")
     const withoutIndex = assess("UPDATE jobs SET tries = 1 WHERE name = 'a' AND state = 'done'")
 
-    expect([withIndex, withoutIndex]).toEqual(['portable', 'slow'])
+    expect([withIndex, withoutIndex]).toEqual(['portable', 'portableSlow'])
   })
 })
 

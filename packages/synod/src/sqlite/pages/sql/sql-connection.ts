@@ -259,7 +259,7 @@ export class SqlConnection {
   }
 
   useSettings(settings: SessionState['settings']): void {
-    if (settings === this.settings) return
+    if (settings === this.settings || settings.size + this.settings.size === 0) return
 
     for (const [name, defaultValue] of connectionSettings) {
       const pragma = settings.get(name)

@@ -3,7 +3,7 @@ import type { ChangeInputs } from '../../../machine/index.ts'
 import type { Extensions } from '../../extensions.ts'
 import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
 import { integerOf, noResult, settingOf } from '../../interactive/pragmas.ts'
-import type { SessionState, TemporaryObject } from '../../interactive/session.ts'
+import type { SqlSession, TemporaryObject } from '../../interactive/session.ts'
 import { connectionSettings, type Pragma } from '../../interactive/statement-kind.ts'
 import { alterColumn } from './alter-column.ts'
 import { asksDataVersion } from './data-versions.ts'
@@ -16,6 +16,7 @@ import {
   checkFiresNoLostTrigger,
   checkNamesNoLostObject,
   forgetLostTarget,
+  loseTemporaryObjects,
 } from './temporary-objects.ts'
 import type { Writer } from './writer.ts'
 
@@ -31,8 +32,6 @@ interface RunnerParts {
 /** Runs the statements of one transaction, and notes what its commit or its rollback must know about them. */
 export class StatementRunner {
   readonly writer: Writer
-  /** The client's state before the transaction. */
-  readonly stateAtStart: SessionState
   /** Whether other connections must load the schema again. */
   changesSchema = false
   /** Whether a statement has changed the schema with `writable_schema`, which switches SQLite's checks off. */
@@ -45,13 +44,15 @@ export class StatementRunner {
   earlierTemporaryObjects: readonly TemporaryObject[] | undefined
   /** Undoing a statement that has dropped or created one of these makes it lost again. */
   private readonly earlierLostObjects: readonly TemporaryObject[]
+  /** The session that has begun the transaction. The connection may serve another one by the time of an undo. */
+  private readonly session: SqlSession
   private readonly parts: RunnerParts
 
   constructor(parts: RunnerParts) {
     this.parts = parts
     this.writer = parts.writer
-    this.stateAtStart = parts.writer.session.state
-    this.earlierLostObjects = parts.writer.session.lostObjects
+    this.session = parts.writer.session
+    this.earlierLostObjects = this.session.lostObjects
   }
 
   /** Throws if the statement fails. */
@@ -147,6 +148,8 @@ export class StatementRunner {
     const mayChangeSchema = kind === 'schema' || (verb === 'ROLLBACK' && this.changesSchema)
     if (mayChangeSchema) writer.forgetStatements()
 
+    writer.hasTemporaryData ||= writesTemporary
+
     // ALTER TABLE looks through the temporary schema even if that is empty.
     const before = session.temporaryObjects
     const mayChangeObjects = mayChangeSchema && (writesTemporary || this.earlierTemporaryObjects !== undefined)
@@ -168,13 +171,19 @@ export class StatementRunner {
 
   /** Called when the commit is undone. Its changes to temporary objects cannot be, so all of those are given up. */
   noteUndone(): void {
+    const { session, earlierTemporaryObjects } = this
     this.restoreLostObjects()
-    if (this.earlierTemporaryObjects !== undefined) this.writer.giveUp(this.earlierTemporaryObjects)
+    if (earlierTemporaryObjects === undefined) return
+
+    // The program may expect both the current objects and the earlier ones.
+    loseTemporaryObjects(session, session.temporaryObjects)
+    loseTemporaryObjects(session, earlierTemporaryObjects)
+    this.writer.close()
     this.earlierTemporaryObjects = undefined
   }
 
   private restoreLostObjects(): void {
-    addLostObjects(this.writer.session, this.earlierLostObjects)
+    addLostObjects(this.session, this.earlierLostObjects)
   }
 }
 

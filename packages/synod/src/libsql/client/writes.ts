@@ -1,0 +1,84 @@
+/**
+ * Runs a single statement or a batch: alone, or in a group with others. These functions may be repeated.
+ *
+ * @module
+ */
+import { andThen, type Eventual } from '../../platform/eventual.ts'
+import { present } from '../../core/assert.ts'
+import { isPortable, isSlow, writeKindOf, type WriteKind } from '../../replicate/transactions/transaction-source.ts'
+import { SqlError, type GroupedWrite, type SqlChange, type SqlContext } from '../../sqlite/interactive/contract.ts'
+import type { SqlOutcome, SqlState } from '../../sqlite/interactive/contract.ts'
+import type { IntMode } from './client-interface.ts'
+import { clientClosedError } from './errors.ts'
+import { integerOutOfRange, outcomeOf, untilFailure } from './outcomes.ts'
+import { isRepresentable } from './result-set.ts'
+import type { Statement } from './statement.ts'
+
+/** One statement outside any transaction if its context `isAutocommit`, and otherwise a batch. */
+export interface SqlWrite {
+  readonly statements: readonly Statement[]
+  readonly context: SqlContext
+  readonly intMode: IntMode
+  readonly caller: { readonly hasGone: boolean }
+}
+
+/** Thrown to undo a write that is alone. The last outcome is its failure. */
+export class FailedWrite extends Error {
+  readonly outcomes: SqlOutcome[]
+
+  constructor(outcomes: SqlOutcome[]) {
+    super('a statement has failed')
+    this.outcomes = outcomes
+  }
+}
+
+/** A write whose caller has gone does not start. It cannot throw instead, because its group must go on. */
+export function wantedStatementsOf({ statements, caller }: SqlWrite): readonly Statement[] {
+  return caller.hasGone ? [] : statements
+}
+
+/** Returns the outcomes up to the first failure. */
+function run(change: SqlChange, write: SqlWrite): Eventual<SqlOutcome[]> {
+  const { context, intMode } = write
+
+  // An integer that the client cannot return must undo its batch too.
+  const checkRange = (outcome: SqlOutcome): SqlOutcome =>
+    context.isAutocommit || outcome.type === 'failure' || isRepresentable(outcome, intMode)
+      ? outcome
+      : integerOutOfRange
+
+  const runOne = (statement: Statement): Eventual<SqlOutcome> =>
+    andThen(outcomeOf(change, statement, context), checkRange)
+  return untilFailure(wantedStatementsOf(write), runOne, context)
+}
+
+/** Runs a write as the whole change. A single statement that fails commits what SQLite keeps of it, as with OR FAIL. */
+export function runOrUndo(change: SqlChange, write: SqlWrite): Eventual<SqlOutcome[]> {
+  return andThen(run(change, write), (outcomes) => {
+    const last = outcomes.at(-1)
+    const mustUndo = last?.type === 'failure' && (last.endsTransaction || !write.context.isAutocommit)
+
+    if (mustUndo) throw new FailedWrite(outcomes)
+    return outcomes
+  })
+}
+
+/** Returns the outcomes of each write. */
+export function runGroup(change: SqlChange, writes: readonly SqlWrite[]): Eventual<SqlOutcome[][]> {
+  const grouped = writes.map((write): GroupedWrite => ({ context: write.context, run: (same) => run(same, write) }))
+  return present(change.executeGroup?.(grouped), 'only pages have groups')
+}
+
+export function assessGroup(state: SqlState, writes: readonly SqlWrite[]): WriteKind {
+  const kinds = writes.map(({ statements, context }) => state.assess?.(statements, context) ?? 'short')
+  return writeKindOf({ isSlow: kinds.some(isSlow), isPortable: kinds.every(isPortable) })
+}
+
+/** Returns a write's outcomes, or throws if it has failed without a statement that is to blame. */
+export function confirmed({ statements }: SqlWrite, outcomes: SqlOutcome[]): SqlOutcome[] {
+  if (outcomes.length === 0 && statements.length > 0) throw clientClosedError()
+
+  const ofCommit = outcomes[statements.length]
+  if (ofCommit?.type === 'failure') throw new SqlError(ofCommit)
+  return outcomes
+}
