@@ -148,6 +148,21 @@ describe('reads', () => {
     })
   })
 
+  test("a slow write delays the reads of its member's other embedded clients, but not those of remote callers", async () => {
+    await withClients({}, async (cluster) => {
+      const { on, transactionsOf } = cluster
+      const embedded = new LibsqlClient(transactionsOf('b'), { close: async () => undefined })
+      const remote = new LibsqlClient(transactionsOf('b').remote, { close: async () => undefined })
+      const slow = on('b').execute(slowWrite)
+      await untilRunning(cluster)
+
+      const [embeddedNames, remoteNames] = await Promise.all([namesOn(embedded), namesOn(remote), slow])
+
+      expect(embeddedNames).toEqual(['slow after 0'])
+      expect(remoteNames).toEqual([])
+    })
+  })
+
   test('reads beside an open transaction do not make it repeat its statements', async () => {
     await withClients({}, async ({ on, transactionsOf }) => {
       const transaction = await transactionsOf('b').begin(new Error('began here'))
