@@ -101,7 +101,7 @@ test.each<Row>([
   {
     mistake: 'joining as the fourth member',
     options: { signing, join: true },
-    message: 'pbft needs 5 to 13 members, including the joining one, but 4 are listed',
+    message: 'pbft needs 5 to 13 members, including the joining one, but the list has 4',
   },
   {
     mistake: 'effects',

@@ -13,6 +13,7 @@ import { parseTime } from '../../config/options.ts'
 import { printJson, printLine, printWarning } from '../../terminal/output.ts'
 import { lineageJson, pointJson, reportsText, type LineageReport } from './archive-text.ts'
 import { requireSqlite } from './data-calls.ts'
+import { countOf } from './data-text.ts'
 import { runLongOperation, type LongOperation } from './long-operation.ts'
 import { loadMachine } from './machine-file.ts'
 import { loadArchiveOptions } from './options-file.ts'
@@ -177,11 +178,12 @@ export async function remove(url: string, lineage: string, options: DeleteOption
         `nothing was deleted, because a cluster may still use lineage ${lineage}: ${sign}. If none does, add --force`,
       )
 
-    const onProgress = (deleted: number, total: number): void => step(`deleted ${deleted} of ${total} objects`)
+    const onProgress = (deleted: number, total: number): void =>
+      step(`deleted ${deleted} of ${countOf(total, 'object')}`)
     return archive.deleteLineage(store, lineage, { signal, onProgress })
   })
 
-  printResult(options, { deleted: lineage, objects }, `Lineage ${lineage} deleted (${objects} objects)`)
+  printResult(options, { deleted: lineage, objects }, `Lineage ${lineage} deleted (${countOf(objects, 'object')})`)
   return exitCodes.ok
 }
 

@@ -18,7 +18,7 @@ export function valuesFor(sql: string, { positional, named }: SentStatement): re
   const { names } = statement.slots
   const hasTooFew = named.length === 0 && positional.length < names.length
   if (positional.length > names.length || hasTooFew)
-    throw invalid(`the statement has ${names.length} parameters, but ${positional.length} arguments`)
+    throw invalid(`wrong number of arguments: the statement takes ${names.length}, but got ${positional.length}`)
   if (named.length === 0) return positional
 
   const byName = new Map(named)

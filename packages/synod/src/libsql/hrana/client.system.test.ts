@@ -63,13 +63,14 @@ test('a write that has failed in a transaction succeeds with other arguments', a
 })
 
 test.for([
-  ['SELECT ?, ?', [1]],
-  ['SELECT ?', [1, 2]],
-  ['SELECT :a, :b', { a: 1 }],
-] as const)('%s is refused with the arguments %j', async ([sql, args]) => {
+  ['SELECT ?, ?', [1], 'wrong number of arguments: the statement takes 2, but got 1'],
+  ['SELECT ?', [1, 2], 'wrong number of arguments: the statement takes 1, but got 2'],
+  ['SELECT :a, :b', { a: 1 }, 'the parameter :b has no argument'],
+] as const)('%s is refused with the arguments %j', async ([sql, args, reason]) => {
   const client = remote((await servedAlone()).url)
 
-  await expect(client.execute(sql, args as never)).rejects.toMatchObject({ code: 'ARGS_INVALID' })
+  const refusal = { code: 'ARGS_INVALID', message: `ARGS_INVALID: ${reason}` }
+  await expect(client.execute(sql, args as never)).rejects.toMatchObject(refusal)
 })
 
 test('a batch that fails is undone, and its error names the statement', async () => {

@@ -223,7 +223,7 @@ function whyNoLeaderAnswers(
   const holders = peers.map(({ name }) => name).join(' and ')
   return (
     `the cluster of ${holders} needs a quorum to add this member, but only ${responding.length} of its ` +
-    `${voters.length} voters answer with their data${details}. Start the missing voters with their directories. If ` +
+    `${voters.length} voters answered with their data${details}. Start the missing voters with their directories. If ` +
     `those are lost, recover the cluster from a remaining one or from its archive, whichever is newer (${recoveryPage})`
   )
 }

@@ -209,7 +209,7 @@ test('members without a quorum name the recovery, and join the recovered member'
   const joining = Promise.all([start(configs.b), start(configs.c)])
   await expect
     .poll(() => record.mock.calls.join(), patiently)
-    .toContain('only 1 of its 3 voters answer with their data')
+    .toContain('only 1 of its 3 voters answered with their data')
   await a.close()
   const restored = optionsOf(configs.a)
   await restoreFromBackup({ ...restored, members: { a: String(restored.members['a']) } }, backup)

@@ -225,7 +225,7 @@ function checkByzantine(engine: EngineName, options: Omit<OptionsToCheck, 'machi
   const fewest = join ? min + 1 : min
   if (names.length < fewest || names.length > max)
     throw new TypeError(
-      `members: ${engine} needs ${fewest} to ${max} members${join ? ', including the joining one' : ''}, but ${names.length} are listed (four tolerate one Byzantine fault)`,
+      `members: ${engine} needs ${fewest} to ${max} members${join ? ', including the joining one' : ''}, but the list has ${names.length} (four tolerate one Byzantine fault)`,
     )
 
   const missing = names.find((name) => signing?.publicKeys[name] === undefined)

@@ -18,7 +18,7 @@ export async function openArchive(archive: ArchiveOptions, dataDirectory: string
   const keepMs = keepMsOf(archive.keep)
   if (keepMs < usualKeepMsMin)
     log.warn(
-      `archive.keep is only ${keepMs / 1000} seconds, and older history is deleted for good: a number means ` +
+      `archive.keep is only ${keepMs / 1000} s, and older history is deleted for good: a number means ` +
         "milliseconds, and 'm' means minutes. For months, write days, as in '180d'",
     )
 
