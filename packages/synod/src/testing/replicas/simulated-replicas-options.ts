@@ -48,7 +48,7 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly writeBackup?: WriteBackup
   /** @internal Builds each member's archiver. */
   readonly archive?: BuildArchiver | undefined
-  /** @internal Is told of each random fault, and of each warning or error that a replica logs. */
+  /** @internal Is told of each random fault, and of each warning or error that a replica or its member logs. */
   readonly observer?: {
     readonly disturbed: (member: string, fault: string) => void
     readonly warned: (member: string, message: string) => void

@@ -135,6 +135,9 @@ export class SimulatedReplicas<
       seed,
       nodes: this.members,
       member: (...parts) => this.makeMember(...parts),
+      log: (member, level, message) => {
+        if (level === 'warn' || level === 'error') options.observer?.warned(member, message)
+      },
     })
 
     this.stream = this.world.draws.for('scenario')
