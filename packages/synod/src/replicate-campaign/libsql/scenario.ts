@@ -13,9 +13,10 @@ import { playMigrations } from './migrations.ts'
 import { switchToPages } from './page-switch.ts'
 import { checkLargeTransactions, checkProgress, checkRecovery } from './progress.ts'
 import type { LibsqlTrial } from './trial.ts'
-import { mixOf } from './workload.ts'
+import { callOnce, mixOf } from './workload.ts'
 
 const leaderChanges = 4
+const loneActivities = 16
 
 /**
  * Callers on all members run transactions, while an operator moves the leader and the simulator adds its own faults. Then
@@ -26,6 +27,7 @@ export async function playLibsqlScenario(trial: LibsqlTrial): Promise<void> {
   await createTables(trial)
   if (plan.faults !== 'failovers') await loadWithFaults(trial)
   await checkRecovery(trial)
+  await callAlone(trial)
 
   if (areAmple(plan.limits.timeouts)) {
     if (plan.hasLargeTransactions) await checkLargeTransactions(trial)
@@ -56,6 +58,15 @@ export async function createTables(trial: LibsqlTrial, more: readonly string[] =
   for (const member of trial.replicas.members) {
     while (!(await isCreatedOn(member))) await pause(trial, 100)
   }
+}
+
+/** Under load, most calls wait for the lock. Those of a lone caller follow each other into the log at once. */
+async function callAlone(trial: LibsqlTrial): Promise<void> {
+  const { replicas } = trial
+  const member = chooseFrom(replicas, replicas.members)
+  const mix = mixOf({ pipeline: 3, 'short pipeline': 1 })
+
+  for (let left = loneActivities; left > 0; left--) await callOnce(trial.callerOf(member), trial.newId(member), mix)
 }
 
 async function loadWithFaults(trial: LibsqlTrial): Promise<void> {
