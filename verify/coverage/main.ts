@@ -5,21 +5,24 @@ import { join } from 'node:path'
 import { readOptions, runProgram, positiveInteger } from '../../bench/src/options.ts'
 import { sourceRoot, takeCoverage, type FunctionCoverage } from './profiler.ts'
 
-const usage = `Lists the functions of the member and the engines that no simulation runs, and checks that verify/README.md
-names a test or a reason for each.
+const usage = `Lists the functions of the member, the engines and synod/libsql that no simulation runs. For the member and
+the engines, it also checks that verify/README.md names a test or a reason for each.
 
-  npm run coverage -- [--seeds N]    number of seeds per engine (default 60)
+  npm run coverage -- [--seeds N]    number of seeds per campaign (default 60)
 
 Exit code 0: every function is accounted for. 1: some are not, or a test failed. 2: wrong usage.
 `
 
 const root = join(import.meta.dirname, '../..')
 const engines = ['raft', 'multi-paxos', 'pbft']
-const files = globSync(`{member,journal,machine,protocols/{${engines.join()}}}/**/*.ts`, {
-  cwd: sourceRoot,
-  exclude: ['**/*.test.ts'],
-})
+const memberFiles = filesIn(['member', 'journal', 'machine', ...engines.map((engine) => `protocols/${engine}`)])
+/** Their other tests start real processes, which are not measured. So their unreached functions are only listed. */
+const databaseFiles = filesIn(['sqlite/pages', 'replicate/transactions', 'libsql'])
 const simulationTests = ['packages/server/src/simulation', 'packages/synod/src/testing/replicas']
+
+function filesIn(folders: readonly string[]): string[] {
+  return globSync(`{${folders.join()}}/**/*.ts`, { cwd: sourceRoot, exclude: ['**/*.test.ts'] })
+}
 
 /** Reads the two tables in the README's section on coverage. */
 function readTables(): { tests: string[]; exemptions: string[] } {
@@ -36,8 +39,14 @@ function readTables(): { tests: string[]; exemptions: string[] } {
 
 async function runCampaigns(seeds: number): Promise<FunctionCoverage[]> {
   // V8 reports nothing about a file that was never loaded.
-  for (const file of files) await import(new URL(file, sourceRoot).href)
+  for (const file of [...memberFiles, ...databaseFiles]) await import(new URL(file, sourceRoot).href)
 
+  await runEngines(seeds)
+  await runDatabase(seeds)
+  return takeCoverage()
+}
+
+async function runEngines(seeds: number): Promise<void> {
   const { ownSubjects } = await import('synod/internal/lab')
   const { drawPlan, simulate } = await import('synod/internal/simulator')
   for (const { subject } of ownSubjects.filter((entry) => engines.includes(entry.subject.name))) {
@@ -47,7 +56,22 @@ async function runCampaigns(seeds: number): Promise<FunctionCoverage[]> {
       if (violation !== undefined) throw new Error(`${subject.name}, seed ${seed}: ${violation.message}`)
     }
   }
-  return takeCoverage()
+}
+
+async function runDatabase(seeds: number): Promise<void> {
+  const { libsqlPlanOf, pagesPlanOf, runLibsqlPlan, runPagesPlan } = await import('synod/internal/replicate-campaign')
+  const campaigns = {
+    libsql: async (seed: number) => runLibsqlPlan(libsqlPlanOf(seed)),
+    pages: async (seed: number) => runPagesPlan(pagesPlanOf(seed)),
+  }
+
+  for (const [name, runSeed] of Object.entries(campaigns)) {
+    console.log(`${name}: seeds 1 to ${seeds}`)
+    for (let seed = 1; seed <= seeds; seed++) {
+      const { failure } = await runSeed(seed)
+      if (failure !== undefined) throw new Error(`${name}, seed ${seed}: ${failure.check}: ${failure.details}`)
+    }
+  }
 }
 
 /** Throws if a test fails. Code in the tests' child processes is not measured. */
@@ -61,8 +85,8 @@ function runTests(paths: readonly string[]): FunctionCoverage[] {
   )
 }
 
-/** Returns `FILE NAME` for each function that has run in none of the measurements. */
-function unreached(coverage: readonly FunctionCoverage[]): string[] {
+/** Returns `FILE NAME` for each function of these files that has run in none of the measurements. */
+function unreached(files: readonly string[], coverage: readonly FunctionCoverage[]): string[] {
   const measured = coverage.filter(({ file }) => files.includes(file))
   if (measured.length === 0) throw new Error(`V8 reported no coverage for ${sourceRoot.href}`)
 
@@ -83,9 +107,11 @@ function read(args: string[]): number {
 async function run(seeds: number): Promise<number> {
   const { tests, exemptions } = readTables()
   const simulated = [...(await runCampaigns(seeds)), ...runTests(simulationTests)]
-  printList('Functions that no simulation runs', unreached(simulated))
+  printList('Functions of the member and the engines that no simulation runs', unreached(memberFiles, simulated))
+  printList('Functions of synod/libsql that no simulation runs', unreached(databaseFiles, simulated))
 
-  const untested = unreached([...simulated, ...runTests(tests)]).filter((name) => !exemptions.includes(name))
+  const tested = [...simulated, ...runTests(tests)]
+  const untested = unreached(memberFiles, tested).filter((name) => !exemptions.includes(name))
   printList('Functions that need a test or a reason in verify/README.md', untested)
   return untested.length === 0 ? 0 : 1
 }
