@@ -88,7 +88,6 @@ export type {
   StoredState,
 } from './ports.ts'
 export { doublingBounds, Histogram } from './histogram.ts'
-export { WaitMeter } from './wait-meter.ts'
 export { beginFrame, openFrame, sealFrame } from './frame.ts'
 export type { Invariant, Watch } from './invariant.ts'
 export {

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
 import { aBoolean, aFunction, anyValue, aPositiveNumber, aString, checkOptions } from '../core/index.ts'
-import { isPlainObject, messageOf, oneOf, WaitMeter } from '../core/index.ts'
+import { isPlainObject, messageOf, oneOf } from '../core/index.ts'
+import { WaitMeter } from '../platform/wait-meter.ts'
 import type { Advice, Logger, Rule, Rules } from '../core/index.ts'
 import { checkClients } from '../replicate/clients/options.ts'
 import type { ReplicateOptions } from '../replicate/options.ts'

@@ -1,4 +1,4 @@
-import type { WaitMeter } from '../core/index.ts'
+import type { WaitMeter } from '../platform/wait-meter.ts'
 import type { Metric } from '../replicate/monitoring/prometheus.ts'
 import type { PathCounts } from '../sqlite/pages/sql/paths.ts'
 

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { dirname } from 'node:path'
-import { messageOf, type Logger, type SnapshotSource, type WaitMeter } from '../../core/index.ts'
+import { messageOf, type Logger, type SnapshotSource } from '../../core/index.ts'
+import type { WaitMeter } from '../../platform/wait-meter.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import type { DigestSource, PageWrites, StorageFiles, WriteRecorder } from '../../machine/index.ts'
 import type { QueryRequest, QueryResult } from '../../replicate/admin/sql-access.ts'

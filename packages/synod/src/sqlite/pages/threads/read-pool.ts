@@ -1,4 +1,4 @@
-import type { WaitMeter } from '../../../core/index.ts'
+import type { WaitMeter } from '../../../platform/wait-meter.ts'
 import type { DatabaseFile } from '../file/database-file.ts'
 import type { IndexHeader } from '../file/wal-index.ts'
 import { isFit, newReader } from '../sql/readers.ts'

@@ -1,4 +1,5 @@
-import { Queue, type WaitMeter } from '../../../core/index.ts'
+import { Queue } from '../../../core/index.ts'
+import type { WaitMeter } from '../../../platform/wait-meter.ts'
 import type { View } from '../views.ts'
 
 interface Request<Thread> {
