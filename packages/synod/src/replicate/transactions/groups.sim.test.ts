@@ -191,6 +191,20 @@ test("a query for a client's foreign keys does not wait for another client's tra
   })
 })
 
+test("the `user_version` of a client's temporary database is its own", async () => {
+  await withClients({}, async (cluster) => {
+    const [client, other] = [cluster.on('a'), embeddedAt(cluster, 'a')]
+    const versionOf = async (reader: LibsqlClient): Promise<unknown> => {
+      const results = await reader.batch([insert('written'), 'PRAGMA temp.user_version'], 'write')
+      return results[1]?.rows[0]?.[0]
+    }
+
+    await client.execute('PRAGMA temp.user_version = 7')
+
+    expect([await versionOf(other), await versionOf(client)]).toEqual([0, 7])
+  })
+})
+
 describe('remote callers', () => {
   test('a result beyond its limit undoes only its own write', async () => {
     await withClients({}, async (cluster) => {

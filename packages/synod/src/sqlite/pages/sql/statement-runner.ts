@@ -4,7 +4,7 @@ import type { Extensions } from '../../extensions.ts'
 import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
 import { integerOf, noResult, settingOf } from '../../interactive/pragmas.ts'
 import type { SqlSession, TemporaryObject } from '../../interactive/session.ts'
-import { connectionSettings, type Pragma } from '../../interactive/statement-kind.ts'
+import { connectionSettings, hasEffect, type Pragma } from '../../interactive/statement-kind.ts'
 import { alterColumn } from './alter-column.ts'
 import { asksDataVersion } from './data-versions.ts'
 import { readOnlyError } from './failures.ts'
@@ -134,7 +134,7 @@ export class StatementRunner {
     writer.noteSettings(settings)
   }
 
-  private noteEffects({ kind, verb }: Statement): void {
+  private noteEffects({ kind, verb, pragma }: Statement): void {
     const { writer } = this
     const { writesCatalog, writesTemporary, optimizes } = writer.effects
     const { session } = writer
@@ -148,7 +148,9 @@ export class StatementRunner {
     const mayChangeSchema = kind === 'schema' || (verb === 'ROLLBACK' && this.changesSchema)
     if (mayChangeSchema) writer.forgetStatements()
 
-    writer.hasTemporaryData ||= writesTemporary
+    // The authorizer reports no write for a pragma such as `temp.user_version = 1`.
+    const setsTemporaryHeader = pragma?.schema === 'temp' && hasEffect(pragma)
+    writer.hasTemporaryData ||= writesTemporary || setsTemporaryHeader
 
     // ALTER TABLE looks through the temporary schema even if that is empty.
     const before = session.temporaryObjects
