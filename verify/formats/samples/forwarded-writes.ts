@@ -45,6 +45,7 @@ const messages = valuesOf<ForwardingMessage>({
     },
   ],
   returned: [{ call }],
+  started: [{ call }],
 }).map(([name, value]): Sample => {
   return { name, value, encode: () => encodeForwardingMessage(value), decode }
 })

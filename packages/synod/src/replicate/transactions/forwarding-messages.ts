@@ -32,20 +32,26 @@ export interface Returned {
   readonly call: CallNumber
 }
 
-export type ForwardingMessage = Bundle | Returned
+/** Says that the leader has begun this write on its thread for slow writes. */
+export interface Started {
+  readonly type: 'started'
+  readonly call: CallNumber
+}
+
+export type ForwardingMessage = Bundle | Returned | Started
 
 /** The first byte of a message. Lower numbers belong to the messages about commands. */
-const kinds = { bundle: 32, returned: 33 } as const
+const kinds = { bundle: 32, returned: 33, started: 34 } as const
 
 export function isForwardingMessage(bytes: Uint8Array): boolean {
-  return bytes[0] === kinds.bundle || bytes[0] === kinds.returned
+  return bytes[0] === kinds.bundle || bytes[0] === kinds.returned || bytes[0] === kinds.started
 }
 
 export function encodeForwardingMessage(message: ForwardingMessage): Uint8Array {
   const out = new Writer()
   out.u8(kinds[message.type])
 
-  if (message.type === 'returned') {
+  if (message.type !== 'bundle') {
     writeCall(out, message.call)
     return out.written
   }
@@ -64,6 +70,7 @@ export function decodeForwardingMessage(bytes: Uint8Array): ForwardingMessage {
   const input = new Reader(bytes)
   const kind = input.u8()
   if (kind === kinds.returned) return { type: 'returned', call: readCall(input) }
+  if (kind === kinds.started) return { type: 'started', call: readCall(input) }
   if (kind !== kinds.bundle) throw new Malformed(`a message about writes has the unknown kind ${kind}`)
 
   const sentVersion = input.text()

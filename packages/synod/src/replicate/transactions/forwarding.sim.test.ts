@@ -401,6 +401,73 @@ describe('a write with a loop', () => {
     })
   })
 
+  /** Makes member b forward this write, however long it takes. */
+  async function pretendQuick(cluster: ClientCluster, sql: string): Promise<void> {
+    await cluster.on('a').execute('INSERT INTO items (name) VALUES (0)')
+    await rivalWrites(cluster)
+    cluster.transactionsOf('b')['jobParts'].quickWrites.note([sql], 0)
+  }
+
+  test("is not overtaken by its client's next read if it turns out to be slow", async () => {
+    await withClients({}, async (cluster) => {
+      const { on, guests } = cluster
+      const slow = taking(3000, update)
+      await pretendQuick(cluster, slow)
+
+      const [, names] = await Promise.all([on('b').execute(slow), namesOn(on('b'))])
+
+      expect(guests).toEqual(['a'])
+      expect(names).toEqual([1])
+    })
+  })
+
+  test("is overtaken by that read while it waits for the leader's transaction", async () => {
+    await withClients({}, async (cluster) => {
+      const { on, bundles } = cluster
+      await pretendQuick(cluster, update)
+      const transaction = await on('a').transaction('write')
+
+      const writing = on('b').execute(update)
+      await cluster.until(() => bundles.length > 0)
+      const names = await namesOn(on('b'))
+      await Promise.all([transaction.commit(), writing])
+
+      expect(names).toEqual([0])
+    })
+  })
+
+  test('is overtaken by that read once the leader has returned it, and has begun a transaction', async () => {
+    await withClients({}, async (cluster) => {
+      const { on, guests } = cluster
+      const returned = taking(20, `${update} RETURNING zeroblob(20000)`)
+      await pretendQuick(cluster, returned)
+
+      const writing = on('b').execute(returned)
+      await cluster.until(() => guests.length > 0)
+      const transaction = await on('a').transaction('write')
+      const names = await namesOn(on('b'))
+      await Promise.all([transaction.commit(), writing])
+
+      expect(names).toEqual([0])
+    })
+  })
+
+  test('does not make the leader keep the ticket of its next transaction', async () => {
+    await withClients({}, async (cluster) => {
+      const { replicas, on, guests, holderSeenBy } = cluster
+      await pretendQuick(cluster, update)
+
+      const writing = on('b').execute(update)
+      await cluster.until(() => guests.length > 0)
+      const transaction = await on('a').transaction('write')
+      await transaction.commit()
+      await replicas.sleep(20)
+
+      expect(holderSeenBy('a')).toBeUndefined()
+      await writing
+    })
+  })
+
   test('goes to no second leader', async () => {
     await withClients({}, async (cluster) => {
       const { replicas, on, until, guests } = cluster

@@ -32,6 +32,7 @@ interface Visit {
   readonly isWelcome: () => boolean
   readonly maker: NodeId
   readonly giveBack: (call: CallNumber) => void
+  readonly started: (call: CallNumber) => void
   readonly applied: () => void
 }
 
@@ -55,7 +56,11 @@ export function receiveBundle<State, Change>(parts: GuestsParts<State, Change>, 
   if (writes === undefined || !isWelcome()) return giveBack(first.call)
 
   const applied = (): void => parts.applied(origin)
-  const visit = { end: writes.length, returnedFrom: writes.length, isWelcome, maker: member.self, giveBack, applied }
+  const started = (call: CallNumber): void =>
+    void member.sendToPeer(origin, encodeForwardingMessage({ type: 'started', call }))
+
+  const end = writes.length
+  const visit = { end, returnedFrom: end, isWelcome, maker: member.self, giveBack, started, applied }
   for (const [position, write] of writes.entries()) {
     const { call } = present(bundle.writes[position], 'each write has a call')
     new GuestJob(jobParts, visit, position, write).arrive(call)
@@ -154,6 +159,7 @@ export class GuestJob<State, Change> extends TransactionJob {
     const usesThread = kind === 'portableSlow' && this.write.mayBeSlow
     if (kind !== 'portable' && !usesThread) throw returned
 
+    if (usesThread) this.visit.started(this.call)
     return speculation.beginChange({ ...this.inputsIn(speculation, usesThread), mustBeSmall: true })
   }
 

@@ -65,6 +65,11 @@ export class OwnLock implements MachineContext {
     return holder !== undefined && holder.limit > 0 && holder.member !== this.parts.member.self
   }
 
+  /** Whether this member has asked to hold the lock for something that may take a while. */
+  get hasTimeLimit(): boolean {
+    return this.terms !== undefined && this.terms.limit > 0
+  }
+
   /** Whether this other member has its turn first, as far as the queue shows. */
   isBehind(other: NodeId | undefined): boolean {
     const { machine, member } = this.parts
