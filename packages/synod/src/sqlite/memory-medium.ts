@@ -6,6 +6,9 @@ import { openDatabase } from './node-sqlite.ts'
 /**
  * Keeps the database of a simulated member in memory. After a restart, the member restores it from its snapshot and
  * log, like any other state.
+ *
+ * Unlike a real file, it must not use auto-vacuum. A restored snapshot has a rollback journal instead of a WAL, and
+ * SQLite 3.53 then loses pages that an undone DROP TABLE had moved.
  */
 export class MemoryMedium implements Medium {
   db: DatabaseSync = openDatabase(':memory:')
@@ -13,9 +16,6 @@ export class MemoryMedium implements Medium {
   constructor() {
     if (typeof this.db.serialize !== 'function')
       throw new Error(`simulating sqlite() needs Node.js 26.1 or later, but this is Node.js ${process.version}`)
-
-    // As in a real file. Without this, the database could not shrink after a switch to pages.
-    this.db.exec('PRAGMA auto_vacuum = INCREMENTAL')
   }
 
   commit(): void {

@@ -12,7 +12,7 @@ import type { SqlState } from '../interactive/contract.ts'
 import { failureOf, orFail } from '../node-sqlite.ts'
 import { queryInChildProcess } from '../operator/query.ts'
 import { DatabaseFile } from './file/database-file.ts'
-import { freePagesIn, newImage, pageBytes } from './file/page.ts'
+import { freePagesIn, hasAutoVacuum, newImage, pageBytes } from './file/page.ts'
 import { obstacleInSimulation, obstacleToWritingIndex } from './file/probe.ts'
 import { PageDatabase } from './page-database.ts'
 import { PageQueries } from './page-queries.ts'
@@ -290,8 +290,9 @@ export class PageStorage {
     const { applied } = this
     if (!applied.isShared) return true
 
-    const freePages = freePagesIn(orFail(() => applied.read(1, newImage())))
-    return freePages > this.sparePages && freePages > spare.share * applied.pageCount
+    const firstPage = orFail(() => applied.read(1, newImage()))
+    const freePages = freePagesIn(firstPage)
+    return hasAutoVacuum(firstPage) && freePages > this.sparePages && freePages > spare.share * applied.pageCount
   }
 
   // Files

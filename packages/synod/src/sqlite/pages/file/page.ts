@@ -30,6 +30,12 @@ export function freePagesIn(firstPage: Uint8Array): number {
   return new DataView(firstPage.buffer, firstPage.byteOffset).getUint32(36)
 }
 
+/** Whether a database can return free pages to the file system, from its first page. */
+export function hasAutoVacuum(firstPage: Uint8Array): boolean {
+  const largestRootPage = new DataView(firstPage.buffer, firstPage.byteOffset).getUint32(52)
+  return largestRootPage !== 0
+}
+
 /** Returns the size of a page without the bytes that an imported database may reserve at its end. */
 export function usableBytesIn(firstPage: Uint8Array): number {
   return pageBytes - (firstPage[20] as number)
