@@ -74,10 +74,8 @@ export function stop(host: Host): void {
   host.closings++
 
   if (oneIn(host.trial, 2)) host.releaseFiles()
-  const hasStopped = survives(host, () => host.member.stop())
-
-  // A simulated death in the middle of closing leaves connections open, whose WAL index another one would share.
-  restart(host, oneIn(host.trial, 2), { mayBeOpened: hasStopped })
+  survives(host, () => host.member.stop())
+  restart(host)
 }
 
 export function crash(host: Host): void {
@@ -97,15 +95,11 @@ export function crash(host: Host): void {
 }
 
 /** Ends the member's process, and starts another. */
-export function restart(
-  host: Host,
-  losesPower: boolean = oneIn(host.trial, 2),
-  { mayBeOpened = true }: { readonly mayBeOpened?: boolean } = {},
-): void {
+export function restart(host: Host, losesPower: boolean = oneIn(host.trial, 2)): void {
   const { member } = host
   host.endProcess()
   if (losesPower) losePower(host)
-  if (mayBeOpened && !host.isSwitching && oneIn(host.trial, 2)) lookAfterCrash(host)
+  if (!host.isSwitching && oneIn(host.trial, 2)) lookAfterCrash(host)
 
   // SQLite syncs the directory of a new WAL before the conversion changes anything, which the volume cannot see.
   if (host.isSwitching) syncDirectory(member.directory)

@@ -68,7 +68,11 @@ export class StorageDriver {
 
   /** Closes the files as the end of the process would. No caller in the product needs that, so the way to it is private. */
   crash(): void {
-    this.opened?.['pages']?.abandon()
+    const pages = this.opened?.['pages']
+    pages?.abandon()
+
+    // A death in the middle of closing has left connections open. Later ones would share their WAL index.
+    pages?.['file']['files'].close()
     this.opened?.close()
   }
 
