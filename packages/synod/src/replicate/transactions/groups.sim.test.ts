@@ -223,6 +223,20 @@ describe('remote callers', () => {
     })
   })
 
+  test('the limit on results does not apply to the queries that ALTER COLUMN needs', async () => {
+    await withClients({}, async (cluster) => {
+      const session = new SqlSession()
+      session.resultLimit = fixedLimit(10)
+      const limited = new Connection(cluster.transactionsOf('a').remote, 'bigint', session)
+      await cluster.on('a').execute('CREATE TABLE words (word TEXT UNIQUE)')
+
+      const change = statementWithoutValues('ALTER TABLE words ALTER COLUMN word TO word TEXT UNIQUE COLLATE NOCASE')
+      const outcome = await limited.execute(change)
+
+      expect(outcome).toMatchObject({ type: 'result' })
+    })
+  })
+
   test('a write that is forwarded after its group was undone counts its changes once', async () => {
     await withClients({}, async (cluster) => {
       const session = new SqlSession()

@@ -3,6 +3,7 @@ import type { ChangeInputs } from '../../../machine/index.ts'
 import type { Extensions } from '../../extensions.ts'
 import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
 import { integerOf, noResult, settingOf } from '../../interactive/pragmas.ts'
+import type { ResultLimit } from '../../interactive/result-size.ts'
 import type { SqlSession, TemporaryObject } from '../../interactive/session.ts'
 import { connectionSettings, hasEffect, type Pragma } from '../../interactive/statement-kind.ts'
 import { alterColumn } from './alter-column.ts'
@@ -76,27 +77,27 @@ export class StatementRunner {
     if (isGuarded) {
       return andThen(checkNoHarmfulRebuild(statement, session, this.runStep), () => {
         this.parts.checkNotStopped()
-        return this.runInSqlite(statement, values)
+        return this.runInSqlite(statement, values, session.resultLimit)
       })
     }
 
-    if (statement.columnChange === undefined) return this.runInSqlite(statement, values)
+    if (statement.columnChange === undefined) return this.runInSqlite(statement, values, session.resultLimit)
     return alterColumn(statement.columnChange, { writer, extensions: this.parts.extensions, run: this.runStep })
   }
 
-  /** Runs one of the statements that make up an ALTER COLUMN, or that precede a DROP TABLE. */
+  /** Runs one of the statements that make up an ALTER COLUMN, or that precede a DROP TABLE. No caller gets its rows. */
   private readonly runStep = (sql: string, values: SqlArguments = []): Eventual<SqlResult> => {
     this.parts.checkNotStopped()
-    return this.run(statementOf(sql), values)
+    return this.runInSqlite(statementOf(sql), values, undefined)
   }
 
-  private runInSqlite(statement: Statement, values: SqlArguments): Eventual<SqlResult> {
+  private runInSqlite(statement: Statement, values: SqlArguments, limit: ResultLimit | undefined): Eventual<SqlResult> {
     const { writer } = this
     writer.useInputs(this.parts.inputs)
 
     // A statement that fails may have had effects too.
     const running = orElse(
-      () => writer.run(statement, values, writer.session.resultLimit, this.checkEffects),
+      () => writer.run(statement, values, limit, this.checkEffects),
       (error) => {
         if (writer.db.isOpen) this.noteEffects(statement)
         throw error
