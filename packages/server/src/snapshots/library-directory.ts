@@ -15,7 +15,7 @@ export function findLibraryData(directory: string): Refusal | undefined {
     found: `${directory} belongs to an application that uses synod/libsql or replicate(), and not to the server`,
     advice:
       'start that application instead. To save its data, run `synod replicate backup` while it has a quorum, or ' +
-      'else call `backupFromDirectory` (docs/replicate/troubleshooting.md#disaster-recovery-from-one-directory)',
+      'else with --data, or call `backupFromDirectory` (docs/replicate/troubleshooting.md#disaster-recovery-from-one-directory)',
   }
 }
 

@@ -60,8 +60,9 @@ export interface Config extends Undefinable<SharedOptions> {
   /** The consensus engine. Default: `raft`. It cannot be changed for an existing data directory. */
   readonly engine?: 'raft' | 'multi-paxos' | undefined
   /**
-   * An existing SQLite file, such as `file:app.db`, from which a new cluster starts. Every initial member needs a copy.
-   * The file is never modified. It is ignored once `data` belongs to a member, and by a member that joins a cluster.
+   * An existing SQLite file, such as `file:app.db`, from which a new cluster starts. It may also be a SQL dump, a backup,
+   * or a stopped member's directory. Every initial member needs a copy. It is never modified. It is ignored once `data`
+   * belongs to a member, and by a member that joins a cluster.
    */
   readonly url?: string | undefined
   /**

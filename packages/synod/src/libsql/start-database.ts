@@ -13,7 +13,6 @@ import { hasMember } from '../runtime/index.ts'
 import { databaseName } from '../sqlite/database-name.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { ChangedOutside, hasPageFiles } from '../sqlite/pages/state/recovery.ts'
-import { backupFromInteractiveDatabase } from '../sqlite/transfer/import-interactive.ts'
 import type { MemberConfig, Settings } from './config.ts'
 import { fingerprintOf, hasChangedSinceImport, recordFingerprint, type Fingerprint } from './imported-file.ts'
 import { loadReplayCode } from './replay-code.ts'
@@ -90,11 +89,14 @@ async function importAndStart(
 
   let fingerprint: Fingerprint | undefined
   const writeBackup = async (backup: string): Promise<string> => {
-    if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) throw missingFile(file, member.data)
+    const stats = statSync(file, { throwIfNoEntry: false })
+    if (stats === undefined) throw missingFile(file, member.data)
 
     log.info('importing the database', { file })
-    fingerprint = await fingerprintOf(file)
-    return backupFromInteractiveDatabase(file, backup, extensions)
+    if (stats.isFile()) fingerprint = await fingerprintOf(file)
+
+    const { backupFromSource } = await import('./import-source.ts')
+    return backupFromSource({ source: file, extensions, signal: startWaits(member, launch).signal }, backup)
   }
   const files = ['', '-wal', '-shm', '-journal'].map((suffix) => file + suffix)
 
@@ -146,7 +148,7 @@ function reportIgnored(file: string, data: string, self: NodeId, log: Logger): v
 
 function missingFile(file: string, data: string): Error {
   return new Error(
-    `url: ${file} is missing or is not a file, and ${data} has no database yet: correct the path, or remove \`url\` to start with an ` +
+    `url: ${file} is missing, and ${data} has no database yet: correct the path, or remove \`url\` to start with an ` +
       'empty database. If only one member has the file, start that one without `members` first',
   )
 }

@@ -5,7 +5,6 @@ import { addCommand, type Done } from '../../terminal/add-command.ts'
 import type { AdminOptions } from './admin-session.ts'
 import type { GetOptions } from './get-command.ts'
 import type { SqlOptions } from './sql-command.ts'
-import type { ImportOptions } from './transfer-commands.ts'
 
 const rowLimit = integerIn(1, 1_000_000)
 
@@ -68,36 +67,8 @@ appears only when it is complete, and never replaces a file.
 Example:
   synod replicate export shop.db --endpoints 127.0.0.1:7101`
 
-const importSettings: readonly Setting[] = [
-  { flag: '--data', argument: 'directory', required: true, description: "The member's `data`, which must be empty" },
-  { flag: '--node', argument: 'name', description: "The member's `node`" },
-  { flag: '--members', argument: 'list', description: 'Its `members`, as name=host:port with commas between them' },
-  { flag: '--engine', argument: 'name', choices: ['raft', 'multi-paxos'], description: 'Its `engine`. Default: raft' },
-  { flag: '--insecure', description: 'It has `insecure: true`, instead of a secret or certificates' },
-  {
-    flag: '--machine',
-    argument: 'file',
-    description: 'Module that exports its sqlite() machine. Omit for synod/libsql',
-  },
-  {
-    flag: '--applied',
-    argument: 'count',
-    parse: integerIn(1, 1_000_000),
-    description: "How many of the machine's migrations the file has had. Default: those that Drizzle lists, or all",
-  },
-  { flag: '--accept-loss', description: 'Let the member start although its archive has data, which may be newer' },
-]
-
-const importHelp = `
-Run it once for each member of the new cluster, with the same file, and with
-the options and credentials that the member will have. It contacts no member.
-
-Example:
-  synod replicate import shop.db --data data/a --node a \\
-    --members a=127.0.0.1:7001,b=127.0.0.1:7002,c=127.0.0.1:7003`
-
 /** A forgotten environment variable must never turn a query into a write, or choose other data. */
-function flagsOnly(settings: readonly Setting[]): Setting[] {
+export function flagsOnly(settings: readonly Setting[]): Setting[] {
   return settings.map((setting) => ({ ...setting, environment: false }))
 }
 
@@ -136,17 +107,6 @@ export function addDataCommands(group: Command, common: readonly Setting[], done
     .argument('<file>')
     .addHelpText('after', exportHelp)
     .action(async (file: string, options: AdminOptions) =>
-      done(await (await import('./transfer-commands.ts')).exportFile(file, options)),
-    )
-
-  const offline = common.filter(({ flag }) => flag !== '--endpoints' && flag !== '--dial-timeout')
-  addCommand(group, 'import', "Create a new member's directory from a SQLite file.", [
-    ...flagsOnly(importSettings),
-    ...offline,
-  ])
-    .argument('<file>')
-    .addHelpText('after', importHelp)
-    .action(async (file: string, options: ImportOptions) =>
-      done(await (await import('./transfer-commands.ts')).importInto(file, options)),
+      done(await (await import('./export-command.ts')).exportFile(file, options)),
     )
 }

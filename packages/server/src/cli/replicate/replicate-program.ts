@@ -4,6 +4,7 @@ import { addCommand, type Done } from '../../terminal/add-command.ts'
 import type { AdminOptions } from './admin-session.ts'
 import { addArchiveCommands } from './archive-program.ts'
 import { addDataCommands } from './data-program.ts'
+import { addRecoveryCommands } from './recovery-program.ts'
 import type * as Commands from './replicate-commands.ts'
 import { addServeCommand } from './serve-program.ts'
 import type * as TimerCommands from './timer-commands.ts'
@@ -60,6 +61,7 @@ export function addReplicateCommands(program: Command, done: Done): void {
   addServeCommand(group, done)
   addClusterCommands(group, done)
   addDataCommands(group, commonSettings, done)
+  addRecoveryCommands(group, commonSettings, done)
   addArchiveCommands(group, commonSettings, done)
   addTimerCommands(group, done)
 }
@@ -121,15 +123,6 @@ function addClusterCommands(group: Command, done: Done): void {
   })
     .argument('<name>')
     .action(async (name: string, options: AdminOptions) => done(await (await loadCommands()).remove(name, options)))
-
-  addSubcommand(group, {
-    name: 'backup',
-    description: 'Save a backup on this machine.',
-    help: 'The backup has every command that was acknowledged before it began. The file is\nreplaced only once the backup is verified. Restore it with restoreFromBackup().',
-    exampleArguments: ['bank.backup'],
-  })
-    .argument('<file>')
-    .action(async (file: string, options: AdminOptions) => done(await (await loadCommands()).backup(file, options)))
 
   addSubcommand(group, {
     name: 'finalize',

@@ -134,11 +134,29 @@ test.for([
   [[...data, '--restore'], {}, '--restore needs --archive'],
   [[...data, '--http-cert', 'a.crt'], {}, '--http-cert needs --http-key'],
   [[...data, '--timeout', '5'], {}, '--timeout: 5 is not a duration'],
+  [data, { SYNOD_TIMEOUT: '5' }, 'SYNOD_TIMEOUT: 5 is not a duration'],
+  [data, { SYNOD_NODE: 'a' }, 'SYNOD_NODE needs --members'],
+  [[...data, '--import', 's3://bucket/shop'], {}, 'with --restore or --restore-from'],
 ] as const)('%j with %j is a usage error', async ([args, env, message]) => {
   const { code, stderr } = await run(['replicate', 'serve', ...args], { env, directory: newFolder() })
 
   expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
   expect(stderr).not.toContain(token)
+})
+
+test.for([
+  ['options.mjs', "export default { timeout: '30s' }", '`timeout` in options.mjs must be a positive number'],
+  ['options.json', '{ "archive": "s3://bucket/shop" }', '`archive` in options.json must be an object'],
+  ['options.json', '{ "timeuot": 5 }', 'options.json: createClient has no option `timeuot`'],
+  ['options.json', `{ "secret": ${token} }`, 'options.json is not valid JSON'],
+] as const)('a mistake in %s is reported there: %s', async ([name, contents, message]) => {
+  const directory = newFolder()
+  writeFileSync(join(directory, name), contents)
+
+  const { code, stderr } = await run(['replicate', 'serve', ...data, '--options', name], { directory })
+
+  expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
+  expect(stderr).not.toContain(token.slice(0, 8))
 })
 
 test('an empty member with an archive names the flag that restores it, and that flag works', async () => {

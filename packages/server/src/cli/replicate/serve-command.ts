@@ -9,21 +9,22 @@ import { onStopSignals, serverStopSignals } from '../../terminal/stop-signals.ts
 import { exitAfter, neverWaitForWorkers } from '../start/force-exit.ts'
 import { createLogger } from '../start/logging.ts'
 import { exitWithFailure } from '../start/signals.ts'
-import type { ServeFlags } from './serve-flags.ts'
-import { configOf, withFlagNames, type ServeConfig } from './serve-options.ts'
+import { withOperatorNames, type Origins } from './option-names.ts'
+import type { IsFromVariable, ServeFlags } from './serve-flags.ts'
+import { configOf, type ServeConfig } from './serve-options.ts'
 
 /** After the member has closed, a statement that never ends may keep the process for this long. */
 const exitMs = 1000
 const retryMs = 100
 
 /** Runs until a signal stops it, or the member fails. Returns the exit code. */
-export async function serve(flags: ServeFlags): Promise<number> {
-  const config = await configOf(flags)
+export async function serve(flags: ServeFlags, isFromVariable: IsFromVariable): Promise<number> {
+  const { config, origins } = await configOf(flags, isFromVariable)
   const log = createLogger(flags.logLevel, flags.logFormat)
   reader.needed = false
   neverWaitForWorkers()
 
-  const client = clientFor({ log: namingFlags(log), ...config })
+  const client = clientFor({ log: withNames(log, origins), ...config }, origins)
   const stopRequest = new AbortController()
   const stop = (): void => {
     log.info('stopping. A second signal ends the process at once')
@@ -38,7 +39,7 @@ export async function serve(flags: ServeFlags): Promise<number> {
     return await untilStopped(client)
   } catch (error) {
     if (stopRequest.signal.aborted) return exitCodes.ok
-    throw new CommandError(withFlagNames(messageOf(error)), exitCodes.failed, { cause: error })
+    throw new CommandError(withOperatorNames(messageOf(error), origins), exitCodes.failed, { cause: error })
   } finally {
     await client.close()
     removeHandlers()
@@ -47,23 +48,25 @@ export async function serve(flags: ServeFlags): Promise<number> {
   }
 }
 
-function clientFor(config: ServeConfig): Client {
+function clientFor(config: ServeConfig, origins: Origins): Client {
   try {
     return createClient(config)
   } catch (cause) {
-    throw new UsageError(withFlagNames(messageOf(cause)), { cause })
+    throw new UsageError(withOperatorNames(messageOf(cause), origins), { cause })
   }
 }
 
-function namingFlags(log: Logger): Logger {
+function withNames(log: Logger, origins: Origins): Logger {
+  const rewritten = (message: string): string => withOperatorNames(message, origins)
+
   return {
-    debug: (message, fields) => log.debug(withFlagNames(message), fields),
-    info: (message, fields) => log.info(withFlagNames(message), fields),
-    warn: (message, fields) => log.warn(withFlagNames(message), fields),
+    debug: (message, fields) => log.debug(rewritten(message), fields),
+    info: (message, fields) => log.info(rewritten(message), fields),
+    warn: (message, fields) => log.warn(rewritten(message), fields),
     error: (message, fields) => {
       // The command ends with this message, so only a debugger needs it here too, with its stack.
       const level = message.startsWith('cannot start: ') ? 'debug' : 'error'
-      log[level](withFlagNames(message), fields)
+      log[level](rewritten(message), fields)
     },
   }
 }

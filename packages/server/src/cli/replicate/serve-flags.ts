@@ -10,6 +10,9 @@ export type ServeFlags = Readonly<Record<string, string | boolean | undefined>> 
   readonly logFormat: 'auto' | 'text' | 'json'
 }
 
+/** Says whether a flag, by its name in camel case, has its value from its environment variable. */
+export type IsFromVariable = (name: string) => boolean
+
 /** A flag that stands for one of the options of `createClient`. */
 export interface OptionSetting extends Setting {
   /** The option's path, such as `http.listen`. */
@@ -27,7 +30,7 @@ function toggle(flag: string, option: string, description: string): OptionSettin
 /** The name of a flag's argument also says how it is read. */
 export const optionSettings: readonly OptionSetting[] = [
   text('--data', 'directory', 'data', "This member's data directory. Required"),
-  text('--import', 'file', 'url', 'A SQLite file from which a new cluster starts. It is not modified'),
+  text('--import', 'source', 'url', "Start a new cluster from a SQLite file, a dump, a backup or a member's directory"),
 
   text('--http-listen', 'address', 'http.listen', 'Where to serve the URL. Default: 127.0.0.1:8080'),
   text('--http-token-file', 'file', 'http.token', "File with the clients' tokens. Or set SYNOD_HTTP_TOKEN"),

@@ -12,8 +12,9 @@ import { UsageError } from '../../base/exit.ts'
 import { serveSecretVariables } from '../../config/environment.ts'
 import { environmentName, isYes, parseTime } from '../../config/options.ts'
 import { parseSecrets, readSecretFile } from './admin-secrets.ts'
+import { nameOf, type Origins } from './option-names.ts'
 import { loadOptions } from './options-file.ts'
-import { optionSettings, type OptionSetting, type ServeFlags } from './serve-flags.ts'
+import { optionSettings, type IsFromVariable, type OptionSetting, type ServeFlags } from './serve-flags.ts'
 
 export type ServeConfig = Config & { readonly http: NonNullable<Config['http']> }
 
@@ -22,19 +23,37 @@ type Options = Readonly<Record<string, unknown>>
 const defaultListen = '127.0.0.1:8080'
 
 /** Throws a `UsageError`. */
-export async function configOf(flags: ServeFlags): Promise<ServeConfig> {
+export async function configOf(
+  flags: ServeFlags,
+  isFromVariable: IsFromVariable,
+): Promise<{ readonly config: ServeConfig; readonly origins: Origins }> {
   refuseVisibleSecrets(flags)
 
-  let options = flags.options === undefined ? {} : await loadOptions(flags.options)
+  const { options: path } = flags
+  const inFile = path === undefined ? {} : await loadOptions(path)
+  const file = path === undefined ? undefined : { path, has: (option: string) => valueAt(inFile, option) !== undefined }
+
+  let options = inFile
+  const settings = new Map<string, string>()
   for (const setting of optionSettings) {
-    const value = valueOf(setting, flags)
-    if (value !== undefined) options = withValue(options, setting.option.split('.'), value)
+    const given = givenFor(setting, flags, isFromVariable)
+    if (given === undefined) continue
+
+    options = withValue(options, setting.option.split('.'), given.value)
+    settings.set(setting.option, given.name)
   }
 
-  checkComplete(options)
+  const origins = { settings, file }
+  checkComplete(options, origins)
 
+  // A value that is not an object is left for `createClient` to refuse.
   const { http = {} } = options
-  return { ...options, http: { listen: defaultListen, ...(http as object) } } as unknown as ServeConfig
+  const withListen = isPlainObject(http) ? { listen: defaultListen, ...http } : http
+  return { config: { ...options, http: withListen } as unknown as ServeConfig, origins }
+}
+
+function valueAt(options: Options, path: string): unknown {
+  return path.split('.').reduce<unknown>((value, name) => (isPlainObject(value) ? value[name] : undefined), options)
 }
 
 /** If an option's object exists, it needs these fields. */
@@ -45,18 +64,17 @@ const neededFields = [
   ['http.tlsFiles', ['certFile', 'keyFile']],
 ] as const
 
-function checkComplete(options: Options): void {
+function checkComplete(options: Options, origins: Origins): void {
   if (options['data'] === undefined)
     throw new UsageError('--data is needed: name the directory in which to keep the database, such as ./data')
 
-  const valueAt = (path: string): unknown =>
-    path.split('.').reduce<unknown>((value, name) => (isPlainObject(value) ? value[name] : undefined), options)
+  const isSet = (option: string): boolean => valueAt(options, option) !== undefined
 
   for (const [object, fields] of neededFields) {
-    const given = optionSettings.find(({ option }) => option.startsWith(`${object}.`) && valueAt(option) !== undefined)
-    const missing = fields.find((field) => valueAt(`${object}.${field}`) === undefined)
+    const given = optionSettings.find(({ option }) => option.startsWith(`${object}.`) && isSet(option))
+    const missing = fields.map((field) => `${object}.${field}`).find((option) => !isSet(option))
     if (given !== undefined && missing !== undefined)
-      throw new UsageError(`${given.flag} needs ${flagOf(`${object}.${missing}`)}`)
+      throw new UsageError(`${nameOf(given.option, origins)} needs ${nameOf(missing, origins)}`)
   }
 }
 
@@ -77,28 +95,51 @@ function withValue(options: Options, [name = '', ...rest]: readonly string[], va
   return { ...options, [name]: rest.length === 0 ? value : withValue(isPlainObject(inner) ? inner : {}, rest, value) }
 }
 
-/** Returns undefined if neither the flag nor its variable is set. */
-function valueOf({ flag, argument, option }: OptionSetting, flags: ServeFlags): unknown {
-  const given = flags[camelCaseOf(flag)]
-
-  const secretVariable = environmentName(flag).replace(/_FILE$/, '')
-  if (serveSecretVariables.includes(secretVariable)) return secretsOf(flag, secretVariable, given)
-
-  if (given === undefined) return undefined
-  if (argument === undefined) return isYes(given)
-
-  const text = String(given)
-  if (option === 'url') return pathToFileURL(resolve(text)).href
-  if (option === 'join') return text === 'auto' ? text : text === 'true'
-  if (argument === 'members') return membersIn(text)
-  if (argument === 'files') return text.split(',')
-  if (argument === 'number') return numberIn(text, flag)
-  return argument === 'time' ? timeIn(text, flag) : text
+/** An option's value, and the name of the flag or variable that has set it. */
+interface Given {
+  readonly name: string
+  readonly value: unknown
 }
 
-function secretsOf(flag: string, variable: string, file: string | boolean | undefined): readonly string[] | undefined {
-  if (typeof file === 'string') return parseSecrets(readSecretFile(file, flag), flag)
-  if (process.env[variable] !== undefined) return parseSecrets(process.env[variable], variable)
+/** Returns undefined if neither the flag nor its variable is set. */
+function givenFor(setting: OptionSetting, flags: ServeFlags, isFromVariable: IsFromVariable): Given | undefined {
+  const { flag } = setting
+  const given = flags[camelCaseOf(flag)]
+  const name = isFromVariable(camelCaseOf(flag)) ? environmentName(flag) : flag
+
+  const secretVariable = environmentName(flag).replace(/_FILE$/, '')
+  const isSecret = serveSecretVariables.includes(secretVariable)
+  if (given === undefined) return isSecret ? secretsInVariable(flag, secretVariable) : undefined
+  if (isSecret) return { name, value: parseSecrets(readSecretFile(String(given), name), name) }
+
+  return { name, value: setting.argument === undefined ? isYes(given) : valueIn(String(given), setting, name) }
+}
+
+function valueIn(text: string, { argument, option }: OptionSetting, name: string): unknown {
+  if (option === 'url') {
+    refuseUrl(text, name)
+    return pathToFileURL(resolve(text)).href
+  }
+  if (option === 'join') return text === 'auto' ? text : text === 'true'
+  if (argument === 'members') return membersIn(text, name)
+  if (argument === 'files') return text.split(',')
+  if (argument === 'number') return numberIn(text, name)
+  return argument === 'time' ? timeIn(text, name) : text
+}
+
+/** An import reads a path. The error does not quote the URL, because it may contain a token. */
+export function refuseUrl(source: string, name: string): void {
+  if (/^(?:s3|file):\/\//i.test(source))
+    throw new UsageError(
+      `${name} must be a path, not a URL. To restore an archive, use \`synod replicate serve\` with --restore or --restore-from`,
+    )
+  if (/^(?:libsql|https?|wss?):\/\//i.test(source))
+    throw new UsageError(`${name} must be a path, not a URL: first save the database's dump to a file`)
+}
+
+function secretsInVariable(flag: string, variable: string): Given | undefined {
+  const text = process.env[variable]
+  if (text !== undefined) return { name: variable, value: parseSecrets(text, variable) }
 
   // Other empty variables are ignored, but this one must not turn security off.
   if (process.env[environmentName(flag)] === '')
@@ -106,65 +147,30 @@ function secretsOf(flag: string, variable: string, file: string | boolean | unde
   return undefined
 }
 
-function membersIn(text: string): Record<string, string> {
+export function membersIn(text: string, source: string): Record<string, string> {
   const members = new Map<string, string>()
 
   for (const entry of text.split(',')) {
     const [, name, address] = /^\s*([^=\s]+)=(\S+)\s*$/.exec(entry) ?? []
     if (name === undefined || address === undefined)
-      throw new UsageError(`--members: ${JSON.stringify(entry)} is not NAME=HOST:PORT, such as a=db1:7001`)
-    if (members.has(name)) throw new UsageError(`--members: ${name} appears twice`)
+      throw new UsageError(`${source}: ${JSON.stringify(entry)} is not NAME=HOST:PORT, such as a=db1:7001`)
+    if (members.has(name)) throw new UsageError(`${source}: ${name} appears twice`)
 
     members.set(name, address)
   }
   return Object.fromEntries(members)
 }
 
-function numberIn(text: string, flag: string): number {
-  if (!/^\d+$/.test(text)) throw new UsageError(`${flag}: ${text} is not a whole number`)
+function numberIn(text: string, name: string): number {
+  if (!/^\d+$/.test(text)) throw new UsageError(`${name}: ${text} is not an integer`)
   return Number(text)
 }
 
-function timeIn(text: string, flag: string): number {
+function timeIn(text: string, name: string): number {
   try {
     return parseTime(text)
   } catch (cause) {
-    if (cause instanceof UsageError) throw new UsageError(`${flag}: ${cause.message}`, { cause })
+    if (cause instanceof UsageError) throw new UsageError(`${name}: ${cause.message}`, { cause })
     throw cause
   }
-}
-
-/** The library's messages name its options. These are the ones that several flags make up, or a variable. */
-const otherNames = new Map([
-  ['http.tlsFiles', '--http-cert and --http-key'],
-  ['tlsFiles', '--cacert, --cert and --key'],
-  ['tls', '--cacert, --cert and --key'],
-  ['secret', 'SYNOD_SECRET'],
-  ['http.token', 'SYNOD_HTTP_TOKEN'],
-  ['http.readOnlyToken', 'SYNOD_HTTP_READ_ONLY_TOKEN'],
-  ['http.migrationToken', 'SYNOD_HTTP_MIGRATION_TOKEN'],
-  ['archive', '--archive'],
-  ['restore', '--restore'],
-  ['from', '--restore-from'],
-  ['lineage', '--restore-lineage'],
-  ['clients', '--clients-listen'],
-])
-
-function flagOf(name: string): string | undefined {
-  return otherNames.get(name) ?? optionSettings.find(({ option }) => option === name)?.flag
-}
-
-/** Replaces the names of options with those of flags, at the start of a message and between backticks. */
-export function withFlagNames(message: string): string {
-  const withRestoreFlags = message.replaceAll(
-    /`restore: \{ (\w+): '?([^'`]*?)'? \}`(?: in `archive`)?/g,
-    '--restore-$1 $2',
-  )
-
-  // An option at the start is followed by a colon or a verb. An ordinary sentence may begin with the same word.
-  return withRestoreFlags
-    .replace(/^createClient: /, '')
-    .replace(/^archive: `keep`/, '--archive-keep')
-    .replace(/^[\w.]+(?=: | needs | must )/, (name) => flagOf(name) ?? name)
-    .replaceAll(/`([\w.]+)(?:: true)?`/g, (quoted, name: string) => flagOf(name) ?? quoted)
 }

@@ -8,7 +8,7 @@ const otherSettings: readonly Setting[] = [
   {
     flag: '--options',
     argument: 'file',
-    description: 'Module that exports any options of createClient(), as `options` or as its default. Flags override it',
+    description: 'JSON file with any options of createClient(), or a module that exports them. Flags override it',
     environment: false,
   },
   ...loggingSettings.filter(({ flag }) => flag === '--log-level' || flag === '--log-format'),
@@ -33,5 +33,8 @@ export function addServeCommand(group: Command, done: Done): void {
 
   addCommand(group, 'serve', description, [...optionSettings, ...otherSettings])
     .addHelpText('after', help)
-    .action(async (flags: ServeFlags) => done(await (await import('./serve-command.ts')).serve(flags)))
+    .action(async (flags: ServeFlags, command: Command) => {
+      const isFromVariable = (name: string): boolean => command.getOptionValueSource(name) === 'env'
+      done(await (await import('./serve-command.ts')).serve(flags, isFromVariable))
+    })
 }

@@ -40,7 +40,7 @@ export function newestMeta(descriptor: number, path: string): Meta {
   const isInternalSnapshot = start.toString('latin1') === internalSnapshotMagic
   throw new SnapshotUnusable(
     isInternalSnapshot
-      ? `${path} is a member's internal snapshot, or a backup of the library. Back up a server with synod snapshot save, and restore the library's backups with restoreFromBackup()`
+      ? `${path} is a member's internal snapshot, or a backup of the library. Back up a server with synod snapshot save, and restore the library's backups with synod replicate import or restoreFromBackup()`
       : `${path} is not a snapshot, or its first pages are damaged: expected a file from synod snapshot save or etcdctl snapshot save`,
   )
 }

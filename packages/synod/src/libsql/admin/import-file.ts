@@ -1,47 +1,32 @@
-import { readBackup } from '../../replicate/backup/backup-file.ts'
 import { importOnce } from '../../replicate/backup/import-once.ts'
-import type { SqliteMachine } from '../../sqlite/index.ts'
-import { backupFromInteractiveDatabase } from '../../sqlite/transfer/import-interactive.ts'
-import { backupFromDatabase } from '../../sqlite/transfer/import.ts'
 import { readConfig, type Config } from '../config.ts'
+import { backupFromSource, type Conversion } from '../import-source.ts'
 
-export interface FileImport {
-  /** The path of a plain SQLite file. */
-  readonly database: string
+export interface FileImport extends Omit<Conversion, 'extensions'> {
   /** The options that the member will have. */
   readonly config: Config
-  /** Undefined for a member of `synod/libsql`. */
-  readonly machine: SqliteMachine<never, unknown> | undefined
-  /** How many of the machine's migrations the file has had. */
-  readonly applied: number | undefined
-  /** Lets the member start although its archive has data. */
+  /** Lets the member start although its archive has writes that the source lacks. */
   readonly acceptsLoss: boolean
-  /** Called once the file is converted. If it throws, the directory stays empty. */
+  /** Called once the source is converted. If it throws, the directory stays empty. */
   readonly converted: () => Promise<void>
 }
 
-/** Implements `synod replicate import`: creates a member's data directory from a SQLite file. */
+/** Implements `synod replicate import`: creates a member's data directory from a file or an old directory. */
 export async function importFile(request: FileImport): Promise<void> {
-  const { database, config, machine, applied, acceptsLoss, converted } = request
-  const { member } = readConfig(config)
+  const { source, config, machine, acceptsLoss, converted } = request
+  const { member, extensions } = readConfig(config)
 
-  /** Returns the hash that `url` or `restoreFromBackup` would compute, so that other members may use those. */
-  const convert = async (backup: string): Promise<string> => {
-    if (machine === undefined) return backupFromInteractiveDatabase(database, backup)
-
-    await backupFromDatabase({ database, machine, ...(applied !== undefined && { applied }) }, backup)
-    return readBackup(backup, () => undefined)
-  }
   const writeBackup = async (backup: string): Promise<string> => {
-    const origin = await convert(backup)
+    const origin = await backupFromSource({ ...request, extensions }, backup)
     await converted()
     return origin
   }
 
-  const files = ['', '-wal', '-shm', '-journal'].map((suffix) => database + suffix)
-  const source = { files, writeBackup, needsArchiveCheck: !acceptsLoss }
+  const files = ['', '-wal', '-shm', '-journal'].map((suffix) => source + suffix)
+  const contents = { files, writeBackup, needsArchiveCheck: !acceptsLoss }
   const wasImported = await (machine === undefined
-    ? importOnce(member, source)
-    : importOnce({ ...member, machine }, source))
-  if (!wasImported) throw new Error(`${config.data} already belongs to a member: choose an empty directory`)
+    ? importOnce(member, contents)
+    : importOnce({ ...member, machine }, contents))
+  if (!wasImported)
+    throw new Error(`${config.data} already belongs to a member: move it away, or choose an empty directory`)
 }

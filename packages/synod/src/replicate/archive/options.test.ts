@@ -27,7 +27,7 @@ test.each([7, '7', '7 days', '7D', '1M', '0d', '-1d', '', Number.NaN, null])('ke
 test.each([
   [url, 'must be an object, such as'],
   [null, 'must be an object'],
-  [{}, 'needs `url`'],
+  [{}, 'needs `archive.url`'],
   [{ url: './archive' }, 's3://BUCKET/PREFIX'],
   [{ url, retention: '7d' }, 'use `keep`'],
   [{ url, accessKeyId: 'id' }, 'AWS_ACCESS_KEY_ID'],

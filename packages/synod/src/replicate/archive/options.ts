@@ -90,7 +90,8 @@ export function checkArchive(archive: ArchiveOptions, machine: object, isByzanti
 }
 
 function checkUrl(url: string | undefined): void {
-  if (url === undefined) throw new TypeError("archive needs `url`, such as 's3://bucket/shop' or 'file:///mnt/archive'")
+  if (url === undefined)
+    throw new TypeError("archive needs `archive.url`, such as 's3://bucket/shop' or 'file:///mnt/archive'")
 
   try {
     parseStoreUrl(url)

@@ -66,13 +66,13 @@ test('a directory that was filled without the archive is checked at its first st
   db.exec('CREATE TABLE t (v); INSERT INTO t VALUES (0)')
   db.close()
   const [restored, imported, accepted] = [onNewDisk(), onNewDisk(), onNewDisk()]
-  const request = { database, machine: undefined, applied: undefined, converted: async () => undefined }
+  const request = { source: database, converted: async () => undefined }
 
   await restoreFromBackup({ data: restored.data }, backup)
   await importFile({ ...request, config: { data: imported.data }, acceptsLoss: false })
   await importFile({ ...request, config: { data: accepted.data }, acceptsLoss: true })
 
-  await expect(open(restored).member).rejects.toThrow('has data, which may be newer')
+  await expect(open(restored).member).rejects.toThrow('has newer writes')
   await expect(open(imported).member).rejects.toThrow('--accept-loss')
   expect(await column(open(accepted), 'SELECT v FROM t')).toEqual([0])
 })

@@ -3,15 +3,14 @@
  *
  * @module
  */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { messageOf, present } from '../../core/index.ts'
-import { MachineSink, type Head } from '../../machine/index.ts'
+import { messageOf } from '../../core/index.ts'
+import type { Head } from '../../machine/index.ts'
 import type { ArchiveOptions } from '../archive/options.ts'
 import { openStore } from '../archive/stores/open-store.ts'
 import { restoredMarker } from '../base/lineage.ts'
-import { reportingErrors } from '../base/reporting-errors.ts'
-import { readBackup } from './backup-file.ts'
+import { readHead, readState } from './backup-file.ts'
 
 /** The content of the file `restoredMarker` in a directory that was filled without a look at an archive. */
 export const uncheckedMark = 'unchecked'
@@ -35,18 +34,10 @@ export async function checkBackupAgainstArchive(archive: ArchiveOptions, file: s
     throw new Error(`${file} was not restored, because ${newerWrites}. To give up those writes, ${acceptanceAdvice}`)
 }
 
-async function readHead(file: string): Promise<Head> {
-  let head: Head | undefined
-  const skipStorage = (parsed: Head) => {
-    head = parsed
-    return { write() {}, finish() {} }
-  }
-  const explain = (error: unknown): string => `${file} cannot be restored: ${messageOf(error)}`
-
-  const sink = reportingErrors(new MachineSink(skipStorage, () => undefined), explain)
-  await readBackup(file, (bytes) => sink.write(bytes))
-  sink.finish()
-  return present(head, 'a complete backup has a head')
+/** Returns the head of the backup from which a directory was filled. Its member must not have run yet. */
+export async function restoredHeadIn(data: string): Promise<Head | undefined> {
+  const snapshot = readdirSync(data).find((name) => /^snapshot-\d+-\d+$/.test(name))
+  return snapshot === undefined ? undefined : readHead(join(data, snapshot), readState)
 }
 
 /** Whether the directory was filled without a look at an archive, and its member has never run. */

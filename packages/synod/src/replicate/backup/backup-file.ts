@@ -9,9 +9,9 @@ import { mkdtemp, open as openFile, rename, rm, stat, writeFile } from 'node:fs/
 import { basename, dirname, join } from 'node:path'
 import { text as readAsText } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isError, Malformed, messageOf, simpleMembership } from '../../core/index.ts'
+import { isError, Malformed, messageOf, present, simpleMembership } from '../../core/index.ts'
 import type { Digest, SnapshotId, SnapshotSource } from '../../core/index.ts'
-import { snapshotCheck, StorageFailure } from '../../machine/index.ts'
+import { MachineSink, snapshotCheck, StorageFailure, type Head } from '../../machine/index.ts'
 import { readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
 import { nativeChecksum, nativeDigest, ReadOnlyDisk, syncDirectoryAsync } from '../../runtime/index.ts'
 import { reportingErrors } from '../base/reporting-errors.ts'
@@ -179,18 +179,41 @@ export async function readBackup(file: string, onChunk: (bytes: Uint8Array) => v
     onChunk(bytes)
   }
 
+  const header = await readState(file, hashAndForward)
+  if (header.index !== backupHeader.index)
+    throw new Error(
+      `${file} is a member's snapshot, not a backup: save its directory with \`synod replicate backup FILE --data DIRECTORY\`, or \`backupFromDirectory\``,
+    )
+  return digest.finish()
+}
+
+/** Like `readBackup`, but also accepts a member's snapshot. Returns the file's header. */
+export async function readState(file: string, onChunk: (bytes: Uint8Array) => void): Promise<SnapshotId> {
   const disk = new ReadOnlyDisk(dirname(file))
   const headerOrError = await new Promise<SnapshotId | Error>((done) =>
-    readSnapshot(disk, basename(file), nativeChecksum, hashAndForward, done),
+    readSnapshot(disk, basename(file), nativeChecksum, onChunk, done),
   )
 
   if (headerOrError instanceof Malformed)
     throw new Error(`${file} is damaged, or is not a backup: ${(await hintIfSqlite(file)) ?? headerOrError.message}`)
   if (isError(headerOrError))
     throw new Error(`cannot read the backup: ${headerOrError.message}`, { cause: headerOrError })
-  if (headerOrError.index !== backupHeader.index)
-    throw new Error(`${file} is a member's snapshot, not a backup: call \`backupFromDirectory\` for its directory`)
-  return digest.finish()
+  return headerOrError
+}
+
+/** Returns the bookkeeping in front of the application's data. It reads and verifies the whole file, with `read`. */
+export async function readHead(file: string, read: typeof readBackup | typeof readState = readBackup): Promise<Head> {
+  let head: Head | undefined
+  const skipStorage = (parsed: Head) => {
+    head = parsed
+    return { write() {}, finish() {} }
+  }
+  const explain = (error: unknown): string => `${file} cannot be restored: ${messageOf(error)}`
+
+  const sink = reportingErrors(new MachineSink(skipStorage, () => undefined), explain)
+  await read(file, (bytes) => sink.write(bytes))
+  sink.finish()
+  return present(head, 'a complete backup has a head')
 }
 
 /** Returns advice if the file is a SQLite database instead of a backup. */
@@ -199,5 +222,5 @@ async function hintIfSqlite(file: string): Promise<string | undefined> {
   const start = await readAsText(createReadStream(file, { end: magic.length - 1 }))
   if (start !== magic) return undefined
 
-  return 'it is a SQLite database, so import it instead (docs/replicate/data.md#import-a-database)'
+  return 'it is a SQLite database, so import it instead, with `synod replicate import` (docs/replicate/data.md#import-a-database)'
 }

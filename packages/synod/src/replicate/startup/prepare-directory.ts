@@ -1,5 +1,7 @@
 import { defaultEngine } from '../../assembly/names/index.ts'
+import type { Logger } from '../../core/index.ts'
 import { hasMember } from '../../runtime/index.ts'
+import type { ArchiveOptions } from '../archive/options.ts'
 import { awaitsArchiveCheck } from '../backup/archive-check.ts'
 import { discardUnfinishedImport } from '../backup/import-once.ts'
 import type { Decision } from '../joining/decision.ts'
@@ -22,12 +24,19 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
   settings: LaunchSettings,
 ): Promise<Decision | undefined> {
   refuseServerDirectory(options.data, options.node)
-  if (join === true) return undefined
 
   const { node, data, archive, engine = defaultEngine } = options
   const waits = startWaits(options, settings)
+  if (join === true) {
+    reportIgnoredRestore(archive, 'this member joins a cluster that exists', waits.log)
+    return undefined
+  }
+
   const mayImport = settings.beforeFounding !== undefined || archive !== undefined
   if (mayImport) await discardUnfinishedImport(data, waits)
+
+  const hadMember = hasMember(data)
+  if (hadMember) reportIgnoredRestore(archive, `${data} already has data`, waits.log)
 
   /** Returns whether the directory has its data now. Throws if the archive forbids the start. */
   const consultArchive = async (foundingMark?: FoundingMark): Promise<boolean> => {
@@ -48,9 +57,25 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
   if (join === 'auto' && !isLone(options)) {
     const canRestore = settings.beforeFounding !== undefined || Boolean(archive?.restore)
     const newcomer = { node, engine, urls, canRestore }
-    return waitInLobby({ newcomer, directory: data, listen, tls, waits, beforeFounding })
+    const decision = await waitInLobby({ newcomer, directory: data, listen, tls, waits, beforeFounding })
+
+    const getsDataFromPeers = decision?.type === 'join' && !hadMember
+    if (getsDataFromPeers) reportIgnoredRestore(archive, 'the other members have a cluster', waits.log)
+    return decision
   }
 
   await beforeFounding()
   return undefined
+}
+
+/** Without this message, an operator would believe that the cluster has gone back in time. */
+function reportIgnoredRestore(archive: ArchiveOptions | undefined, reason: string, log: Logger): void {
+  const restore = archive?.restore ?? false
+  if (restore === false) return
+
+  // `true` is meant to stay set, so it deserves no warning at every start.
+  const message = `ignoring \`archive.restore\`, because ${reason}: nothing is restored`
+  if (restore === true) return log.info(message)
+
+  log.warn(`${message}. To restore the archive, stop all members, and move their directories away. Otherwise remove it`)
 }

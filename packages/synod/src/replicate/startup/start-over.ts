@@ -7,6 +7,7 @@
 import { dirname, join } from 'node:path'
 import { createDirectory } from '../../runtime/index.ts'
 import { Wait, type Obstacle, type StartWaits } from '../../runtime/start-waits.ts'
+import { restoredHeadIn } from '../backup/archive-check.ts'
 import { writeBackup } from '../backup/backup-file.ts'
 import { importOnce } from '../backup/import-once.ts'
 import { dataFilesIn } from '../backup/restore.ts'
@@ -107,15 +108,16 @@ async function chooseOtherLineage({ store, source, request, signal }: Archives):
   return { family, chosen, lineages: [...earlierCopies.keys()] }
 }
 
-/** Throws if the archive has data, which a directory from an import or a restore may lack. */
+/** Throws if the archive has writes that a directory from an import or a restore may lack. */
 export async function checkFilledDirectory(data: string, archive: ArchiveOptions, waits: StartWaits): Promise<void> {
   const store = await openStore(archive.url, archive)
   const acceptance =
-    'empty the directory, and repeat its import with --accept-loss, or its `restoreFromBackup` with `{ acceptLoss: true }`'
+    'empty the directory, and fill it again with `synod replicate import --accept-loss`, or with the setting `acceptLoss` of restoreFromBackup()'
+  const head = await restoredHeadIn(data)
   const pauses = new Pauses(waits)
 
   try {
-    const look = async (): Promise<string | undefined> => newerWritesIn(store, undefined, { signal: waits.signal })
+    const look = async (): Promise<string | undefined> => newerWritesIn(store, head, { signal: waits.signal })
     const newerWrites = await pauses.untilAvailable(look, `. To start without this check, ${acceptance}`)
     if (newerWrites === undefined) return
 

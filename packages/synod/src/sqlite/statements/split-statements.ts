@@ -7,6 +7,11 @@ export function splitStatements(script: string): string[] {
 
 /** Like `splitStatements`, for a caller that cannot split a long script at once. */
 export function* statementsIn(script: string): Generator<string, undefined> {
+  for (const { start, end } of statementSpansIn(script)) yield script.slice(start, end)
+}
+
+/** Yields the offsets at which each statement begins and ends. */
+export function* statementSpansIn(script: string): Generator<{ start: number; end: number }, undefined> {
   const scanner = new TokenScanner(script)
 
   while (scanner.nextStatement()) {
@@ -15,7 +20,7 @@ export function* statementsIn(script: string): Generator<string, undefined> {
 
     if (scanner.first !== ';') scanner.nextSemicolon()
     if (isTrigger) skipTriggerBody(scanner)
-    yield script.slice(start, scanner.end)
+    yield { start, end: scanner.end }
   }
 }
 

@@ -20,13 +20,14 @@ import { chunksOfFile } from '../pages/state/file-chunks.ts'
 import { PageSums } from '../pages/state/page-sums.ts'
 import { encodeSnapshotHeader } from '../pages/state/snapshot-header.ts'
 import { checkIntegrity, firstValueOf, hasTable, snapshotHead } from './source-file.ts'
+import { refuseMembersDatabase } from './source-kind.ts'
 
 const readOnly = { readOnly: true }
 /** VACUUM runs the schema's definitions again, and SQLite's shell accepts text in double quotes there. */
 const forVacuum = { timeout: 5000, defensive: true, enableDoubleQuotedStringLiterals: true }
 const extensionAdvice =
-  '. Its schema needs an extension, or an addition of libSQL: drop the index or definition that uses it, or let ' +
-  '`createClient` import the file, with that extension in the option `extensions`'
+  '. Its schema needs an extension, or an addition of libSQL: drop the index or definition that uses it, or name ' +
+  'that extension in `extensions`'
 
 /**
  * Writes the backup to `file`, and returns a hash of its pages. Every member imports its own copy, and all need the same
@@ -41,6 +42,7 @@ export async function backupFromInteractiveDatabase(
 
   await writeBackup(file, async (scratch) => {
     try {
+      refuseMembersDatabase(database)
       const snapshot = snapshotOf(compactCopyOf(database, scratch, extensions))
       hash = snapshot.hash
       return new MachineSnapshot(snapshotHead('libsql', libsqlVersions.pages), snapshot.source)
@@ -104,7 +106,8 @@ function readablePathOf(database: string, scratch: string): string {
 }
 
 function checkAndCopy(db: DatabaseSync, copy: string): void {
-  if (hasTable(db, 'synod_state')) throw new Error('it belongs to a member: back that up, and use `restoreFromBackup`')
+  if (hasTable(db, 'synod_state'))
+    throw new Error("it belongs to a member: import that member's directory, or a backup")
 
   db.prepare('VACUUM INTO ?').run(copy)
 }

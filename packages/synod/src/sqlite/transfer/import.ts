@@ -12,6 +12,7 @@ import { withDatabase } from '../node-sqlite.ts'
 import { identifier, tablesOf } from '../tables.ts'
 import { checkSchema } from './schema-check.ts'
 import { checkIntegrity, firstValueOf, hasTable, snapshotHead } from './source-file.ts'
+import { refuseMembersDatabase } from './source-kind.ts'
 
 /** Options for `backupFromDatabase`. */
 export interface DatabaseBackupOptions {
@@ -41,6 +42,7 @@ export async function backupFromDatabase(options: DatabaseBackupOptions, file: s
     const copy = join(scratchDirectory, 'copy.sqlite')
     try {
       checkPaths(database, file)
+      refuseMembersDatabase(database)
 
       // The import adds and drops tables, so it works on a copy.
       withDatabase(database, (db) => db.prepare('VACUUM INTO ?').run(copy), { readOnly: true })

@@ -182,6 +182,6 @@ test.each([
 test('a copy is refused if its own archive is its source', () => {
   const production = { url: 's3://bucket/shop' }
 
-  expect(() => checkSeparate(production, { url: 's3://bucket/shop/' })).toThrow('give the copy its own `url`')
+  expect(() => checkSeparate(production, { url: 's3://bucket/shop/' })).toThrow('give the copy its own `archive.url`')
   expect(() => checkSeparate({ url: 's3://bucket/shop-staging' }, production)).not.toThrow()
 })

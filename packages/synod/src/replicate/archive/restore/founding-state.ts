@@ -50,7 +50,8 @@ function notRequested({ url }: ArchiveStore, family: readonly Lineage[]): Error 
   return new Error(
     `this member would begin a new cluster, but the archive ${url} has the data of an earlier one. If the members ` +
       `still have their directories, check \`data\` and the volumes. ${restoreAdvice(family)}. To start without that ` +
-      'data, choose another `archive.url`',
+      'data, choose another `archive.url`. To start from a backup or a file, first run `synod replicate import`, which ' +
+      'needs --accept-loss unless the backup has all writes of the archive',
   )
 }
 
@@ -60,7 +61,7 @@ export function checkSeparate(store: Pick<ArchiveStore, 'url'>, source: Pick<Arc
   if (withoutEndSlash(store.url) !== withoutEndSlash(source.url)) return
 
   throw new TypeError(
-    `\`archive.url\` and \`archive.restore.from\` name the same archive, ${store.url}: give the copy its own \`url\``,
+    `\`archive.url\` and \`archive.restore.from\` name the same archive, ${store.url}: give the copy its own \`archive.url\``,
   )
 }
 

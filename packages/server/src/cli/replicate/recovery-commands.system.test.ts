@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
-import { expect, test } from 'vitest'
+import { createClient } from 'synod/libsql'
+import { expect, onTestFinished, test } from 'vitest'
 import { runCommandInProcess, type Ended } from '../../../test/fixtures/processes.ts'
 import { schema } from '../../../test/fixtures/replicate/notes-machine.ts'
 import { rowsOf, sqlCluster, startLibsql, startSqlite } from '../../../test/fixtures/replicate/sql-cluster.ts'
@@ -80,4 +81,26 @@ test('a failed import leaves the directory as it was', async () => {
     readdirSync(cluster.path(node)).filter((name) => !name.startsWith('.lock'))
   expect(visibleIn('a')).toEqual([])
   expect(visibleIn('b')).toEqual(['precious'])
+})
+
+test('a stopped member is repaired beside a quorum, and its backup starts a new cluster', async () => {
+  const cluster = await Cluster.withPortsFor(3)
+  const names = ['a', 'b', 'c']
+  const members = `--members=${names.map((name) => `${name}=${cluster.peerAddress(name)}`).join(',')}`
+  const data = `--data=${cluster.path('c')}`
+  const backup = cluster.path('c.backup')
+  const run = async (...args: string[]): Promise<Ended> => runCommandInProcess(['replicate', ...args])
+  const [, , c] = await Promise.all(names.map(async (node) => startLibsql(cluster, node, names)))
+  await c?.execute('CREATE TABLE t AS SELECT 7')
+
+  expect(await run('backup', backup, data)).toMatchObject(failure(1, 'is in use'))
+  await c?.close()
+  expect(await run('backup', backup, data)).toMatchObject({ code: 0, stdout: expect.stringContaining('command') })
+  expect(await run('repair', data, '--node=c', members)).toMatchObject({ code: 0 })
+  expect(await run('import', backup, `--data=${cluster.path('new')}`)).toMatchObject({ code: 0 })
+
+  const repaired = await startLibsql(cluster, 'c', names)
+  const restored = createClient({ data: cluster.path('new') })
+  onTestFinished(async () => restored.close())
+  for (const client of [repaired, restored]) expect((await client.execute('SELECT * FROM t')).rows[0]?.[0]).toBe(7)
 })

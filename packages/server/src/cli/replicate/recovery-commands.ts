@@ -1,0 +1,121 @@
+// The `synod replicate` commands that work on the data directory of a stopped member: `import`, `backup --data` and
+// `repair`.
+
+import { existsSync, statSync } from 'node:fs'
+import { setImmediate as nextTick } from 'node:timers/promises'
+import { backupFromDirectory, importFile, repairFromPeers, type FileImport } from 'synod/internal/libsql/admin'
+import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
+import { size } from '../../base/size.ts'
+import { printWarning } from '../../terminal/output.ts'
+import { credentialsOf, type AdminOptions } from './admin-session.ts'
+import { requireSqlite } from './data-calls.ts'
+import { countOf } from './data-text.ts'
+import { runLongOperation } from './long-operation.ts'
+import { loadMachine } from './machine-file.ts'
+import { withOperatorNames } from './option-names.ts'
+import { printResult } from './replicate-commands.ts'
+import { membersIn, refuseUrl } from './serve-options.ts'
+
+/** The flags that describe a member, as in `serve`. */
+export interface MemberOptions extends Omit<AdminOptions, 'endpoints' | 'dialTimeout'> {
+  readonly data: string
+  readonly node?: string
+  readonly members?: string
+  readonly engine?: 'raft' | 'multi-paxos'
+  readonly insecure?: boolean
+}
+
+export interface ImportOptions extends MemberOptions {
+  readonly extensions?: string
+  readonly machine?: string
+  readonly applied?: number
+  readonly acceptLoss?: boolean
+}
+
+export interface DirectoryBackupOptions {
+  readonly data: string
+  readonly skipDamaged?: boolean
+  readonly json?: boolean
+}
+
+export async function importInto(source: string, options: ImportOptions): Promise<number> {
+  const { data, applied, acceptLoss: acceptsLoss = false } = options
+  requireSqlite('import')
+  refuseUrl(source, 'the source')
+  if (!existsSync(source)) throw new UsageError(`${source} does not exist`)
+
+  const config = { ...configOf(options), extensions: options.extensions?.split(',') }
+  const machine = await machineOf(options)
+
+  await runLongOperation('nothing was imported', async ({ step, signal }) => {
+    const converted = async (): Promise<void> => {
+      // The conversion blocks the event loop, so a Ctrl-C may still be waiting.
+      await nextTick()
+      signal.throwIfAborted()
+      step(`writing ${data}`)
+    }
+
+    step(`checking and converting ${source}`)
+    await importFile({ source, config, machine, applied, acceptsLoss, converted, signal }).catch(throwAsFailure)
+  })
+
+  const hasPeers = Object.keys(config.members ?? {}).length > 1
+  const advice = hasPeers ? '. Import the same file for each of the other members, and then start them all' : ''
+  printResult(options, { file: source, data }, `Imported ${source} into ${data}${advice}`)
+  return exitCodes.ok
+}
+
+export async function backupDirectory(file: string, options: DirectoryBackupOptions): Promise<number> {
+  const { data, skipDamaged = false } = options
+  requireSqlite('backup --data')
+  if (file === '') throw new UsageError('the name of the backup file is empty')
+  if (!existsSync(data)) throw new UsageError(`--data: ${data} does not exist`)
+
+  const contents = await backupFromDirectory({ data, skipDamaged }, file).catch(throwAsFailure)
+  for (const damage of contents.damage) printWarning(`left out because it is damaged: ${damage}`)
+
+  const bytes = statSync(file).size
+  const text = `Backup saved at ${file} (${size(bytes)}), with ${countOf(contents.commands, 'command')}`
+  printResult(options, { file, bytes, ...contents }, text)
+  return exitCodes.ok
+}
+
+export async function repair(options: MemberOptions): Promise<number> {
+  requireSqlite('repair')
+  const kept = await repairFromPeers(configOf(options)).catch(throwAsFailure)
+
+  printResult(options, { kept }, `The old state is in ${kept}. Start the member, and it gets that of its peers`)
+  return exitCodes.ok
+}
+
+/** The directory records the members' URLs, whose scheme depends on whether the members have credentials. */
+function configOf(options: MemberOptions): FileImport['config'] {
+  const { data, node, members, engine, insecure } = options
+  if ((node === undefined) !== (members === undefined))
+    throw new UsageError('--node and --members are needed together. Omit both for a single member of synod/libsql')
+
+  return {
+    data,
+    node,
+    engine,
+    insecure,
+    members: members === undefined ? undefined : membersIn(members, '--members'),
+    ...credentialsOf(options),
+  }
+}
+
+async function machineOf({ machine: file, applied, members }: ImportOptions): Promise<FileImport['machine']> {
+  if (file === undefined && applied !== undefined) throw new UsageError('--applied needs --machine')
+  if (file === undefined) return undefined
+  if (members === undefined) throw new UsageError('--machine needs --node and --members, as replicate() does')
+
+  const machine = await loadMachine(file)
+  if (!('migrations' in machine)) throw new UsageError(`--machine: ${file} does not export a sqlite() machine`)
+  return machine as FileImport['machine']
+}
+
+/** The library's errors say what has failed, and need no stack trace. */
+function throwAsFailure(cause: unknown): never {
+  const message = withOperatorNames(messageOf(cause), { settings: new Map() })
+  throw new CommandError(message, exitCodes.failed, { cause })
+}
