@@ -96,6 +96,7 @@ const longRunGoals = [
   'setups that went on after their end',
   'slow queries',
   'slow writes',
+  'statements of a group that shared a SQLite transaction',
   'switches to pages',
   'switches to pages during faults',
   'timeouts before a job had its number',

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { present } from '../../core/index.ts'
+import { isInstance, present } from '../../core/index.ts'
 import { writtenAnswerMax } from '../../machine/index.ts'
 import { expectError, recordCall, type Attempt, type Caller, type Program } from './caller.ts'
 import type { Call, Outcome } from './history.ts'
@@ -104,6 +104,19 @@ export async function failingBatch({ caller, before }: Attempt): Promise<Outcome
 export async function failingShortBatch({ caller, id, before }: Attempt): Promise<Outcome> {
   const statements = [{ sql: appendAtOnce, args: [id, 'discard'] }, failAfterOwnEntry]
   return confirmError(caller.client.batch(statements, 'write'), before)
+}
+
+/** The client cannot return this batch's integer as a number. That must undo its write, whichever member has run it. */
+export async function batchWithUnsafeInteger({ caller, id }: Attempt): Promise<Outcome> {
+  const statements = [{ sql: appendAtOnce, args: [id, 'discard'] }, `SELECT ${2n ** 53n + 1n}`]
+
+  try {
+    await caller.client.batch(statements, 'write')
+  } catch (error) {
+    if (isInstance(error, RangeError)) return 'abandoned'
+    throw error
+  }
+  throw new Error('a batch has returned an integer that a number cannot represent')
 }
 
 export async function confirmError(

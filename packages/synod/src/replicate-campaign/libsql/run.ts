@@ -34,6 +34,7 @@ export async function runLibsqlPlan(
   const slowStatements = plan.hasThreads ? new SlowStatements(() => trial) : undefined
   const paths = new WatchedPaths((path) => {
     if (path === 'query_on_trial') checks.count('queries that succeeded in a trial')
+    if (path === 'write_in_group') checks.count('statements of a group that shared a SQLite transaction')
   })
   const statementOptions = { startThread: slowStatements?.startThread, paths, ...plan.limits.storage }
 

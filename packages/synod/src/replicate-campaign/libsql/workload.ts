@@ -4,7 +4,7 @@ import { chooseFrom, recordCall, type Caller, type EmbeddedCaller, type Program 
 import { useCounters, useTemporaryTable } from './connection-state.ts'
 import type { Call } from './history.ts'
 import { batch, failingBatch, failingWrite, migrate, recordRead, write } from './lone-calls.ts'
-import { failingShortBatch, shortBatch, shortWrite, writeWithLongResult } from './lone-calls.ts'
+import { batchWithUnsafeInteger, failingShortBatch, shortBatch, shortWrite, writeWithLongResult } from './lone-calls.ts'
 import { pipelineAnyCalls, pipelineShortCalls } from './pipeline.ts'
 import * as sqlControl from './sql-control.ts'
 import * as transactions from './transactions.ts'
@@ -108,6 +108,7 @@ const activities = {
   script: onOwnClient(sqlControl.sendScript),
   'script of two transactions': onOwnClient(sqlControl.sendTwoTransactions),
   'failing transaction': call('failing transaction', inTransaction(transactions.failWithoutLooking)),
+  'unsafe integer': call('failing batch', batchWithUnsafeInteger),
   'short pipeline': pipelineShortCalls,
   pipeline: pipelineAnyCalls,
   counters: useCounters,
@@ -120,7 +121,13 @@ const activities = {
 const shortWrites = { 'short write': 6, 'short batch': 3, 'short writes at once': 2, 'failing short batch': 1 }
 const manyShortWrites = { 'short write': 18, 'short batch': 9, 'short writes at once': 6, 'failing short batch': 3 }
 const otherWrites = { write: 8, 'writes at once': 3, batch: 5, migrate: 1, 'failing write': 4, 'failing batch': 3 }
-const unusualShortCalls = { 'long result': 3, 'short pipeline': 16, counters: 4, 'temporary table': 3 }
+const unusualShortCalls = {
+  'long result': 3,
+  'unsafe integer': 3,
+  'short pipeline': 16,
+  counters: 4,
+  'temporary table': 3,
+}
 const scripts = { script: 4, 'script of two transactions': 4 }
 
 const loneCalls = { read: 16, ...shortWrites, ...otherWrites }

@@ -4,6 +4,7 @@ import { placeForSimulation } from '../../../libsql/storage.ts'
 import { Draws } from '../../../simulator/index.ts'
 import { keepTemporaryFilesIn } from '../../../sqlite/files/temporary-directory.ts'
 import { Checks } from '../../checks.ts'
+import { demandNoRepair } from '../../repairs.ts'
 import { failureOf, type Failure, type Run } from '../../run.ts'
 import { Timeline } from '../../timeline.ts'
 import type { LibsqlCoverageGoal, LibsqlGuarantee } from '../guarantees.ts'
@@ -49,6 +50,7 @@ export async function runTransition(
   let failure: Failure | undefined
   try {
     await scenarios[transition.kind]()
+    demandNoRepair(checks, timeline)
   } catch (error) {
     failure = failureOf(error, clusters.at(-1)?.fault)
   }

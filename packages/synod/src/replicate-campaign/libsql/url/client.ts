@@ -108,7 +108,7 @@ export class StreamClient {
   }
 
   private nextMessage(left: number): Message {
-    const { trial, commits } = this.parts
+    const { trial, plan, commits } = this.parts
     const { savepoints, stored } = this.model
 
     if (this.hasMetError && !this.isCareless && savepoints.length > 0)
@@ -118,6 +118,7 @@ export class StreamClient {
       stream: this.name,
       savepoints,
       stored,
+      hasDeferredKey: plan.hasDeferredKey,
       newWriteId: () => commits.newId(this.describe),
       newNumber: () => trial.now(),
     })

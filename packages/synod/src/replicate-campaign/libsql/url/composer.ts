@@ -12,6 +12,7 @@ export interface Situation {
   readonly savepoints: readonly (string | undefined)[]
   /** The stored statements, by their number. */
   readonly stored: ReadonlyMap<number, Statement>
+  readonly hasDeferredKey: boolean
   readonly newWriteId: () => string
   /** Returns a number that no other statement or stored text has. */
   readonly newNumber: () => number
@@ -113,7 +114,8 @@ export class Composer {
 
   /** Lets some violations show only at the commit. That must be part of the same request, and end the transaction. */
   private mayDefer(statement: Statement): Statement {
-    return statement.meaning.type === 'violation' && this.random.choose(3) === 0 ? sql.deferredViolation : statement
+    const canDefer = this.situation.hasDeferredKey && statement.meaning.type === 'violation'
+    return canDefer && this.random.choose(3) === 0 ? sql.deferredViolation : statement
   }
 
   private anyStatement(): Statement {

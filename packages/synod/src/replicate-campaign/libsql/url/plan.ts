@@ -22,6 +22,8 @@ export interface UrlPlan {
   readonly streamsPerSpecialToken: number
   /** How many messages in a thousand meet each mishap during the faults. */
   readonly mishaps: Readonly<Record<Mishap, number>>
+  /** Whether the schema has a deferred foreign key. It keeps the writes of a group from sharing a SQLite transaction. */
+  readonly hasDeferredKey: boolean
 }
 
 export interface Population {
@@ -107,6 +109,7 @@ export function urlPlanOf(seed: number): UrlPlan | undefined {
     hasTokens: chance(stream, 0.6),
     streamsPerSpecialToken: pick(stream, [2, 5, 10]),
     mishaps: drawWeights(stream, usualMishaps),
+    hasDeferredKey: chance(stream, 0.5),
   }
 }
 

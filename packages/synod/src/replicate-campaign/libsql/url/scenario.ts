@@ -35,7 +35,7 @@ async function play(trial: LibsqlTrial, plan: UrlPlan, fail: (error: unknown) =>
     return { trial, plan, commits, balancer: new Balancer({ trial, plan, hasFaults, fail }) }
   }
 
-  await createTables(trial, createUrlTables)
+  await createTables(trial, createUrlTables(plan))
   await underLoad(partsFor({ hasFaults: true }), async () => playFaults(trial))
 
   // Under short limits, even a healthy cluster gives up on calls.

@@ -5,6 +5,7 @@
  */
 import { chooseFrom, type Caller } from '../caller.ts'
 import { append, appendAtOnce, selectState } from '../ledger.ts'
+import type { UrlPlan } from './plan.ts'
 
 export type Value = null | bigint | number | string | Uint8Array
 
@@ -68,22 +69,26 @@ export type Chooser = Pick<Caller, 'choose'>
 const guardedRows = 5
 
 /** The tables besides the ledger. May be run more than once. */
-export const createUrlTables: readonly string[] = [
-  `CREATE TABLE IF NOT EXISTS guarded (id INTEGER PRIMARY KEY, note, level CHECK (level >= 0),
-    parent REFERENCES guarded, later REFERENCES guarded DEFERRABLE INITIALLY DEFERRED)`,
-  `INSERT OR IGNORE INTO guarded (id) VALUES ${numbersUpTo(guardedRows)
-    .map((id) => `(${id})`)
-    .join(', ')}`,
+export function createUrlTables({ hasDeferredKey }: Pick<UrlPlan, 'hasDeferredKey'>): string[] {
+  const deferral = hasDeferredKey ? 'DEFERRABLE INITIALLY DEFERRED' : 'NOT DEFERRABLE'
 
-  // A stream's temporary table hides this one, so a statement on the wrong connection finds another value.
-  'CREATE TABLE IF NOT EXISTS own (id INTEGER PRIMARY KEY, temporary)',
-  "INSERT OR IGNORE INTO own VALUES (1, 'none')",
+  return [
+    `CREATE TABLE IF NOT EXISTS guarded (id INTEGER PRIMARY KEY, note, level CHECK (level >= 0),
+    parent REFERENCES guarded, later REFERENCES guarded ${deferral})`,
+    `INSERT OR IGNORE INTO guarded (id) VALUES ${numbersUpTo(guardedRows)
+      .map((id) => `(${id})`)
+      .join(', ')}`,
 
-  'CREATE TABLE IF NOT EXISTS posts (id INTEGER PRIMARY KEY)',
-  'CREATE TABLE IF NOT EXISTS comments (id INTEGER PRIMARY KEY REFERENCES posts ON DELETE CASCADE)',
-  'CREATE TABLE IF NOT EXISTS new_posts (id INTEGER PRIMARY KEY)',
-  ...['posts', 'comments', 'new_posts'].map((table) => `INSERT OR IGNORE INTO ${table} VALUES (1)`),
-]
+    // A stream's temporary table hides this one, so a statement on the wrong connection finds another value.
+    'CREATE TABLE IF NOT EXISTS own (id INTEGER PRIMARY KEY, temporary)',
+    "INSERT OR IGNORE INTO own VALUES (1, 'none')",
+
+    'CREATE TABLE IF NOT EXISTS posts (id INTEGER PRIMARY KEY)',
+    'CREATE TABLE IF NOT EXISTS comments (id INTEGER PRIMARY KEY REFERENCES posts ON DELETE CASCADE)',
+    'CREATE TABLE IF NOT EXISTS new_posts (id INTEGER PRIMARY KEY)',
+    ...['posts', 'comments', 'new_posts'].map((table) => `INSERT OR IGNORE INTO ${table} VALUES (1)`),
+  ]
+}
 
 function numbersUpTo(last: number): number[] {
   return Array.from({ length: last }, (_, at) => at + 1)
