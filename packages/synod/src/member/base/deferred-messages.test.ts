@@ -33,6 +33,10 @@ class Sender {
     this.messages.send(to, message, false)
   }
 
+  sendNow(to: NodeId): void {
+    this.messages.sendNow(to)
+  }
+
   advance(milliseconds: number): void {
     const end = this.time + milliseconds
     while (this.time < end) {
@@ -111,4 +115,25 @@ test('entries that the link drops do not replace a deferred message', () => {
   sender.advance(5)
 
   expect(sender.sent).toEqual(['b: news'])
+})
+
+test('a peer that already waits gets the next deferrable message at once', () => {
+  const sender = new Sender()
+  sender.sendNow('b')
+
+  sender.defer('b', 'awaited news')
+  sender.defer('c', 'news')
+  sender.defer('b', 'later news')
+
+  expect(sender.sent).toEqual(['b: awaited news'])
+})
+
+test('a peer no longer waits once it has got entries', () => {
+  const sender = new Sender()
+  sender.sendNow('b')
+
+  sender.send('b', 'entries')
+  sender.defer('b', 'news')
+
+  expect(sender.sent).toEqual(['b: entries'])
 })

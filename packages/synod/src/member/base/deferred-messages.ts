@@ -29,6 +29,8 @@ export class DeferredMessages<Message> {
   private readonly dependencies: DeferredMessagesDependencies<Message>
   /** The message that is held for each peer. All wait equally long, so the map's order is the order of `dueAt`. */
   private readonly deferred = new Map<NodeId, DeferredMessage<Message>>()
+  /** The peers whose clients wait for a message that has not been made yet. */
+  private readonly waitingPeers = new Set<NodeId>()
 
   constructor(dependencies: DeferredMessagesDependencies<Message>) {
     this.dependencies = dependencies
@@ -36,13 +38,17 @@ export class DeferredMessages<Message> {
 
   /** Sends the message at once, or holds it back for a while if it is `deferrable`. */
   send(to: NodeId, message: Message, deferrable: boolean): void {
-    if (deferrable) {
+    if (deferrable && !this.waitingPeers.has(to)) {
       this.defer(to, message)
       return
     }
 
     const wasSent = this.dependencies.transmit(to, message)
-    if (wasSent && this.deferred.size > 0 && this.dependencies.supersedes(message)) this.deferred.delete(to)
+    const hasToldPeer = wasSent && (deferrable || this.dependencies.supersedes(message))
+    if (!hasToldPeer) return
+
+    this.deferred.delete(to)
+    this.waitingPeers.delete(to)
   }
 
   /** If a message is already held for the peer, the new one replaces it and inherits its deadline. */
@@ -53,10 +59,16 @@ export class DeferredMessages<Message> {
     this.dependencies.scheduleSend(delay)
   }
 
-  /** Sends the message that is held for this peer, if any. Called when one of the peer's clients begins to need it. */
+  /**
+   * Sends the message that is held for this peer, or else its next deferrable one. Called when one of the peer's clients
+   * begins to need it. If other peers have formed the quorum, the message is made only after this peer's response.
+   */
   sendNow(to: NodeId): void {
     const deferred = this.deferred.get(to)
-    if (deferred === undefined) return
+    if (deferred === undefined) {
+      this.waitingPeers.add(to)
+      return
+    }
 
     this.deferred.delete(to)
     this.dependencies.transmit(to, deferred.message)

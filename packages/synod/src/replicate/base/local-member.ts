@@ -208,7 +208,7 @@ export class LocalMember {
     for (const id of membersOf(this.status.membership)) if (id !== this.self) this.sendToPeer(id, bytes)
   }
 
-  /** On the leader: tells the peer of the latest commits, if that was put off. Call it inside `enter`. */
+  /** On the leader: tells the peer of the latest commits as early as possible. Call it inside `enter`. */
   sendNewsNow(peer: NodeId): void {
     this.member.core.deferredMessages.sendNow(peer)
   }
