@@ -122,6 +122,9 @@ export class StreamModel {
       this.stored.clear()
       this.connection.mayBeLost()
     }
+
+    // Only a transaction repeats an error in a later message.
+    if (!isInTransaction) this.lastingCodes.clear()
     this.mustFail = false
     this.isUnsure = false
     this.isInDoubt = false
