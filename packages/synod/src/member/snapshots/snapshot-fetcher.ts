@@ -26,7 +26,7 @@ interface ChunkRequest {
 interface Fetching {
   readonly snapshot: SnapshotId
   /** The peer that is sending the file. */
-  from: NodeId
+  readonly from: NodeId
   /** The number of bytes that have arrived. */
   received: number
   /** The size of the file, or `unknownSize` until the first chunk has arrived. */
@@ -102,7 +102,7 @@ export class SnapshotFetcher {
     if (now < this.store.pausedUntil) return
 
     // `reconsiderSender` may end the current fetch, which makes way for this offer.
-    if (this.fetching !== undefined && this.fetching.from !== from) this.reconsiderSender(this.fetching, from, now)
+    if (this.fetching !== undefined && this.fetching.from !== from) this.reconsiderSender(this.fetching, now)
 
     // In a Byzantine cluster, the next turn goes to the offering peer that has failed least often.
     if (this.isFetching || this.turns?.isNext(from, now) === false) return
@@ -131,26 +131,21 @@ export class SnapshotFetcher {
     timers.ensure('fetch', this.limits.retry)
   }
 
-  /** Called when `other`, which is not the current sender, offers a snapshot. Replaces a sender that is too slow. */
-  private reconsiderSender(fetching: Fetching, other: NodeId, now: Milliseconds): void {
+  /** Called when another peer than the current sender offers a snapshot. Gives up on a sender that is too slow. */
+  private reconsiderSender(fetching: Fetching, now: Milliseconds): void {
     const stallTime = 2 * this.limits.retry
     const timeWithoutProgress = now - fetching.progressAt
     const { turns } = this
 
     if (turns !== undefined) {
       this.endTurnIfSlow(fetching, turns, timeWithoutProgress >= stallTime * turns.stallFactor, now)
-    } else if (timeWithoutProgress >= stallTime) {
-      // Outside a Byzantine cluster, `other` is normally a new leader. It may have the same file, so the fetch keeps
-      // what has arrived, and `repeat` will ask `other` for the rest. If `other` lacks the file, it responds with
-      // `gone`, and its next offer starts a new fetch.
-      fetching.from = other
+    } else if (timeWithoutProgress >= stallTime && !fetching.isComplete) {
+      // The next sender starts from the beginning, because two members' files for one index may have different bytes.
+      this.giveUp(fetching)
     }
   }
 
-  /**
-   * In a Byzantine cluster, gives up on a sender that has stalled or has used up its turn. The next sender starts from
-   * the beginning. If it continued a file to which a faulty peer had sent wrong bytes, it would get the blame for them.
-   */
+  /** In a Byzantine cluster, gives up on a sender that has stalled or has used up its turn. */
   private endTurnIfSlow(fetching: Fetching, turns: SenderTurns, isStalled: boolean, now: Milliseconds): void {
     const isTurnOver = now >= fetching.turnEnds
     if (fetching.isComplete || !(isStalled || isTurnOver)) return

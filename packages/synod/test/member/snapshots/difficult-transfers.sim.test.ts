@@ -38,6 +38,30 @@ describe('a snapshot', () => {
     expect(cluster.runUntilAgreed()).toBe(true)
   })
 
+  it('is fetched from its beginning if another member takes over as the sender', () => {
+    const cluster = new TallyCluster({ seed: 7 })
+    cluster.startAll()
+    const firstSender = cluster.leader() ?? 'a'
+    const [slow = 'b', secondSender = 'c'] = cluster.followers()
+    cluster.isolate(slow)
+    cluster.puts(1, 700)
+
+    // Only the first chunk of the first sender arrives.
+    const offsetsAskedOfSecond: number[] = []
+    cluster.onFrame = (from, to, frame) => {
+      const message = messageIn(frame)
+      if (message.type === 'fetch' && to === secondSender) offsetsAskedOfSecond.push(message.offset)
+      return message.type !== 'chunk' || from !== firstSender || message.offset === 0
+    }
+    cluster.heal()
+    cluster.run(1000)
+
+    cluster.kill(firstSender)
+
+    expect(cluster.run(10_000, () => cluster.runningMember(slow).applied > 700)).toBe(true)
+    expect(offsetsAskedOfSecond[0]).toBe(0)
+  })
+
   it('that is unreadable right after its transfer is fetched again', () => {
     const cluster = new TallyCluster({ seed: 3 })
     cluster.startAll()
