@@ -78,6 +78,21 @@ test('a write that another has overtaken is repeated, with the same time and ran
   })
 })
 
+test('the storage learns which attempt of a write was applied', async () => {
+  await withCounter({}, async (cluster) => {
+    await openSession(cluster)
+    const applied: number[] = []
+    const work = (change: SqlChange): void => {
+      const counter = add(change)
+      Object.defineProperty(change, 'whenApplied', { get: () => () => applied.push(counter), set: () => undefined })
+    }
+
+    await overtaken(cluster, async () => cluster.on('b').write(work))
+
+    expect(applied).toEqual([2])
+  })
+})
+
 describe('a transaction that has written temporary objects', () => {
   /** Opens a transaction on member b that moves a number from a temporary table to the counter. */
   async function beginMove(cluster: CounterCluster) {

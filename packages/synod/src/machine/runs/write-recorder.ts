@@ -43,6 +43,8 @@ export interface InteractiveChange {
   readonly pages?: PageWrites | undefined
   /** If this is false after `finish`, the change has had an effect that discarding its draft cannot take back. */
   readonly isRepeatable?: boolean
+  /** It is read after `finish`, and called if the change's run is applied, even if the change was discarded meanwhile. */
+  readonly whenApplied?: (() => void) | undefined
 }
 
 /** What a storage adds to its `WriteRecorder` if its runs have pages instead of writes. */

@@ -105,6 +105,8 @@ export abstract class TransactionJob {
   private awaited: Awaited | undefined
   /** What the caller gets if an attempt is applied, by the attempt's number. */
   private readonly settlements: Settlement[] = []
+  /** The `whenApplied` of each attempt's change. */
+  private readonly whenApplied: ((() => void) | undefined)[] = []
   private listeners: JobListener[] | undefined
   /** How many of them were there when the job was first forwarded. */
   private earlyListeners = 0
@@ -237,6 +239,7 @@ export abstract class TransactionJob {
     // The leader wraps its answer in an array. The client's later jobs depend on it, so it cannot wait for a promise.
     const answer = outcome?.type === 'answer' ? outcome.answer : undefined
     if (Array.isArray(answer)) this.settlements[leadersAttempt] = settle(() => this.resultOfAnswer(answer[0]))
+    if (typeof answer === 'number') this.whenApplied[answer]?.()
 
     this.phase = outcome === undefined ? 'numbering' : 'ended'
     this.numbered?.sent.applied(outcome, this.call.session)
@@ -385,6 +388,7 @@ export abstract class TransactionJob {
     if ('error' in committed) return this.emptyAttempt(speculation, committed)
 
     this.isRepeatable = change?.isRepeatable !== false
+    this.whenApplied[attempt] = change?.whenApplied
     return this.noteAttempt(committed.result as RunOperation, { result })
   }
 

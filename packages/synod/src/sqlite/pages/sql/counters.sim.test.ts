@@ -3,7 +3,7 @@ import { rowsOf } from '../../../../test/fixtures/sqlite/interactive.ts'
 import { contextOf, PagePair, type PageMember } from '../../../../test/fixtures/sqlite/page-members.ts'
 import { present } from '../../../core/index.ts'
 import type { SqlValue } from '../../database.ts'
-import { SqlError } from '../../interactive/contract.ts'
+import { SqlError, type SqlContext } from '../../interactive/contract.ts'
 import { initialSessionState, SqlSession } from '../../interactive/session.ts'
 
 // Goal: a client's counters follow it from one connection to the next, without repeating the work that they count.
@@ -69,6 +69,32 @@ test('a write gets its counters after the rollback of the first one that asked f
   maker.apply(maker.propose(insert, withChanges(1600n)))
 
   expect(maker.value('SELECT v FROM t')).toBe(1600n)
+})
+
+test('a client continues from the attempts that are applied, even if it has made a later one', () => {
+  const { maker } = new PagePair()
+  const session = new SqlSession()
+  const [first, second] = [contextOf(session), contextOf(session)]
+  const attempt = (context: SqlContext, rowid: number) => {
+    const change = maker.begin()
+    rowsOf(maker.enter(() => change.execute(`INSERT INTO t (rowid) VALUES (${rowid})`, [], context)))
+    maker.finish(change)
+    return change
+  }
+  const lostAttempts = [attempt(first, 10), attempt(second, 11)]
+  maker.discard()
+  attempt(first, 20)
+  maker.discard()
+
+  const states = lostAttempts.map(({ whenApplied }) => {
+    whenApplied?.()
+    return session.state
+  })
+
+  expect(states).toMatchObject([
+    { lastInsertRowid: 10n, totalChanges: 1n },
+    { lastInsertRowid: 11n, totalChanges: 2n },
+  ])
 })
 
 test('the counters of a pending commit reach neither a query nor a read transaction', () => {
