@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { Script } from 'node:vm'
 import { packageFilesIn } from '../../packages/server/src/base/package-files.ts'
+import { queryProcess, queryProcessName } from '../../packages/synod/src/sqlite/operator/query-programs.ts'
 import { refreshCommand } from './fresh-bundle.ts'
 import { commandFolder, serverFolder, threads } from './rolldown.config.ts'
 import { runEmbedded } from './run-embedded.ts'
@@ -15,8 +16,15 @@ const output = resolve(
   process.argv[2] ?? join(serverFolder, '../../dist', process.platform === 'win32' ? 'synod.exe' : 'synod'),
 )
 const pages = ['dist/site', 'dist/console-page']
-/** What `exitNow` of the server uses in place of `node -e`. */
-const exitWith = "if (process.argv[2] === '--exit-with') process.exit(Number(process.argv[3]));"
+
+/**
+ * The executable's first code. The executable has no `node --eval`, so two arguments stand in for the programs that
+ * Synod starts with it: `exitNow` of the server uses the first, and a member runs an operator's query with the second.
+ */
+const main = `
+  if (process.argv[2] === '--exit-with') process.exit(Number(process.argv[3]))
+  else if (process.argv[2] === '--${queryProcessName}') eval(process.getBuiltinModule('node:sea').getAsset('${queryProcessName}', 'utf8'))
+  else ${starter('main.cjs')}`
 
 /** Returns JavaScript that runs one of the bundle's programs from the executable's assets. */
 function starter(program: string): string {
@@ -44,6 +52,7 @@ function assets(): Map<string, string | Uint8Array> {
   }
 
   for (const name of Object.keys(threads)) found.set(`threads/${name}.cjs`, starter(`${name}.cjs`))
+  found.set(queryProcessName, queryProcess)
   return found
 }
 
@@ -53,9 +62,11 @@ function build(scratch: string): void {
     return join(scratch, name)
   }
   const config = {
-    main: write('main.cjs', `${exitWith}\n${starter('main.cjs')}`),
+    main: write('main.cjs', main),
     output,
     disableExperimentalSEAWarning: true,
+    // The loader that `runEmbedded` chooses for `import()` is experimental, which a user can do nothing about.
+    execArgv: ['--disable-warning=ExperimentalWarning'],
     assets: Object.fromEntries([...assets()].map(([name, contents], i) => [name, write(String(i), contents)])),
   }
 

@@ -5,7 +5,7 @@
 export function runEmbedded(folder: string, program: string): void {
   const sea = process.getBuiltinModule('node:sea')
   const { join } = process.getBuiltinModule('node:path')
-  const { Script } = process.getBuiltinModule('node:vm')
+  const { Script, constants } = process.getBuiltinModule('node:vm')
   const modules = new Map<string, { exports: unknown }>()
 
   function load(name: string): unknown {
@@ -25,7 +25,9 @@ export function runEmbedded(folder: string, program: string): void {
     const filename = join(process.execPath, asset)
     // V8 ignores the compiled code if its flags differ from those of the build.
     const cachedData = new Uint8Array(sea.getRawAsset(`${asset}.cache`))
-    const script = new Script(sea.getAsset(asset, 'utf8'), { filename, cachedData })
+    // Without this, `import()` could not load a user's module, such as that of `--options`.
+    const importModuleDynamically = constants.USE_MAIN_CONTEXT_DEFAULT_LOADER
+    const script = new Script(sea.getAsset(asset, 'utf8'), { filename, cachedData, importModuleDynamically })
 
     const run = script.runInThisContext() as (...values: unknown[]) => void
     run(module.exports, load, module, filename, join(filename, '..'))

@@ -17,13 +17,13 @@ const staleRead = `
 {:process 1, :type :ok, :f :get, :key "a", :value "2"}
 `
 
-interface Expected {
+export interface Expected {
   readonly status?: number
   readonly input?: string
 }
 
 /** Runs `synod` with the words of `line`, and asserts its exit code and something that it prints. */
-function synod(project: Project, line: string, prints: RegExp, { status = 0, input }: Expected = {}): void {
+export function synod(project: Project, line: string, prints: RegExp, { status = 0, input }: Expected = {}): void {
   const outcome = project.attempt([command, ...line.split(' ')], input)
   const output = outcome.stdout + outcome.stderr
   assert.ok(outcome.status === status && prints.test(output), `synod ${line} exited with ${outcome.status}:\n${output}`)

@@ -12,6 +12,7 @@ import { assertOnlyNode20Api } from './node-api.ts'
 import { assertTypesResolve } from './package-types.ts'
 import { Project } from './project.ts'
 import { tryCrashes, tryLocks } from './runtimes.ts'
+import { tryServe } from './serve.ts'
 import { tryEsbuild, tryNext } from './threads.ts'
 
 // Goal: each documented installation works on each supported runtime, and leaves the user's Node.js alone. Method:
@@ -128,6 +129,12 @@ await check('the single executable with an empty PATH, with all commands', async
   await tryCommands(project)
   assertRefusesProtocol(project, /the single executable cannot load paxos\.ts/)
   assert.equal(project.attempt([command, '--exit-with', '7']).status, 7)
+})
+
+await check('the single executable with an empty PATH, as a SQLite server', async (project) => {
+  cpSync(built(artifacts.executable), join(project.folder, command))
+  project.hasSystemPath = false
+  await tryServe(project)
 })
 
 await check('the tarballs with pnpm', async (project) => {

@@ -48,8 +48,8 @@ export class Project {
     throw new Error(`${words.join(' ')} exited with ${status}:\n${stdout}${stderr}`)
   }
 
-  /** Starts a command and waits until it prints `ready`. Then calls `use`, and stops the command with Ctrl-C. */
-  async whileRunning(words: readonly string[], ready: string, use: () => Promise<void> | void): Promise<void> {
+  /** Starts a command and waits until it prints `ready`. Then calls `use`, stops the command with Ctrl-C, and returns it. */
+  async whileRunning(words: readonly string[], ready: string, use: () => Promise<void> | void): Promise<Subprocess> {
     const [command = '', ...args] = words
     // In its own process group, as in a terminal, which sends Ctrl-C to the whole group.
     const started = new Subprocess(command, args, { ...this.options(), detached: true, timeout })
@@ -76,6 +76,7 @@ export class Project {
       stop()
       await started.ended().finally(stopListening)
     }
+    return started
   }
 
   private options(): { readonly cwd: string; readonly env: NodeJS.ProcessEnv } {

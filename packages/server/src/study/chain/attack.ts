@@ -3,7 +3,7 @@ import type { RandomState } from 'synod/internal/core'
 import { grouped } from 'synod/internal/simulator'
 import { printLine, table } from '../../terminal/output.ts'
 import { exitCodes, UsageError } from '../../base/exit.ts'
-import { isFile, moduleOf } from '../simulate/protocol-file.ts'
+import { isFile, moduleOf, refuseInExecutable } from '../simulate/protocol-file.ts'
 import { groupCount, measure, percent, withMargin } from './measure.ts'
 
 // `synod chain attack` without a built-in attack: it lists the attacks, or measures one from a user's module.
@@ -53,6 +53,7 @@ interface OwnAttack {
 
 /** Measures the attack that a user's module exports. */
 async function runOwnAttack(file: string): Promise<number> {
+  refuseInExecutable(file)
   const { attack } = await moduleOf(file)
   if (!isOwnAttack(attack))
     throw new UsageError(

@@ -26,6 +26,7 @@ export async function subjectOfFile(file: string): Promise<Subject> {
   // Each worker thread loads the file again, and the warning should appear only once.
   if (isMainThread) warnOfSecondInstallation(file)
 
+  refuseInExecutable(file)
   const { subject } = await moduleOf(file)
   if (!isSubject(subject)) {
     throw new UsageError(
@@ -66,13 +67,17 @@ function warnOfSecondInstallation(file: string): void {
   )
 }
 
-/** Imports a user's module. Throws `UsageError`. */
-export async function moduleOf(file: string): Promise<Readonly<Record<string, unknown>>> {
-  // When Synod runs as a single executable, its library is built in. The user's module cannot import that copy, so it
-  // would load a second one, with the same risk of false violations.
+/**
+ * When Synod runs as a single executable, its library is built in. A user's protocol or attack cannot import that copy,
+ * so it would load a second one, with the same risk of false violations.
+ */
+export function refuseInExecutable(file: string): void {
   if (isExecutable())
     throw new UsageError(`the single executable cannot load ${file}: run \`npx synod\` in the project that has it`)
+}
 
+/** Imports a user's module. Throws `UsageError`. */
+export async function moduleOf(file: string): Promise<Readonly<Record<string, unknown>>> {
   try {
     return (await import(pathToFileURL(resolve(file)).href)) as Readonly<Record<string, unknown>>
   } catch (error) {

@@ -75,6 +75,9 @@ export interface SupervisedJob {
   readonly memoryMax: number
 }
 
+/** Synod's single executable has `queryProcess` as an asset of this name, and runs it when given the name as a flag. */
+export const queryProcessName = 'synod-query-process'
+
 /**
  * A process that runs `queryThread`, and sends its parent the outcome, or the limit that it has exceeded. The parent
  * then kills it. If the parent is gone, it kills itself: a normal exit would wait for the thread.

@@ -16,7 +16,14 @@ import { kindOf, parsePragma, verbOf } from '../interactive/statement-kind.ts'
 import { splitStatements } from '../statements/split-statements.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
 import { refuseParameters } from './parameters.ts'
-import { queryProcess, queryThread, type QueryJob, type QueryOutcome, type SupervisedJob } from './query-programs.ts'
+import {
+  queryProcess,
+  queryProcessName,
+  queryThread,
+  type QueryJob,
+  type QueryOutcome,
+  type SupervisedJob,
+} from './query-programs.ts'
 
 /** How much memory a query's process may use. */
 const memoryMax = 512 * 2 ** 20
@@ -64,19 +71,24 @@ export async function queryInChildProcess(
 }
 
 function startQueryProcess(signal: AbortSignal): ChildProcess {
-  // There, `execPath` would start the application again.
-  if (process.getBuiltinModule('node:sea').isSea())
-    throw new Error('a member in a single executable cannot run queries: use `synod replicate export`')
-
   // NODE_OPTIONS may load the application's own modules, or open a debugger's port.
   const env = { ...process.env, NODE_OPTIONS: '', ELECTRON_RUN_AS_NODE: '1' }
-  return spawn(process.execPath, ['--no-warnings', '--eval', queryProcess], {
+  return spawn(process.execPath, queryProcessArguments(), {
     env,
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     windowsHide: true,
     signal,
     killSignal: 'SIGKILL',
   })
+}
+
+function queryProcessArguments(): string[] {
+  const sea = process.getBuiltinModule('node:sea')
+  if (!sea.isSea()) return ['--no-warnings', '--eval', queryProcess]
+  if (sea.getAssetKeys().includes(queryProcessName)) return [`--${queryProcessName}`]
+
+  // Any other executable would start its application again.
+  throw new Error("a member in an application's single executable cannot run queries: use `synod replicate export`")
 }
 
 function outcomeOf(child: ChildProcess, request: SupervisedJob): Promise<ProcessOutcome> {

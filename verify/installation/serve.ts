@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdirSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { getLoadablePath } from 'sqlite-vec'
+import { freePorts } from '../../packages/server/test/fixtures/ports.ts'
+import { command, synod, type Expected } from './commands.ts'
+import type { Project } from './project.ts'
+
+// Goal: `synod replicate serve` and the commands that operate it lack nothing in the single executable.
+// Method: use everything that needs a thread, a child process, a user's module or an optional package. The test suite
+// checks the results in detail, on Node.js.
+
+const rowCount = 200_000
+/** It writes 40 MB, which fills the WAL beyond the size at which a thread checkpoints it. */
+const fill = `
+  WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ${rowCount})
+  INSERT INTO items SELECT n, randomblob(200) FROM numbers`
+const countItems = 'SELECT count(DISTINCT body) FROM items'
+const hasAllItems = new RegExp(`\\b${rowCount}\\b`)
+
+/** A member's addresses. */
+interface Served {
+  readonly url: string
+  /** The flag with which a command reaches it. */
+  readonly endpoints: string
+}
+
+export async function tryServe(project: Project): Promise<void> {
+  const archive = pathToFileURL(join(project.folder, 'archive')).href
+  mkdirSync(new URL(archive))
+  project.write('count.sql', countItems)
+
+  // The module has types, an import and a top-level await.
+  project.write('extensions.mjs', `export default ${JSON.stringify([getLoadablePath()])}`)
+  project.write('options.mts', "export default { extensions: (await import('./extensions.mjs')).default as string[] }")
+
+  await whileServing(project, ['--data=first', '--options=options.mts', `--archive=${archive}`], async (member) => {
+    await tryThreads(member)
+    tryAdminCommands(project, member)
+  })
+
+  synod(project, `replicate archive verify ${archive}`, /Verified/)
+  synod(project, `replicate archive restore ${archive} restored.db`, /restored\.db/)
+  synod(project, 'replicate sql --database restored.db --file count.sql', hasAllItems)
+  synod(project, 'replicate import exported.db --data imported', /imported/)
+
+  const copies = [['--data=imported'], ['--data=restored', `--archive=${archive}`, '--restore']]
+  for (const flags of copies)
+    await whileServing(project, flags, async ({ url }) => assert.match(await execute(url, countItems), hasAllItems))
+
+  await tryS3(project)
+}
+
+/** Runs a member until `use` has ended. It must not warn of a failure, such as that of a thread. */
+async function whileServing(
+  project: Project,
+  flags: readonly string[],
+  use: (member: Served) => Promise<void>,
+): Promise<void> {
+  const port = await freePorts(2)
+  const url = `http://127.0.0.1:${port}`
+  const addresses = [`--http-listen=127.0.0.1:${port}`, `--clients-listen=127.0.0.1:${port + 1}`]
+  const serve = [command, 'replicate', 'serve', '--log-level=warn', ...addresses, ...flags]
+
+  const server = await project.whileRunning(serve, url, async () =>
+    use({ url, endpoints: `--endpoints=127.0.0.1:${port + 1}` }),
+  )
+
+  const { code, stderr } = await server.ended()
+  const warnings = stderr.split('\n').filter((line) => line !== '' && !line.includes('restored lineage'))
+  assert.deepEqual({ code, warnings }, { code: 0, warnings: [] })
+}
+
+/** Returns the response's text. Throws if the statement has failed. */
+async function execute(url: string, sql: string): Promise<string> {
+  const body = JSON.stringify({ requests: [{ type: 'execute', stmt: { sql } }, { type: 'close' }] })
+  const response = await fetch(`${url}/v2/pipeline`, { method: 'POST', body })
+  const text = await response.text()
+
+  assert.ok(response.ok && !text.includes('"error"'), text)
+  return text
+}
+
+async function tryThreads({ url }: Served): Promise<void> {
+  await execute(url, 'CREATE TABLE items (id INTEGER PRIMARY KEY, body)')
+  await execute(url, fill)
+  assert.match(await execute(url, countItems), hasAllItems)
+
+  const metrics = await (await fetch(`${url}/metrics`)).text()
+  assert.match(metrics, /^synod_sql_statements_total\{path="write_on_thread"\} [1-9]/m)
+  assert.match(metrics, /^synod_sql_statements_total\{path="query_on_thread"\} [1-9]/m)
+}
+
+function tryAdminCommands(project: Project, { endpoints }: Served): void {
+  const remote = (line: string, prints: RegExp, expected?: Expected): void =>
+    synod(project, `replicate ${line} ${endpoints}`, prints, expected)
+
+  // The member runs each of these queries in a child process, which has the extension, and which it can kill.
+  const endless = 'WITH numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers) SELECT count(*) FROM numbers'
+  remote('sql --file count.sql', hasAllItems)
+  remote('sql', /v\d+\.\d+/, { input: 'SELECT vec_version()' })
+  remote('sql --timeout 200ms', /stopped after 200 ms/, { input: endless, status: 1 })
+
+  remote('status', /leader/)
+  remote('sql --write', /1 row/, { input: 'UPDATE items SET body = randomblob(200) WHERE id = 1' })
+  remote('backup saved.backup', /saved\.backup/)
+  remote('export exported.db', /exported\.db/)
+  remote('archive snapshot', /snapshot/i)
+}
+
+/** Signing needs a package that is optional on Node.js. The server here refuses everything, so one request is enough. */
+async function tryS3(project: Project): Promise<void> {
+  const signatures: string[] = []
+  await using store = createServer((request, response) => {
+    signatures.push(request.headers.authorization ?? '')
+    response.writeHead(403).end('<Error><Code>AccessDenied</Code></Error>')
+  })
+  const port = await freePorts(1)
+  await once(store.listen(port, '127.0.0.1'), 'listening')
+
+  const credentials = "async () => ({ accessKeyId: 'key', secretAccessKey: 'secret' })"
+  const archive = `{ url: 's3://bucket/shop', endpoint: 'http://127.0.0.1:${port}', credentials: ${credentials} }`
+  project.write('s3.mjs', `export default { archive: ${archive} }`)
+
+  const list = [command, 'replicate', 'archive', 'list', 's3://bucket/shop', '--options=s3.mjs']
+  await project.whileRunning(list, 'AccessDenied', () => assert.match(signatures[0] ?? '', /^AWS4-HMAC-SHA256 /))
+}
