@@ -10,7 +10,7 @@ const unpacked = join(releaseFolder, `synod-${version}-${process.platform}-${pro
 /** The files that `npm run release` writes. The archive contains the executable's folder. */
 export const artifacts = {
   executable: join(unpacked, 'synod'),
-  unit: join(unpacked, 'synod.service'),
+  units: ['synod.service', 'synod-sqlite.service'].map((name) => join(unpacked, name)),
   archive: `${unpacked}.tar.gz`,
   sbom: `${unpacked}.cdx.json`,
   packages: ['synod', 'synod-client', 'synod-server'].map((name) => join(releaseFolder, `${name}-${version}.tgz`)),

@@ -22,7 +22,7 @@ function compress(folder: string, archive: string): void {
 
 function buildExecutable(): void {
   run(process.execPath, 'scripts/build/executable.ts', artifacts.executable)
-  cpSync(join(root, 'packaging/synod.service'), artifacts.unit)
+  for (const unit of artifacts.units) cpSync(join(root, 'packaging', basename(unit)), unit)
 }
 
 function buildArchive(): void {

@@ -1,5 +1,13 @@
 import assert from 'node:assert/strict'
-import { chownSync, existsSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  chownSync,
+  existsSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs'
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -16,6 +24,8 @@ import { Supervised } from './supervised.ts'
 export async function checkImages(list: Checklist): Promise<void> {
   await list.check('the default image keeps its data in its volume, and passes its health check', runDefaultImage)
   await list.check('the default image obeys data-dir in a file, and 0.0.0.0 includes IPv6', runWithConfigFile)
+  await list.check('the default image runs serve in its volume, and its health check finds the address', runServe)
+  await list.check('serve passes the health check with HTTPS, and without a quorum', runServeWithoutQuorum)
   await list.check('a container obeys SIGTERM while its member starts', stopDuringStartup)
   await list.check('the etcd image takes over from etcd with a kubeadm manifest', runKubeadmManifest)
 }
@@ -27,18 +37,86 @@ function volumeOf(user: number): ReturnType<typeof mkdtempDisposableSync> {
   return folder
 }
 
+/** Returns the command that runs the image's health check inside a container, as `docker exec` would. */
+function healthCheck({ pid }: Supervised): string[] {
+  const { Env, Healthcheck } = builtImage().config
+  const enter = ['nsenter', `--target=${pid}`, '--mount', '--pid', '--setuid=65532', '--setgid=65532']
+  return [...enter, '/usr/bin/env', '--ignore-environment', ...Env, ...(Healthcheck?.Test.slice(1) ?? [])]
+}
+
 async function runDefaultImage(): Promise<void> {
   const image = builtImage()
   using volume = volumeOf(65_532)
   const mounts = [{ source: volume.path, target: '/var/lib/synod' }]
-  const health = containerCommand(image, { command: image.config.Healthcheck?.Test.slice(1) ?? [], mounts })
 
   await using member = new Supervised(containerCommand(image, { mounts }))
   await member.said(/serves clients/)
-  run(health)
+  run(healthCheck(member))
 
   assert.equal(await member.stop(), 0)
   assert.ok(existsSync(join(volume.path, 'identity')))
+}
+
+const token = 't'.repeat(32)
+
+/** Returns the text of the response. */
+async function execute(url: string, sql: string): Promise<string> {
+  const body = JSON.stringify({ requests: [{ type: 'execute', stmt: { sql } }, { type: 'close' }] })
+  const headers = { authorization: `Bearer ${token}`, connection: 'close' }
+  const response = await fetch(`${url}/v2/pipeline`, { method: 'POST', headers, body })
+  return response.text()
+}
+
+async function runServe(): Promise<void> {
+  using volume = volumeOf(65_532)
+  // The root of a new ext4 volume has this directory, which belongs to root.
+  mkdirSync(join(volume.path, 'lost+found'), { mode: 0o700 })
+  const mounts = [{ source: volume.path, target: '/var/lib/synod' }]
+  const args = ['replicate', 'serve', '--http-listen', '0.0.0.0:9000', '--http-insecure']
+  const command = containerCommand(builtImage(), { args, mounts, env: { SYNOD_HTTP_TOKEN: token } })
+
+  await using first = new Supervised(command)
+  await first.said(/^http:/m)
+  await execute('http://127.0.0.1:9000', "CREATE TABLE t AS SELECT 'kept' AS v")
+  run(healthCheck(first))
+
+  // The kernel still accepts connections for a member that hangs.
+  process.kill(first.pid, 'SIGSTOP')
+  const whileFrozen = attempt(healthCheck(first))
+  process.kill(first.pid, 'SIGCONT')
+  assert.equal(whileFrozen.code, 1)
+  assert.match(whileFrozen.stderr, /9000\/livez: timed out/)
+  assert.equal(await first.stop(), 0)
+
+  await using second = new Supervised(command)
+  await second.said(/^http:/m)
+  assert.match(await execute('http://127.0.0.1:9000', 'SELECT v FROM t'), /"kept"/)
+  assert.equal(await second.stop(), 0)
+}
+
+async function runServeWithoutQuorum(): Promise<void> {
+  using volume = volumeOf(65_532)
+  using files = volumeOf(65_532)
+  const mounts = [
+    { source: volume.path, target: '/var/lib/synod' },
+    { source: files.path, target: '/files' },
+  ]
+  const synod = (line: string, env = {}): string[] =>
+    containerCommand(builtImage(), { args: line.split(' '), mounts, env })
+  run(synod('certificates create --directory /files/pki --members a=db.example'))
+
+  const settings = {
+    SYNOD_HTTP_LISTEN: '127.0.0.1:9443',
+    SYNOD_HTTP_CERT: '/files/pki/members/a/server.crt',
+    SYNOD_HTTP_KEY: '/files/pki/members/a/server.key',
+  }
+  await using member = new Supervised(
+    synod('replicate serve --node a --members a=127.0.0.1:7001,b=127.0.0.1:7002', settings),
+  )
+  await member.said(/waits to join/)
+
+  assert.equal(run(healthCheck(member)), 'https://127.0.0.1:9443/livez responds')
+  assert.equal(await member.stop(), 0)
 }
 
 async function runWithConfigFile(): Promise<void> {

@@ -35,7 +35,7 @@ export class SystemdHost {
     try {
       return run(this.command(script))
     } catch (error) {
-      const { stdout } = attempt(this.command('journalctl --unit etcd --unit synod --lines 20 --output cat'))
+      const { stdout } = attempt(this.command('journalctl --unit etcd --unit "synod*" --lines 20 --output cat'))
       throw new Error(`${String(error)}\n${stdout}`, { cause: error })
     }
   }

@@ -14,6 +14,8 @@ export async function checkUnits(list: Checklist): Promise<void> {
     'etcd.service: doctor reads the settings as systemd does': compareSettings,
     'synod.service: the executable is watched, restarted and stopped': runExecutable,
     'synod.service: a member on Node.js uses the cache directory': runOnNode,
+    'synod-sqlite.service: it serves SQL, and is watched, restarted and stopped': runSqlite,
+    'synod-sqlite.service: a member is ready only once it has a quorum': waitForQuorum,
   }
   for (const [name, check] of Object.entries(checks)) {
     await list.check(name, async () => {
@@ -146,4 +148,59 @@ async function runOnNode(host: SystemdHost): Promise<void> {
   await awaitLog(/\/var\/cache\/synod\/.*saved the code cache/)
   host.run('systemctl restart synod')
   await awaitLog(/started from the code cache/)
+}
+
+/** Follows the manual, and adds these variables. */
+function setUpSqlite(host: SystemdHost, ...variables: readonly string[]): void {
+  const steps = fromManual('install.md', 'synod-sqlite.service').replace('--now', '')
+  // The machine has no openssl.
+  const withToken = steps.replace('$(openssl rand -hex 32)', 't'.repeat(32))
+
+  host.run(`cp /opt/release/synod-sqlite.service .\n${withToken}`)
+  for (const variable of variables) host.run(`echo ${variable} >>/etc/synod/sqlite.env`)
+}
+
+async function runSqlite(host: SystemdHost): Promise<void> {
+  const property = (name: string): string => host.property('synod-sqlite', name)
+  const replicate = (words: string): string => host.run(`synod replicate ${words} --endpoints 127.0.0.1:7101`)
+  const numbers = 'WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 200000)'
+
+  setUpSqlite(host, 'SYNOD_CLIENTS_LISTEN=127.0.0.1:7101', 'SYNOD_ARCHIVE=file:///srv/archive')
+  host.write(
+    '/etc/systemd/system/synod-sqlite.service.d/override.conf',
+    '[Service]\nReadWritePaths=/srv/archive\nWatchdogSec=10',
+  )
+  host.run('install -d -o synod /srv/archive; systemctl daemon-reload; systemctl start synod-sqlite')
+  assert.equal(property('StatusText'), 'serves http://127.0.0.1:8080')
+
+  // The sandbox must allow threads, the temporary file of a sort, a query's process and the archive.
+  const notified = property('WatchdogTimestampMonotonic')
+  replicate(`sql --write 'CREATE TABLE t AS ${numbers} SELECT randomblob(100) AS b FROM n; CREATE INDEX i ON t (b)'`)
+  replicate('archive snapshot')
+  assert.match(replicate("sql 'SELECT count(*) FROM t'"), /200000/)
+  await eventually(() => assert.notEqual(property('WatchdogTimestampMonotonic'), notified))
+  assert.doesNotMatch(host.run('journalctl --unit synod-sqlite --output cat'), /"level":[45]0/)
+
+  host.run('systemctl kill --signal=KILL synod-sqlite')
+  await eventually(() => assert.deepEqual([property('NRestarts'), property('SubState')], ['1', 'running']))
+  assert.match(replicate("sql 'SELECT count(*) FROM t'"), /200000/)
+
+  host.run('systemctl stop synod-sqlite; test -f /var/lib/synod-sqlite/data/state.sqlite')
+  assert.deepEqual([property('Result'), property('ExecMainStatus')], ['success', '0'])
+
+  host.run('echo SYNOD_UNKNOWN=1 >>/etc/synod/sqlite.env; ! systemctl start synod-sqlite')
+  assert.deepEqual([property('SubState'), property('ExecMainStatus')], ['failed', '2'])
+}
+
+async function waitForQuorum(host: SystemdHost): Promise<void> {
+  const members = 'a=127.0.0.1:7001,b=127.0.0.1:7002'
+  const state = (): string => host.property('synod-sqlite', 'ActiveState')
+  setUpSqlite(host, 'SYNOD_NODE=a', `SYNOD_MEMBERS=${members}`)
+
+  host.run('systemctl start --no-block synod-sqlite')
+  await eventually(() => assert.match(host.run('journalctl --unit synod-sqlite --output cat'), /waits to join/))
+  assert.equal(state(), 'activating')
+
+  host.run(`systemd-run synod replicate serve --data /tmp/b --node b --members ${members} --http-listen 127.0.0.1:8081`)
+  await eventually(() => assert.equal(state(), 'active'))
 }

@@ -6,6 +6,7 @@ import { addCertificates } from './auth/certificates-program.ts'
 import { addClusterCommands } from './cluster/cluster-program.ts'
 import { completionFor, shellNames } from './completion.ts'
 import type { Shell } from './completion.ts'
+import { addHealthcheck } from './healthcheck/healthcheck-program.ts'
 import { addKubernetes } from './kubernetes/kubernetes-program.ts'
 import { addKvCommands } from './kv/kv-program.ts'
 import { addLeaseCommands } from './lease/lease-program.ts'
@@ -147,6 +148,7 @@ export function createProgram(argv: readonly string[], environment: Environment,
   addEtcd(program, environment, etcdSettingsHook(), done)
   addDevCluster(program, environment, done)
   addKubernetes(program, done)
+  addHealthcheck(program, done)
 
   program.commandsGroup('Read and write keys:')
   addKvCommands(program, done, argumentsAfterDashes(argv))

@@ -14,8 +14,8 @@ function read(name: string): string {
   return readFileSync(join(packaging, name), 'utf8')
 }
 
-describe('the systemd unit', () => {
-  const unit = read('synod.service')
+describe.each(['synod.service', 'synod-sqlite.service'])('the systemd unit %s', (name) => {
+  const unit = read(name)
 
   test('gets readiness from the member, and does not restart after errors that a restart cannot fix', () => {
     expect(unit).toContain('Type=notify\n')
@@ -26,7 +26,7 @@ describe('the systemd unit', () => {
   test.skipIf(spawnSync('systemd-analyze', ['--version']).status !== 0)('passes systemd verification', () => {
     const folder = mkdtempSync(join(tmpdir(), 'synod-unit-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
-    const file = join(folder, 'synod.service')
+    const file = join(folder, name)
     // systemd checks that the program and the user exist, so replace them with ones that do on this machine.
     const installed = unit
       .replace('=/usr/bin/synod', `="${process.execPath}"`)
@@ -35,7 +35,7 @@ describe('the systemd unit', () => {
 
     const { stderr, status } = spawnSync('systemd-analyze', ['verify', file], { encoding: 'utf8' })
 
-    expect(stderr.split('\n').filter((line) => line.includes('synod.service'))).toEqual([])
+    expect(stderr.split('\n').filter((line) => line.includes(name))).toEqual([])
     expect(status).toBe(0)
   })
 })

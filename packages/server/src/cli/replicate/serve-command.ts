@@ -8,6 +8,7 @@ import { printLine, reader } from '../../terminal/output.ts'
 import { onStopSignals, serverStopSignals } from '../../terminal/stop-signals.ts'
 import { exitAfter, neverWaitForWorkers } from '../start/force-exit.ts'
 import { createLogger } from '../start/logging.ts'
+import { ServiceManager } from '../start/service-manager.ts'
 import { exitWithFailure } from '../start/signals.ts'
 import { withOperatorNames, type Origins } from './option-names.ts'
 import type { IsFromVariable, ServeFlags } from './serve-flags.ts'
@@ -25,9 +26,11 @@ export async function serve(flags: ServeFlags, isFromVariable: IsFromVariable): 
   neverWaitForWorkers()
 
   const client = clientFor({ log: withNames(log, origins), ...config }, origins)
+  const systemd = new ServiceManager(process.env, log)
   const stopRequest = new AbortController()
   const stop = (): void => {
     log.info('stopping. A second signal ends the process at once')
+    systemd.stopping()
     stopRequest.abort()
     void client.close()
   }
@@ -36,6 +39,7 @@ export async function serve(flags: ServeFlags, isFromVariable: IsFromVariable): 
   try {
     await untilReady(client)
     printLine(urlOf(config))
+    systemd.ready(`serves ${urlOf(config)}`)
     return await untilStopped(client)
   } catch (error) {
     if (stopRequest.signal.aborted) return exitCodes.ok

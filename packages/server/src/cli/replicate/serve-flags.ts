@@ -27,12 +27,14 @@ function toggle(flag: string, option: string, description: string): OptionSettin
   return { flag, option, description }
 }
 
+export const defaultHttpListen = '127.0.0.1:8080'
+
 /** The name of a flag's argument also says how it is read. */
 export const optionSettings: readonly OptionSetting[] = [
   text('--data', 'directory', 'data', "This member's data directory. Required"),
   text('--import', 'source', 'url', "Start a new cluster from a SQLite file, a dump, a backup or a member's directory"),
 
-  text('--http-listen', 'address', 'http.listen', 'Where to serve the URL. Default: 127.0.0.1:8080'),
+  text('--http-listen', 'address', 'http.listen', `Where to serve the URL. Default: ${defaultHttpListen}`),
   text('--http-token-file', 'file', 'http.token', "File with the clients' tokens. Or set SYNOD_HTTP_TOKEN"),
   text(
     '--http-read-only-token-file',

@@ -9,18 +9,22 @@ import { pathToFileURL } from 'node:url'
 import { isPlainObject } from 'synod/internal/core'
 import type { Config } from 'synod/internal/libsql/serve'
 import { UsageError } from '../../base/exit.ts'
-import { serveSecretVariables } from '../../config/environment.ts'
+import { defaultDataDirVariable, serveSecretVariables } from '../../config/environment.ts'
 import { environmentName, isYes, parseTime } from '../../config/options.ts'
 import { parseSecrets, readSecretFile } from './admin-secrets.ts'
 import { nameOf, type Origins } from './option-names.ts'
 import { loadOptions } from './options-file.ts'
-import { optionSettings, type IsFromVariable, type OptionSetting, type ServeFlags } from './serve-flags.ts'
+import {
+  defaultHttpListen,
+  optionSettings,
+  type IsFromVariable,
+  type OptionSetting,
+  type ServeFlags,
+} from './serve-flags.ts'
 
 export type ServeConfig = Config & { readonly http: NonNullable<Config['http']> }
 
 type Options = Readonly<Record<string, unknown>>
-
-const defaultListen = '127.0.0.1:8080'
 
 /** Throws a `UsageError`. */
 export async function configOf(
@@ -43,12 +47,16 @@ export async function configOf(
     settings.set(setting.option, given.name)
   }
 
+  // The container image names its volume in this variable. Every other way to give the directory overrides it.
+  const volume = process.env[defaultDataDirVariable] ?? ''
+  if (volume !== '') options = { data: volume, ...options }
+
   const origins = { settings, file }
   checkComplete(options, origins)
 
   // A value that is not an object is left for `createClient` to refuse.
   const { http = {} } = options
-  const withListen = isPlainObject(http) ? { listen: defaultListen, ...http } : http
+  const withListen = isPlainObject(http) ? { listen: defaultHttpListen, ...http } : http
   return { config: { ...options, http: withListen } as unknown as ServeConfig, origins }
 }
 

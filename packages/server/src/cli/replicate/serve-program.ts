@@ -18,7 +18,8 @@ const otherSettings: readonly Setting[] = [
 
 const help = `
 It prints the URL once the database is ready. Give that to a libSQL client.
-GET /health says whether the member is ready, and GET /metrics has its metrics.
+GET /health says whether the member is ready, GET /livez that it responds,
+and GET /metrics has its metrics. Under systemd, it reports when it is ready.
 At SIGTERM or Ctrl-C, it lets open transactions end, and hands over leadership.
 
 Examples:

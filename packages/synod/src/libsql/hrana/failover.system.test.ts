@@ -165,9 +165,10 @@ test('statements wait for `setup`, and the health check fails until then', async
 
   const counting = new RawStream(url).run(count)
   const health = await get(`${url}/health`)
+  const liveness = await get(`${url}/livez`)
   mayFinish.resolve()
 
-  expect([health.status, await counting]).toEqual([503, ['0']])
+  expect([health.status, liveness.status, await counting]).toEqual([503, 200, ['0']])
 })
 
 test('if `setup` fails, the statements that wait for it do not run, and the port is closed', async () => {
