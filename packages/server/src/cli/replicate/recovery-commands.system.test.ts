@@ -93,9 +93,10 @@ test('a stopped member is repaired beside a quorum, and its backup starts a new 
   const [, , c] = await Promise.all(names.map(async (node) => startLibsql(cluster, node, names)))
   await c?.execute('CREATE TABLE t AS SELECT 7')
 
-  expect(await run('backup', backup, data)).toMatchObject(failure(1, 'is in use'))
+  expect(await run('backup', backup, data)).toMatchObject(failure(1, 'backup FILE --endpoints'))
   await c?.close()
   expect(await run('backup', backup, data)).toMatchObject({ code: 0, stdout: expect.stringContaining('command') })
+  expect(await run('sql', '--database', backup, 'SELECT 1')).toMatchObject(failure(1, 'serve --import'))
   expect(await run('repair', data, '--node=c', members)).toMatchObject({ code: 0 })
   expect(await run('import', backup, `--data=${cluster.path('new')}`)).toMatchObject({ code: 0 })
 

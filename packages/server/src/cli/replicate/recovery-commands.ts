@@ -69,7 +69,7 @@ export async function backupDirectory(file: string, options: DirectoryBackupOpti
   const { data, skipDamaged = false } = options
   requireSqlite('backup --data')
   if (file === '') throw new UsageError('the name of the backup file is empty')
-  if (!existsSync(data)) throw new UsageError(`--data: ${data} does not exist`)
+  requireDirectory(data)
 
   const contents = await backupFromDirectory({ data, skipDamaged }, file).catch(throwAsFailure)
   for (const damage of contents.damage) printWarning(`left out because it is damaged: ${damage}`)
@@ -82,10 +82,18 @@ export async function backupDirectory(file: string, options: DirectoryBackupOpti
 
 export async function repair(options: MemberOptions): Promise<number> {
   requireSqlite('repair')
+  requireDirectory(options.data)
+
   const kept = await repairFromPeers(configOf(options)).catch(throwAsFailure)
 
   printResult(options, { kept }, `The old state is in ${kept}. Start the member, and it gets that of its peers`)
   return exitCodes.ok
+}
+
+function requireDirectory(data: string): void {
+  const stats = statSync(data, { throwIfNoEntry: false })
+  if (stats === undefined) throw new UsageError(`--data: ${data} does not exist`)
+  if (!stats.isDirectory()) throw new UsageError(`--data: ${data} is a file: name the member's data directory`)
 }
 
 /** The directory records the members' URLs, whose scheme depends on whether the members have credentials. */

@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { present, readSwitch, type SnapshotSource } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
-import { lockDirectory, NodeDisk } from '../../runtime/index.ts'
+import { lockDirectory, NodeDisk, StartFailed } from '../../runtime/index.ts'
 import { requireMachine } from '../setup/check-options.ts'
 import { checkKind } from '../setup/kind-marker.ts'
 import type { ReplicateOptions } from '../options.ts'
@@ -40,7 +40,7 @@ export async function recover<State, Command, Result, Piece, Effect>(
   // Throw if the directory was written by another kind of machine.
   checkKind(options.data, await readdir(options.data), code)
 
-  const lock = await lockDirectory(options.data)
+  const lock = await lockDirectory(options.data).catch(throwWithOnlineAdvice)
   let result: DirectoryBackup | undefined
   try {
     // `writeBackup` first calls back with a scratch directory, and then writes the bytes of the source that it gets in
@@ -55,6 +55,17 @@ export async function recover<State, Command, Result, Piece, Effect>(
   }
 
   return present(result, 'the state was rebuilt')
+}
+
+/** The lock's own advice is for a member that is about to start. */
+function throwWithOnlineAdvice(error: unknown): never {
+  if (!(error instanceof StartFailed) || error.detail.code !== 'locked') throw error
+
+  const advice = 'stop its member first, or back up the running cluster with `synod replicate backup FILE --endpoints`'
+  throw new StartFailed(
+    error.message.replace(/: stop it first.*/, () => `: ${advice}`),
+    error.detail,
+  )
 }
 
 interface RebuiltState {

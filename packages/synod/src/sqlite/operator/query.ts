@@ -15,6 +15,7 @@ import type { Extensions } from '../extensions.ts'
 import { kindOf, parsePragma, verbOf } from '../interactive/statement-kind.ts'
 import { splitStatements } from '../statements/split-statements.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
+import { sourceKindOf } from '../transfer/source-kind.ts'
 import { refuseParameters } from './parameters.ts'
 import {
   queryProcess,
@@ -34,8 +35,14 @@ const reportingPragmas =
 
 type ProcessOutcome = QueryOutcome | { readonly exceeded: 'time' | 'memory' }
 
+const otherKinds = { dump: 'a SQL dump', backup: 'a backup', gzip: 'compressed', directory: "a member's directory" }
+const importAdvice = 'To query it, start a server with `synod replicate serve --import`'
+
 /** Queries a file that belongs to no member. Only the end of the process stops the query. */
 export async function queryFile(path: string, sql: string, limit: number): Promise<QueryResult> {
+  const kind = await sourceKindOf(path)
+  if (kind !== 'database') throw new Error(`it is ${otherKinds[kind]}, not a SQLite file. ${importAdvice}`)
+
   const workerData = jobOf(path, sql, limit)
   const thread = new Worker(queryThread, { eval: true, workerData, execArgv: ['--no-warnings'] })
 
