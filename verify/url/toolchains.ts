@@ -6,7 +6,14 @@ import { findProgram } from '../../scripts/programs.ts'
 import { cached } from '../cache.ts'
 
 /** The clients of other languages. */
-export const foreignClients = ['python-libsql', 'python-serverless', 'sqlalchemy', 'go'] as const
+export const foreignClients = [
+  'python-libsql',
+  'python-serverless',
+  'python-libsql-client',
+  'sqlalchemy',
+  'django',
+  'go',
+] as const
 
 export type ForeignClient = (typeof foreignClients)[number]
 
@@ -44,7 +51,9 @@ function installPython(): string {
 
   const environment = cached('url-python', readFileSync(requirements, 'utf8'), (folder) => {
     execFileSync('python3', ['-m', 'venv', folder], { stdio: 'inherit' })
-    const flags = ['--quiet', '--disable-pip-version-check', '--requirement', requirements]
+
+    // libsql-client would also install the tools that build its manual.
+    const flags = ['--no-deps', '--quiet', '--disable-pip-version-check', '--requirement', requirements]
     execFileSync(join(folder, 'bin/pip'), ['install', ...flags], { stdio: 'inherit' })
   })
   return join(environment, 'bin/python')

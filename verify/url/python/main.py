@@ -34,6 +34,14 @@ def run_steps(client):
         import sqlalchemy_steps
 
         steps, db = sqlalchemy_steps.STEPS, sqlalchemy_steps.open_engine(URL, TOKEN)
+    elif client == "python-libsql-client":
+        import libsql_client_steps
+
+        steps, db = libsql_client_steps.STEPS, libsql_client_steps.open_client(URL, TOKEN)
+    elif client == "django":
+        import django_steps
+
+        steps, db = django_steps.STEPS, django_steps.open_connection(URL, TOKEN)
     else:
         steps, db = dbapi_steps.STEPS, connect(client)
 

@@ -6,7 +6,11 @@ import { timeLimitMs } from '../waiting.ts'
 
 /** Runs the everyday steps in ../python or ../go. The program prints each step's title, a tab, and `ok` or the error. */
 export function foreignSteps(client: ForeignClient): Scenario {
-  return async ({ env }, check) => {
+  return async (site, check) => {
+    // Django's steps include its migrations.
+    const token = client === 'django' ? site.cluster.migrationToken : site.authToken
+    const env = { ...site.env, DATABASE_TOKEN: token }
+
     const [program, ...args] = commandOf(client)
     await using running = new Subprocess(program, [...args, 'steps'], { env, waitTimeoutMs: timeLimitMs })
     await running.succeeded()

@@ -24,6 +24,12 @@ test.for([
   [{ ...local, token, migrationToken: token }, 'http.migrationToken must differ from `http.token`'],
   [{ ...local, readOnlyToken: token, migrationToken: token }, 'must differ from `http.readOnlyToken`'],
   [{ ...local, tlsFiles: { certFile: 'a.crt' } }, 'http.tlsFiles.keyFile'],
+  [{ ...local, cors: ['https://a.example'] }, 'http.cors needs `http.token`'],
+  [{ ...local, token, cors: 'https://a.example' }, 'must be an array'],
+  [{ ...local, token, cors: ['*'] }, 'not an origin'],
+  [{ ...local, token, cors: ['null'] }, 'not an origin'],
+  [{ ...local, token, cors: ['https://*.example'] }, 'not an origin'],
+  [{ ...local, token, cors: ['https://a.example/studio'] }, 'not an origin'],
   [{ ...local, jwtKey: 'key' }, 'JWTs are not supported'],
 ] as const)('%j is refused', ([http, message]) => {
   expect(() => checkHttp(http as never, member)).toThrow(message)

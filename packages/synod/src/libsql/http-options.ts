@@ -4,7 +4,17 @@
  * @module
  */
 import { resolve } from 'node:path'
-import { aBoolean, anyValue, aString, checkOptions, checkValue, oneOf, type Advice, type Rules } from '../core/index.ts'
+import {
+  aBoolean,
+  anArray,
+  anyValue,
+  aString,
+  checkOptions,
+  checkValue,
+  oneOf,
+  type Advice,
+  type Rules,
+} from '../core/index.ts'
 import { addressOf, isLoopback } from '../runtime/member-addresses.ts'
 import { secretsIn } from '../runtime/tls/secrets.ts'
 
@@ -36,6 +46,11 @@ export interface HttpOptions {
    * `SQLITE_CONSTRAINT` instead of `SQLITE_CONSTRAINT_UNIQUE`. Give all members the same value. Default: `synod`.
    */
   readonly errors?: 'synod' | 'sqld' | undefined
+  /**
+   * The origins whose web pages may use the URL from a browser, such as `https://studio.example.com`. It needs a token,
+   * which those pages must send too. Default: none.
+   */
+  readonly cors?: readonly string[] | undefined
 }
 
 export interface HttpTlsFiles {
@@ -53,6 +68,7 @@ export interface HttpSettings {
   readonly migrationTokens: readonly string[]
   readonly tlsFiles: HttpTlsFiles | undefined
   readonly errors: 'synod' | 'sqld'
+  readonly corsOrigins: readonly string[]
 }
 
 const rules: Rules<HttpOptions> = {
@@ -63,12 +79,12 @@ const rules: Rules<HttpOptions> = {
   tlsFiles: anyValue,
   insecure: aBoolean,
   errors: oneOf('synod', 'sqld'),
+  cors: anArray,
 }
 
 const advice: Advice = {
   advertise: 'members forward requests to the addresses in `members`, so remove it',
   jwtKey: 'JWTs are not supported: use `token` and `readOnlyToken`',
-  cors: 'CORS is not supported: send SQL from your server, and not from a web page',
   authToken: 'name it `token`',
   tls: 'name the files in `tlsFiles`',
 }
@@ -95,7 +111,12 @@ export function checkHttp(http: HttpOptions, member: MemberOptions): HttpSetting
   checkDistinct('migrationToken', migrationTokens, { token: tokens, readOnlyToken: readOnlyTokens })
 
   const tlsFiles = http.tlsFiles && checkedTlsFiles(http.tlsFiles)
-  if (!isLoopback(host)) checkProtected(http, tokens.length + readOnlyTokens.length + migrationTokens.length > 0)
+  const hasToken = tokens.length + readOnlyTokens.length + migrationTokens.length > 0
+  if (!isLoopback(host)) checkProtected(http, hasToken)
+
+  const corsOrigins = (http.cors ?? []).map(originOf)
+  if (corsOrigins.length > 0 && !hasToken)
+    throw new TypeError('http.cors needs `http.token`: generate one with `openssl rand -hex 32`')
 
   const url = `${tlsFiles === undefined ? 'http' : 'https'}://${http.listen}`
   return {
@@ -106,7 +127,19 @@ export function checkHttp(http: HttpOptions, member: MemberOptions): HttpSetting
     migrationTokens,
     tlsFiles,
     errors: http.errors ?? 'synod',
+    corsOrigins,
   }
+}
+
+/** Returns an origin as browsers send it: in lower case, and without a default port or a final slash. */
+function originOf(given: unknown): string {
+  const isUrl = typeof given === 'string' && /^https?:\/\/[^*]+$/i.test(given) && URL.canParse(given)
+  const url = isUrl ? new URL(given) : undefined
+  if (url !== undefined && url.href === `${url.origin}/`) return url.origin
+
+  throw new TypeError(
+    `http.cors: ${JSON.stringify(given)} is not an origin such as https://studio.example.com: name each one, without a path or a wildcard`,
+  )
 }
 
 type TokenOption = 'token' | 'readOnlyToken' | 'migrationToken'

@@ -55,6 +55,7 @@ export const optionSettings: readonly OptionSetting[] = [
     ...text('--http-errors', 'style', 'http.errors', 'Whose codes and messages SQL errors have. Default: synod'),
     choices: ['synod', 'sqld'],
   },
+  text('--http-cors', 'origins', 'http.cors', 'Comma-separated origins whose web pages may use the URL, with a token'),
 
   text('--node', 'name', 'node', "This member's name in --members"),
   text('--members', 'members', 'members', 'All members, such as a=db1:7001,b=db2:7001,c=db3:7001'),

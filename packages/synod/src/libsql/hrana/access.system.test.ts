@@ -36,6 +36,18 @@ test('without a token, web pages, foreign hosts and proxies are refused', async 
     expect(await send(`${url}/v2/pipeline`, inserting, { headers: { host } })).toMatchObject({ status: 200 })
 })
 
+test('by default, no origin passes a preflight request', async () => {
+  const { url } = await servedAlone({ token })
+
+  const { status, body } = await send(`${url}/v2/pipeline`, '', {
+    method: 'OPTIONS',
+    headers: { origin: 'https://shop.example' },
+  })
+
+  expect(status).toBe(403)
+  expect(body).toContain('list its origin in `http.cors`')
+})
+
 test('each token of a list is valid, and nothing else is', async () => {
   const newToken = `${token}-new`
   const { url, embedded } = await servedAlone({ token: [token, newToken] })
@@ -114,7 +126,6 @@ test.for([
   ['embedded replicas', 'POST', '/wal_log.ReplicationLog/Hello', {}, 'remove `syncUrl`'],
   ['namespaces', 'POST', '/v2/pipeline', { 'x-namespace': 'tenant' }, 'a cluster for each database'],
   ['JWTs', 'POST', '/v2/pipeline', { authorization: 'Bearer eyJhbGc.eyJh.c2ln' }, 'own tokens'],
-  ['CORS', 'OPTIONS', '/v2/pipeline', { origin: 'https://shop.example' }, 'from your server'],
 ] as const)('a request for %s is refused with the alternative', async ([feature, method, path, headers, advice]) => {
   const { url } = await servedAlone({ token })
 

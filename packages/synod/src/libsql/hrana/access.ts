@@ -8,7 +8,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import { isLoopback } from '../../runtime/member-addresses.ts'
 import type { HttpSettings } from '../http-options.ts'
 
-/** Refuses a whole request, of which nothing has run. */
+/** Fails a whole request. With a status below 500, nothing of it was applied. */
 export class HttpError extends Error {
   readonly status: number
   readonly code: string
@@ -78,11 +78,9 @@ function unsupported(status: number, message: string): HttpError {
 const namespaces = 'namespaces are not supported: run a cluster for each database, and leave the namespace out'
 
 /** Throws an `HttpError` if the request's headers ask for a feature that is missing. */
-export function checkSupported(method: string | undefined, headers: IncomingHttpHeaders): void {
+export function checkSupported(headers: IncomingHttpHeaders): void {
   if (headers.upgrade?.toLowerCase() === 'websocket')
     throw unsupported(400, 'WebSocket is not supported: use a URL that begins with http: or https:')
-  if (method === 'OPTIONS')
-    throw unsupported(403, 'CORS is not supported, so a web page cannot use this URL: send SQL from your server')
 
   if ('x-namespace' in headers && headers['x-namespace'] !== 'default') throw unsupported(400, namespaces)
   if ((headers['content-encoding'] ?? 'identity') !== 'identity')
@@ -97,8 +95,6 @@ const missingPaths: readonly (readonly [RegExp, string])[] = [
     'embedded replicas are not supported: remove `syncUrl`, and either use this URL as `url`, or run a member with synod/libsql',
   ],
   [/^\/(?:v1\/namespaces|dev\/)/, namespaces],
-  [/^\/v1(?:\/|$)/, 'version 1 of the protocol is not supported: update the client, so that it uses /v2/pipeline'],
-  [/^\/dump$/, 'dumps are not supported: use `synod replicate backup`, and then `synod replicate export`'],
 ]
 
 export function notFound(path: string): HttpError {

@@ -4,6 +4,8 @@
  * @module
  */
 import type { ServerResponse } from 'node:http'
+import { setImmediate } from 'node:timers/promises'
+import { withResolvers } from '../../platform/index.ts'
 import type { Budget } from './budget.ts'
 import { smallBodyBytes, type Exchange } from './exchange.ts'
 import { costPerEncodedByte, type Limits } from './limits.ts'
@@ -47,6 +49,27 @@ export class Downloads {
     writeInPieces(download, body)
   }
 
+  /**
+   * Sends a piece of a response whose sender has its own share of the budget. Resolves in a later tick, once the client
+   * has read the piece or has gone.
+   */
+  async sendPiece({ response }: Exchange, piece: Uint8Array): Promise<void> {
+    const { promise, resolve } = withResolvers<void>()
+    const download = { response, bytes: 0, uncharge: resolve, silentMs: 0 }
+    const forget = (): void => this.forget(download)
+    this.unsent.add(download)
+
+    // A response that waits behind another on its connection has no socket, and its write may never end.
+    const { socket } = response.req
+    socket.once('close', forget)
+    response.write(piece, forget)
+    if (socket.destroyed) this.drop(download)
+
+    await promise
+    socket.off('close', forget)
+    await setImmediate()
+  }
+
   /** Messages that wait for the budget never get this far. Those of the lock's holder and of other owners may. */
   private makeRoom(bytes: number): void {
     for (const older of this.unsent) {
@@ -57,9 +80,14 @@ export class Downloads {
 
   /** Call it periodically. A client that does not read its response must not keep the memory from those that wait. */
   review(elapsedMs: number, isMemoryAwaited: boolean): void {
+    const { stallMs, idleMs } = this.limits
+
     for (const download of this.unsent) {
       download.silentMs += elapsedMs
-      if (download.silentMs > this.limits.stallMs && isMemoryAwaited) this.drop(download)
+      if (download.silentMs > stallMs && isMemoryAwaited) this.drop(download)
+
+      // A dump also keeps a read transaction open.
+      if (download.silentMs > idleMs) this.drop(download)
     }
   }
 

@@ -8,6 +8,7 @@ import { isError, messageOf, type Logger } from '../../core/index.ts'
 import { severalStatements } from '../../sqlite/interactive/one-statement.ts'
 import { clientErrorOf, LibsqlError } from '../client/errors.ts'
 import type { HttpSettings } from '../http-options.ts'
+import { HttpError } from './access.ts'
 
 /** The Rust client cannot parse an error that lacks a code. */
 export interface StatementError {
@@ -36,6 +37,12 @@ export function statementErrorFrom(thrown: unknown, style: HttpSettings['errors'
   // `@libsql/client` passes on only this one code, and Payload, for example, needs to know which constraint has failed.
   const code = error.code === 'SQLITE_CONSTRAINT' ? (error.extendedCode ?? error.code) : error.code
   return { message, code }
+}
+
+/** For a request that has no stream. As everywhere, a status from 400 to 499 says that nothing was applied. */
+export function httpErrorOf({ message, code }: StatementError): HttpError {
+  if (code === 'SYNOD_OUTCOME_UNKNOWN') return new HttpError(500, code, message)
+  return new HttpError(code === 'SQLITE_BUSY' ? 429 : 400, code, message)
 }
 
 /** sqld parses each statement by itself, before SQLite sees it. */

@@ -9,8 +9,15 @@ import type { SqlValue } from '../../sqlite/database.ts'
 import { decodeBaton, firstBaton, type Baton } from './baton.ts'
 import { booleanIn, int64In, integerIn, isAbsent, listIn, objectIn, textIn, type JsonObject } from './json-fields.ts'
 
-/** A pipeline has any requests. A cursor has one batch, and its response has another form. */
-export type Endpoint = 'pipeline' | 'cursor'
+/**
+ * A pipeline has any requests. A cursor has one batch, and its response has another form. The other two belong to
+ * version 1, and have one request of that type.
+ */
+export type Endpoint = 'pipeline' | 'cursor' | 'execute' | 'batch'
+
+export function isVersion1(endpoint: Endpoint): boolean {
+  return endpoint === 'execute' || endpoint === 'batch'
+}
 
 /** The text itself, or the number under which the stream has stored it. */
 export type SqlReference = string | number
@@ -54,6 +61,9 @@ const requestsMax = 500_000
 /** Throws `Malformed` with a message for the client. */
 export function parseMessage(endpoint: Endpoint, body: Uint8Array): Message {
   const fields = objectIn(jsonIn(body), 'the body')
+  if (isVersion1(endpoint))
+    return { endpoint, baton: firstBaton, requests: [requestIn({ ...fields, type: endpoint }), { type: 'close' }] }
+
   const baton = isAbsent(fields['baton']) ? firstBaton : decodeBaton(textIn(fields['baton'], 'baton'))
   if (endpoint === 'cursor') return { endpoint, baton, requests: [batchIn(fields['batch'])] }
 
@@ -188,6 +198,8 @@ function valueIn(json: unknown): SqlValue {
       return int64In(value, "an integer's value")
     case 'text':
       return textIn(value, "a text's value")
+    // Django's backend uses SQLite's name for this type.
+    case 'real':
     case 'float':
       if (typeof value === 'number') return value
       throw new Malformed("a float's value must be a number")

@@ -67,7 +67,7 @@ export async function encodeResult(
   endpoint: Endpoint,
   host: UrlHost,
 ): Promise<EncodedResult> {
-  const { separator, opening, closing } = rowForms[endpoint]
+  const { separator, opening, closing } = endpoint === 'cursor' ? rowForms.cursor : rowForms.pipeline
   const rows = new Output()
   let sliceEnd = sliceLength
 
@@ -185,7 +185,7 @@ function addReply(output: Output, reply: Reply): void {
   output.add(`{"type":"ok","response":{"type":"${reply.type}"`)
 
   if (reply.type === 'execute') addResult(output, ',"result":', reply.result)
-  if (reply.type === 'batch') addBatch(output, reply.steps)
+  if (reply.type === 'batch') addBatch(output, ',"result":', reply.steps)
   if (reply.type === 'describe') output.add(`,"result":${reply.description}`)
   if (reply.type === 'get_autocommit') output.add(`,"is_autocommit":${reply.isAutocommit}`)
   output.add('}}')
@@ -197,8 +197,8 @@ function addResult(output: Output, prefix: string, { columns, rows, counts, stat
   output.add(`],${counts},${statistics}}`)
 }
 
-function addBatch(output: Output, steps: readonly StepOutcome[]): void {
-  output.add(',"result":{"step_results":[')
+function addBatch(output: Output, prefix: string, steps: readonly StepOutcome[]): void {
+  output.add(`${prefix}{"step_results":[`)
 
   for (const [at, step] of steps.entries()) {
     const separator = at > 0 ? ',' : ''
@@ -237,6 +237,17 @@ function isReadOnlyForSqlite(sql: string): boolean {
 
   const [, mode] = tokensOf(sql)
   return control.type !== 'begin' || (mode !== 'IMMEDIATE' && mode !== 'EXCLUSIVE')
+}
+
+// Version 1
+
+export function resultBody(reply: Reply): Uint8Array {
+  const output = new Output()
+  if (reply.type === 'execute') addResult(output, '{"result":', reply.result)
+  if (reply.type === 'batch') addBatch(output, '{"result":', reply.steps)
+
+  output.add('}')
+  return output.toBytes()
 }
 
 // Cursors

@@ -10,10 +10,11 @@ import { MessageMemory } from './message-memory.ts'
 import { runRequests } from './pipeline.ts'
 import { quotaOf, quotasFor, type Quota, type Quotas } from './quota.ts'
 import { mayNeedMemory, refusalAfterLoss, refusalOfFutileStatement } from './refusals.ts'
-import type { Endpoint, Message } from './requests.ts'
+import { isVersion1, type Endpoint, type Message } from './requests.ts'
 import { cursorBody, pipelineBody } from './responses.ts'
 import { Statements, type StatementsParts } from './statements.ts'
 import { Stream } from './stream.ts'
+import { guardedRequests, version1Body } from './version-1.ts'
 
 /** The sender of one message. */
 export interface Caller {
@@ -134,7 +135,8 @@ export class Streams {
   }
 
   private async run(message: Message, caller: Caller, memory: MessageMemory): Promise<Answer> {
-    const { endpoint, requests } = message
+    const { endpoint } = message
+    const requests = isVersion1(endpoint) ? guardedRequests(message.requests) : message.requests
     const stream = this.resume(message.baton, caller) ?? this.open(message, caller)
     stream.refusal ??= this.parts.obstacle() ?? refusalOfFutileStatement(message, stream.isForMigration)
 
@@ -153,6 +155,8 @@ export class Streams {
     stream.session.resultLimit = limit
 
     const baton = this.suspend(stream)
+    if (isVersion1(endpoint)) return { body: version1Body(message.requests, replies), isKept: false }
+
     const bodyOf = endpoint === 'cursor' ? cursorBody : pipelineBody
     return { body: bodyOf(baton && encodeBaton(baton), replies), isKept: baton?.place !== undefined }
   }
