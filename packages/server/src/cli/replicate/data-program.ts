@@ -24,7 +24,7 @@ const sqlSettings: readonly Setting[] = [
     parse: rowLimit,
     description: "Maximum number of a query's rows. Default: 1000",
   },
-  { flag: '--timeout', argument: 'time', description: 'How long the member lets a query run. Default: 30s' },
+  { flag: '--timeout', argument: 'time', description: 'How long a query may take. Default: 30s' },
   { flag: '--database', argument: 'file', description: 'Query this SQLite file instead of a cluster' },
   { flag: '--insert-into', argument: 'table', description: 'Print all rows as INSERT statements for this table' },
   {
@@ -35,12 +35,41 @@ const sqlSettings: readonly Setting[] = [
   },
 ]
 
+const urlSettings: readonly Setting[] = [
+  { flag: '--url', argument: 'url', description: "A member's URL or a load balancer's, instead of --endpoints" },
+  {
+    flag: '--http-token-file',
+    argument: 'file',
+    description: 'File with the token for --url. Or set SYNOD_HTTP_TOKEN',
+  },
+  { flag: '--http-token', argument: 'token', description: 'Always refused', environment: false, hidden: true },
+]
+
+/** These flags each name the database. One on the command line overrides the others' variables. */
+const targetFlags = ['database', 'url', 'endpoints'] as const
+
+function withOneTarget(options: SqlOptions, command: Command): SqlOptions {
+  const given = targetFlags.filter((name) => options[name] !== undefined)
+  const typed = given.filter((name) => command.getOptionValueSource(name) === 'cli')
+
+  const [chosen, other] = typed.length > 0 ? typed : given
+  if (chosen === 'database' && other !== undefined)
+    throw new UsageError(`--database queries a local file, and cannot be used with --${other}`)
+  if (other !== undefined)
+    throw new UsageError('name the cluster with either --url or --endpoints, or with only one of their variables')
+
+  const overridden = given.filter((name) => name !== chosen).map((name) => [name, undefined])
+  return { ...options, ...Object.fromEntries(overridden) }
+}
+
 const sqlHelp = `
+In a terminal and without SQL, it starts a shell, which needs --write too.
 A query is linearizable. --write needs synod/libsql, or a sqlite() machine with
 execution: 'leader'. A write that exits with 1 was not applied. One that exits
 with 3 or 130 may have been.
 
 Examples:
+  synod replicate sql --url https://db.example.com --http-token-file token.txt
   synod replicate sql 'SELECT * FROM orders' --endpoints 127.0.0.1:7101
   export SYNOD_ENDPOINTS=127.0.0.1:7101
   synod replicate sql --write --dry-run 'DELETE FROM orders WHERE id = 7'
@@ -86,13 +115,16 @@ export function protectSqlComment(argv: readonly string[]): readonly string[] {
 /** Adds the commands that read, change and move a cluster's data. `common` are the flags for reaching a member. */
 export function addDataCommands(group: Command, common: readonly Setting[], done: Done): void {
   const withOptionalEndpoints = common.map((setting) => ({ ...setting, required: false }))
-  addCommand(group, 'sql', 'Query or change a SQLite database.', [...flagsOnly(sqlSettings), ...withOptionalEndpoints])
-    .argument('[sql]', 'Without this and --file, the SQL is read from standard input')
+  addCommand(group, 'sql', 'Query or change a SQLite database.', [
+    ...flagsOnly(sqlSettings),
+    ...urlSettings,
+    ...withOptionalEndpoints,
+  ])
+    .argument('[sql]', 'Without this and --file, the SQL is read from standard input, or typed into a shell')
     .addHelpText('after', sqlHelp)
     .action(async (text: string | undefined, options: SqlOptions, command: Command) => {
-      if (options.database !== undefined && command.getOptionValueSource('endpoints') === 'cli')
-        throw new UsageError('--database queries a local file, and cannot be used with --endpoints')
-      done(await (await import('./sql-command.ts')).sql(text, options))
+      const chosen = withOneTarget(options, command)
+      done(await (await import('./sql-command.ts')).sql(text, chosen))
     })
 
   addCommand(group, 'get', 'Show the tables and rows of collections.', [...flagsOnly(getSettings), ...common])

@@ -1,7 +1,13 @@
-// `synod replicate sql`: a query of a cluster or of a local file, or a write to a cluster.
+// `synod replicate sql`: a query of a cluster or of a local file, a write to a cluster, or a shell for both.
 
 import { Rejected, Unknown } from 'synod/internal/core'
-import { hasLineHiddenInComment, queryFile } from 'synod/internal/libsql/admin'
+import {
+  hasLineHiddenInComment,
+  queryAtUrl,
+  queryFile,
+  writeAtUrl,
+  type UrlEndpoint,
+} from 'synod/internal/libsql/admin'
 import type { QueryResult, WriteResult } from 'synod/internal/replicate/admin'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { readStandardInput, readText } from '../../base/input.ts'
@@ -12,10 +18,14 @@ import { ProgressLine } from '../../terminal/progress-line.ts'
 import { runUntilCtrlC, withMembers, type AdminOptions } from './admin-session.ts'
 import { callMember, readFromCluster, requireFile, requireSqlite } from './data-calls.ts'
 import { cellJson, cellText, countOf, insertStatements, whyCut, type InsertOptions } from './data-text.ts'
+import { runLongOperation } from './long-operation.ts'
 import { printResult } from './replicate-commands.ts'
 import { checkRowIdentity, factsOf } from './row-identity.ts'
+import { runShell, type ShellTarget } from './sql-shell.ts'
+import { endpointOf, type UrlOptions } from './url-flags.ts'
 
-export interface SqlOptions extends Omit<AdminOptions, 'endpoints'> {
+export interface SqlOptions extends Omit<AdminOptions, 'endpoints'>, UrlOptions {
+  readonly url?: string
   readonly endpoints?: string
   readonly file?: string
   readonly write?: boolean
@@ -29,24 +39,43 @@ export interface SqlOptions extends Omit<AdminOptions, 'endpoints'> {
 
 const defaultLimit = 1000
 const defaultTimeout = '30s'
+/** A longer timer would fire at once. */
+const timerMsMax = 2 ** 31 - 1
 /** The SQL must fit into one request, and its writes into one log entry. */
 const sqlBytesMax = 16 * 2 ** 20
 
 export async function sql(argument: string | undefined, options: SqlOptions): Promise<number> {
-  checkFlags(options)
-  const text = await readSql(argument, options)
+  const isShell = argument === undefined && options.file === undefined && process.stdin.isTTY
+  checkFlags(options, isShell)
 
-  if (options.write === true) await write(text, options)
-  else if (options.insertInto === undefined)
-    printRows(await query(text, options.limit ?? defaultLimit, options), options)
-  else await printInserts(text, options.insertInto, options)
+  if (isShell) await runShell(shellTargetOf(options))
+  else await runOnce(await readSql(argument, options), options)
   return exitCodes.ok
 }
 
-function checkFlags({ write: isWrite, dryRun, onConflict, ...options }: SqlOptions): void {
-  const { limit, timeout, database, insertInto, json } = options
+async function runOnce(text: string, options: SqlOptions): Promise<void> {
+  if (options.write === true) await write(text, options, undefined)
+  else if (options.insertInto === undefined) await printQuery(text, options)
+  else await printInserts(text, options.insertInto, options)
+}
 
-  const queryFlags = { '--limit': limit, '--timeout': timeout, '--database': database, '--insert-into': insertInto }
+function shellTargetOf(options: SqlOptions): ShellTarget {
+  return {
+    mayWrite: options.write === true,
+    rowsOf: async (text) => (await query(text, Number.MAX_SAFE_INTEGER, options)).rows,
+    printQuery: async (text) => printQuery(text, options),
+    write: async (text) => write(text, options, options.limit ?? defaultLimit),
+  }
+}
+
+function checkFlags({ write: isWrite, dryRun, onConflict, ...options }: SqlOptions, isShell: boolean): void {
+  const { limit, timeout, database, insertInto, json } = options
+  if (isShell && insertInto !== undefined)
+    throw new UsageError('--insert-into needs a query: pass it as an argument, with --file, or on standard input')
+
+  // A shell runs queries beside its writes.
+  const limitFlags = isShell ? {} : { '--limit': limit, '--timeout': timeout }
+  const queryFlags = { ...limitFlags, '--database': database, '--insert-into': insertInto }
   const [queryFlag] = Object.entries(queryFlags).find(([, value]) => value !== undefined) ?? []
   if (isWrite === true && queryFlag !== undefined)
     throw new UsageError(`${queryFlag} is for queries, and cannot be used with --write`)
@@ -56,14 +85,12 @@ function checkFlags({ write: isWrite, dryRun, onConflict, ...options }: SqlOptio
   if (insertInto !== undefined && json === true) throw new UsageError('--insert-into prints SQL: remove --json')
   if (database !== undefined && timeout !== undefined)
     throw new UsageError('--timeout is for a cluster: a query of --database runs until Ctrl-C')
-  if (database === undefined && options.endpoints === undefined)
-    throw new UsageError('name a cluster with --endpoints, or a SQLite file to query with --database')
+  if ((database ?? options.url ?? options.endpoints) === undefined)
+    throw new UsageError('name a cluster with --url or --endpoints, or a SQLite file to query with --database')
 }
 
 async function readSql(argument: string | undefined, { file }: SqlOptions): Promise<string> {
   if (argument !== undefined && file !== undefined) throw new UsageError('pass the SQL or --file, but not both')
-  if (argument === undefined && file === undefined && process.stdin.isTTY)
-    throw new UsageError('pass the SQL as an argument, with --file, or on standard input')
 
   const isPiped = (argument ?? file ?? '-') === '-'
   const text = isPiped ? await readStandardInput() : (argument ?? readText(file ?? ''))
@@ -95,7 +122,31 @@ async function query(text: string, limit: number, options: SqlOptions): Promise<
 
   const timeLimit = parseTime(options.timeout ?? defaultTimeout)
   if (timeLimit === 0) throw new UsageError('--timeout must be greater than 0')
+
+  if (options.url !== undefined) return queryUrl(endpointOf(options.url, options), text, limit, timeLimit)
   return (await readFromCluster(clusterOf(options), 'query', { sql: text, limit, timeLimit })) as QueryResult
+}
+
+async function queryUrl(endpoint: UrlEndpoint, text: string, limit: number, timeLimit: number): Promise<QueryResult> {
+  const stillRuns = 'the member may still be running the query'
+
+  return runLongOperation(stillRuns, async ({ signal, step }) => {
+    step('waiting for the result')
+    const stopping = new AbortController()
+    const timer = setTimeout(() => stopping.abort(), Math.min(timeLimit, timerMsMax))
+    signal.addEventListener('abort', () => stopping.abort())
+
+    try {
+      return await queryAtUrl(endpoint, text, limit, stopping.signal)
+    } catch (cause) {
+      if (!(cause instanceof Rejected || cause instanceof Unknown)) throw cause
+
+      const timedOut = `no result after ${timeLimit} ms, and ${stillRuns}: simplify it, or raise --timeout`
+      throw new CommandError(stopping.signal.aborted ? timedOut : cause.message, exitCodes.failed, { cause })
+    } finally {
+      clearTimeout(timer)
+    }
+  })
 }
 
 /** Ctrl-C is not caught, because only the end of the process stops the query. */
@@ -111,6 +162,10 @@ async function queryLocalFile(file: string, text: string, limit: number): Promis
   } finally {
     progress.end()
   }
+}
+
+async function printQuery(text: string, options: SqlOptions): Promise<void> {
+  printRows(await query(text, options.limit ?? defaultLimit, options), options)
 }
 
 function printRows(result: QueryResult, { json }: SqlOptions): void {
@@ -149,23 +204,47 @@ async function printInserts(text: string, tableName: string, options: SqlOptions
 const unknownOutcome =
   'the statements may have been applied, or may still be: check with a query before you repeat them'
 
-async function write(text: string, options: SqlOptions): Promise<void> {
+/** With `rowLimit`, the SQL for a URL may have queries too. */
+async function write(text: string, options: SqlOptions, rowLimit: number | undefined): Promise<void> {
   const isDryRun = options.dryRun === true
+  const result = await sendWrite(text, options, rowLimit)
 
-  const result = await withMembers(clusterOf(options), async (members) =>
-    runUntilCtrlC(members, isDryRun ? 'nothing was written' : unknownOutcome, async ({ step }) => {
-      // The request goes to one member, and is never repeated. Another member could not tell it from a new one.
-      const [member] = members
-      step(`waiting for member ${member.status.member}`)
-      return callMember(member, 'write', { sql: text, isDryRun }).catch((error) => explainFailure(error, isDryRun))
-    }),
-  )
   // If printing fails now, the exit code must not say that nothing was applied.
   reader.hasWrittenToCluster = !isDryRun
 
-  const { statements, changes, indirectChanges, foreignKeys } = result as WriteResult
+  const { statements, changes, indirectChanges, foreignKeys, queries = [] } = result
+  for (const rows of queries) printRows(rows, options)
+
   const fields = { statements, changes, indirectChanges, foreignKeys, dryRun: isDryRun }
-  printResult(options, fields, summaryOf(result as WriteResult, isDryRun))
+  printResult(options, fields, summaryOf(result, isDryRun))
+}
+
+/** The request goes to one member, and is never repeated. Another member could not tell it from a new one. */
+async function sendWrite(
+  text: string,
+  options: SqlOptions,
+  rowLimit: number | undefined,
+): Promise<WriteResult & { readonly queries?: readonly QueryResult[] }> {
+  const isDryRun = options.dryRun === true
+  const request = { sql: text, isDryRun }
+  const afterCtrlC = isDryRun ? 'nothing was written' : unknownOutcome
+  const explain = (error: unknown): never => explainFailure(error, isDryRun)
+
+  if (options.url !== undefined) {
+    const endpoint = endpointOf(options.url, options)
+    return runLongOperation(afterCtrlC, async ({ signal, step }) => {
+      step('waiting for the write')
+      return writeAtUrl(endpoint, { ...request, rowLimit }, signal).catch(explain)
+    })
+  }
+
+  return withMembers(clusterOf(options), async (members) =>
+    runUntilCtrlC(members, afterCtrlC, async ({ step }) => {
+      const [member] = members
+      step(`waiting for member ${member.status.member}`)
+      return (await callMember(member, 'write', request).catch(explain)) as WriteResult
+    }),
+  )
 }
 
 function summaryOf({ changes, indirectChanges, foreignKeys }: WriteResult, isDryRun: boolean): string {

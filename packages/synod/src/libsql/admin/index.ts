@@ -1,5 +1,5 @@
 /**
- * What the `synod` command needs to work with SQLite files.
+ * What the `synod` command needs to work with SQLite files, and with a member's URL.
  *
  * @module
  */
@@ -12,3 +12,6 @@ export { createPlainFile, extractDatabase } from '../../sqlite/transfer/export.t
 export { backupFromDirectory, repairFromPeers } from '../offline.ts'
 export { importFile, type FileImport } from './import-file.ts'
 export { machineForReplay } from './replay-machine.ts'
+export { TypedSql, type TypedAction } from './typed-sql.ts'
+export type { UrlEndpoint } from './url-endpoint.ts'
+export { queryAtUrl, writeAtUrl } from './url-sql.ts'

@@ -107,15 +107,19 @@ function outcomeOf(child: ChildProcess, request: SupervisedJob): Promise<Process
   })
 }
 
-/** Throws unless the SQL is one statement that only reads. */
 function jobOf(path: string, script: string, limit: number): QueryJob {
+  return { path: resolvePath(path), extensions: [], sql: onlyQueryIn(script), limit, bytesMax: rowBytesMax }
+}
+
+/** Throws unless the SQL is one statement that only reads. */
+export function onlyQueryIn(script: string): string {
   const statements = splitStatements(script)
   for (const statement of statements) checkReadOnly(statement)
 
   const [sql] = statements
   if (sql === undefined) throw new Error('the SQL contains no statement')
   if (statements.length > 1) throw new Error(`the SQL contains ${statements.length} queries: run one at a time`)
-  return { path: resolvePath(path), extensions: [], sql, limit, bytesMax: rowBytesMax }
+  return sql
 }
 
 function checkReadOnly(sql: string): void {

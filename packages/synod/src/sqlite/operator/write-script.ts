@@ -22,6 +22,14 @@ export interface ScriptTarget {
   finish(): Eventual<void>
 }
 
+/** What to do about a violation that `PRAGMA foreign_key_check` has found. */
+export const violationAdvice = 'correct the statements or the rows'
+
+/** The same for one after a statement that `ScriptPlan.expectsKeys`. */
+export const expectedKeysAdvice: string =
+  'foreign keys are off for all statements, although this one expects them. Run a DELETE or an UPDATE that needs ' +
+  'them in a call of its own. To accept the violation, keep them off from the first statement to the last'
+
 /** Returns the first row of a query in the transaction. */
 type SelectRow = (sql: string, values?: readonly SqlValue[]) => Eventual<readonly SqlValue[] | undefined>
 
@@ -106,7 +114,7 @@ class ScriptRun {
     // Nobody would see the rows of this pragma, so a violation fails the script.
     const pragma = pragmaOf(statement)
     if (pragma?.name === 'foreign_key_check' && selectRow !== undefined)
-      return refuseViolation(selectRow, pragma.value, 'correct the statements or the rows')
+      return refuseViolation(selectRow, pragma.value, violationAdvice)
 
     const tokens = [...scanTokens(sql)]
     const verb = verbOf(tokens)
@@ -139,10 +147,7 @@ class ScriptRun {
     const { expectsKeys } = this.plan
     if (expectsKeys === undefined || selectRow === undefined) return undefined
 
-    const advice =
-      'foreign keys are off for all statements, although this one expects them. Run a DELETE or an UPDATE that needs ' +
-      'them in a call of its own. To accept the violation, keep them off from the first statement to the last'
-    return inPlace(expectsKeys, () => refuseViolation(selectRow, undefined, advice))
+    return inPlace(expectsKeys, () => refuseViolation(selectRow, undefined, expectedKeysAdvice))
   }
 
   private conclude(): Eventual<WriteResult> {

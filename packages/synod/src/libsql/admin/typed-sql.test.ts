@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest'
+import { TypedSql } from './typed-sql.ts'
+
+/** Returns what the shell does for these lines, each as its type and its text. */
+function actionsFor(lines: string, mayWrite = true): string[] {
+  const typed = new TypedSql(mayWrite)
+  const actions = lines.split('\n').flatMap((line) => typed.addLine(line).flatMap((sql) => typed.take(sql) ?? []))
+  return actions.map((action) => `${action.type}: ${'sql' in action ? action.sql : action.text}`)
+}
+
+test.for([
+  "SELECT 'a;\nb';",
+  "SELECT 'it''s;\n';",
+  'SELECT 1 -- ;\n+ 2;',
+  'SELECT 1 /* ;\n; */;',
+  'CREATE TRIGGER t AFTER INSERT ON a BEGIN\nSELECT CASE WHEN 1 THEN 2 END;\nEND;',
+])('%j is one statement', (sql) => {
+  expect(actionsFor(`-- first\n\n${sql}`).map((action) => action.replace(/^\w+: /, ''))).toEqual([sql])
+})
+
+test.for([
+  ['BEGIN;\nDELETE FROM a;\nDELETE FROM b;', []],
+  ['BEGIN;\nDELETE FROM a;\nDELETE FROM b;\nEND;', ['write: DELETE FROM a;\nDELETE FROM b;']],
+  ['BEGIN;\nDELETE FROM a;\nROLLBACK;', ['note: nothing was written']],
+  ['SAVEPOINT s;\nDELETE FROM a;\nROLLBACK TO s;\nRELEASE s;', ['write: SAVEPOINT s;\nDELETE FROM a;\nROLLBACK TO s;']],
+  ['DELETE FROM a;\nROLLBACK;', ['write: DELETE FROM a;', 'refusal: no transaction is open']],
+  ['PRAGMA foreign_keys = 0;\nBEGIN;\nDROP TABLE a;\nCOMMIT;', ['write: PRAGMA foreign_keys = OFF;\nDROP TABLE a;']],
+  ['PRAGMA foreign_keys = 0;\nPRAGMA foreign_keys = 1;\nDROP TABLE a;', ['write: DROP TABLE a;']],
+] as const)('%j is sent as %j', ([lines, actions]) => {
+  expect(actionsFor(lines)).toEqual(actions)
+})
+
+test('without permission to write, only queries are sent', () => {
+  const actions = actionsFor('SELECT 1;\nPRAGMA user_version = 1;\nBEGIN;\nDELETE FROM a;\nCOMMIT;', false)
+
+  expect(actions.map((action) => action.split(':')[0])).toEqual(['query', 'refusal', 'refusal', 'refusal', 'refusal'])
+})

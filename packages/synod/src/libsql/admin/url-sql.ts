@@ -1,0 +1,178 @@
+/**
+ * The queries and writes of `synod replicate sql --url`. They follow the rules of sqlite/operator, but as steps of one
+ * batch, because the URL runs no code of the command's.
+ *
+ * @module
+ */
+import { messageOf } from '../../core/index.ts'
+import type { QueryResult, WriteResult } from '../../replicate/admin/sql-access.ts'
+import { kindOf, verbOf } from '../../sqlite/interactive/statement-kind.ts'
+import { onlyQueryIn } from '../../sqlite/operator/query.ts'
+import {
+  planOf,
+  pragmaOf,
+  withPlace,
+  type ScriptPlan,
+  type ScriptStatement,
+} from '../../sqlite/operator/script-plan.ts'
+import { checkStatement } from '../../sqlite/operator/write-checks.ts'
+import { expectedKeysAdvice, violationAdvice } from '../../sqlite/operator/write-script.ts'
+import { outerTokensOf, scanTokens } from '../../sqlite/statements/sql-tokens.ts'
+import { rejected, runSteps, StepFailed, type StepResult, type UrlEndpoint } from './url-endpoint.ts'
+
+/** Throws `Rejected` or `Unknown`. */
+export async function queryAtUrl(
+  endpoint: UrlEndpoint,
+  script: string,
+  limit: number,
+  signal: AbortSignal,
+): Promise<QueryResult> {
+  const query = rejecting(() => withLimit(onlyQueryIn(script), limit))
+
+  // A query can write too, as one with FTS4's `optimize` does.
+  const results = await runSteps(endpoint, ['PRAGMA query_only = 1', query], signal).catch((error: unknown) => {
+    throw error instanceof StepFailed ? rejected(error.message) : error
+  })
+  return limited(results[1], limit)
+}
+
+function rejecting<Result>(check: () => Result): Result {
+  try {
+    return check()
+  } catch (error) {
+    throw rejected(messageOf(error))
+  }
+}
+
+/** Asks for one more row than the limit, which shows whether there are more. Some statements cannot take a LIMIT. */
+function withLimit(sql: string, limit: number): string {
+  const tokens = [...outerTokensOf(sql)].filter(({ word }) => word !== ';')
+  const lastClause = tokens.findLast(({ word }) => ['SELECT', 'VALUES', 'LIMIT'].includes(word))
+
+  const takesLimit = kindOf(verbOf(tokens)) === 'query' && lastClause?.word === 'SELECT'
+  return takesLimit ? `${sql.slice(0, tokens.at(-1)?.end)} LIMIT ${limit + 1}` : sql
+}
+
+function limited(result: StepResult | undefined, limit: number): QueryResult {
+  const { columns = [], rows = [] } = result ?? {}
+  return { columns, rows: rows.slice(0, limit), cutBy: rows.length > limit ? 'limit' : null }
+}
+
+export interface UrlWrite {
+  readonly sql: string
+  readonly isDryRun: boolean
+  /** If this is set, the script may have queries, and each returns up to this many rows. */
+  readonly rowLimit: number | undefined
+}
+
+export interface UrlWriteResult extends WriteResult {
+  readonly queries: readonly QueryResult[]
+}
+
+interface Step {
+  readonly sql: string
+  /** `counters` follows each statement of a dry run. `setting` reports whether foreign keys are on. */
+  readonly role: 'statement' | 'query' | 'violations' | 'counters' | 'setting' | 'control'
+  /** The script's statement that an error must name. */
+  readonly source?: ScriptStatement
+}
+
+/** Runs a script as one transaction. Throws `Rejected` or `Unknown`. */
+export async function writeAtUrl(endpoint: UrlEndpoint, write: UrlWrite, signal: AbortSignal): Promise<UrlWriteResult> {
+  const plan = rejecting(() => planOf(write.sql))
+  const steps = rejecting(() => stepsOf(plan, write))
+
+  const statements = steps.map(({ sql }) => sql)
+  const results = await runSteps(endpoint, statements, signal).catch((error: unknown) => {
+    throw error instanceof StepFailed ? rejected(explain(error, steps[error.step])) : error
+  })
+  return { statements: plan.statements.length, ...totalsOf(steps, results, write.rowLimit ?? 0) }
+}
+
+function stepsOf({ statements, keysOff, expectsKeys }: ScriptPlan, { isDryRun, rowLimit }: UrlWrite): Step[] {
+  const steps: Step[] = []
+  if (keysOff !== undefined) steps.push({ sql: 'PRAGMA foreign_keys = OFF', role: 'control' })
+  steps.push({ sql: 'PRAGMA foreign_keys', role: 'setting' }, { sql: 'BEGIN IMMEDIATE', role: 'control' })
+
+  for (const statement of statements) {
+    steps.push(stepOf(statement, rowLimit))
+    if (isDryRun) steps.push({ sql: 'SELECT total_changes(), changes()', role: 'counters' })
+  }
+
+  if (expectsKeys !== undefined) steps.push(violationCheck(expectsKeys, undefined, expectedKeysAdvice))
+  steps.push({ sql: isDryRun ? 'ROLLBACK' : 'COMMIT', role: 'control' })
+  return steps
+}
+
+function stepOf(source: ScriptStatement, rowLimit: number | undefined): Step {
+  const { sql } = source
+  const pragma = pragmaOf(source)
+  if (pragma?.name === 'foreign_key_check') return violationCheck(source, pragma.value, violationAdvice)
+
+  const tokens = [...scanTokens(sql)]
+  const isQuery = rowLimit !== undefined && kindOf(verbOf(tokens)) === 'query'
+  try {
+    if (isQuery) return { sql: withLimit(onlyQueryIn(sql), rowLimit), role: 'query', source }
+
+    checkStatement(sql, tokens)
+    return { sql, role: 'statement', source }
+  } catch (error) {
+    throw withPlace(error, source)
+  }
+}
+
+/** Only an error stops a batch, and RAISE needs a trigger. So the message becomes a JSON path, which SQLite refuses. */
+function violationCheck(source: ScriptStatement, table: string | undefined, advice: string): Step {
+  const problem = `'a row of ' || "table" || ' would refer to a row that ' || parent || ${quoted(` lacks: ${advice}`)}`
+  const violations = `pragma_foreign_key_check${table === undefined ? '' : `(${quoted(table)})`}`
+  return { sql: `SELECT json_extract('{}', ${problem}) FROM ${violations} LIMIT 1`, role: 'violations', source }
+}
+
+function quoted(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`
+}
+
+function explain({ message }: StepFailed, step: Step | undefined): string {
+  const violation = step?.role === 'violations' ? /'(a row of .*)'/s.exec(message)?.[1] : undefined
+  const problem = violation?.replaceAll("''", "'") ?? message
+  return step?.source === undefined ? problem : messageOf(withPlace(new Error(problem), step.source))
+}
+
+function totalsOf(
+  steps: readonly Step[],
+  results: readonly StepResult[],
+  rowLimit: number,
+): Omit<UrlWriteResult, 'statements'> {
+  const queries: QueryResult[] = []
+  let hasForeignKeys = true
+  let changes = 0
+  let indirectChanges = 0
+  let totalChanges = 0
+  let verb: string | undefined
+
+  for (const [at, { sql, role }] of steps.entries()) {
+    const result = results[at]
+    const [first = 0, second = 0] = result?.rows[0] ?? []
+
+    if (role === 'setting') hasForeignKeys = first !== 0
+    if (role === 'query') queries.push(limited(result, rowLimit))
+
+    if (role !== 'counters') {
+      verb = verbOf(outerTokensOf(sql))
+      if (kindOf(verb) === 'write') changes += result?.changes ?? 0
+      continue
+    }
+
+    // See `countIndirectChanges` in write-script.ts.
+    const added = Number(first) - totalChanges
+    totalChanges = Number(first)
+    if (added > 0 && (kindOf(verb) === 'write' || verb === 'DROP')) indirectChanges += added - Number(second)
+  }
+
+  return {
+    queries,
+    changes,
+    ...(indirectChanges > 0 && { indirectChanges }),
+    ...(!hasForeignKeys && { foreignKeys: false }),
+  }
+}
