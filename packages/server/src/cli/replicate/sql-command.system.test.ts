@@ -201,7 +201,7 @@ test.for([
   [['--dry-run', 'DELETE FROM notes'], '--dry-run needs --write'],
   [['--write', '--limit=1', 'DELETE FROM notes'], '--limit is for queries'],
   [['--write', '--database=x.db', 'DELETE FROM notes'], '--database is for queries'],
-  [['SELECT 1'], 'name a cluster with --endpoints'],
+  [['SELECT 1'], 'name a cluster with --url or --endpoints'],
   [['--database=x.db', '--file=x.sql', 'SELECT 1'], 'but not both'],
   [['--database=x.db', '--file=missing.sql'], 'missing.sql cannot be read'],
   [['--database=missing.db', 'SELECT 1'], 'missing.db does not exist'],

@@ -47,7 +47,7 @@ test.runIf(canUse('script'))('a transaction takes no lock while it is typed, and
   const { type, leave } = await startShell(url, newFolder(), '--write')
   const ids = async (): Promise<unknown[]> => (await client.execute('SELECT id FROM users')).rows.map(({ id }) => id)
 
-  await type('BEGIN;\r')
+  await type('SELECT missing; BEGIN;\r')
   expect(await type('INSERT INTO users\r')).toMatch(/\.\.\.> $/)
   expect(await type('VALUES (3); SELECT count(*) AS n FROM users;\r')).toMatch(/begin> $/)
   await client.execute('INSERT INTO users VALUES (4)')

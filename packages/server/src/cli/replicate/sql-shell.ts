@@ -15,6 +15,8 @@ export interface ShellTarget {
   write(sql: string): Promise<void>
 }
 
+type Outcome = 'ended' | 'interrupted'
+
 const help = `End each statement with a semicolon. The statements from BEGIN to COMMIT are
 sent together, so their results and errors appear only after the COMMIT.
 Ctrl-C discards an unfinished statement, or else the open transaction.
@@ -35,21 +37,30 @@ export async function runShell(target: ShellTarget): Promise<void> {
   const editor = new LineEditor()
 
   try {
-    for (
-      let input = await editor.read(promptOf(typed));
-      input.type !== 'end';
-      input = await editor.read(promptOf(typed))
-    ) {
-      if (input.type === 'cancel') cancel(typed, input.hadText)
-      else if (!typed.isInStatement && /^\s*\.(?:quit|exit)[\s;]*$/.test(input.line)) break
-      else if ((await runLine(input.line, typed, target)) === 'interrupted') editor.discardTypeAhead()
-    }
+    await readAndRun(editor, typed, target)
   } finally {
     editor.close()
   }
 
   if (typed.isInTransaction) printWarning('the transaction has no COMMIT: nothing of it was written')
   else if (typed.isInStatement) printWarning('the last statement has no semicolon, and has not run')
+}
+
+async function readAndRun(editor: LineEditor, typed: TypedSql, target: ShellTarget): Promise<void> {
+  for (;;) {
+    const input = await editor.read(promptOf(typed))
+    if (input.type === 'end') return
+    if (input.type === 'cancel') {
+      cancel(typed, input.hadText)
+      continue
+    }
+
+    const quits = !typed.isInStatement && /^\s*\.(?:quit|exit)[\s;]*$/.test(input.line)
+    if (quits) return
+
+    const outcome = await runLine(input.line, typed, target)
+    if (outcome === 'interrupted') editor.discardTypeAhead()
+  }
 }
 
 function promptOf({ isInStatement, isInTransaction }: TypedSql): string {
@@ -65,17 +76,27 @@ function cancel(typed: TypedSql, hadText: boolean): void {
   if (wasInTransaction && !typed.isInTransaction) printLine('the transaction is discarded: nothing was written')
 }
 
-/** After a statement that fails, the rest of its line does not run. */
-async function runLine(line: string, typed: TypedSql, target: ShellTarget): Promise<'interrupted' | undefined> {
+/** A failure does not stop the later statements. If it skipped a BEGIN, the next lines would be committed one by one. */
+async function runLine(line: string, typed: TypedSql, target: ShellTarget): Promise<Outcome> {
+  if (!typed.isInStatement && line.trimStart().startsWith('.')) return reported(runDotCommand(line, target))
+
+  for (const sql of typed.addLine(line)) {
+    const outcome = await reported(perform(typed.take(sql), target))
+    if (outcome === 'interrupted') return outcome
+  }
+  return 'ended'
+}
+
+/** Prints the error of a statement or a command, if it has one. */
+async function reported(running: Promise<void>): Promise<Outcome> {
   try {
-    if (!typed.isInStatement && line.trimStart().startsWith('.')) await runDotCommand(line, target)
-    else for (const sql of typed.addLine(line)) await perform(typed.take(sql), target)
-    return undefined
+    await running
+    return 'ended'
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
 
     printError(`error: ${error.message}`)
-    return error.exitCode === exitCodes.interrupted ? 'interrupted' : undefined
+    return error.exitCode === exitCodes.interrupted ? 'interrupted' : 'ended'
   }
 }
 

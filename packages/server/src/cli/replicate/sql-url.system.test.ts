@@ -1,6 +1,9 @@
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { createServer, type RequestListener } from 'node:http'
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { newFolder } from '../../../test/fixtures/connect/certificate-holder.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { runCommandInProcess, type Ended } from '../../../test/fixtures/processes.ts'
 import { rowsOf, servedBlog, urlToken } from '../../../test/fixtures/replicate/sql-cluster.ts'
@@ -13,8 +16,9 @@ const rebuild = `CREATE TABLE new_users (id INTEGER PRIMARY KEY); INSERT INTO ne
   DROP TABLE users; ALTER TABLE new_users RENAME TO users;`
 
 function commandAt(url: string, token = urlToken): (...args: string[]) => Promise<Ended> {
-  return async (...args) =>
-    runCommandInProcess(['replicate', 'sql', '--url', url, ...args], { SYNOD_HTTP_TOKEN: token })
+  const file = join(newFolder(), 'token.txt')
+  writeFileSync(file, `${token}\n`)
+  return async (...args) => runCommandInProcess(['replicate', 'sql', '--url', url, '--http-token-file', file, ...args])
 }
 
 async function serveWith(listener: RequestListener): Promise<string> {

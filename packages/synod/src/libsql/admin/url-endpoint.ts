@@ -57,7 +57,9 @@ interface HranaBatch {
   readonly step_errors: readonly (HranaError | null)[]
 }
 
-interface HranaPipeline {
+/** It has `results` with the status 200, and otherwise a `message`. */
+interface HranaResponse {
+  readonly message?: string
   readonly results?: readonly { readonly error?: HranaError; readonly response?: { readonly result?: HranaBatch } }[]
 }
 
@@ -75,7 +77,7 @@ export async function runSteps(
   const requests = [{ type: 'batch', batch: { steps: [...steps, rollback] } }, { type: 'close' }]
 
   const body = await post(endpoint, JSON.stringify({ requests }), signal)
-  const [first] = jsonIn<HranaPipeline>(body)?.results ?? []
+  const [first] = jsonIn(body)?.results ?? []
   if (first?.error !== undefined) throw unknown(first.error.message)
 
   const batch = first?.response?.result
@@ -104,9 +106,9 @@ function unknown(message: string): Unknown {
 }
 
 /** Returns undefined for any other text, such as a proxy's error page. */
-function jsonIn<Shape>(body: string): Shape | undefined {
+function jsonIn(body: string): HranaResponse | undefined {
   try {
-    return JSON.parse(body) as Shape
+    return JSON.parse(body) as HranaResponse
   } catch {
     return undefined
   }
@@ -117,7 +119,7 @@ async function post(endpoint: UrlEndpoint, message: string, signal: AbortSignal)
   const { status, body } = await exchange(endpoint, message, signal)
   if (status === 200) return body
 
-  const reason = jsonIn<Partial<HranaError>>(body)?.message ?? 'check the URL, and the proxy if there is one'
+  const reason = jsonIn(body)?.message ?? 'check the URL, and the proxy if there is one'
   const advice = status === 401 ? '\nPass the token in --http-token-file or SYNOD_HTTP_TOKEN' : ''
   const problem = `${endpoint.url.href} has responded with the status ${status}: ${reason}${advice}`
   throw status >= 300 && status < 500 ? rejected(problem) : unknown(problem)

@@ -64,24 +64,24 @@ const awkwardDatabase = `
 /** Returns every value in a form that shows its type and its exact bytes. */
 function contentsOf(file: string): Record<string, unknown> {
   using db = new DatabaseSync(file)
-  const all = (sql: string): unknown[] => db.prepare(sql).all()
+  const all = (sql: string): unknown[][] => db.prepare(sql).all().map(Object.values)
+  const namesIn = (sql: string): string[] => all(sql).map(([name]) => String(name))
+
+  // Not every build of SQLite has that table.
+  const objects = "sqlite_master WHERE name <> 'sqlite_stat4'"
+  const definition = "rtrim(replace(sql, '-- a comment', ''), char(32, 10))"
   const contents: Record<string, unknown> = {
-    schema: all(
-      "SELECT type, name, rtrim(replace(sql, '-- a comment', ''), char(32, 10)) FROM sqlite_master ORDER BY 2",
-    ),
+    schema: all(`SELECT name, type, ${definition} FROM ${objects} ORDER BY name`),
     version: all('PRAGMA user_version'),
     rowids: all('SELECT rowid FROM child UNION ALL SELECT oid FROM shadowed'),
     found: all("SELECT rowid FROM words('some') UNION ALL SELECT id FROM boxes WHERE low < 5"),
   }
 
-  const tables = db.prepare("SELECT name FROM sqlite_master WHERE type = 'table' AND name <> 'sqlite_stat4'").all()
-  for (const { name } of tables) {
-    const columns = db.prepare('SELECT name FROM pragma_table_info(?)').all(String(name))
-    const exact = columns.map(({ name: v }) => `typeof(${v}), iif(typeof(${v}) = 'real', ${v}, hex(${v}))`)
-    contents[String(name)] = JSON.stringify(all(`SELECT ${exact} FROM "${String(name).replaceAll('"', '""')}"`))
+  for (const table of namesIn(`SELECT name FROM ${objects} AND type = 'table'`)) {
+    const columns = namesIn(`SELECT name FROM pragma_table_info('${table}')`)
+    const exact = columns.map((name) => `typeof(${name}), iif(typeof(${name}) = 'real', ${name}, hex(${name}))`)
+    contents[table] = JSON.stringify(all(`SELECT ${exact.join(', ')} FROM [${table}]`))
   }
-
-  contents['schema'] = (contents['schema'] as { name: string }[]).filter(({ name }) => name !== 'sqlite_stat4')
   return contents
 }
 

@@ -57,8 +57,8 @@ export async function layoutOf(table: string, reader: DumpReader): Promise<Table
   const alias = columns[aliasAt]
   if (alias !== undefined) return { name, columns, key: [{ at: aliasAt, term: alias, isDescending: false }] }
 
-  const taken = fields.map(([column]) => foldCase(String(column)))
-  const rowid = ['rowid', '_rowid_', 'oid'].find((candidate) => !taken.includes(candidate))
+  const taken = new Set(fields.map(([column]) => foldCase(String(column))))
+  const rowid = ['rowid', '_rowid_', 'oid'].find((candidate) => !taken.has(candidate))
   if (rowid === undefined)
     throw new LibsqlError(`the columns of ${table} hide its rowid: rename its column oid`, 'NOT_SUPPORTED')
   return { name, columns: [rowid, ...columns], key: [{ at: 0, term: rowid, isDescending: false }] }
