@@ -6,7 +6,8 @@ const chunkLength = 2 ** 16
 /** The compiler's library is that of Node.js 20, which cannot run `synod/libsql`. */
 type Transferable = ArrayBuffer & { transfer(length: number): ArrayBuffer }
 
-function free(chunk: Uint8Array): void {
+/** Frees a buffer at once, and so empties all of its views. */
+export function free(chunk: Uint8Array): void {
   const buffer = chunk.buffer as Transferable
   buffer.transfer(0)
 }

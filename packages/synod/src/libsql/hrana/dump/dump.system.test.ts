@@ -52,6 +52,9 @@ const awkwardDatabase = `
   ${numbers(3000)} INSERT INTO keyed
     SELECT substr('aBAb', n % 4 + 1, 1), iif(n % 3, n % 7, CAST(X'ff' AS TEXT) || n % 2), n / 3.0, n FROM numbers;
 
+  CREATE TABLE long_keys (k PRIMARY KEY) WITHOUT ROWID;
+  ${numbers(6)} INSERT INTO long_keys SELECT iif(n % 2, n || hex(zeroblob(200000)), zeroblob(400000 + n)) FROM numbers;
+
   CREATE VIRTUAL TABLE words USING fts5 (body, content = ''); INSERT INTO words (rowid, body) VALUES (3, 'some words');
   CREATE VIRTUAL TABLE boxes USING rtree (id, low, high); INSERT INTO boxes VALUES (1, 2, 3);
   CREATE INDEX by_parent ON child (parent) WHERE parent > 0;

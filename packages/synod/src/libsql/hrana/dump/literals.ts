@@ -5,7 +5,7 @@
  */
 import type { SqlValue } from '../../../sqlite/database.ts'
 
-/** A text that is not valid UTF-8, and so does not fit into a string. */
+/** A text that is kept as bytes, because it is very long, or is not valid UTF-8. */
 export interface RawText {
   readonly bytes: Uint8Array
 }
@@ -17,7 +17,7 @@ export function isRawText(value: StoredValue): value is RawText {
 }
 
 /** A longer value is written in pieces, so that it is never copied as a whole. */
-const pieceLength = 2 ** 15
+const pieceBytes = 2 ** 15
 
 /**
  * The control characters other than tab and line feed. SQLite's shell ends a line at NUL and drops a carriage return
@@ -31,10 +31,10 @@ export function literalOf(value: StoredValue): string | Iterable<string> {
   if (typeof value === 'bigint') return String(value)
   if (typeof value === 'number') return realLiteral(value)
 
-  if (isRawText(value)) return enclosed("CAST(X'", value.bytes, hexOf, "' AS TEXT)")
-  if (typeof value !== 'string') return enclosed("X'", value, hexOf, "'")
-  if (controlCharacter.test(value)) return enclosed("CAST(X'", value, hexOf, "' AS TEXT)")
-  return enclosed("'", value, (piece) => piece.replaceAll("'", "''"), "'")
+  if (isRawText(value)) return inHex("CAST(X'", value.bytes, "' AS TEXT)")
+  if (typeof value !== 'string') return inHex("X'", value, "'")
+  if (controlCharacter.test(value)) return literalOf({ bytes: Buffer.from(value) })
+  return `'${value.replaceAll("'", "''")}'`
 }
 
 function realLiteral(value: number): string {
@@ -51,34 +51,16 @@ function realLiteral(value: number): string {
   return exponent === undefined ? fraction : `${fraction}e${exponent}`
 }
 
-function hexOf(piece: string | Uint8Array): string {
-  return Buffer.from(piece).toString('hex')
+function inHex(opening: string, bytes: Uint8Array, closing: string): string | Iterable<string> {
+  return bytes.length <= pieceBytes ? opening + hexOf(bytes) + closing : inPieces(opening, bytes, closing)
 }
 
-function enclosed<Value extends string | Uint8Array>(
-  opening: string,
-  value: Value,
-  encode: (piece: Value) => string,
-  closing: string,
-): string | Iterable<string> {
-  return value.length <= pieceLength ? opening + encode(value) + closing : inPieces(opening, value, encode, closing)
-}
-
-function* inPieces<Value extends string | Uint8Array>(
-  opening: string,
-  value: Value,
-  encode: (piece: Value) => string,
-  closing: string,
-): Generator<string> {
+function* inPieces(opening: string, bytes: Uint8Array, closing: string): Generator<string> {
   yield opening
-
-  for (let start = 0; start < value.length;) {
-    const last = start + pieceLength - 1
-    const splitsPair = typeof value === 'string' && (value.codePointAt(last) ?? 0) > 0xffff
-    const end = last + (splitsPair ? 2 : 1)
-
-    yield encode(value.slice(start, end) as Value)
-    start = end
-  }
+  for (let start = 0; start < bytes.length; start += pieceBytes) yield hexOf(bytes.subarray(start, start + pieceBytes))
   yield closing
+}
+
+function hexOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex')
 }

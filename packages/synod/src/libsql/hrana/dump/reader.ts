@@ -8,9 +8,13 @@ import { statementWithoutValues } from '../../client/statement.ts'
 import type { SqlSource } from '../../source.ts'
 import type { Budget, Share } from '../budget.ts'
 import { costPerBlob, costPerResultByte } from '../limits.ts'
+import { free } from '../output.ts'
 import type { Quota } from '../quota.ts'
 
 export type Rows = SqlResult['rows']
+
+/** A blob of this size has a buffer of its own. */
+const largeBlobBytes = 2 ** 18
 
 /** The share of the budget that a dump has, unless one row needs more. */
 export const usualShareBytes: number = 2 ** 22
@@ -23,8 +27,8 @@ export interface Page {
 }
 
 /**
- * Runs the queries of one dump in a read transaction. Each query replaces the dump's share of the budget, so the rows of
- * the one before must have been sent.
+ * Runs the queries of one dump in a read transaction. Each query replaces the dump's share of the budget, and so ends the
+ * life of the page before it.
  */
 export class DumpReader {
   private readonly session = new SqlSession()
@@ -32,6 +36,8 @@ export class DumpReader {
   private readonly budget: Budget
   private readonly share: Share
   private readonly valueBytesMax: number
+  /** The rows that the share stands for. */
+  private latestRows: Rows = []
   private isClosed = false
 
   constructor(source: SqlSource, { budget, limits }: Quota) {
@@ -41,8 +47,8 @@ export class DumpReader {
     this.budget = budget
     this.share = budget.newShare()
 
-    // A text may be selected in hexadecimal, which doubles it.
-    this.valueBytesMax = Math.min(2 * limits.valueBytes, sqliteValueBytesMax)
+    // A scan may add one byte to a value.
+    this.valueBytesMax = Math.min(limits.valueBytes + 1, sqliteValueBytesMax)
   }
 
   async begin(): Promise<void> {
@@ -50,9 +56,10 @@ export class DumpReader {
     if (outcome.type === 'failure') throw new SqlError(outcome)
   }
 
-  /** Returns a query's rows, whatever share they need. */
+  /** For a query of the schema, whose rows have no blobs, and stay valid. */
   async all(sql: string, values: readonly SqlValue[] = []): Promise<Rows> {
-    return (await this.wholePage(sql, values)).rows
+    const { rows } = await this.wholePage(sql, values)
+    return [...rows]
   }
 
   /** Like `page`, but it waits for a larger share until the rows fit. */
@@ -65,6 +72,7 @@ export class DumpReader {
   }
 
   async page(sql: string, values: readonly SqlValue[], shareBytes: number = usualShareBytes): Promise<Page> {
+    this.freeLatestRows()
     if (!this.isClosed) await this.budget.claim(this.share, shareBytes)
     if (this.isClosed) throw clientClosedError()
 
@@ -76,9 +84,18 @@ export class DumpReader {
     this.session.resultLimit = { valueBytesMax: this.valueBytesMax, check }
 
     const outcome = await this.connection.execute({ sql, values, control: undefined })
-    if (outcome.type === 'result') return { rows: outcome.rows, cost }
-    if (cost > shareBytes) return { rows: undefined, cost }
-    throw new SqlError(outcome)
+    if (outcome.type === 'failure' && cost > shareBytes) return { rows: undefined, cost }
+    if (outcome.type === 'failure') throw new SqlError(outcome)
+
+    this.latestRows = outcome.rows
+    return { rows: outcome.rows, cost }
+  }
+
+  /** A suspended generator may still refer to them, and would keep them while the dump waits without a share. */
+  private freeLatestRows(): void {
+    const rows = (this.latestRows as Rows[number][]).splice(0)
+
+    for (const value of rows.flat()) if (ArrayBuffer.isView(value) && value.length > largeBlobBytes) free(value)
   }
 
   /** Ends the transaction, and fails a query that is waiting. */

@@ -104,22 +104,23 @@ async function* insertsFor(table: string, reader: DumpReader): Script {
   for await (const rows of new TableScan(layout, reader).pages()) yield insertsOf(layout, rows)
 }
 
-function* insertsOf({ name, columns }: TableLayout, rows: readonly StoredRow[]): Generator<string> {
+function* insertsOf({ name, columns }: TableLayout, rows: Iterable<StoredRow>): Generator<string> {
   const head = `INSERT INTO ${name}(${columns.join(',')}) VALUES\n`
   let length = 0
 
-  for (const [at, row] of rows.entries()) {
+  for (const row of rows) {
     yield length === 0 ? head : ',\n'
 
     for (const text of tupleOf(row)) {
       length += text.length
       yield text
     }
-    if (length < insertLength && at < rows.length - 1) continue
+    if (length < insertLength) continue
 
     yield ';\n'
     length = 0
   }
+  if (length > 0) yield ';\n'
 }
 
 /** Yields one text, unless a value is long. */

@@ -9,6 +9,12 @@ export type StoredRow = readonly StoredValue[]
 /** Node.js puts this in place of bytes that are not UTF-8. */
 const replacementCharacter = '\uFFFD'
 
+/** A longer text is never made a string, because its copies would stay in two heaps until they are collected. */
+const stringBytesMax = 2 ** 18
+
+/** If values are selected as bytes, the first byte tells a text from a blob. */
+const textTag = 't'
+
 /** The rows of a page should take this much memory. Later rows may then be larger, and still fit into the share. */
 const pageCost = usualShareBytes / 4
 
@@ -22,8 +28,8 @@ export class TableScan {
   private rowsPerPage = 100
   /** The key of the last row so far. It is empty at first. */
   private lastKey: StoredRow = []
-  /** Whether texts are selected in hexadecimal. That is slower, and so waits for a text that a string may not keep. */
-  private readsHex = false
+  /** Whether texts are selected as bytes. That is slower, and so begins only at a text for which a string will not do. */
+  private readsBytes = false
 
   constructor(layout: TableLayout, reader: DumpReader) {
     this.layout = layout
@@ -34,22 +40,29 @@ export class TableScan {
    * The parts of a key may have different directions, so no single comparison selects the rows after it. For the key
    * (a, b), this first reads those with the same a and a later b, and then those with a later a.
    */
-  async *pages(): AsyncGenerator<readonly StoredRow[]> {
+  async *pages(): AsyncGenerator<Iterable<StoredRow>> {
     const { key } = this.layout
 
     for (let equalParts = 0; equalParts >= 0;) {
       const { rows, isFull } = await this.nextPage(equalParts)
       equalParts = isFull ? key.length - 1 : equalParts - 1
 
-      const last = rows.at(-1)
-      if (last === undefined) continue
+      if (rows.length === 0) continue
 
-      this.lastKey = key.map(({ at }) => last[at] ?? null)
-      yield rows
+      this.lastKey = key.map(({ at }) => copyOf(this.storedValueOf(rows.at(-1)?.[at] ?? null)))
+      yield this.storedRowsOf(rows)
     }
   }
 
-  private async nextPage(equalParts: number): Promise<{ rows: readonly StoredRow[]; isFull: boolean }> {
+  private *storedRowsOf(rows: Rows): Generator<StoredRow> {
+    for (const row of rows) yield row.map((value) => this.storedValueOf(value))
+  }
+
+  private storedValueOf(value: SqlValue): StoredValue {
+    return this.readsBytes ? withoutTag(value) : value
+  }
+
+  private async nextPage(equalParts: number): Promise<{ rows: Rows; isFull: boolean }> {
     const { reader } = this
 
     for (;;) {
@@ -63,14 +76,14 @@ export class TableScan {
         this.rowsPerPage = Math.ceil(limit / 16)
         continue
       }
-      if (!this.readsHex && mayHaveChangedText(rows)) {
-        this.readsHex = true
+      if (!this.readsBytes && mayHaveChangedText(rows)) {
+        this.readsBytes = true
         continue
       }
 
       const isFull = rows.length === limit
       if (isFull) this.rowsPerPage = Math.min(4 * limit, Math.ceil((limit * pageCost) / cost))
-      return { rows: this.readsHex ? rows.map((row) => row.map(fromHex)) : rows, isFull }
+      return { rows, isFull }
     }
   }
 
@@ -95,11 +108,13 @@ export class TableScan {
   }
 
   private selectionOf(column: string): string {
-    const isText = `typeof(${column}) = 'text'`
-    if (this.readsHex) return `CASE WHEN ${isText} THEN hex(${column}) ELSE ${column} END`
+    const tagged = (tag: string): string => `CAST('${tag}' || ${column} AS BLOB)`
+    if (this.readsBytes)
+      return `CASE typeof(${column}) WHEN 'text' THEN ${tagged(textTag)} WHEN 'blob' THEN ${tagged('b')} ELSE ${column} END`
 
     // Some versions of Node.js end a text at its first NUL.
-    return `CASE WHEN ${isText} AND instr(${column}, char(0)) THEN '${replacementCharacter}' ELSE ${column} END`
+    const needsBytes = `octet_length(${column}) > ${stringBytesMax} OR instr(${column}, char(0))`
+    return `CASE WHEN typeof(${column}) = 'text' AND (${needsBytes}) THEN '${replacementCharacter}' ELSE ${column} END`
   }
 }
 
@@ -107,9 +122,16 @@ function mayHaveChangedText(rows: Rows): boolean {
   return rows.some((row) => row.some((value) => typeof value === 'string' && value.includes(replacementCharacter)))
 }
 
-function fromHex(value: SqlValue): StoredValue {
-  if (typeof value !== 'string') return value
+function withoutTag(value: SqlValue): StoredValue {
+  if (!ArrayBuffer.isView(value)) return value
 
-  const bytes = Buffer.from(value, 'hex')
-  return isUtf8(bytes) ? bytes.toString() : { bytes: new Uint8Array(bytes) }
+  const bytes = value.subarray(1)
+  if (value[0] !== textTag.charCodeAt(0)) return bytes
+  return bytes.length <= stringBytesMax && isUtf8(bytes) ? Buffer.from(bytes).toString() : { bytes }
+}
+
+/** A key must outlast its page, whose bytes the reader frees. */
+function copyOf(value: StoredValue): StoredValue {
+  if (isRawText(value)) return { bytes: value.bytes.slice() }
+  return ArrayBuffer.isView(value) ? value.slice() : value
 }
