@@ -32,8 +32,8 @@ export class PageDraft implements Draft {
 
   /** Returns the oldest of the session's transactions that are open or in flight. */
   firstChangeOf(session: SqlSession): PageChange | undefined {
-    for (const { change } of this.runs) if (change?.statesAtStart.has(session) === true) return change
-    return this.current?.statesAtStart.has(session) === true ? this.current : undefined
+    for (const { change } of this.runs) if (change?.contexts.has(session) === true) return change
+    return this.current?.contexts.has(session) === true ? this.current : undefined
   }
 
   /** Counts the pending commits in which other sessions have a part. */

@@ -97,6 +97,20 @@ test('a client continues from the attempts that are applied, even if it has made
   ])
 })
 
+test('a query does not see the counters of a later transaction that was rolled back', () => {
+  const { maker } = new PagePair()
+  const session = new SqlSession()
+  const rolledBack = contextOf(session)
+  const change = maker.begin()
+  rowsOf(maker.enter(() => change.execute('INSERT INTO t VALUES (1)', [], rolledBack)))
+  maker.rollBack()
+  maker.propose('INSERT INTO t VALUES (2)', contextOf(session))
+
+  const rows = maker.select(selectCounters, { ...contextOf(session), next: { transaction: rolledBack } })
+
+  expect(rows).toEqual([[0n, 0n, 0n]])
+})
+
 test('the counters of a pending commit reach neither a query nor a read transaction', () => {
   const { maker } = new PagePair()
   const session = sessionWith(2n, 5n)
