@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { column, open } from '../../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, open } from '../../../test/fixtures/libsql/members.ts'
 import { archivedThrough } from '../../../test/fixtures/replicate/archived.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { backupFromDirectory, restoreFromBackup } from '../../api/libsql.ts'
@@ -75,6 +75,15 @@ test('a directory that was filled without the archive is checked at its first st
   await expect(open(restored).member).rejects.toThrow('has newer writes')
   await expect(open(imported).member).rejects.toThrow('--accept-loss')
   expect(await column(open(accepted), 'SELECT v FROM t')).toEqual([0])
+})
+
+test('a member with peers is checked at its first start too', async () => {
+  const { config, backup } = await stoppedService()
+  const { a } = await clusterOf('a', 'b', 'c')
+
+  await restoreFromBackup(a, backup)
+
+  await expect(open({ ...a, archive: config.archive }).member).rejects.toThrow('has newer writes')
 })
 
 test('a member is not checked again once it has run', async () => {

@@ -38,12 +38,17 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
   const hadMember = hasMember(data)
   if (hadMember) reportIgnoredRestore(archive, `${data} already has data`, waits.log)
 
+  // This cannot wait for `beforeFounding`, which the lobby does not call for a directory that has data.
+  if (archive !== undefined && awaitsArchiveCheck(data)) {
+    const { checkFilledDirectory } = await import('./start-over.ts')
+    await failingWithCode('archive', waits.signal, async () => checkFilledDirectory(data, archive, waits))
+  }
+
   /** Returns whether the directory has its data now. Throws if the archive forbids the start. */
   const consultArchive = async (foundingMark?: FoundingMark): Promise<boolean> => {
     if (archive === undefined) return hasMember(data)
 
-    const { checkFilledDirectory, startOverArchive } = await import('./start-over.ts')
-    if (awaitsArchiveCheck(data)) await checkFilledDirectory(data, archive, waits)
+    const { startOverArchive } = await import('./start-over.ts')
     return hasMember(data) || startOverArchive(options, archive, waits, foundingMark)
   }
 
