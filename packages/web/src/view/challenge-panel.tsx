@@ -30,6 +30,7 @@ export function ChallengePanel(props: FreePlayProps & { readonly challenge: Chal
     // The pressed button is about to disappear. Move the keyboard focus to the panel, so that the focus is not lost.
     panel.current?.focus({ preventScroll: true })
     change(() => session.restartChallenge(withSolution))
+    scrollToPicture()
   }
 
   return (
@@ -71,11 +72,13 @@ function Solution({ session, player, change }: FreePlayProps): JSX.Element {
   const { record, goalTime = record.now } = player
   const lines = [...(session.origin.solution ?? []), { at: goalTime, text: 'See the result' }]
 
-  const goTo = (at: number): void =>
+  const goTo = (at: number): void => {
     change(() => {
       player.isPlaying = false
       return player.goTo(at)
     })
+    scrollToPicture()
+  }
 
   return (
     <ol class="solution" aria-label="Solution">
@@ -88,4 +91,9 @@ function Solution({ session, player, change }: FreePlayProps): JSX.Element {
       ))}
     </ol>
   )
+}
+
+/** While a solution is shown, the picture is at the top of the page. On a phone, this panel is then below it. */
+function scrollToPicture(): void {
+  scrollTo(0, 0)
 }

@@ -391,6 +391,21 @@ test('neither the last page nor “Show me” finishes a lesson', async () => {
   await page.getByText(`0 of ${lessons.length} lessons finished`).waitFor()
 })
 
+test('on a short phone, the picture is in view after “Show me”, and after a click on a move', async () => {
+  const page = await open('#s=a-leader-is-lost&challenge', { ...phone, height: 664 })
+  const isPictureInView = `(() => {
+    const { top, bottom } = document.querySelector('.picture').getBoundingClientRect()
+    return top >= 0 && bottom <= document.querySelector('footer').getBoundingClientRect().top
+  })()`
+
+  await page.getByRole('button', { name: 'Show me' }).click()
+  await page.locator('.solution').waitFor()
+  await expect.poll(() => page.evaluate(isPictureInView)).toBe(true)
+
+  await page.getByRole('button', { name: 'See the result' }).click()
+  await expect.poll(() => page.evaluate(isPictureInView)).toBe(true)
+})
+
 test('the moves in a challenge survive Back, Copy link and a reload, and the focus is not lost', async () => {
   const page = await open('#s=a-leader-is-lost&challenge')
   const moved = page.getByRole('heading', { name: 'a freezes' })

@@ -3,8 +3,8 @@ import { paymentText } from '../../lenses/parts/blockchain.ts'
 import { lookAt } from '../../recording/recording.ts'
 import { Ring } from '../../view/ring.tsx'
 import { across, columnMin, down, rowMin, type Geometry } from './geometry.ts'
-import { hasConflict, heightsToShow, layOut, treeAt, type Placed, type Tree } from './tree.ts'
-import type { Picture, PictureProps } from '../picture.ts'
+import { hasConflict, heightsToShow, layOut, treeAt, type Placed, type Tree, type TreeBlock } from './tree.ts'
+import { matches, type Picture, type PictureProps } from '../picture.ts'
 import { MemberTable } from './member-table.tsx'
 import './chain.css'
 import './panel.css'
@@ -90,14 +90,16 @@ interface FittedTree {
   readonly geometry: Geometry
 }
 
-function fitToScreen(tree: Tree, { record, width, height }: PictureProps, hasPanel: boolean): FittedTree {
+function fitToScreen(tree: Tree, { record, scene, width, height }: PictureProps, hasPanel: boolean): FittedTree {
   const isWide = width >= 600
   const isTall = isWide && height >= 640
   // On a phone, the tree gets the height that the panel or the table leaves.
   const phoneTreeHeight = height - (hasPanel ? panelHeight : headingsHeight + memberRow * record.members.length)
 
   const fittingCount = Math.floor(isWide ? width / columnMin : phoneTreeHeight / rowMin)
-  const blockHeights = heightsToShow(tree, Math.max(4, fittingCount))
+  const blocks = [...tree.values()]
+  const highlighted = (scene?.focus ?? []).map((focus) => blocks.filter((block) => matches(focus, namesOf(block))))
+  const blockHeights = heightsToShow(tree, Math.max(4, fittingCount), highlighted)
   const placed = layOut(tree, blockHeights)
 
   const stepCount = blockHeights.length
@@ -109,6 +111,12 @@ function fitToScreen(tree: Tree, { record, width, height }: PictureProps, hasPan
     : down(width, phoneTreeHeight, stepCount, laneCount)
 
   return { isWide, isTall, blockHeights, placed, geometry }
+}
+
+/** The names by which a lesson can highlight a block. */
+function namesOf({ height, producer, status, payments }: TreeBlock): string[] {
+  const paymentNames = payments.flatMap(({ to }) => ['payment', `to-${to}`])
+  return [`block-${height}`, `by-${producer}`, status, ...paymentNames]
 }
 
 /** Whether blocks are left out between this one and its nearest shown ancestor. */
@@ -145,7 +153,6 @@ function Block({ record, at, part, placed: { block, step, lane }, tree, geometry
   const { height: blockHeight, producer, detail, payments, status, mark, tips } = block
   const { x, y } = geometry.corner(step, lane)
   const [payment] = payments
-  const paymentNames = payments.flatMap(({ to }) => ['payment', `to-${to}`])
 
   // A screen reader gets the status in words. Each protocol has its own for firm and open, such as "confirmed".
   const { firm, open } = record.lens.table
@@ -153,10 +160,7 @@ function Block({ record, at, part, placed: { block, step, lane }, tree, geometry
 
   return (
     <div class="block-place" style={{ left: x, top: y, ...geometry.block }}>
-      <div
-        class={`block is-${status} ${part(`block-${blockHeight}`, `by-${producer}`, status, ...paymentNames)}`}
-        title={payments.map(paymentText).join(', ')}
-      >
+      <div class={`block is-${status} ${part(...namesOf(block))}`} title={payments.map(paymentText).join(', ')}>
         <b>{blockHeight === 0 ? 'genesis' : `by ${producer}`}</b>
         {blockHeight > 0 && <span class="block-detail">{detail}</span>}
         {payment !== undefined && (

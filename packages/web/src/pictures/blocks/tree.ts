@@ -83,11 +83,21 @@ function addChain(tree: Tree, id: NodeId, { blocks, height, decided, marks, with
   }
 }
 
-/** Chooses at most `count` heights to draw, in ascending order. The most interesting blocks get their heights first. */
-export function heightsToShow(tree: Tree, count: number): readonly number[] {
+/**
+ * Chooses at most `count` heights to draw, in ascending order. The most interesting blocks get their heights first.
+ * `highlighted` has the blocks of each highlight of a lesson's step.
+ */
+export function heightsToShow(
+  tree: Tree,
+  count: number,
+  highlighted: readonly (readonly TreeBlock[])[],
+): readonly number[] {
   const newestFirst = [...tree.values()].toSorted((a, b) => b.height - a.height)
   const topHeight = newestFirst[0]?.height ?? 0
   const inChains = newestFirst.filter(({ status }) => status !== 'discarded')
+
+  // A highlight may cover a whole branch. Its newest block is enough to show it, and leaves space for the tips.
+  const newestHighlighted = highlighted.flatMap((blocks) => newestFirst.find((block) => blocks.includes(block)) ?? [])
 
   const tipBlocks = inChains.filter(({ tips }) => tips.length > 0)
 
@@ -107,6 +117,7 @@ export function heightsToShow(tree: Tree, count: number): readonly number[] {
   const marked = inChains.filter(({ mark }) => mark !== undefined)
 
   const byPriority = [
+    ...newestHighlighted,
     ...tipBlocks,
     ...forksWithParents,
     ...recentPayments,
