@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { choose, present, type Invariant, type NodeId } from 'synod'
@@ -103,4 +103,34 @@ test('lowest-leader: after the faults end, all processes follow one leader', asy
     violation: null,
     situations: { 'two leaders at once': expect.any(Number) },
   })
+})
+
+test('dolev-strong: the default seeds pass', async () => {
+  const { code, stdout } = await simulate('dolev-strong.ts', '--jobs', '1')
+
+  expect(stdout).toContain('No violation in 100 runs.')
+  expect(code).toBe(0)
+})
+
+test.each([
+  { mistake: "does not check a chain's length", method: 'isValid(chain) { return super.isValid(chain, 1) }' },
+  {
+    mistake: 'forwards only one value',
+    method: 'send(state) { return super.send({ ...state, relay: state.relay.slice(0, 1) }) }',
+  },
+])('dolev-strong: the default seeds find a version that $mistake', async ({ method }) => {
+  const folder = temporaryFolder()
+  const file = join(folder, 'mistaken.mjs')
+  writeFileSync(
+    file,
+    `import { describeDolevStrong, DolevStrong } from '${import.meta.resolve('./dolev-strong.ts')}'
+    export const subject = describeDolevStrong(class extends DolevStrong { ${method} })`,
+  )
+
+  const flags = ['--seeds', '100', '--jobs', '1', '--artefact', join(folder, 'run.json')]
+  const { code, stdout } = await runCommandInProcess(['simulate', file, ...flags])
+
+  expect(code).toBe(1)
+  expect(stdout).toMatch(/a: ?late|a=late/)
+  expect(stdout).toMatch(/decided "(red|green|blue)"/)
 })

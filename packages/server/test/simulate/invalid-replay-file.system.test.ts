@@ -66,8 +66,14 @@ const invalidEdits: { name: string; find: string | RegExp; replacement: string; 
   {
     name: 'an unknown message fate',
     find: '"deviations":[]',
+    replacement: '"deviations":[{"link":"a>b","frame":1,"fate":"eaten"}]',
+    message: /deviations\[0\]\.fate: expected one of lost, late, doubled, damaged/,
+  },
+  {
+    name: 'a late message without its delay',
+    find: '"deviations":[]',
     replacement: '"deviations":[{"link":"a>b","frame":1,"fate":"late"}]',
-    message: /deviations\[0\]\.fate: expected one of lost, doubled, damaged/,
+    message: /deviations\[0\]\.by is missing/,
   },
   {
     name: 'a null violation',

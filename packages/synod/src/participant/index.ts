@@ -1,5 +1,5 @@
 /** Hosts a protocol that has no state machine or clients, with the member's journal, timers and disk identity. */
-export { admitAll } from './admission.ts'
+export { admitAll, type Admission } from './admission.ts'
 export { DirectoryAdmission } from './directory-admission.ts'
 export { signerFeature } from './joiner-handshakes.ts'
 export { Joiners, joinerTickInterval } from './joiners.ts'

@@ -108,10 +108,11 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
   /** Tells a new machine's links about their deviations. The links did not exist yet when the run began. */
   private installDeviations(id: NodeId): void {
     const { world } = this
-    for (const { link, frame, fate } of this.deviations) {
+    for (const deviation of this.deviations) {
+      const { link } = deviation
       // A link is named `from>to`.
       const involvesNode = link.split('>').includes(id)
-      if (involvesNode && world.hasLink(link)) world.link(link).planned.set(frame, fate)
+      if (involvesNode && world.hasLink(link)) world.link(link).plan(deviation)
     }
   }
 }

@@ -17,6 +17,14 @@ export interface Check {
 }
 
 /**
+ * Returns a check's name as it is shown to people. Replay files and `--json` keep the labels IC1 and IC2 from "The
+ * Byzantine Generals Problem", which mean nothing to a reader without that paper.
+ */
+export function checkTitle(name: string): string {
+  return name.replace(/^IC1:/, 'agreement:').replace(/^IC2:/, 'validity:')
+}
+
+/**
  * Declares a check. Do this at the start of every run, even if the plan gives the check nothing to do, so that a series
  * of runs can name the checks that were never in force.
  */

@@ -9,7 +9,7 @@ const smallBytes = 64
  */
 export class Copies {
   /** The buffer that is being filled. */
-  private sharedBuffer = new Uint8Array(sharedBufferBytes)
+  private sharedBuffer = new Uint8Array(0)
   /** How many bytes at the start of `sharedBuffer` are taken. */
   private used = 0
 
@@ -44,8 +44,10 @@ export class Copies {
     const needsOwnBuffer = length > sharedBufferBytes / 8
     if (needsOwnBuffer) return new Uint8Array(length)
 
-    if (this.used + length > sharedBufferBytes) {
-      this.sharedBuffer = new Uint8Array(sharedBufferBytes)
+    if (this.used + length > this.sharedBuffer.length) {
+      // The buffers start small, because a short run makes few copies.
+      const size = Math.min(sharedBufferBytes, 4 * Math.max(length, this.sharedBuffer.length))
+      this.sharedBuffer = new Uint8Array(size)
       this.used = 0
     }
 

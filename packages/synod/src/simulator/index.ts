@@ -4,7 +4,7 @@
  *
  * @module
  */
-export { declareCheck, type Check, type CheckContext } from './check.ts'
+export { checkTitle, declareCheck, type Check, type CheckContext } from './check.ts'
 export { agreement, consensusInvariants, integrity, validity } from './described/consensus-invariants.ts'
 export { describeProtocol, descriptionOf } from './described/describe-protocol.ts'
 export { drawInput, invariantsOf } from './described/protocol-description.ts'
@@ -37,7 +37,7 @@ export { moments, roles } from './plan/strikes.ts'
 export type { Moment, Step, Strike } from './plan/strikes.ts'
 export type { ThemeName } from './plan/themes.ts'
 export type { CurrentRoles, StrikeTarget } from './strikes/strike-target.ts'
-export { jsonCodec, jsonCommand, jsonOf } from './described/json-codec.ts'
+export { jsonCodec, jsonCommand, jsonOf, textOf } from './described/json-codec.ts'
 export type { ParticipantEnvironment, Responds } from '../participant/index.ts'
 export type { SimulatedParticipant as Participant } from './described/simulated-participant.ts'
 export { callInput } from './described/observed-participant.ts'
@@ -48,6 +48,7 @@ export type { AdminOperation, ClientOperation, Json, Plan } from './plan/plan.ts
 export { beginRun, simulate } from './run.ts'
 export type { Outcome, Violation } from './outcome.ts'
 export type { Run, RunObserver, RunOptions } from './run.ts'
+export { searchShortRun, type ShortRun } from './short-runs/short-run.ts'
 export { shrink, sizeOf } from './plan/shrink.ts'
 export type { Shrunk, ShrinkOptions } from './plan/shrink.ts'
 export { roundTripWithProgress } from './slow-links.ts'

@@ -214,15 +214,16 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.isOver = this.violation !== undefined
   }
 
-  /** Subscribes to the world's events, and tells its links which single messages to lose, duplicate or corrupt. */
+  /** Subscribes to the world's events, and tells its links which single messages to lose, delay, duplicate or corrupt. */
   private connectToWorld(): void {
     const { world, plan, observer } = this
     world.onEvent = (node) => this.checkAfterEvent(node)
     if (observer.sent !== undefined) world.onSent = (frame) => observer.sent?.(frame)
     world.onDeviation = (deviation) => this.deviations.push(deviation)
 
-    for (const { link, frame, fate } of plan.deviations)
-      if (world.hasLink(link)) world.link(link).planned.set(frame, fate)
+    for (const deviation of plan.deviations) {
+      if (world.hasLink(deviation.link)) world.link(deviation.link).plan(deviation)
+    }
   }
 
   /** Creates what carries out the plan's strikes, the faults that events trigger. Returns undefined if it has none. */
@@ -348,6 +349,8 @@ export class Run<Simulated extends SimulatedNode, Node> {
       subjectRun,
       isAdminPending: () => administrator.isWaiting,
       patience: plan.patience,
+      mayLoseMessages: plan.reliableLinks !== true,
+      mayCrash: this.subject.faults?.includes('crash') ?? true,
       advance: (duration, done) => this.runUntil(world.now + duration, done),
       check: this.progressCheck,
       onHeal: (remove) => this.pendingHeals.push(remove),

@@ -1,4 +1,5 @@
 import type { Milliseconds } from '../core/index.ts'
+import { checkTitle } from './check.ts'
 import {
   adminOperationText,
   bottleneckText,
@@ -45,7 +46,7 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
     log: (at, id, _level, message, fields) => events.push({ at, text: `${id} ${logText(message, fields)}` }),
   })
   if (violation === undefined) events.push({ at: endTime, text: 'no violation' })
-  else events.push({ at: violation.at, text: `"${violation.invariant}" is violated: ${violation.message}` })
+  else events.push({ at: violation.at, text: `"${checkTitle(violation.invariant)}" is violated: ${violation.message}` })
 
   // These parts of the plan have no time, so they are listed before the timeline.
   const conditions = [

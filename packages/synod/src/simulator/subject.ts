@@ -37,6 +37,8 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   readonly durable: boolean
   /** Limits the faults to the types that the protocol tolerates. Default: all types. */
   readonly faults?: readonly FaultType[]
+  /** @internal Whether the protocol assumes that no message is lost. See `Plan.reliableLinks`. Default: false. */
+  readonly reliableLinks?: boolean
   /** Returns how many nodes in a cluster of this size may be _frail_: they lose synced data, or are lost for good. */
   readonly frail: (nodes: number) => number
   /**

@@ -139,6 +139,7 @@ function drawOrdinaryPlan<Simulated extends SimulatedNode, Node>(
     nodes,
     settings: fastFailoverSettings ?? settings,
     ...drawTimes(draws, nodes, subject.pace),
+    ...(subject.reliableLinks === true && { reliableLinks: true }),
     operations: byTime([
       ...drawOperations(subject, draws, nodes, duration, outline.load),
       ...drawClientOfAddedNodes(subject, draws, addedNodes, duration),
@@ -146,7 +147,7 @@ function drawOrdinaryPlan<Simulated extends SimulatedNode, Node>(
     faults: byTime(faults.filter(({ type }) => isWanted(type) && toleratedTypes.includes(type))),
     ...(drawnStrikes !== undefined && without !== 'all' && { strikes: strikesWithout(drawnStrikes.strikes, without) }),
     errands,
-    // A deviation is a fault of one single message. Only the shrinking of a failed plan adds any.
+    // A deviation is a fault of one single message. Only short runs and shrunk plans have any.
     deviations: [],
     ...(hasBottlenecks && { bottlenecks: drawBottlenecks(draws, nodes, bottleneckOptions) }),
     duration,
@@ -179,7 +180,7 @@ function drawOutline<Simulated extends SimulatedNode, Node>(
 ): Outline {
   const stream = draws.for('swarm: the cluster')
   const size = options.nodes ?? pick(stream, theme?.sizes ?? subject.sizes)
-  const nodes = Array.from({ length: size }, (_, i) => nodeNames[i] ?? `n${i}`)
+  const nodes = nodesOf(size)
 
   if (theme !== undefined) {
     const drawnDuration = Math.round(subject.pace * theme.paces * between(stream, 1, 1.5))
@@ -196,6 +197,11 @@ function drawOutline<Simulated extends SimulatedNode, Node>(
   // Strikes need a cluster that works most of the time, so their runs have few other faults.
   const typeProbability = withStrikes ? pick(stream, [0, 0.05, 0.15]) : 0.4
   return { nodes, duration, withStrikes, theme, load: options.load, typeProbability }
+}
+
+/** Returns the names of the nodes in a cluster of this size. */
+export function nodesOf(size: number): NodeId[] {
+  return Array.from({ length: size }, (_, i) => nodeNames[i] ?? `n${i}`)
 }
 
 function hasThemes<Simulated extends SimulatedNode, Node>(

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact'
+import { checkTitle } from 'synod/internal/simulator'
 import type { Recorded } from '../recording/recording.ts'
 import { rulesOff } from '../recording/rule-switch.ts'
 import { sourceLink } from '../session/link.ts'
@@ -51,7 +52,7 @@ export function Banners({ record, at, omitted }: BannersProps): JSX.Element {
         <p class="violation">
           {isViolated && (
             <span>
-              <b>Invariant violated:</b> {violation.invariant}
+              <b>Invariant violated:</b> {checkTitle(violation.invariant)}
             </span>
           )}{' '}
           {damage !== undefined && (

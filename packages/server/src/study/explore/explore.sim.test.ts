@@ -42,7 +42,9 @@ test('Dolev-Strong with one round too few gives a counterexample to agreement', 
   const { code, stdout } = await explore('dolev-strong', '--rounds', '1', '--artefact', replayFile)
 
   expect(code).toBe(1)
-  expect(stdout).toContain('Violated: IC1: all honest nodes decide the same\n  b decides the default, and d decides 1')
+  expect(stdout).toContain(
+    'Violated: agreement: all honest nodes decide the same\n  b decides the default, and d decides 1',
+  )
   expect(stdout).toContain('4  round 1: d hears 1 (signed a)')
 })
 

@@ -1,4 +1,5 @@
 import { replay, type Explorable, type Exploration } from 'synod/internal/explorer'
+import { checkTitle } from 'synod/internal/simulator'
 import { exitCodes, UsageError } from '../../base/exit.ts'
 import { printJson, printLine } from '../../terminal/output.ts'
 import { invocation, quoted } from '../../base/shell.ts'
@@ -100,6 +101,8 @@ function printReplay({ model, property, start, path }: Exploration, result: Repl
 
   printLine(`\nFinal state:\n${readable(state ?? '')}\n`)
   printLine(
-    violation === undefined ? `No longer violated: ${property}` : `Violated: ${property}\n  ${readable(violation)}`,
+    violation === undefined
+      ? `No longer violated: ${checkTitle(property)}`
+      : `Violated: ${checkTitle(property)}\n  ${readable(violation)}`,
   )
 }

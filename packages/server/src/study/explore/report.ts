@@ -1,6 +1,6 @@
 import { collisionBound } from 'synod/internal/explorer'
 import type { Chosen, Explorable, Finding, SearchReport, Space } from 'synod/internal/explorer'
-import { counted } from 'synod/internal/simulator'
+import { checkTitle, counted } from 'synod/internal/simulator'
 import { printLine } from '../../terminal/output.ts'
 import { goalText } from '../goal-text.ts'
 import { pathLines, readable } from './readable.ts'
@@ -104,7 +104,9 @@ function unexploredStatesText(report: SearchReport): string {
 function printViolation({ property, text, start, path }: Finding): void {
   // A model may have several initial states, numbered from 0. The usual one, 0, is not worth mentioning.
   const from = start.number === 0 ? '' : `, from initial state ${start.number}`
-  printLine(`\nViolated: ${property}\n  ${readable(text)}\nCounterexample (${counted(path.length, 'event')}${from}):`)
+  printLine(
+    `\nViolated: ${checkTitle(property)}\n  ${readable(text)}\nCounterexample (${counted(path.length, 'event')}${from}):`,
+  )
   if (start.number > 0) printLine(readable(start.state))
   for (const line of pathLines(path)) printLine(line)
 }

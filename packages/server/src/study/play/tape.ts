@@ -1,5 +1,5 @@
 import { crc32, isInstance, Malformed, openFrame, type NodeId } from 'synod/internal/core'
-import { beginRun, jsonCodec, jsonOf, type Decision, type Plan, type Subject } from 'synod/internal/simulator'
+import { beginRun, jsonCodec, jsonOf, textOf, type Decision, type Plan, type Subject } from 'synod/internal/simulator'
 import type { Tape, TapedMessage, TapedNode } from './tape-format.ts'
 
 /**
@@ -107,7 +107,9 @@ export function nodeText(visible: VisibleNode): string {
 function visiblePart({ state, decided = [] }: VisibleNode): TapedNode {
   return {
     state,
-    decided: decided.map(({ command }) => (command === undefined ? 'no-op' : (jsonOf(command) ?? 'bytes'))),
+    decided: decided.map(({ command }) =>
+      command === undefined ? 'no-op' : (jsonOf(command) ?? textOf(command) ?? 'bytes'),
+    ),
   }
 }
 

@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs'
-import { counted } from 'synod/internal/simulator'
+import { checkTitle, counted } from 'synod/internal/simulator'
 import { checkWritable } from '../../terminal/check-writable.ts'
 import type { Interruption } from '../../terminal/interruption.ts'
 import { ProgressLine } from '../../terminal/progress-line.ts'
@@ -86,7 +86,7 @@ async function runSeedsAndSaveFailure(
     // There is nothing to shrink if all seeds have passed, or if the failed one crashed its thread and left no result.
     if (failedSeed?.result === undefined) return { coverage, info, finding: failedSeed, saved: undefined }
 
-    progress.say(`seed ${failedSeed.seed} fails: ${failedSeed.result.violation?.invariant}`)
+    progress.say(`seed ${failedSeed.seed} fails: ${checkTitle(failedSeed.result.violation?.invariant ?? '')}`)
     const file = options.artefact ?? `./synod-${protocol.name}-${failedSeed.seed}.json`
     const saved = await saveFailure(failedSeed, file, protocol, threads, progress, interruption)
     return { coverage, info, finding: failedSeed, saved }

@@ -1,8 +1,10 @@
-import { drawPlan, shrink, simulate, valueText } from 'synod/internal/simulator'
+import { descriptionOf, drawPlan, searchShortRun, shrink, simulate, valueText } from 'synod/internal/simulator'
 import type {
   Outcome,
+  ParticipantNode,
   Plan,
   RunOptions,
+  ShortRun,
   ShrinkOptions,
   Shrunk,
   SimulatedNode,
@@ -40,6 +42,8 @@ export interface Protocol {
   readonly contestChecks: readonly string[]
   /** Generates the plan of a seed, which describes a whole run. */
   draw(seed: number, options: SwarmOptions): Plan
+  /** Only for a user's described protocol: simulates one of a seed's short runs, which count from 1. */
+  readonly searchShortRun?: (seed: number, number: number, options: Pick<RunOptions, 'beat'>) => ShortRun
   run(plan: Plan, options?: ProtocolRunOptions): Played
   /** Removes events from a failing plan. Returns undefined if the plan does not violate the invariant. */
   shrink(plan: Plan, invariant: string, options: ShrinkOptions): Shrunk | undefined
@@ -69,11 +73,20 @@ export const protocols: readonly Protocol[] = ownSubjects.map(({ subject, settin
 export async function findProtocol(argument: string): Promise<Protocol> {
   if (!isFile(argument)) return protocolNamed(argument)
 
-  const subject = await subjectOfFile(argument)
-  return {
-    ...protocolOf(subject, { argument, settings: undefined, describe: valueText }),
+  return userProtocolOf(await subjectOfFile(argument), argument)
+}
+
+/** Makes a `Protocol` from the subject that a user's file exports. */
+export function userProtocolOf(subject: Subject, file: string): Protocol {
+  const protocol: Protocol = {
+    ...protocolOf(subject, { argument: file, settings: undefined, describe: valueText }),
     record: (plan) => recordTape(subject, plan, recordingBytesMax),
   }
+  // The file may also export a subject that was built by hand.
+  if (descriptionOf(subject) === undefined) return protocol
+
+  const described = subject as unknown as Subject<SimulatedNode, ParticipantNode<unknown>>
+  return { ...protocol, searchShortRun: (...run) => searchShortRun(described, ...run) }
 }
 
 /** Throws `UsageError` for an unknown name. */

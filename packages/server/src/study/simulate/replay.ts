@@ -1,4 +1,4 @@
-import { counted } from 'synod/internal/simulator'
+import { checkTitle, counted } from 'synod/internal/simulator'
 import type { Artefact } from 'synod/internal/simulator'
 import { CommandError, exitCodes } from '../../base/exit.ts'
 import { printJson, printLine } from '../../terminal/output.ts'
@@ -89,12 +89,13 @@ function determinismText({ trace }: Artefact, result: Result, secondReplay: Resu
 }
 
 function matchText(match: ViolationMatch, { violation }: Artefact, result: Result): string {
-  const expected = violation === undefined ? 'no violation' : `a violation of "${violation.invariant}"`
+  const expected = violation === undefined ? 'no violation' : `a violation of "${checkTitle(violation.invariant)}"`
+  const found = checkTitle(result.violation?.invariant ?? '')
   switch (match) {
     case 'same':
-      return `The violation was reproduced: ${violation?.invariant}.`
+      return `The violation was reproduced: ${found}.`
     case 'another':
-      return `A different violation occurred: ${result.violation?.invariant}. The replay file recorded ${expected}.`
+      return `A different violation occurred: ${found}. The replay file recorded ${expected}.`
     case 'none': {
       const remark = violation === undefined ? '' : ' Either the bug is fixed, or this run no longer triggers it.'
       return `No violation occurred. The replay file recorded ${expected}.${remark}`

@@ -1,10 +1,8 @@
 import { parentPort } from 'node:worker_threads'
-import type { Plan } from 'synod/internal/simulator'
 import type { Protocol } from './protocols.ts'
-import type { TimelineEntry } from './timeline-recording.ts'
-import { planOf } from './files/scenario.ts'
+import { runPlan, runSeed } from './run-seed.ts'
 import { planSizeText } from './plan-size.ts'
-import type { Reply, Result, ShrunkRun, Task, ThreadData } from './tasks.ts'
+import type { Reply, ShrunkRun, Task, ThreadData } from './tasks.ts'
 
 /** The main function of a worker thread of `synod simulate`. It executes the parent thread's tasks, one at a time. */
 export function serve(protocol: Protocol, data: ThreadData): void {
@@ -19,37 +17,11 @@ function execute(protocol: Protocol, { scenario, beats }: ThreadData, task: Task
   const beat = (): void => void Atomics.add(beats, 0, 1)
   switch (task.type) {
     case 'run':
-      return { type: 'ran', result: runPlan(protocol, planOf(protocol, task.seed, scenario), task.withTimeline, beat) }
+      return { type: 'ran', result: runSeed(protocol, task.seed, scenario, { withTimeline: task.withTimeline, beat }) }
     case 'replay':
-      return { type: 'ran', result: runPlan(protocol, task.plan, task.withTimeline, beat) }
+      return { type: 'ran', result: runPlan(protocol, task.plan, { withTimeline: task.withTimeline, beat }) }
     case 'shrink':
       return { type: 'shrunk', small: shrinkRun(protocol, task, beat) }
-  }
-}
-
-function runPlan(protocol: Protocol, plan: Plan, withTimeline: boolean, beat: () => void): Result {
-  const timeline: TimelineEntry[] = []
-  const onEntry = withTimeline ? (entry: TimelineEntry) => void timeline.push(entry) : undefined
-  const outcome = protocol.run(plan, { onEntry, beat })
-
-  // Copy only the fields that the parent thread needs.
-  return {
-    plan,
-    violation: outcome.violation,
-    trace: outcome.trace.hash,
-    events: outcome.trace.count,
-    simulated: outcome.simulated,
-    answers: outcome.answers,
-    errands: outcome.errands,
-    situations: outcome.situations,
-    reached: outcome.reached,
-    fired: outcome.fired,
-    silent: outcome.silent,
-    faultsOverlapped: outcome.faultsOverlapped,
-    progress: outcome.progress,
-    figures: outcome.figures,
-    checks: outcome.checks,
-    timeline,
   }
 }
 

@@ -63,6 +63,8 @@ export interface Result {
   readonly figures: Outcome['figures']
   /** Each check by name, with whether its precondition held in this run, so that it could have failed. */
   readonly checks?: Outcome['checks']
+  /** How many short runs the seed had after its main run. Default: none. */
+  readonly shortRuns?: number
   readonly timeline: readonly TimelineEntry[]
 }
 

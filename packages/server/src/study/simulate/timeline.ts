@@ -1,4 +1,12 @@
-import { adminOperationText, counted, deviationText, faultText, grouped, strikeText } from 'synod/internal/simulator'
+import {
+  adminOperationText,
+  checkTitle,
+  counted,
+  deviationText,
+  faultText,
+  grouped,
+  strikeText,
+} from 'synod/internal/simulator'
 import type { Plan } from 'synod/internal/simulator'
 import type { Protocol } from './protocols.ts'
 import { indented } from './run-heading.ts'
@@ -10,7 +18,7 @@ import type { Result } from './tasks.ts'
 // The run's plan lists what is to happen. Besides `faults` and the clients' `operations`, a plan can have:
 // - `errands`: admin operations, such as adding a member.
 // - `strikes`: faults that are aimed at a moment, such as the end of an election.
-// - `deviations`: single messages that are lost, duplicated or corrupted. They have no time, so they are listed last.
+// - `deviations`: single messages that are lost, late, duplicated or corrupted. They have no time, so they are listed last.
 
 /** Above this many events, client operations are counted instead of listed. */
 const listedEventsMax = 200
@@ -97,5 +105,5 @@ function livenessText({ progress, plan }: Result): string {
 
 /** The violation, and when it happened. */
 export function violationText({ invariant, message, at, event }: NonNullable<Result['violation']>): string {
-  return `Violated at ${grouped(at, 1)} ms (event ${grouped(event)}): ${invariant}\n  ${message.replaceAll('\n', '\n  ')}`
+  return `Violated at ${grouped(at, 1)} ms (event ${grouped(event)}): ${checkTitle(invariant)}\n  ${message.replaceAll('\n', '\n  ')}`
 }

@@ -76,3 +76,15 @@ test('a node with a twin sends each peer one of two values, consistently', () =>
     for (const id of ['b', 'c', 'd']) expect(valuesAt(id).size).toBe(1)
   }
 })
+
+test('a node that reveals a value late sends it to only some peers, after the value that all get', () => {
+  for (const seed of seeds) {
+    const sends = receivedFromA('late', seed).filter(({ type }) => type === 'send')
+
+    const firstValues = sends.slice(0, 3).map(({ value }) => value)
+    const lateSends = sends.slice(3)
+    expect(firstValues).toEqual([1000, 1000, 1000])
+    expect(lateSends.map(({ value }) => value)).not.toContain(1000)
+    expect([1, 2]).toContain(lateSends.length)
+  }
+})

@@ -1,6 +1,7 @@
 import {
   AssertionFailed,
   choose,
+  type Milliseconds,
   type NodeId,
   type Protocol,
   type RandomState,
@@ -8,10 +9,11 @@ import {
 } from '../../core/index.ts'
 import type { ParticipantEnvironment, Responds } from '../../participant/index.ts'
 import type { Attack } from './byzantine.ts'
+import { LateRevelation } from './late-revelation.ts'
 import { chance, pick, shuffled } from '../plan/draws.ts'
 import type { Json } from '../plan/plan.ts'
 
-// Carries out the attack of one Byzantine node in a simulated run. `ByzantineFaults` describes the five attacks.
+// Carries out the attack of one Byzantine node in a simulated run. `ByzantineFaults` describes the attacks.
 
 /**
  * What a Byzantine node is built from. `P` is the user's protocol class, and `Durable` is a record that it persists.
@@ -21,6 +23,8 @@ export interface ByzantineParts<P, Message, Durable> {
   /** The node's real environment: its network, disk and timers. */
   readonly env: ParticipantEnvironment<Message, Durable> & Responds
   readonly nodes: readonly NodeId[]
+  /** The protocol's time scale. */
+  readonly pace: Milliseconds
   /** Creates an honest instance of the protocol. */
   readonly make: (env: ParticipantEnvironment<Message, Durable> & Responds) => P
   readonly forge: ((message: Message) => Message) | undefined
@@ -65,16 +69,19 @@ const oldMessagesMax = 100
  * therefore needs no knowledge of what the messages mean.
  *
  * The `twins` attack (Bano et al. 2020) runs a second honest instance under the same name. The two get different inputs
- * and talk to different peers, so the cluster sees one node that contradicts itself.
+ * and talk to different peers, so the cluster sees one node that contradicts itself. The `late` attack has such
+ * a twin too. There, both instances receive all messages, and those of the twin are revealed late.
  */
 class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   private readonly parts: ByzantineParts<P, Message, Durable>
   /** The instance that every attack has. */
   private readonly first: P
-  /** The second instance, in the `twins` attack only. It persists nothing, so it forgets everything at a restart. */
+  /** The second instance, for `twins` and `late`. It persists nothing, so it forgets everything at a restart. */
   private readonly twin: P | undefined
   /** The nodes that the twin talks to. The first instance talks to the others. */
   private twinsPeers: readonly NodeId[] = []
+  /** Takes the twin's messages in the `late` attack. */
+  private revelation: LateRevelation<Message> | undefined
   /** The twin's messages to itself. The real environment would deliver them to the first instance. */
   private readonly twinInbox: Message[] = []
   /** Messages that this node has sent or received, for the `replay` attack. */
@@ -83,7 +90,8 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
   constructor(parts: ByzantineParts<P, Message, Durable>) {
     this.parts = parts
     this.first = parts.make(this.createEnvironment({ isTwin: false }))
-    this.twin = parts.attack === 'twins' ? parts.make(this.createEnvironment({ isTwin: true })) : undefined
+    const hasTwin = parts.attack === 'twins' || parts.attack === 'late'
+    this.twin = hasTwin ? parts.make(this.createEnvironment({ isTwin: true })) : undefined
   }
 
   /** Passes a client's argument to the first instance, and a random one to the twin. */
@@ -104,9 +112,10 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
   }
 
   start(): void {
-    const { env, nodes, stream } = this.parts
+    const { attack, env, nodes, pace, stream } = this.parts
     const others = nodes.filter((id) => id !== env.self)
-    if (this.twin !== undefined) this.twinsPeers = shuffled(stream, others).slice(0, Math.ceil(others.length / 2))
+    if (attack === 'twins') this.twinsPeers = shuffled(stream, others).slice(0, Math.ceil(others.length / 2))
+    if (attack === 'late') this.revelation = new LateRevelation(env, others, pace, stream)
 
     this.callHandler(this.first, (first) => first.start())
     this.callHandler(this.twin, (twin) => twin.start())
@@ -117,9 +126,14 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
 
     const receiver = this.twinsPeers.includes(from) ? this.twin : this.first
     this.callHandler(receiver, (instance) => instance.receive(message, from))
+
+    const isForBoth = this.parts.attack === 'late' && from !== this.parts.env.self
+    if (isForBoth) this.callHandler(this.twin, (twin) => twin.receive(message, from))
   }
 
   timeout(timer: TimerName): void {
+    if (this.revelation?.timeout(timer) === true) return
+
     if (timer.startsWith(twinTimerPrefix))
       this.callHandler(this.twin, (twin) => twin.timeout(timer.slice(twinTimerPrefix.length)))
     else this.callHandler(this.first, (first) => first.timeout(timer))
@@ -168,6 +182,10 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
         const isOwnPeer = this.twinsPeers.includes(to) === isTwin
         return isOwnPeer ? [message] : []
       }
+      case 'late':
+        if (!isTwin) return [message]
+        this.revelation?.send(to, message)
+        return []
       case 'forge':
         return [forge !== undefined && chance(stream, 0.5) ? forge(message) : message]
     }

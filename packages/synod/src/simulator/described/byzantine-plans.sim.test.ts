@@ -35,11 +35,11 @@ function drawClusters(byzantine: ByzantineFaults<Message>): { size: number; atta
 }
 
 test.each([
-  { title: 'every attack', byzantine: echoFaults, expected: ['forge', 'omit', 'replay', 'silent', 'twins'] },
+  { title: 'every attack', byzantine: echoFaults, expected: ['forge', 'late', 'omit', 'replay', 'silent', 'twins'] },
   {
     title: 'every attack but `forge` if the protocol has no `forge` function',
     byzantine: { tolerates: echoFaults.tolerates },
-    expected: ['omit', 'replay', 'silent', 'twins'],
+    expected: ['late', 'omit', 'replay', 'silent', 'twins'],
   },
 ])('seeds choose no more Byzantine nodes than are tolerated, and $title', ({ byzantine, expected }) => {
   const clusters = drawClusters(byzantine)
@@ -57,6 +57,6 @@ test.each([{ a: 'rude' }, null, undefined, 'a'])('the invalid attack settings %j
   const { violation } = simulate(echoSubject(), planWithAttacks(attacks))
 
   expect(violation?.message).toBe(
-    'settings.byzantine must map node names to one of the attacks silent, omit, replay, twins, forge',
+    'settings.byzantine must map node names to one of the attacks silent, omit, replay, twins, late, forge',
   )
 })

@@ -9,6 +9,8 @@ import type { Json } from '../plan/plan.ts'
  * - `omit` drops half of its messages;
  * - `replay` replaces half of its messages with old ones, including those of other nodes;
  * - `twins` equivocates by running two instances with different inputs, each of which talks to some of the nodes;
+ * - `late` also runs a second instance, whose messages reach only some nodes, and up to three rounds late. A round
+ *   counts as `pace` milliseconds. If a message has a numeric field `round`, as with `LockStep`, that is raised too;
  * - `forge` passes half of its messages through `forge`.
  *
  * The plan's settings become `{ byzantine, protocol }`: the attack of each Byzantine node, and your own settings.
@@ -23,7 +25,7 @@ export interface ByzantineFaults<Message> {
   readonly forge?: (message: Message, stream: RandomState, signer: Signs) => Message
 }
 
-const attacks = ['silent', 'omit', 'replay', 'twins', 'forge'] as const
+const attacks = ['silent', 'omit', 'replay', 'twins', 'late', 'forge'] as const
 export type Attack = (typeof attacks)[number]
 
 /** The settings in the plan of a protocol with Byzantine nodes. */
@@ -41,12 +43,14 @@ function attacksOf<Message>({ forge }: ByzantineFaults<Message>): readonly Attac
 
 /**
  * Chooses the Byzantine nodes of a run, and an attack for each. Half of the runs have as many Byzantine nodes as the
- * protocol tolerates, and the others have any number up to that.
+ * protocol tolerates, and the others have any number up to that. If the protocol `isSynchronous`, so that no message is
+ * late otherwise, most of them use the attack `late`.
  */
 export function drawByzantine<Message>(
   faults: ByzantineFaults<Message>,
   stream: RandomState,
   nodes: readonly NodeId[],
+  { isSynchronous }: { readonly isSynchronous: boolean },
 ): ByzantineSettings['byzantine'] {
   const tolerated = faults.tolerates(nodes.length)
   if (!Number.isInteger(tolerated) || tolerated < 0 || tolerated >= nodes.length)
@@ -56,7 +60,8 @@ export function drawByzantine<Message>(
 
   const count = chance(stream, 0.5) ? tolerated : choose(stream, tolerated + 1)
   const chosen = shuffled(stream, nodes).slice(0, count).toSorted()
-  return Object.fromEntries(chosen.map((id) => [id, pick(stream, attacksOf(faults))]))
+  const drawAttack = (): Attack => (isSynchronous && chance(stream, 0.5) ? 'late' : pick(stream, attacksOf(faults)))
+  return Object.fromEntries(chosen.map((id) => [id, drawAttack()]))
 }
 
 /**

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Invariant } from '../../core/index.ts'
+import { encodeUtf8, type Invariant } from '../../core/index.ts'
 import {
   agreement,
   integrity,
@@ -31,6 +31,13 @@ class FakeNode implements ParticipantNode<undefined> {
     this.decided.push({ index, term: 0, command, incarnation: this.incarnation })
     return this
   }
+
+  /** Decides bytes that are not JSON. Returns this node. */
+  decideBytes(bytes: Uint8Array): this {
+    const command = { origin: '', sequence: 0, checksum: 7, bytes }
+    this.decided.push({ index: 1, term: 0, command, incarnation: this.incarnation })
+    return this
+  }
 }
 
 /** Returns a function that checks a node after an event. It returns the text of a violation, or undefined. */
@@ -53,7 +60,11 @@ describe('agreement', () => {
 
   test.each([
     { title: 'a different value', value: 'y', violation: 'a decided "x", and b decided "y"' },
-    { title: 'a no-op in place of a value', value: undefined, violation: 'a decided "x", and b decided a no-op' },
+    {
+      title: 'a no-op in place of a value',
+      value: undefined,
+      violation: 'a decided "x", and b decided the default (a no-op)',
+    },
   ])('is violated by $title', ({ value, violation }) => {
     const a = new FakeNode('a')
     const b = new FakeNode('b')
@@ -61,6 +72,17 @@ describe('agreement', () => {
     check(a.decide('x'))
 
     expect(check(b.decide(value))).toBe(violation)
+  })
+
+  test('shows plain text as text, and other bytes by their length', () => {
+    const a = new FakeNode('a')
+    const b = new FakeNode('b')
+    const check = checker(agreement, [a, b])
+    check(a.decideBytes(encodeUtf8('红 red')))
+
+    expect(check(b.decideBytes(Uint8Array.of(0, 255)))).toBe(
+      'a decided "红 red", and b decided 2 bytes with checksum 7',
+    )
   })
 
   test('includes the decisions of nodes that have since crashed', () => {
@@ -107,6 +129,14 @@ describe('validity', () => {
 
     expect(check(b.decide({ color: 'red' }))).toBeUndefined()
     expect(check(b.decide(undefined, { index: 2 }))).toBeUndefined()
+  })
+
+  test.each(['red', '7'])('holds for the proposed string %j if it is decided as plain text', (text) => {
+    const a = new FakeNode('a')
+    const check = checker(validity, [a])
+    a.inputs.push({ method: 'propose', argument: text })
+
+    expect(check(a.decideBytes(encodeUtf8(text)))).toBeUndefined()
   })
 
   test('is violated by a value that nobody proposed', () => {

@@ -2,7 +2,7 @@
 // per run, and then calls the function that `watch` returned after every event.
 
 import { isSameBytes, type Command, type Index, type Invariant, type NodeId } from '../../core/index.ts'
-import { jsonOf } from './json-codec.ts'
+import { jsonOf, textOf } from './json-codec.ts'
 import type { Decision, ParticipantNode } from './participant-node.ts'
 
 type AnyNode = ParticipantNode<unknown>
@@ -96,7 +96,8 @@ export const validity: Invariant<AnyNode> = {
         inputCounts.set(node.id, node.inputs.length)
       }
 
-      const proposed = proposals.has(JSON.stringify(jsonOf(command)))
+      // A proposed string may be decided as JSON, or as plain text, which `LockStep` does.
+      const proposed = [jsonOf(command), textOf(command)].some((value) => proposals.has(JSON.stringify(value)))
       return proposed
         ? undefined
         : `${id} decided ${commandText(command)}${atIndexText(index)}, which no process proposed`
@@ -116,8 +117,10 @@ function isSameCommand(a: Command | undefined, b: Command | undefined): boolean 
 }
 
 function commandText(command: Command | undefined): string {
-  if (command === undefined) return 'a no-op'
-  return JSON.stringify(jsonOf(command)) ?? `${command.bytes.length} bytes with checksum ${command.checksum}`
+  if (command === undefined) return 'the default (a no-op)'
+
+  const text = JSON.stringify(jsonOf(command)) ?? JSON.stringify(textOf(command))
+  return text ?? `${command.bytes.length} bytes with checksum ${command.checksum}`
 }
 
 /** The suffix " at 7" of a message. Index 1 gets none, because many protocols decide only that index. */

@@ -3,6 +3,7 @@ import { byzantineSettings, drawByzantine } from './byzantine.ts'
 import { decidedIndexes } from './log-progress.ts'
 import type { ParticipantNode } from './participant-node.ts'
 import { ParticipantRun } from './participant-run.ts'
+import { lossyFaults } from '../plan/faults.ts'
 import type { Plan } from '../plan/plan.ts'
 import { checkDescription } from './check-description.ts'
 import { drawInput, paceOf } from './protocol-description.ts'
@@ -52,13 +53,17 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
     durable: description.recovers ?? true,
     decidesOnce: description.decidesOnce ?? false,
     ...(description.faults !== undefined && { faults: description.faults }),
+    reliableLinks: description.faults?.every((type) => !lossyFaults.has(type)) ?? false,
     // `frail` is the number of nodes that may lose data which they have synced. A protocol can survive that only if it
     // is told of the loss, and a user's protocol is never told.
     frail: () => 0,
     // Draws a run's settings from the random `stream`. The key `byzantine` maps each faulty node to its behavior.
     settings: (stream, nodes) => {
       const protocol = description.settings?.(stream, nodes) ?? null
-      return byzantine === undefined ? protocol : { byzantine: drawByzantine(byzantine, stream, nodes), protocol }
+      if (byzantine === undefined) return protocol
+
+      const isSynchronous = description.faults?.includes('latency') === false
+      return { byzantine: drawByzantine(byzantine, stream, nodes, { isSynchronous }), protocol }
     },
     // Shrinking a plan removes nodes. This stops it from leaving more Byzantine nodes than the smaller cluster
     // tolerates.

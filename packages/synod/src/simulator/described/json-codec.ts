@@ -107,3 +107,10 @@ export function jsonOf(command: Command): Json | undefined {
     return undefined
   }
 }
+
+/** Returns a command's bytes as text, or undefined if they are not UTF-8 or have control characters. */
+export function textOf(command: Command): string | undefined {
+  const text = decodeUtf8(command.bytes)
+  // Decoding replaces invalid bytes with U+FFFD.
+  return /[\p{Cc}\uFFFD]/u.test(text) ? undefined : text
+}

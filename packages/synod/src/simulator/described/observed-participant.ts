@@ -11,7 +11,7 @@ import {
 } from '../../core/index.ts'
 import type { ParticipantEnvironment, ParticipantObserver, Responds } from '../../participant/index.ts'
 import { DurableState } from './durable-state.ts'
-import { jsonOf } from './json-codec.ts'
+import { jsonOf, textOf } from './json-codec.ts'
 import type { Decision, Input, ParticipantNode } from './participant-node.ts'
 import type { Json } from '../plan/plan.ts'
 
@@ -90,7 +90,8 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   }
 
   decides(index: Index, term: Term, command: Command | undefined): void {
-    const value = command === undefined ? 'no-op' : (jsonOf(command) ?? `of ${command.bytes.length} bytes`)
+    const value =
+      command === undefined ? 'no-op' : (jsonOf(command) ?? textOf(command) ?? `of ${command.bytes.length} bytes`)
     this.log?.debug('decides', { index, term, value })
     this.decided.push({ index, term, command, incarnation: this.incarnation })
 

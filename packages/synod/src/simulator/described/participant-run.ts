@@ -3,13 +3,14 @@ import type { Codec, Invariant, Milliseconds, NodeId, Ports, Protocol } from '..
 import { admitAll, type ParticipantEnvironment, type Responds } from '../../participant/index.ts'
 import { byzantineNode } from './byzantine-node.ts'
 import { byzantineSettings, type ByzantineSettings } from './byzantine.ts'
+import { admitOnceConnected } from './connected-admission.ts'
 import { FaultOverlap } from '../fault-overlap.ts'
 import { jsonCodec } from './json-codec.ts'
 import { ObservedParticipant } from './observed-participant.ts'
 import type { ParticipantNode } from './participant-node.ts'
 import { ParticipantProgress } from './participant-progress.ts'
 import type { Json, Plan } from '../plan/plan.ts'
-import { inputsOf, invariantsOf, type ProtocolDescription } from './protocol-description.ts'
+import { inputsOf, invariantsOf, paceOf, type ProtocolDescription } from './protocol-description.ts'
 import { RequestHistory } from './requests.ts'
 import { SimulatedParticipant } from './simulated-participant.ts'
 import type { Answer, Situation, SubjectRun } from '../subject-run.ts'
@@ -117,7 +118,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       ports,
       // Simulated nodes need no addresses, and every peer may connect.
       contacts: Object.fromEntries(plan.nodes.map((each) => [each, ''])),
-      admission: admitAll(diskId),
+      admission: plan.reliableLinks === true ? admitOnceConnected(world, id, diskId) : admitAll(diskId),
       make,
       codec,
       segmentBytes,
@@ -162,6 +163,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       attack,
       env,
       nodes: plan.nodes,
+      pace: paceOf(description),
       make: makeHonest,
       forge: forge && ((message) => forge(message, stream, signer)),
       inputs: inputsOf(description),

@@ -14,7 +14,8 @@ export class SimulatedParticipant<P extends Protocol<unknown, Message, Durable>,
 {
   /** Records the node's inputs and decisions across restarts. */
   private readonly observed: ObservedParticipant<P, Message, Durable>
-  private readonly hasCrashedForGood: boolean
+  /** @internal Whether this process only stands in for a node that must not return. */
+  readonly hasCrashedForGood: boolean
 
   /** The simulator restarts every crashed node. If a node must not return, `over` is true, and it does nothing. */
   constructor(

@@ -61,14 +61,8 @@ export function imposeLastingFault<Simulated extends SimulatedNode>(
   }
 
   switch (pick(stream, ['dead', 'mute', 'deaf', 'lossy', 'partial'] as const)) {
-    case 'dead': {
-      // A member that has halted by itself still has a process, although it is not up. That process is killed too, but
-      // only a node that was up is restarted when the fault is removed.
-      const hasProcess = world.node(id).member !== undefined
-      if (world.isUp(id)) context.onHeal(() => world.start(id))
-      if (hasProcess) world.kill(id)
-      return 'is dead'
-    }
+    case 'dead':
+      return imposeCrash(context, id)
     case 'mute':
       impose(linksToCore, { cut: true })
       return 'cannot send messages'
@@ -84,4 +78,19 @@ export function imposeLastingFault<Simulated extends SimulatedNode>(
       impose(linksFromCore.slice(1), { cut: true })
       return `is connected to ${core[0]} only`
   }
+}
+
+/** Kills a node outside the core, and returns the description of that fault. */
+export function imposeCrash<Simulated extends SimulatedNode>(
+  context: LastingFaultContext<Simulated>,
+  id: NodeId,
+): string {
+  const { world } = context
+
+  // A member that has halted by itself still has a process, although it is not up. That process is killed too, but
+  // only a node that was up is restarted when the fault is removed.
+  const hasProcess = world.node(id).member !== undefined
+  if (world.isUp(id)) context.onHeal(() => world.start(id))
+  if (hasProcess) world.kill(id)
+  return 'is dead'
 }

@@ -1,6 +1,6 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import type { Check } from '../check.ts'
-import { imposeLastingFault, TotalPartition } from './liveness-faults.ts'
+import { imposeCrash, imposeLastingFault, TotalPartition } from './liveness-faults.ts'
 import type { SubjectRun } from '../subject-run.ts'
 import type { World } from '../world.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
@@ -12,6 +12,10 @@ export interface LivenessContext<Simulated extends SimulatedNode, Node> {
   readonly subjectRun: SubjectRun<Simulated, Node>
   /** The time limit for making progress. The check's shorter waits are fractions of it. */
   readonly patience: Milliseconds
+  /** Whether the check may cut links and lose messages. */
+  readonly mayLoseMessages: boolean
+  /** Whether the system under test tolerates crashes. This matters only if no message may be lost. */
+  readonly mayCrash: boolean
   /** Receives the verdict. */
   readonly check: Check
   /** Whether an admin operation is still waiting for its response. */
@@ -36,6 +40,8 @@ function startupTime(patience: Milliseconds): Milliseconds {
  * 3. Give each other node a lasting fault: it is crashed, unable to send or receive, or almost cut off.
  * 4. End the partition of step 1, and wait for the core's progress within a time limit.
  *
+ * If no message may be lost, no link is cut. The other nodes then crash, or if that is not allowed either, keep running.
+ *
  * Returns the core and the time that it took, or undefined if the check failed or there is no core.
  */
 export function checkProgress<Simulated extends SimulatedNode, Node>(
@@ -44,7 +50,7 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   const { world, subjectRun, patience } = context
   removeObstacles(context)
 
-  const partition = new TotalPartition(world)
+  const partition = context.mayLoseMessages ? new TotalPartition(world) : undefined
   // Wait for the whole startup time. The choice of the core depends on what the nodes hold, which is known only once
   // they have read their disks.
   context.advance(startupTime(patience), () => false)
@@ -53,7 +59,7 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   if (core === undefined) return undefined
 
   const faults = imposeFaultsOutside(context, core)
-  partition.end()
+  partition?.end()
 
   // From here on, a bug would make the check fail, so the run counts as a test of it.
   context.check.markInForce()
@@ -82,7 +88,8 @@ function imposeFaultsOutside<Simulated extends SimulatedNode, Node>(
 ): string[] {
   // A node's `life` is 0 until its first start. Machines that were never started need no fault.
   const outside = [...context.world.nodes.values()].filter(({ id, life }) => life !== 0 && !core.includes(id))
-  return outside.map(({ id }) => `${id} ${imposeLastingFault(context, id, core)}`)
+  if (context.mayLoseMessages) return outside.map(({ id }) => `${id} ${imposeLastingFault(context, id, core)}`)
+  return context.mayCrash ? outside.map(({ id }) => `${id} ${imposeCrash(context, id)}`) : []
 }
 
 /** Restarts the processes that a disk fault has halted, and speeds up the links that are too slow for any progress. */

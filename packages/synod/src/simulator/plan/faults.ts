@@ -152,6 +152,9 @@ export interface Restore {
 /** A name under which faults are counted: a `FaultType`, the effect of a power failure on a write, or clock skew. */
 export type FaultName = FaultType | 'tornWrite' | 'lostWrite' | 'skew'
 
+/** Faults that lose messages between running nodes. A corrupted message is dropped by its receiver. */
+export const lossyFaults: ReadonlySet<FaultType> = new Set(['partition', 'loss', 'corruption'])
+
 /** Faults that destroy durable data. They hit only as many nodes as the system under test can tolerate. */
 export const destructiveFaults: ReadonlySet<FaultType> = new Set([
   'wipe',

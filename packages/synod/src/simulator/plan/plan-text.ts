@@ -132,9 +132,9 @@ export function adminOperationText(
   return `asks ${receiver}: ${describe(operation)}${machines.join('')}`
 }
 
-/** Describes the loss, duplication or corruption of a single message. */
-export function deviationText({ link, frame, fate }: Plan['deviations'][number]): string {
-  const words = { lost: 'lost', doubled: 'duplicated', damaged: 'corrupted' }
+/** Describes the loss, delay, duplication or corruption of a single message. */
+export function deviationText({ link, frame, fate, by = 0 }: Plan['deviations'][number]): string {
+  const words = { lost: 'lost', doubled: 'duplicated', damaged: 'corrupted', late: `${grouped(by)} ms late` }
   // The cluster's nodes are needed only to recognize "all links", which a single link never is.
   return `message ${frame} on ${linksText([link], [])} is ${words[fate]}`
 }

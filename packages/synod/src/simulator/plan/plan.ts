@@ -59,6 +59,11 @@ export interface Plan {
   readonly syncTime: Duration
   /** The links, disks and state machines that are slower than the times above. Default: none. */
   readonly bottlenecks?: readonly Bottleneck[]
+  /**
+   * @internal Whether the simulator itself must lose no message. A described protocol then starts only once its nodes
+   * are connected, and the liveness check cuts no link. Default: false.
+   */
+  readonly reliableLinks?: boolean
   /** The initial reading of each node's clock, in milliseconds. */
   readonly skew: Readonly<Record<NodeId, Milliseconds>>
   readonly operations: readonly ClientOperation[]
@@ -67,7 +72,7 @@ export interface Plan {
   readonly strikes?: readonly Strike[]
   /** The admin operations. */
   readonly errands: readonly AdminOperation[]
-  /** Individual messages that are lost, duplicated or corrupted. Empty unless the plan was shrunk or edited. */
+  /** Individual messages that are lost, late, duplicated or corrupted. */
   readonly deviations: readonly Deviation[]
   /** How long faults and clients are active, in milliseconds. */
   readonly duration: Milliseconds

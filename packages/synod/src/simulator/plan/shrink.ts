@@ -50,7 +50,7 @@ export function sizeOf(plan: Plan): number {
  *
  * - `operations` are the clients' requests, and `errands` are the admin operations.
  * - `faults` happen at fixed times. `strikes` are faults that wait for a trigger, as in "crash the next leader".
- * - `deviations` are single messages that are lost, duplicated or corrupted.
+ * - `deviations` are single messages that are lost, late, duplicated or corrupted.
  * - `bottlenecks` are links, disks and state machines that are slower than the rest.
  *
  * Shrinking removes, in this order:

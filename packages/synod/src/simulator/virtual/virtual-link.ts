@@ -4,7 +4,7 @@ import type { FaultName } from '../plan/faults.ts'
 import { combine, healthy, type LinkImpairment } from './link-impairment.ts'
 
 /**
- * The loss, duplication or corruption of one particular message. To simplify a failing run, the simulator replaces
+ * The loss, delay, duplication or corruption of one particular message. To simplify a failing run, the simulator replaces
  * faults such as "lose 30% of the messages" with a list of these.
  */
 export interface Deviation {
@@ -12,7 +12,9 @@ export interface Deviation {
   readonly link: string
   /** The message's position among those sent on the link, from 0. */
   readonly frame: number
-  readonly fate: 'lost' | 'doubled' | 'damaged'
+  readonly fate: 'lost' | 'doubled' | 'damaged' | 'late'
+  /** For a late message, how many milliseconds longer it takes. Later ones overtake it only with a reordering fault. */
+  readonly by?: Milliseconds
 }
 
 /** The receiving end of a link. */
@@ -51,6 +53,8 @@ export class VirtualLink {
   private readonly lastArrivals: Record<Channel, Milliseconds> = { urgent: 0, bulk: 0, snapshot: 0 }
   /** Fates that the plan fixes for individual frames, by frame number. */
   readonly planned: Map<number, Deviation['fate']> = new Map()
+  /** The extra time that each late frame takes, by frame number. */
+  private readonly plannedDelays = new Map<number, Milliseconds>()
 
   /** `usual` is the latency while the link has no fault. */
   constructor(from: NodeId, to: NodeId, usual: Duration, draws: Draws, end: LinkEnd) {
@@ -67,6 +71,12 @@ export class VirtualLink {
 
   get isImpaired(): boolean {
     return this.activeImpairments.size > 0
+  }
+
+  /** @internal Fixes the fate of one frame. */
+  plan({ frame, fate, by }: Deviation): void {
+    this.planned.set(frame, fate)
+    if (by !== undefined) this.plannedDelays.set(frame, by)
   }
 
   /** Adds a fault, which lasts until the same object is passed to `restore`. */
@@ -105,12 +115,13 @@ export class VirtualLink {
       return
     }
 
-    if (effect.latency !== undefined) end.faultOccurred('latency')
+    if (effect.latency !== undefined || fate === 'late') end.faultOccurred('latency')
     if (fate === 'damaged') {
       end.faultOccurred('corruption', fate)
       frame = withFlippedBit(frame, frameNumber)
     }
-    end.arrives(this.reserveArrival(now + latency, channel), frame)
+    const delay = fate === 'late' ? (this.plannedDelays.get(frameNumber) ?? 0) : 0
+    end.arrives(this.reserveArrival(now + latency + delay, channel), frame)
 
     // A duplicate takes twice as long as the original.
     if (fate === 'doubled') {

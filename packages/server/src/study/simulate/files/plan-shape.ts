@@ -65,6 +65,7 @@ export function checkPlan(
     diskTime: distribution,
     syncTime: distribution,
     bottlenecks: v.optional(list(bottleneckOn(allNodes))),
+    reliableLinks: v.optional(v.boolean('true or false')),
     // Set if the file has one of these older formats.
     fromVersion: v.optional(integer(2, 3)),
     // The initial reading of each node's clock.
@@ -76,10 +77,7 @@ export function checkPlan(
     // Faults that are aimed at a moment, such as the end of an election.
     strikes: v.optional(strikesOn(allNodes)),
     operations: list(object({ at: time, client: text, node: oneOf(allNodes), operation })),
-    // Single messages that are lost, duplicated or corrupted. `frame` is the message's number on its link.
-    deviations: list(
-      object({ link: linkBetween(allNodes), frame: count, fate: oneOf(['lost', 'doubled', 'damaged']) }),
-    ),
+    deviations: list(deviationOn(allNodes)),
     // Lasting faults for a minority of the nodes, which begin after the liveness check.
     outage: v.optional(list(object({ type: oneOf(lastingFaultTypes), role: oneOf(['leader', 'follower']) }))),
     // A last phase in which all disks are slow.
@@ -90,6 +88,14 @@ export function checkPlan(
     contests: v.optional(object({ first: count, count: integer(1, contestsMax) })),
   })
   parse(where, shape, plan)
+}
+
+/** A single message that is lost, late, duplicated or corrupted. `frame` is the message's number on its link. */
+function deviationOn(nodes: readonly string[]): Shape {
+  const fields = { link: linkBetween(nodes), frame: count, fate: oneOf(['lost', 'late', 'doubled', 'damaged']) }
+  const late = object({ ...fields, by: time })
+  const other = object(fields)
+  return v.lazy((value) => (isObject(value) && value['fate'] === 'late' ? late : other))
 }
 
 /** A link, a disk or a state machine that is slow for the whole run. */

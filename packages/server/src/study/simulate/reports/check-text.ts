@@ -1,3 +1,5 @@
+import { checkTitle } from 'synod/internal/simulator'
+
 /**
  * What the checks of `synod simulate` mean, by their names, where a name does not speak for itself. The reports of a
  * campaign add these texts. Violations and replay files use the names alone.
@@ -71,5 +73,5 @@ export const checkMeanings: ReadonlyMap<string, string> = new Map(
 /** A check's name, followed by its meaning if it needs one. */
 export function checkText(name: string): string {
   const meaning = checkMeanings.get(name)
-  return meaning === undefined ? name : `${name}: ${meaning}`
+  return meaning === undefined ? checkTitle(name) : `${name}: ${meaning}`
 }

@@ -48,6 +48,8 @@ export class Coverage {
   byzantineRuns = 0
   /** The number of finished runs. */
   seeds = 0
+  /** The number of short runs that followed them. The other totals cover a short run only if it has failed. */
+  shortRuns = 0
   /** The number of simulated events in all runs. */
   events = 0
   /** How often a fault of any type took effect. */
@@ -82,6 +84,7 @@ export class Coverage {
   add(seed: number, result: Result): void {
     this.startedAt.delete(seed)
     this.seeds++
+    this.shortRuns += result.shortRuns ?? 0
     this.lastResult = result
     this.highestSeed = Math.max(seed, this.highestSeed ?? seed)
 

@@ -81,7 +81,7 @@ test('a check that was never in force is not listed as passed', () => {
   expect(text.split('\n')).toEqual([
     '1 check passed, including:',
     '  agreement: no two nodes decide differently',
-    'These runs did not exercise 1 other check and 1 of 2 coverage goals. --verbose lists them.',
+    'These runs did not exercise 1 other check and 1 of 2 situations of interest. --verbose lists them.',
   ])
 })
 

@@ -6,7 +6,7 @@ import type { Coverage } from './coverage.ts'
 import { faultKinds, faultParts } from './fault-text.ts'
 import { introductions } from './introductions.ts'
 import { usualSeeds } from '../seed-range.ts'
-import { inProgressText, seedsText, type CampaignInfo } from './summary.ts'
+import { inProgressText, seedsText, shortRunsText, type CampaignInfo } from './summary.ts'
 
 // The default report on a campaign of `synod simulate`. It must fit on one screen, and need no knowledge of the
 // simulator. summary.ts has the report for `--verbose`.
@@ -30,10 +30,11 @@ export function runsText(coverage: Coverage, { protocol, first, seconds, interru
   const runs = `${counted(seeds, 'run')} of ${protocol} (${seedsText(first, coverage.lastSeed)})`
   const requests = operations.ok + operations.rejected + operations.unknown + operations.unsent
   const clients = requests === 0 ? '' : ` Clients sent ${counted(requests, 'request')}.`
+  const shortRuns = coverage.shortRuns === 0 ? '' : `\n${shortRunsText(coverage)}`
 
   return (
     `${interruption}Simulated ${runs} on ${nodes}.\n` +
-    `${simulatedText(hours)} of simulated time took ${grouped(seconds, 1)} s.${clients}`
+    `${simulatedText(hours)} of simulated time took ${grouped(seconds, 1)} s.${clients}${shortRuns}`
   )
 }
 
@@ -77,11 +78,11 @@ export function checksText(coverage: Coverage, argument: string): string {
   const describe = (name: string): string =>
     name === 'progress' && progressMeaning !== undefined ? `${name}: ${progressMeaning}` : checkText(name)
 
-  // A coverage goal is something that should happen in some run, such as an election.
+  // The coverage goals are called situations here, which needs no explanation.
   const unreached = coverage.runsByGoal.size - coverage.goalsReached
   const gaps: string[] = []
   if (untested.length > 0) gaps.push(counted(untested.length, 'other check'))
-  if (unreached > 0) gaps.push(`${unreached} of ${counted(coverage.runsByGoal.size, 'coverage goal')}`)
+  if (unreached > 0) gaps.push(`${unreached} of ${counted(coverage.runsByGoal.size, 'situation')} of interest`)
 
   const lines = [`${counted(tested.length, 'check')} passed${named.length === 0 ? '.' : ', including:'}`]
   for (const name of named) lines.push(`  ${describe(name)}`)

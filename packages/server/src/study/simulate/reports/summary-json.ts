@@ -18,6 +18,7 @@ export function summaryJson(
     protocol,
     interrupted,
     seeds: { run: coverage.seeds, first, last: coverage.lastSeed ?? null },
+    ...(coverage.shortRuns === 0 ? {} : { shortRuns: coverage.shortRuns }),
     // The seeds whose runs have not finished.
     underWay: coverage.inProgress.map(({ seed }) => seed),
     threads,

@@ -33,7 +33,8 @@ export function checksTable({ checks }: Coverage): string {
 }
 
 export function goalsTable({ runsByGoal, goalsReached }: Coverage): string {
-  return runsTable(`Coverage goals (${goalsReached} of ${runsByGoal.size} reached)`, [...runsByGoal], goalText)
+  const heading = `Coverage goals (${goalsReached} of ${runsByGoal.size} reached): situations that some run should reach`
+  return runsTable(heading, [...runsByGoal], goalText)
 }
 
 /** A table that shows, for each check or goal, the number of runs that exercised it. */

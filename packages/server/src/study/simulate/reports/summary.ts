@@ -30,6 +30,7 @@ export function summaryText(
 
   const lines = interrupted ? [`Interrupted. ${heading}`, inProgressText(coverage)] : [heading]
   lines.push(`${grouped(hours, 2)} simulated hours (${rough(hours / seconds)} hours/s), ${counted(events, 'event')}`)
+  if (coverage.shortRuns > 0) lines.push(shortRunsText(coverage))
   lines.push(`Client operations: ${outcomesText(operations)}`)
 
   const hasAdminOperations = Object.values(adminOperations).some((count) => count > 0)
@@ -51,6 +52,10 @@ function livenessText({ recoveryTimes }: Coverage): string {
   const typical = milliseconds(median(recoveryTimes) ?? 0)
   const worst = milliseconds(Math.max(...recoveryTimes))
   return `checked in ${counted(recoveryTimes.length, 'run')}; progress took ${typical} (median), ${worst} (worst)`
+}
+
+export function shortRunsText({ shortRuns }: Coverage): string {
+  return `The seeds also had ${counted(shortRuns, 'short run')}, in which all nodes got inputs at nearly the same time.`
 }
 
 export function seedsText(first: number, last: number | undefined): string {
@@ -101,7 +106,7 @@ export function progressText(coverage: Coverage): string {
     `${counted(seeds, 'seed')}, ${rough(seeds / seconds)}/s`,
     `${grouped(hours, 2)} simulated hours, ${rough(hours / seconds)}/s`,
     `${counted(faultsFired, 'fault')} injected`,
-    `${goalsReached} of ${runsByGoal.size} goals`,
+    `${goalsReached} of ${runsByGoal.size} situations reached`,
   ]
 
   // Name a run that is taking unusually long, so that the user can tell which seed holds up the campaign.
