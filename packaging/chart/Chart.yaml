@@ -1,6 +1,6 @@
 apiVersion: v2
 name: synod
-description: An etcd-compatible key-value store, with mutual TLS, users, backups and monitoring
+description: An etcd-compatible key-value store or a replicated SQLite server, with credentials, backups and monitoring
 version: 0.4.0
 appVersion: 0.4.0
 # The first version with the sleep action of preStop.

@@ -3,6 +3,30 @@ image: ''
 imagePullPolicy: ''
 imagePullSecrets: []
 
+# The server that the pods run. It cannot be changed after the installation.
+#   etcd:   the etcd-compatible store (docs/operate/kubernetes.md)
+#   sqlite: `synod replicate serve`, for libSQL's clients (docs/operate/kubernetes-sqlite.md)
+# The mode sqlite refuses changes to users, backups, compactionRetention and terminationGracePeriodSeconds.
+mode: etcd
+
+# Only for the mode sqlite.
+sqlite:
+  archive:
+    # Such as s3://bucket/shop. Put the AWS_* variables into a Secret, and name that in envFrom.
+    url: ''
+    # How far back a restore can go.
+    keep: 7d
+  # Serves the URL with a certificate as `tls` describes. Otherwise it is plain HTTP, and `tls` is refused.
+  https: false
+  # Allows plain HTTP on a Service of another type than ClusterIP, because a load balancer provides TLS.
+  insecure: false
+  # Generates the Secrets RELEASE-members (key: secret) and RELEASE-tokens (keys: token, readOnlyToken and
+  # migrationToken) if they do not exist. `helm template` and Argo CD cannot see that they do, and would replace them
+  # each time. With those, turn this off, and create the Secrets yourself.
+  createSecrets: true
+  # Runs the pods without their members, so that `kubectl exec` can work on the data directories.
+  maintenance: false
+
 # Three pods tolerate one failure, and five tolerate two. 0 stops the cluster and keeps its members: start it again
 # with the earlier number before you choose another.
 replicas: 3
@@ -54,6 +78,7 @@ compactionRetention: 1h
 
 # The store's quota is a third of the memory limit, and at most 2 GiB (docs/operate/sizing.md). There is no CPU limit,
 # because a throttled leader misses heartbeats. Kubernetes sets the memory request to the limit.
+# The mode sqlite has no quota, and needs a limit of at least 1Gi (docs/replicate/url.md#memory).
 resources:
   requests: { cpu: 500m }
   limits: { memory: 6Gi }
@@ -64,10 +89,11 @@ resources:
 acceptRevertedMajority: false
 
 # An upgrade from the chart of build d088bcb2 is refused while no pod can be spared, because that chart's pods stop even
-# if the quorum depends on them. Set this if the cluster is already down. It has no effect on later charts.
+# if the quorum depends on them. Set this if the cluster is already down. In the mode etcd, it has no effect
+# on later charts. The pods of the mode sqlite never wait, so the same refusal applies to them, and this overrides it.
 upgradeWithoutQuorum: false
 
-# More flags of `synod start`, such as --election-timeout=2000.
+# More flags of `synod start`, such as --election-timeout=2000, or in the mode sqlite, of `synod replicate serve`.
 extraArgs: []
 env: []
 envFrom: []
@@ -103,7 +129,8 @@ nodeSelector: {}
 tolerations: []
 priorityClassName: ''
 
-# Every pod serves /metrics on port 2381, without TLS.
+# Every pod serves /metrics on port 2381, without TLS. In the mode sqlite, Prometheus gets them from the clients' port,
+# with the read-only token.
 monitoring:
   # Creates a PodMonitor and a PrometheusRule for the Prometheus Operator, and a ConfigMap for Grafana's sidecar.
   enabled: false

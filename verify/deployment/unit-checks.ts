@@ -163,7 +163,8 @@ function setUpSqlite(host: SystemdHost, ...variables: readonly string[]): void {
 async function runSqlite(host: SystemdHost): Promise<void> {
   const property = (name: string): string => host.property('synod-sqlite', name)
   const replicate = (words: string): string => host.run(`synod replicate ${words} --endpoints 127.0.0.1:7101`)
-  const numbers = 'WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 200000)'
+  const fiveHundredRows = `json_each('[${'0,'.repeat(499)}0]')`
+  const fill = `CREATE TABLE t AS SELECT randomblob(100) AS b FROM ${fiveHundredRows}, ${fiveHundredRows}`
 
   setUpSqlite(host, 'SYNOD_CLIENTS_LISTEN=127.0.0.1:7101', 'SYNOD_ARCHIVE=file:///srv/archive')
   host.write(
@@ -175,15 +176,15 @@ async function runSqlite(host: SystemdHost): Promise<void> {
 
   // The sandbox must allow threads, the temporary file of a sort, a query's process and the archive.
   const notified = property('WatchdogTimestampMonotonic')
-  replicate(`sql --write 'CREATE TABLE t AS ${numbers} SELECT randomblob(100) AS b FROM n; CREATE INDEX i ON t (b)'`)
+  replicate(`sql --write "${fill}; CREATE INDEX i ON t (b)"`)
   replicate('archive snapshot')
-  assert.match(replicate("sql 'SELECT count(*) FROM t'"), /200000/)
+  assert.match(replicate("sql 'SELECT count(*) FROM t'"), /250000/)
   await eventually(() => assert.notEqual(property('WatchdogTimestampMonotonic'), notified))
   assert.doesNotMatch(host.run('journalctl --unit synod-sqlite --output cat'), /"level":[45]0/)
 
   host.run('systemctl kill --signal=KILL synod-sqlite')
   await eventually(() => assert.deepEqual([property('NRestarts'), property('SubState')], ['1', 'running']))
-  assert.match(replicate("sql 'SELECT count(*) FROM t'"), /200000/)
+  assert.match(replicate("sql 'SELECT count(*) FROM t'"), /250000/)
 
   host.run('systemctl stop synod-sqlite; test -f /var/lib/synod-sqlite/data/state.sqlite')
   assert.deepEqual([property('Result'), property('ExecMainStatus')], ['success', '0'])

@@ -1,5 +1,5 @@
 /** A series in promtool's notation, with one sample a minute for an hour. */
-type Input = readonly [series: string, values: string]
+export type Input = readonly [series: string, values: string]
 
 /** Series on which an alert must fire after an hour, and similar ones on which it must not. */
 export interface AlertCase {
@@ -11,14 +11,14 @@ export interface AlertCase {
 
 const instance = 'a'
 
-function series(name: string, labels: Readonly<Record<string, string>> = {}): string {
+export function series(name: string, labels: Readonly<Record<string, string>> = {}): string {
   const pairs = Object.entries({ job: 'synod', namespace: 'prod', instance, ...labels }).map(
     ([label, value]) => `${label}="${value}"`,
   )
   return `${name}{${pairs.join(',')}}`
 }
 
-function onMember(
+export function onMember(
   name: string,
   [firing, quiet]: readonly [firing: string, quiet: string],
   labels: Readonly<Record<string, string>> = {},
@@ -29,7 +29,7 @@ function onMember(
 }
 
 /** 5% of the observations take over 256 ms, or only 0.5%. */
-function slow(name: string, labels: Readonly<Record<string, string>> = {}): AlertCase {
+export function slow(name: string, labels: Readonly<Record<string, string>> = {}): AlertCase {
   const bucket = (le: string, perMinute: number): Input => [series(name, { ...labels, le }), `0+${perMinute}x60`]
   const input = (fast: number): Input[] => [
     bucket('0.008', fast),

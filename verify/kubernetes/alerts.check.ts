@@ -6,12 +6,13 @@ import { parse } from 'yaml'
 import { temporaryFolder } from '../../packages/server/test/fixtures/processes.ts'
 import { alertCases, type AlertCase } from './alert-cases.ts'
 import { installed } from './programs.ts'
+import { sqliteAlertCases } from './sqlite-alert-cases.ts'
 
 // Goal: each alert fires when it should, and only then, and Prometheus accepts the dashboard's queries.
 // Method: promtool evaluates the rules on made-up series.
 
 const monitoring = join(import.meta.dirname, '../../packaging/chart/monitoring')
-const alertsFile = join(monitoring, 'alerts.yaml')
+const alertFiles = ['alerts.yaml', 'sqlite-alerts.yaml'].map((name) => join(monitoring, name))
 
 interface Rule {
   readonly alert: string
@@ -19,9 +20,10 @@ interface Rule {
   readonly annotations: { readonly summary: string }
 }
 
-const rules = (parse(readFileSync(alertsFile, 'utf8')) as { groups: { rules: Rule[] }[] }).groups.flatMap(
-  (group) => group.rules,
-)
+const rules = alertFiles.flatMap((file) => {
+  const { groups } = parse(readFileSync(file, 'utf8')) as { groups: { rules: Rule[] }[] }
+  return groups.flatMap((group) => group.rules)
+})
 
 /** Runs `promtool COMMAND rules` on a file with this content, and returns its complaints. */
 function promtool(command: 'check' | 'test', content: object): string {
@@ -41,8 +43,8 @@ function scenario(alertname: string, input: AlertCase['firing'], expected: reado
 }
 
 test.each(rules)('$alert fires on its problem, and not on a near miss', ({ alert, labels, annotations }) => {
-  const given = alertCases[alert]
-  if (given === undefined) throw new Error(`add a case for ${alert} to alert-cases.ts`)
+  const given = alertCases[alert] ?? sqliteAlertCases[alert]
+  if (given === undefined) throw new Error(`add a case for ${alert} to alert-cases.ts or sqlite-alert-cases.ts`)
   const summary = annotations.summary.replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, name: string) =>
     String(given.labels[name]),
   )
@@ -51,7 +53,7 @@ test.each(rules)('$alert fires on its problem, and not on a near miss', ({ alert
     exp_annotations: { ...annotations, summary },
   }
   const tests = [scenario(alert, given.firing, [fired]), scenario(alert, given.quiet, [])]
-  expect(promtool('test', { rule_files: [alertsFile], tests })).toBe('')
+  expect(promtool('test', { rule_files: alertFiles, tests })).toBe('')
 })
 
 const failures = ['synod_backup_failures_total{job="synod"}', '9x60'] as const
@@ -59,6 +61,13 @@ const lastBackup = 'synod_backup_last_success_timestamp_seconds{job="synod"}'
 
 test.each([
   ['SynodNoQuorum', 'fires when all pods are gone', [['up{job="synod"}', '1x10']], 1],
+  ['SynodSqliteUnavailable', 'fires when all pods are gone', [['up{job="synod"}', '1x10']], 1],
+  [
+    'SynodSqliteArchiveBehind',
+    'fires if the leader has no archive',
+    [['synod_replicate_is_leader{job="synod"}', '1x60']],
+    1,
+  ],
   ['SynodBackupFailing', 'lasts while retries are hours apart', [failures, [lastBackup, '-100000x60']], 1],
   ['SynodBackupFailing', 'ends with a successful backup', [failures, [lastBackup, '-100000x50 3000x9']], 0],
 ] as const)('%s %s', (alert, _, input, value) => {
@@ -66,12 +75,12 @@ test.each([
   const input_series = input.map(([series, values]) => ({ series, values }))
   const promql_expr_test = [{ expr, eval_time: '60m', exp_samples: [{ labels: '{}', value }] }]
   expect(
-    promtool('test', { rule_files: [alertsFile], tests: [{ interval: '1m', input_series, promql_expr_test }] }),
+    promtool('test', { rule_files: alertFiles, tests: [{ interval: '1m', input_series, promql_expr_test }] }),
   ).toBe('')
 })
 
-test("the dashboard's queries are valid", () => {
-  const { panels } = JSON.parse(readFileSync(join(monitoring, 'dashboard.json'), 'utf8')) as {
+test.each(['dashboard.json', 'sqlite-dashboard.json'])('the queries of %s are valid', (name) => {
+  const { panels } = JSON.parse(readFileSync(join(monitoring, name), 'utf8')) as {
     panels: { targets?: { expr: string }[] }[]
   }
   const queries = panels

@@ -59,10 +59,21 @@ const everything = {
   monitoring: { enabled: true, labels: { release: 'prometheus' }, runbookBaseUrl: 'https://git.example/synod/' },
 }
 
+const { users: _users, backups: _backups, terminationGracePeriodSeconds: _grace, ...forBothModes } = everything
+const everythingForSqlite = {
+  ...forBothModes,
+  mode: 'sqlite',
+  sqlite: { archive: { url: 's3://bucket/shop', keep: '30d' }, https: true },
+  acceptRevertedMajority: '2027-01-01',
+}
+
 test.each([
   ['the default values', {}],
   ['every option', everything],
   ['no pods and no backups', { replicas: 0, backups: { enabled: false } }],
+  ['the mode sqlite', { mode: 'sqlite' }],
+  ['every option of the mode sqlite', everythingForSqlite],
+  ['the mode sqlite in maintenance', { mode: 'sqlite', sqlite: { maintenance: true, https: true } }],
 ])('the API server accepts %s, under the restricted pod security standard', async (_, values) => {
   await plane.succeed('helm', ['lint', '--strict', chart, valuesFlag(values)])
 
@@ -101,7 +112,7 @@ test('a restore is named by a string, because Helm may reformat a number at the 
 })
 
 test('every object names its namespace, which helm template does not add', async () => {
-  for (const object of [...(await render({})), ...(await render(everything))])
+  for (const object of [...(await render({})), ...(await render(everything)), ...(await render(everythingForSqlite))])
     expect(object).toHaveProperty('metadata.namespace', 'prod')
 })
 
@@ -167,6 +178,14 @@ test.each([
   [{ users: { root: {} } }, /root always exists/],
   [{ users: { 'member.other': {} } }, /member\.other/],
   [{ users: { app: { 'app/': 'all' } } }, /'read', 'write', 'readwrite'/],
+  [{ sqlite: { archive: { url: 's3://bucket/shop' } } }, /sqlite has no effect with mode=etcd/],
+  [{ sqlite: { createSecrets: false } }, /sqlite has no effect with mode=etcd/],
+  [{ mode: 'sqlite', users: { app: {} } }, /users has no effect with mode=sqlite/],
+  [{ mode: 'sqlite', backups: { keep: 3 } }, /backups has no effect with mode=sqlite/],
+  [{ mode: 'sqlite', tls: { extraHosts: ['db.example'] } }, /tls has no effect with mode=sqlite/],
+  [{ mode: 'sqlite', service: { type: 'LoadBalancer' } }, /in plain text: set sqlite\.https=true/],
+  [{ mode: 'sqlite', acceptRevertedMajority: true }, /acceptRevertedMajority needs a name/],
+  [{ mode: 'sqlite', sqlite: { archive: { url: 'bucket/shop' } } }, /sqlite\/archive\/url/],
 ])('the chart refuses %j', async (values, message) => {
   const { code, stderr } = await plane.run('helm', ['template', 'other', chart, valuesFlag(values)])
   expect([code, stderr]).toEqual([1, expect.stringMatching(message)])
@@ -221,5 +240,83 @@ describe('an upgrade of three pods that stop even if the quorum depends on them'
     [0, { replicas: 0 }],
   ])('is accepted with %i ready pods and the values %j', async (ready, values) => {
     expect(await upgrade(ready, values)).toContain('kind: StatefulSet')
+  })
+})
+
+describe('the mode sqlite', () => {
+  const names = (objects: readonly object[], kind: string): string[] =>
+    (objects as { kind: string; metadata: { name: string } }[]).flatMap((one) =>
+      one.kind === kind ? one.metadata.name : [],
+    )
+
+  test('generates its secrets, unless the operator provides them', async () => {
+    const generated = await render({ mode: 'sqlite' })
+    const provided = await render({ mode: 'sqlite', sqlite: { createSecrets: false } })
+
+    expect(names(generated, 'Secret')).toEqual(['other-members', 'other-tokens'])
+    expect(names(provided, 'Secret')).toEqual([])
+  })
+
+  test('with HTTPS, the probes and Prometheus use it too', async () => {
+    const objects = await render(everythingForSqlite)
+    const set = objects.find(({ kind }) => kind === 'StatefulSet')
+    const monitor = objects.find(({ kind }) => kind === 'PodMonitor')
+
+    expect(names(objects, 'Certificate')).toEqual(['other-member'])
+    expect(JSON.stringify(set)).not.toMatch(/--http-insecure|"scheme":"HTTP"/)
+    expect(monitor).toHaveProperty('spec.podMetricsEndpoints.0.scheme', 'https')
+    expect(monitor).toHaveProperty('spec.podMetricsEndpoints.0.authorization.credentials.key', 'readOnlyToken')
+  })
+
+  test("has its own alerts and dashboard, and the archive's alerts only with an archive", async () => {
+    const withArchive = JSON.stringify(await render(everythingForSqlite))
+    const withoutArchive = JSON.stringify(await render({ mode: 'sqlite', monitoring: { enabled: true } }))
+
+    expect(withArchive).toMatch(/synod-sqlite\.json.*SynodSqliteUnavailable.*SynodSqliteArchiveBehind/)
+    expect(withArchive).toContain('}) < 5"')
+    expect(withoutArchive).toContain('SynodSqliteUnavailable')
+    expect(withoutArchive).not.toMatch(/SynodSqliteArchive|etcd_/)
+  })
+
+  describe('in an upgrade of three pods', () => {
+    beforeAll(async () => {
+      const values = valuesFlag({ mode: 'sqlite' })
+      await plane.succeed('helm', ['install', 'shop', chart, values])
+    })
+
+    async function upgrade(readyReplicas: number, values: object): Promise<string> {
+      const patch = JSON.stringify({ status: { replicas: 3, readyReplicas } })
+      await plane.kubectl('patch', 'statefulset/shop', '--subresource=status', '--type=merge', `--patch=${patch}`)
+
+      return plane.succeed('helm', [
+        'upgrade',
+        'shop',
+        chart,
+        '--dry-run=server',
+        valuesFlag({ mode: 'sqlite', ...values }),
+      ])
+    }
+
+    test.each([
+      [3, { mode: 'etcd' }, /this release has the mode sqlite/],
+      [3, { replicas: 1 }, /there are 3 pods, and fewer pods remove no member/],
+      [2, {}, /only 2 of 3 pods are ready/],
+      [0, {}, /only 0 of 3 pods are ready/],
+    ])('refuses %i ready pods with the values %j', async (ready, values, message) => {
+      await expect(upgrade(ready, values)).rejects.toThrow(message)
+    })
+
+    test.each([
+      [3, { replicas: 5 }],
+      [2, { replicas: 0 }],
+      [2, { upgradeWithoutQuorum: true }],
+      [0, { sqlite: { maintenance: true } }],
+      [0, { acceptRevertedMajority: '2027-01-01' }],
+    ])('accepts %i ready pods with the values %j, and keeps the secrets', async (ready, values) => {
+      const manifests = await upgrade(ready, values)
+
+      expect(manifests).toContain('kind: StatefulSet')
+      expect(manifests).not.toContain('kind: Secret')
+    })
   })
 })

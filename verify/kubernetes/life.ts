@@ -11,6 +11,7 @@ import { Cluster } from './cluster/cluster.ts'
 import { chartImages } from './cluster/images.ts'
 import { Installation } from './installation.ts'
 import { eventually } from './site.ts'
+import { SqliteSite } from './sqlite-site.ts'
 import { Writer } from './writer.ts'
 
 // Goal: no routine operation on the chart loses the quorum or an acknowledged write, and the manual's recoveries work.
@@ -186,4 +187,89 @@ test.concurrent('the released chart is upgraded, and rolled back', async ({ skip
   await site.run('helm rollback synod')
   expect(await site.settled(3)).toEqual(members)
   await finish(site, writer)
+})
+
+async function installSqlite(name: string): Promise<SqliteSite> {
+  const site = new SqliteSite(cluster, name)
+  await site.prepare(4)
+  await site.install()
+  expect(await site.execute('CREATE TABLE notes (id TEXT PRIMARY KEY)')).toMatch(/^200 (?!.*"error")/)
+  return site
+}
+
+/** Runs a planned operation under load. No request may fail, and every pod must have every acknowledged write. */
+async function expectNoFailure(site: SqliteSite, replicas: number, script: string): Promise<void> {
+  const failures = await site.load.during(async () => {
+    await site.shell(script)
+    await site.settled(replicas)
+  })
+
+  expect({ lost: await site.lostNotes(), ...failures }).toEqual({ lost: [], errors: [], disconnects: [] })
+}
+
+const upgradeShop = 'helm upgrade shop packaging/chart --reuse-values'
+
+test.concurrent('a SQLite server keeps its writes through a rolling upgrade, a lost volume and scaling', async () => {
+  const site = await installSqlite('sqlite')
+  const token = site.token('token')
+  const uids = (): string[] => site.pods().map(({ metadata }) => metadata.uid)
+  expect(await site.execute('SELECT 1', 'wrong')).toMatch(/^401 /)
+
+  const beforeUpgrade = uids()
+  await expectNoFailure(site, 3, `${upgradeShop} --set podAnnotations.round=second`)
+  expect(uids().filter((uid) => beforeUpgrade.includes(uid))).toEqual([])
+  expect(site.token('token')).toBe(token)
+
+  // A request to the killed pod is disconnected, and one that its peers had passed on has an unknown outcome.
+  const beforeLoss = uids()
+  const { errors } = await site.load.during(async () => {
+    await site.loseVolumes(await site.leader())
+    await eventually(() => expect(beforeLoss).not.toEqual(expect.arrayContaining(uids())))
+    await site.settled(3)
+  })
+  expect(await site.lostNotes()).toEqual([])
+  expect(errors.filter((error) => !error.includes('SYNOD_OUTCOME_UNKNOWN'))).toEqual([])
+
+  await expectNoFailure(site, 4, `${upgradeShop} --set replicas=4`)
+  const removal = [
+    'kubectl scale statefulset/shop --replicas=3',
+    'kubectl wait pod/shop-3 --for=delete --timeout=200s',
+    'kubectl exec shop-0 -- synod replicate remove shop-3',
+    `${upgradeShop} --set replicas=3`,
+  ]
+  await expectNoFailure(site, 3, removal.join('\n'))
+
+  expect(await site.run('kubectl exec shop-1 -- synod replicate archive verify file:///archive')).toContain('Verified')
+  console.log(`sqlite: ${site.load.acknowledged.length} writes were acknowledged, and ${errors.length} got an error`)
+  await site.run('helm uninstall shop')
+})
+
+test.concurrent('a SQLite server recovers from one volume, and from its archive', async () => {
+  const site = await installSqlite('sqlite-recovery')
+  await site.load.during(async () => undefined)
+  // A linearizable read makes each pod apply all writes.
+  expect(await site.lostNotes()).toEqual([])
+
+  await site.loseVolumes(1, 2)
+  for (const step of ['maintenance=true', 'backup survivor', 'replicate import', 'maintenance=false'])
+    await site.follow(step)
+  await site.settled(3)
+  expect(await site.lostNotes()).toEqual([])
+
+  await site.load.during(async () => undefined)
+  await site.run('kubectl exec shop-1 -- synod replicate archive snapshot')
+  const listed = await site.run('kubectl exec shop-1 -- synod replicate archive list file:///archive')
+  const lineage = listed
+    .match(/\d{8}T\d{6}Z-\w+/g)
+    ?.toSorted()
+    .at(-1)
+
+  await site.loseVolumes(0, 1, 2)
+  await site.follow('maintenance=true')
+  await site.follow('maintenance=false', (script) =>
+    script.replace('\n', ` --set extraArgs={--restore-lineage=${lineage}}\n`),
+  )
+  await site.settled(3)
+  expect(await site.lostNotes()).toEqual([])
+  await site.run('helm uninstall shop')
 })

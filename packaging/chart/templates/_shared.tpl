@@ -3,6 +3,26 @@
 was added later. They must also work with the previous image.
 */}}
 
+{{/* Which server the pods run: etcd or sqlite. */}}
+{{- define "synod.mode" -}}
+{{ .Values.mode | default "etcd" }}
+{{- end }}
+
+{{/*
+Fails if a value that has no effect in this mode differs from its default. It takes a list of the context, and of those
+defaults by name.
+*/}}
+{{- define "synod.refuseValues" -}}
+{{- $context := first . }}
+{{- range $name, $default := last . }}
+{{- $defaults := dict $name $default }}
+{{- $given := mergeOverwrite (deepCopy $defaults) (pick $context.Values $name) }}
+{{- if ne (toJson $given) (toJson $defaults) }}
+{{- fail (printf "%s has no effect with mode=%s: remove it. values.yaml says which values each mode has" $name (include "synod.mode" $context)) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* The labels that select the members' pods, as a YAML flow mapping. They are immutable. */}}
 {{- define "synod.selector" -}}
 { app.kubernetes.io/name: synod, app.kubernetes.io/instance: {{ .Release.Name | quote }} }
@@ -51,17 +71,20 @@ tolerations: {{ toJson .Values.tolerations }}
 securityContext: {{ include "synod.override" (list (include "synod.podSecurity" .) .Values.podSecurityContext) }}
 {{- end }}
 
-{{/* Their container settings. The variables make `kubectl exec POD -- synod …` work as root. */}}
+{{/* Their container settings. */}}
 {{- define "synod.container" -}}
 image: {{ required "set image to your build of packaging/Containerfile" .Values.image | quote }}
 {{- with .Values.imagePullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}
 securityContext: {{ include "synod.override" (list (include "synod.containerSecurity" .) .Values.securityContext) }}
-env:
-  - { name: SYNOD_CACERT, value: /etc/synod/root/ca.crt }
-  - { name: SYNOD_CERT, value: /etc/synod/root/tls.crt }
-  - { name: SYNOD_KEY, value: /etc/synod/root/tls.key }
+{{- end }}
+
+{{/* The variables that make `kubectl exec POD -- synod …` work as root, in the mode etcd. */}}
+{{- define "synod.rootCertificate" -}}
+- { name: SYNOD_CACERT, value: /etc/synod/root/ca.crt }
+- { name: SYNOD_CERT, value: /etc/synod/root/tls.crt }
+- { name: SYNOD_KEY, value: /etc/synod/root/tls.key }
 {{- end }}
 
 {{/* A volume claim's spec, from values with size and className. */}}

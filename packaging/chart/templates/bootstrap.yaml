@@ -1,5 +1,14 @@
 {{- $name := .Release.Name }}
 {{- $labels := include "synod.labels" . }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
+  labels: {{ $labels }}
+  annotations: {{ (.Values.serviceAccount).annotations | default dict | toJson }}
+{{- if eq (include "synod.mode" .) "etcd" }}
+---
 # The pods record here that the cluster was created, so that a pod with an empty volume never creates another.
 apiVersion: v1
 kind: ConfigMap
@@ -10,14 +19,6 @@ metadata:
   # It must last as long as the volumes, which `helm uninstall` keeps too.
   annotations:
     helm.sh/resource-policy: keep
----
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ $name }}
-  namespace: {{ quote $.Release.Namespace }}
-  labels: {{ $labels }}
-  annotations: {{ (.Values.serviceAccount).annotations | default dict | toJson }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -44,3 +45,4 @@ metadata:
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }
+{{- end }}

@@ -1,3 +1,5 @@
+{{- $isEtcd := eq (include "synod.mode" .) "etcd" }}
+{{- if or $isEtcd (.Values.sqlite).https }}
 {{- $name := .Release.Name }}
 {{- $labels := include "synod.labels" . }}
 {{- $tls := .Values.tls }}
@@ -17,7 +19,7 @@
 {{- if hasKey .Values.users "root" }}
 {{- fail "users.root: root always exists and has all permissions, so remove it" }}
 {{- end }}
-{{- range append (keys .Values.users) "root" }}
+{{- range ternary (append (keys .Values.users) "root") list $isEtcd }}
 {{- $_ := set $wanted (print "user-" .) (dict "cn" . "hosts" list "ips" list) }}
 {{- end }}
 
@@ -88,5 +90,6 @@ data:
   ca.crt: {{ b64enc $ca.Cert }}
   tls.crt: {{ b64enc $pair.Cert }}
   tls.key: {{ b64enc $pair.Key }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,7 @@
 {{- if .Values.monitoring.enabled }}
 {{- $labels := merge (include "synod.labels" . | fromYaml) .Values.monitoring.labels }}
+{{- $isEtcd := eq (include "synod.mode" .) "etcd" }}
+{{- $files := ternary "monitoring/" "monitoring/sqlite-" $isEtcd }}
 {{- $runbooks := "" }}
 {{- with .Values.monitoring.runbookBaseUrl }}
 {{- $runbooks = print (trimSuffix "/" .) "/" }}
@@ -14,7 +16,20 @@ spec:
   selector:
     matchLabels: {{ include "synod.selector" . }}
   podMetricsEndpoints:
+    {{- if $isEtcd }}
     - port: metrics
+    {{- else }}
+    - port: client
+      authorization:
+        credentials: { name: {{ .Release.Name }}-tokens, key: readOnlyToken }
+      {{- if (.Values.sqlite).https }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ .Release.Name }}-client
+        ca:
+          secret: { name: {{ .Release.Name }}-member, key: ca.crt }
+      {{- end }}
+    {{- end }}
       relabelings:
         - { action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance }
 ---
@@ -26,12 +41,17 @@ metadata:
   labels: {{ toJson $labels }}
 spec:
   {{- /* The Prometheus Operator names a PodMonitor's job NAMESPACE/NAME. */}}
-  {{- .Files.Get "monitoring/alerts.yaml"
+  {{- $alerts := .Files.Get (print $files "alerts.yaml")
     | replace `job="synod"` (printf `job="%s/%s",namespace="%s"` .Release.Namespace .Release.Name .Release.Namespace)
     | replace ") < 3\n" (printf ") < %d\n" (int .Values.replicas))
     | replace "24 * 3600" (printf "%d * 3600" (int .Values.backups.intervalHours))
     | replace "runbook_url: " (print "runbook_url: " $runbooks)
-    | fromYaml | toYaml | nindent 2 }}
+    | fromYaml }}
+  {{- /* The last group of sqlite-alerts.yaml is about the archive. */}}
+  {{- if not (or $isEtcd ((.Values.sqlite).archive).url) }}
+  {{- $_ := set $alerts "groups" (initial $alerts.groups) }}
+  {{- end }}
+  {{- toYaml $alerts | nindent 2 }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -40,5 +60,5 @@ metadata:
   namespace: {{ quote $.Release.Namespace }}
   labels: {{ merge (dict "grafana_dashboard" "1") $labels | toJson }}
 data:
-  synod.json: {{ .Files.Get "monitoring/dashboard.json" | quote }}
+  {{ ternary "synod" "synod-sqlite" $isEtcd }}.json: {{ .Files.Get (print $files "dashboard.json") | quote }}
 {{- end }}

@@ -1,5 +1,7 @@
 {{- $labels := include "synod.labels" . }}
 {{- $selector := include "synod.selector" . }}
+{{- $isEtcd := eq (include "synod.mode" .) "etcd" }}
+{{- $clientPort := ternary 2379 8080 $isEtcd }}
 # The pods' host names. Members must find each other before they are ready.
 apiVersion: v1
 kind: Service
@@ -12,8 +14,8 @@ spec:
   publishNotReadyAddresses: true
   selector: {{ $selector }}
   ports:
-    - { name: client, port: 2379 }
-    - { name: peer, port: 2380 }
+    - { name: client, port: {{ $clientPort }} }
+    - { name: peer, port: {{ ternary 2380 7001 $isEtcd }} }
 ---
 apiVersion: v1
 kind: Service
@@ -26,7 +28,7 @@ spec:
   type: {{ (.Values.service).type | default "ClusterIP" }}
   selector: {{ $selector }}
   ports:
-    - { name: client, port: 2379, targetPort: client }
+    - { name: client, port: {{ $clientPort }}, targetPort: client }
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -39,8 +41,8 @@ spec:
     matchLabels: {{ $selector }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{ port: client }, { port: metrics }]
-    - ports: [{ port: peer }]
+    - ports: [{ port: client }{{ if $isEtcd }}, { port: metrics }{{ end }}]
+    - ports: [{ port: peer }{{ if not $isEtcd }}, { port: admin }{{ end }}]
       from:
         - podSelector:
             matchLabels: {{ $selector }}

@@ -1,3 +1,4 @@
+{{- if eq (include "synod.mode" .) "etcd" }}
 # The Job reads the users from here, so that a retry of an older Job cannot undo a change. A restore reads them too.
 apiVersion: v1
 kind: ConfigMap
@@ -36,6 +37,8 @@ spec:
       containers:
         - name: users
           {{- include "synod.container" . | nindent 10 }}
+          env:
+            {{- include "synod.rootCertificate" . | nindent 12 }}
             - { name: USERS, valueFrom: { configMapKeyRef: { name: {{ .Release.Name }}-users, key: users } } }
           args:
             - kubernetes
@@ -50,4 +53,5 @@ spec:
             - { name: root, mountPath: /etc/synod/root }
       volumes:
         - { name: root, secret: { secretName: {{ .Release.Name }}-user-root, defaultMode: 0440 } }
+{{- end }}
 {{- end }}

@@ -91,7 +91,7 @@ export interface Objects {
   readonly pods: Pod
   readonly services: Service
   readonly nodes: ApiObject & { readonly spec: { readonly unschedulable?: boolean } }
-  readonly persistentvolumeclaims: ApiObject
+  readonly persistentvolumeclaims: ApiObject & { readonly spec: { readonly accessModes: readonly string[] } }
   readonly secrets: ApiObject & { readonly data?: Labels }
   readonly configmaps: ApiObject & { readonly data?: Labels }
 }

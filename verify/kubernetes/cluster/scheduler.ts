@@ -5,8 +5,8 @@ import type { Pod } from './objects.ts'
 /**
  * A stand-in for Kubernetes' scheduler, which assigns each new pod to a node.
  *
- * Honors cordons, node selectors and required anti-affinity. Volumes are local disks: a claim stays on its first node.
- * Pod NAME-N prefers the node whose name ends in -N.
+ * Honors cordons, node selectors and required anti-affinity. Volumes are local disks: a claim stays on its first node,
+ * unless it is ReadWriteMany. Pod NAME-N prefers the node whose name ends in -N.
  */
 export class Scheduler {
   private readonly api: Api
@@ -29,9 +29,9 @@ export class Scheduler {
 
     const claims: string[] = []
     for (const { claimName } of (pod.spec.volumes ?? []).flatMap((volume) => volume.persistentVolumeClaim ?? [])) {
-      const claim = api.find('persistentvolumeclaims', namespace, claimName)?.metadata
-      if (claim === undefined || claim.deletionTimestamp !== undefined) return
-      claims.push(claim.uid)
+      const claim = api.find('persistentvolumeclaims', namespace, claimName)
+      if (claim === undefined || claim.metadata.deletionTimestamp !== undefined) return
+      if (!claim.spec.accessModes.includes('ReadWriteMany')) claims.push(claim.metadata.uid)
     }
 
     const terms = pod.spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []

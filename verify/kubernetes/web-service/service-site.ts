@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import type { Cluster } from '../cluster/cluster.ts'
 import { portOf } from '../cluster/objects.ts'
 import type { Pod } from '../cluster/objects.ts'
+import { Load } from '../load.ts'
 import { eventually, Site } from '../site.ts'
 import { exampleFolder } from './images.ts'
-import { Load } from './load.ts'
 
 /** The changes that an operator makes to the example's manifest. */
 interface Edits {
@@ -26,7 +26,12 @@ export class ServiceSite extends Site implements AsyncDisposable {
 
   constructor(cluster: Cluster, namespace: string) {
     super(cluster, namespace, 'notes')
-    this.load = new Load(`http://notes.${namespace}.svc`)
+    this.load = new Load((id) => ({
+      method: 'PUT',
+      url: `http://notes.${namespace}.svc/notes/${id}`,
+      body: id,
+      isAcknowledgedBy: (status) => status === 204,
+    }))
   }
 
   /** Creates or replaces the Secret. Running pods keep the value with which they were started. */

@@ -1,11 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { deadLinks } from '../../../../scripts/links.ts'
 import { askHttp } from '../fixtures/ask-http.ts'
 import { TestAuthority, writePair } from '../fixtures/certificates.ts'
-import { temporaryFolder } from '../fixtures/processes.ts'
+import { freePorts } from '../fixtures/ports.ts'
+import { synod, temporaryFolder } from '../fixtures/processes.ts'
 import { readMetrics } from '../fixtures/read-metrics.ts'
 import { RealCluster } from '../fixtures/real-cluster.ts'
 
@@ -20,10 +22,28 @@ interface Rule {
   readonly annotations: { readonly runbook_url: string }
 }
 
-const { groups } = parse(read('packaging/chart/monitoring/alerts.yaml')) as { groups: { rules: Rule[] }[] }
-const rules = groups.flatMap((group) => group.rules)
-const { panels } = JSON.parse(read('packaging/chart/monitoring/dashboard.json')) as {
-  panels: { targets?: { expr: string }[] }[]
+/** `prefix` selects the server: it is empty for the etcd-compatible one. */
+function rulesOf(prefix: '' | 'sqlite-'): Rule[] {
+  const { groups } = parse(read(`packaging/chart/monitoring/${prefix}alerts.yaml`)) as { groups: { rules: Rule[] }[] }
+  return groups.flatMap((group) => group.rules)
+}
+
+/** Returns the metrics that the alerts and the dashboard name, but which a member's exposition lacks. */
+function missingMetrics(prefix: '' | 'sqlite-', exposition: string): string[] {
+  const { types } = readMetrics(exposition)
+  // A histogram is queried by its buckets.
+  const exported = new Set([...types].map(([name, type]) => (type === 'histogram' ? `${name}_bucket` : name)))
+
+  const { panels } = JSON.parse(read(`packaging/chart/monitoring/${prefix}dashboard.json`)) as {
+    panels: { targets?: { expr: string }[] }[]
+  }
+  const panelQueries = panels.flatMap(({ targets = [] }) => targets)
+  const expressions = [...rulesOf(prefix), ...panelQueries].map(({ expr }) => expr)
+
+  // Every selector has a job label, so each metric name is followed by a brace.
+  const named = new Set(expressions.join('\n').match(/\w+(?=\{)/g))
+  expect(named.size).toBeGreaterThan(20)
+  return [...named].filter((name) => !exported.has(name))
 }
 
 test('a member exports every metric in the alerts and the dashboard', async () => {
@@ -36,22 +56,31 @@ test('a member exports every metric in the alerts and the dashboard', async () =
 
   const port = Number(new URL(cluster.member(1).url).port)
   const { text } = await askHttp(port, 'GET', '/metrics')
-  const { types } = readMetrics(text)
-  // A histogram is queried by its buckets.
-  const exported = new Set([...types].map(([name, type]) => (type === 'histogram' ? `${name}_bucket` : name)))
 
-  // Every selector has a job label, so each metric name is followed by a brace.
-  const panelQueries = panels.flatMap(({ targets = [] }) => targets)
-  const expressions = [...rules, ...panelQueries].map(({ expr }) => expr)
-  const named = new Set(expressions.join('\n').match(/\w+(?=\{)/g))
-
-  expect(named.size).toBeGreaterThan(30)
   // Prometheus itself records `up`.
-  expect([...named].filter((name) => !exported.has(name))).toEqual(['up'])
+  expect(missingMetrics('', text)).toEqual(['up'])
+})
+
+test('a SQLite server exports every metric in its alerts and its dashboard', async () => {
+  using data = temporaryFolder()
+  using archive = temporaryFolder()
+  const port = await freePorts(1)
+  const flags = [
+    `--data=${data.path}`,
+    `--archive=${pathToFileURL(archive.path).href}`,
+    `--http-listen=127.0.0.1:${port}`,
+  ]
+  await using server = synod(['replicate', 'serve', ...flags])
+  await server.said(/^http:/m)
+
+  const missing = async (): Promise<string[]> =>
+    missingMetrics('sqlite-', (await askHttp(port, 'GET', '/metrics')).text)
+
+  await expect.poll(missing).toEqual(['up'])
 })
 
 test('every alert links to a section of the manual', () => {
-  const links = rules.map(({ annotations }) => annotations.runbook_url)
+  const links = [...rulesOf(''), ...rulesOf('sqlite-')].map(({ annotations }) => annotations.runbook_url)
   const pages = links.map((link) => link.replace(/#.*/, '')).map((path) => ({ path, text: read(path) }))
   // `deadLinks` checks Markdown pages, so put the links into one.
   const alerts = { path: 'alerts.md', text: links.map((link) => `[runbook](${link})`).join('\n') }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { Agent, request, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { eventually } from '../site.ts'
+import { eventually } from './site.ts'
 
 const writerCount = 4
 const pauseMs = 100
@@ -17,15 +17,24 @@ export interface Failures {
   readonly disconnects: string[]
 }
 
+/** The request that writes one note. */
+export interface Write {
+  readonly method: string
+  readonly url: string
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body: string
+  readonly isAcknowledgedBy: (status: number | undefined, body: string) => boolean
+}
+
 /** Writes new notes through the Service. Half of the writers keep their connections alive. It never repeats a request. */
 export class Load {
   /** The IDs of the notes whose writes were acknowledged. */
   readonly acknowledged: string[] = []
-  private readonly url: string
+  private readonly writeOf: (id: string) => Write
   private attempts = 0
 
-  constructor(url: string) {
-    this.url = url
+  constructor(writeOf: (id: string) => Write) {
+    this.writeOf = writeOf
   }
 
   /** Writes before, during and after `operation`. */
@@ -56,15 +65,16 @@ export class Load {
 
   private async write(agent: Agent, { errors, disconnects }: Failures): Promise<void> {
     const id = `note-${this.attempts++}`
-    const options = { method: 'PUT', agent, signal: AbortSignal.timeout(requestTimeoutMs) }
+    const { method, url, headers, body: requestBody, isAcknowledgedBy } = this.writeOf(id)
+    const options = { method, headers, agent, signal: AbortSignal.timeout(requestTimeoutMs) }
 
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        request(`${this.url}/notes/${id}`, options, resolve).on('error', reject).end(id)
+        request(url, options, resolve).on('error', reject).end(requestBody)
       })
       const body = await text(response)
 
-      if (response.statusCode === 204) this.acknowledged.push(id)
+      if (isAcknowledgedBy(response.statusCode, body)) this.acknowledged.push(id)
       else errors.push(`${id}: ${response.statusCode} ${body}`)
     } catch (error) {
       disconnects.push(`${id}: ${String(error)}`)

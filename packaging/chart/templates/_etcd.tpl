@@ -1,0 +1,109 @@
+{{/* The parts of the StatefulSet that are particular to the mode etcd. _sqlite.tpl has the same ones. */}}
+
+{{/* Fails if the values are wrong, or if the upgrade is unsafe. */}}
+{{- define "synod.etcd.check" -}}
+{{- include "synod.refuseValues" (list . (dict "sqlite" (include "synod.sqlite.defaults" . | fromYaml))) }}
+{{- /* The pods of the first chart stop even if the quorum depends on them. They have no SYNOD_API_SERVER. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $ready := int .status.readyReplicas }}
+{{- $quorum := int (add1 (div .spec.replicas 2)) }}
+{{- $hasNoSpare := and (lt $ready (int .spec.replicas)) (le $ready $quorum) }}
+{{- if and $hasNoSpare $.Values.replicas (not (contains "SYNOD_API_SERVER" (toJson .spec.template))) }}
+{{- $refusal := printf "only %d of %v pods are ready, and this upgrade would stop one that the quorum depends on. Repair the others first" $ready .spec.replicas }}
+{{- if eq $ready $quorum }}
+{{- fail $refusal }}
+{{- end }}
+{{- /* Pods that are not ready may only be electing a leader, so the operator has to say that the cluster is down. */}}
+{{- if not (or $.Values.upgradeWithoutQuorum $.Values.acceptRevertedMajority) }}
+{{- fail (printf "%s. If the cluster is already down, set upgradeWithoutQuorum=true" $refusal) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The container's variables. */}}
+{{- define "synod.etcd.env" -}}
+{{- $name := .Release.Name }}
+{{- $domain := include "synod.domain" . -}}
+{{ include "synod.rootCertificate" . }}
+# `synod kubernetes restore` reads these as well.
+- { name: SYNOD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+- { name: SYNOD_DATA_DIR, value: /var/lib/synod/data }
+- { name: SYNOD_API_SERVER, value: 'https://kubernetes.default.svc' }
+- { name: SYNOD_SERVICE_ACCOUNT_DIR, value: /var/run/secrets/kubernetes.io/serviceaccount }
+- { name: SYNOD_POD_PEER_URL, value: 'https://{{ $name }}-{n}.{{ $domain }}:2380' }
+- { name: SYNOD_POD_CLIENT_URL, value: 'https://{{ $name }}-{n}.{{ $domain }}:2379' }
+{{- end }}
+
+{{/* The number of replicas is not here, so scaling restarts no pod. */}}
+{{- define "synod.etcd.args" -}}
+{{- /* toJson keeps a large number from being printed with an exponent. */}}
+{{- $retention := toJson .Values.compactionRetention | trimAll `"` }}
+{{- if not (regexMatch `^(\d+|(\d+(\.\d+)?[hm]|\d+s)+)$` $retention) }}
+{{- fail (printf "compactionRetention is %q: expected a duration such as 30m or 24h, or a number of hours" $retention) }}
+{{- end -}}
+- kubernetes
+- start
+- --listen-client-urls=https://0.0.0.0:2379
+- --listen-peer-urls=https://0.0.0.0:2380
+- --listen-metrics-urls=http://0.0.0.0:2381
+- --cert-file=/etc/synod/member/tls.crt
+- --key-file=/etc/synod/member/tls.key
+- --trusted-ca-file=/etc/synod/member/ca.crt
+- --client-cert-auth
+- --peer-cert-file=/etc/synod/member/tls.crt
+- --peer-key-file=/etc/synod/member/tls.key
+- --peer-trusted-ca-file=/etc/synod/member/ca.crt
+# The same CA signs the users' certificates. A user name cannot contain a dot.
+- --peer-cert-allowed-cn=member.{{ .Release.Name }}
+- --auto-compaction-retention={{ $retention }}
+{{- if .Values.backups.enabled }}
+- --backup-dir=/backups
+- --backup-interval={{ .Values.backups.intervalHours }}h
+- --backup-keep={{ .Values.backups.keep }}
+{{- with .Values.backups.command }}
+# Kubernetes expands $(NAME) and $$ in arguments.
+- {{ print "--backup-command=" (replace "$" "$$" .) | quote }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The container's ports and probes. */}}
+{{- define "synod.etcd.portsAndProbes" -}}
+ports:
+  - { name: client, containerPort: 2379 }
+  - { name: peer, containerPort: 2380 }
+  - { name: metrics, containerPort: 2381 }
+# A pod does not listen while it waits to join, for example until a backup is restored into it.
+startupProbe:
+  httpGet: { path: /livez, port: metrics }
+  periodSeconds: 2
+  failureThreshold: 1800
+  terminationGracePeriodSeconds: 30
+# Not /health, which also fails when the store is full or the quorum is lost.
+livenessProbe:
+  httpGet: { path: /livez, port: metrics }
+  periodSeconds: 10
+  timeoutSeconds: 5
+  failureThreshold: 6
+  terminationGracePeriodSeconds: 30
+readinessProbe:
+  httpGet: { path: /readyz, port: metrics }
+  periodSeconds: 5
+  timeoutSeconds: 5
+{{- end }}
+
+{{/* The container's mounts, besides the data volume. */}}
+{{- define "synod.etcd.mounts" -}}
+{{- if .Values.backups.enabled }}
+- { name: backups, mountPath: /backups }
+{{- end }}
+- { name: member, mountPath: /etc/synod/member }
+- { name: root, mountPath: /etc/synod/root }
+{{- end }}
+
+{{/* The pod's volumes, besides its claims. */}}
+{{- define "synod.etcd.volumes" -}}
+- { name: member, secret: { secretName: {{ .Release.Name }}-member, defaultMode: 0440 } }
+- { name: root, secret: { secretName: {{ .Release.Name }}-user-root, defaultMode: 0440 } }
+{{- end }}
