@@ -7,8 +7,8 @@ import { freePorts } from '../free-ports.ts'
 import { workstation } from './steps.ts'
 
 const root = join(import.meta.dirname, '../..')
-/** The ports that the manual uses, from the first of each range: members, replicas of `replicate()`, and their HTTP ports. */
-const portRanges = [2379, 7001, 8001]
+/** The ports that the manual uses, from the first of each range: members, replicas of `replicate()`, their HTTP ports, and `serve`. */
+const portRanges = [2379, 7001, 8001, 8080]
 const portsInRange = 20
 const systemPath = /(?<![\w./-])\/(etc|var|srv)\//g
 

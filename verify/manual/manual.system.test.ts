@@ -10,7 +10,7 @@ import { stepsOf } from './steps.ts'
 
 // The performance page's commands are benchmarks, which take too long.
 const pages = globSync(
-  ['docs/{start,operate}/*.md', 'docs/replicate/{deploy,schema}.md', 'docs/concepts/guarantees.md'],
+  ['docs/{start,operate}/*.md', 'docs/replicate/{deploy,schema,server}.md', 'docs/concepts/guarantees.md'],
   {
     exclude: ['**/performance.md'],
   },
