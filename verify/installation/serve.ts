@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { gzipSync } from 'node:zlib'
 import { getLoadablePath } from 'sqlite-vec'
 import { freePorts } from '../../packages/server/test/fixtures/ports.ts'
 import { command, synod, type Expected } from './commands.ts'
@@ -40,14 +41,19 @@ export async function tryServe(project: Project): Promise<void> {
   await whileServing(project, ['--data=first', '--options=options.mts', `--archive=${archive}`], async (member) => {
     await tryThreads(member)
     tryAdminCommands(project, member)
+    await tryUrlCommands(project, member)
   })
 
   synod(project, `replicate archive verify ${archive}`, /Verified/)
   synod(project, `replicate archive restore ${archive} restored.db`, /restored\.db/)
   synod(project, 'replicate sql --database restored.db --file count.sql', hasAllItems)
-  synod(project, 'replicate import exported.db --data imported', /imported/)
+  synod(project, 'replicate backup stopped.backup --data first', /stopped\.backup/)
 
-  const copies = [['--data=imported'], ['--data=restored', `--archive=${archive}`, '--restore']]
+  const sources = ['exported.db', 'dump.sql.gz', 'saved.backup', 'first']
+  for (const source of sources) synod(project, `replicate import ${source} --data from-${source}`, /from-/)
+
+  const imports = sources.map((source) => [`--data=from-${source}`])
+  const copies = [...imports, ['--data=restored', `--archive=${archive}`, '--restore']]
   for (const flags of copies)
     await whileServing(project, flags, async ({ url }) => assert.match(await execute(url, countItems), hasAllItems))
 
@@ -109,6 +115,13 @@ function tryAdminCommands(project: Project, { endpoints }: Served): void {
   remote('backup saved.backup', /saved\.backup/)
   remote('export exported.db', /exported\.db/)
   remote('archive snapshot', /snapshot/i)
+}
+
+async function tryUrlCommands(project: Project, { url }: Served): Promise<void> {
+  synod(project, `replicate sql --file count.sql --url ${url}`, hasAllItems)
+
+  const dump = await (await fetch(`${url}/dump`)).bytes()
+  writeFileSync(join(project.folder, 'dump.sql.gz'), gzipSync(dump, { level: 1 }))
 }
 
 /** Signing needs a package that is optional on Node.js. The server here refuses everything, so one request is enough. */
