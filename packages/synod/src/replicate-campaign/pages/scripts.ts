@@ -24,6 +24,7 @@ export function schemaOf(hasPlainSchema: boolean): string[] {
     'CREATE TABLE words (word TEXT)',
     'CREATE INDEX words_in_order ON words (word)',
     'CREATE VIEW own_counters AS SELECT changes(), last_insert_rowid()',
+    'CREATE VIEW twin_and_counters AS SELECT v, changes(), last_insert_rowid() FROM twin',
   ]
 }
 

@@ -14,18 +14,19 @@ import { oneIn } from './trial.ts'
 
 const counters = 'changes(), last_insert_rowid()'
 
-/** None of their results depends on the main database. The second is slow, and the third hides its calls in a view. */
+/** None of their results depends on the main database. The second is slow, and the others hide their calls in a view. */
 const counterQueries = [
   `SELECT ${counters}`,
   `SELECT ${counters} FROM (SELECT count(*) FROM pets WHERE owner % 2 = 0)`,
   'SELECT * FROM own_counters',
+  'WITH own_counters AS (SELECT 0) SELECT * FROM own_counters, main.own_counters AS stored',
 ]
 
 /** This table exists only as a temporary one. */
 const notesQuery = 'SELECT count(*), total(note) FROM notes'
 
 /** While the client has no transaction in flight, its settings and the table that a name means are certain too. */
-const idleQueries = ["SELECT 'a' LIKE 'A'", 'SELECT * FROM twin']
+const idleQueries = ["SELECT 'a' LIKE 'A'", 'SELECT * FROM twin', 'SELECT * FROM twin_and_counters']
 
 /** Returns what the client's queries must see once its member has applied the log as it is now. */
 export function sessionStateOf({ reference }: Pick<Client, 'reference'>): State {

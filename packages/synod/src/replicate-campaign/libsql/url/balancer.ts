@@ -8,6 +8,7 @@ import { SimulatedServer, type HttpRequest, type HttpResponse } from './server.t
 import { connect, type SimulatedSocket } from './tunnel.ts'
 
 const delayMsMax = 200
+const downloadMsMax = 100
 const outageMsMax = 300
 
 const memoryBytes = 2 ** 30
@@ -116,8 +117,16 @@ export class Balancer {
       }
 
       const departure = this.meets('departure') ? replicas.sleep(replicas.choose(15)) : undefined
-      return chooseFrom(replicas, running).serve(request, departure)
+      const server = chooseFrom(replicas, running)
+      if (this.meets('slow download')) this.downloadSlowly(server)
+      return server.serve(request, departure)
     })
+  }
+
+  /** Another client reads a large response slowly, so the results of the next messages find no room. */
+  private downloadSlowly(server: SimulatedServer): void {
+    const release = server.fillBudget()
+    void this.inBackground(async () => pause(this.trial, downloadMsMax).then(release))
   }
 
   /** Nobody need await the result. */

@@ -48,6 +48,7 @@ const usualMishaps = {
   'broken tunnel': 20,
   'stalled tunnel': 4,
   'long pause': 8,
+  'slow download': 60,
 }
 
 const usualRequests = {
@@ -144,11 +145,11 @@ function drawPacingLimits(stream: RandomState): Partial<Limits> {
   // A message with one statement costs about 4,000 bytes, and a long batch ten times as much.
   const smallBudget = {
     budgetBytes: pick(stream, [10_000, 50_000, 300_000]),
-    smallMessageBytes: pick(stream, [0, 6000, 20_000]),
+    smallMessageBytes: pick(stream, [0, 6000, 6000, 20_000]),
   }
 
   return {
-    ...(chance(stream, 0.35) && smallBudget),
+    ...(chance(stream, 0.5) && smallBudget),
     ...sometimes(stream, 'partBytes', [50, 500]),
     ...sometimes(stream, 'statementsPerSlice', [1, 3]),
   }

@@ -136,6 +136,12 @@ export class SimulatedServer {
     return answer
   }
 
+  /** Takes all memory of the callers that may write, as a large response does, until the returned function is called. */
+  fillBudget(): () => void {
+    const { budget } = this.streams.quotas.write
+    return budget.charge(budget.size)
+  }
+
   /** A message may outlast its caller's wait. */
   get runningMessages(): number {
     return this.isStopped ? 0 : this.streams.running
