@@ -84,7 +84,7 @@ test('the storage learns which attempt of a write was applied', async () => {
     const applied: number[] = []
     const work = (change: SqlChange): void => {
       const counter = add(change)
-      Object.defineProperty(change, 'whenApplied', { get: () => () => applied.push(counter), set: () => undefined })
+      Object.defineProperty(change, 'whenApplied', { get: () => () => applied.push(counter), set() {} })
     }
 
     await overtaken(cluster, async () => cluster.on('b').write(work))
