@@ -19,7 +19,7 @@ const counterQueries = [
   `SELECT ${counters}`,
   `SELECT ${counters} FROM (SELECT count(*) FROM pets WHERE owner % 2 = 0)`,
   'SELECT * FROM own_counters',
-  'WITH own_counters AS (SELECT 0) SELECT * FROM own_counters, main.own_counters AS stored',
+  'SELECT * FROM (WITH own_counters AS (SELECT 0) SELECT * FROM own_counters, main.own_counters AS stored)',
 ]
 
 /** This table exists only as a temporary one. */
