@@ -30,6 +30,40 @@ test.for([
   expect(actionsFor(lines)).toEqual(actions)
 })
 
+const begun = expect.stringMatching(/^note: .* end it with COMMIT/)
+
+test.for([
+  'CREATE TEMP TABLE saved AS SELECT * FROM a;',
+  'CREATE TABLE temp.a (v);',
+  'PRAGMA case_sensitive_like = ON;',
+  'PRAGMA query_only = 1;',
+])('%j is sent together with the statements that need it', (sql) => {
+  expect(actionsFor(`${sql}\nDELETE FROM a;`)).toEqual([begun])
+  expect(actionsFor(`${sql}\nDELETE FROM a;\nCOMMIT;`)).toEqual([begun, `write: ${sql}\nDELETE FROM a;`])
+})
+
+test.for(['PRAGMA legacy_alter_table = OFF;', 'PRAGMA user_version = 3;'])('%j begins no transaction', (sql) => {
+  expect(actionsFor(sql)).toEqual([`write: ${sql}`])
+})
+
+test('foreign keys stay off after a transaction that the shell has begun', () => {
+  const first = 'PRAGMA legacy_alter_table = ON;\nDELETE FROM a;\nPRAGMA foreign_keys = 0;\nDROP TABLE a;'
+
+  const actions = actionsFor(`${first}\nCOMMIT;\nDROP TABLE b;`)
+
+  expect(actions).toEqual([begun, `write: ${first}`, 'write: PRAGMA foreign_keys = OFF;\nDROP TABLE b;'])
+})
+
+test.for([
+  ['INSERT INTO b VALUES (last_insert_rowid());', 'refusal'],
+  ['SELECT Changes ();', 'refusal'],
+  ['BEGIN; INSERT INTO a VALUES (1); INSERT INTO b VALUES (last_insert_rowid()); COMMIT;', 'write'],
+  ['CREATE TRIGGER t AFTER INSERT ON a BEGIN INSERT INTO b VALUES (last_insert_rowid()); END;', 'write'],
+  ["INSERT INTO changes (v) VALUES ('changes()');", 'write'],
+] as const)('a counter needs a transaction: %j is a %s', ([sql, type]) => {
+  expect(actionsFor(sql).map((action) => action.split(':')[0])).toEqual([type])
+})
+
 test('without permission to write, only queries are sent', () => {
   const actions = actionsFor('SELECT 1;\nPRAGMA user_version = 1;\nBEGIN;\nDELETE FROM a;\nCOMMIT;', false)
 

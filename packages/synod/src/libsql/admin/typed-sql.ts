@@ -1,7 +1,10 @@
-import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
+import { isOn } from '../../sqlite/interactive/pragmas.ts'
+import { connectionSettings, isReadOnly, mayCreateTemporaryObject } from '../../sqlite/interactive/statement-kind.ts'
+import { counterFunctions } from '../../sqlite/pages/sql/counters.ts'
+import { tryStatementOf } from '../../sqlite/pages/sql/statement.ts'
 import { splitStatements } from '../../sqlite/statements/split-statements.ts'
-import { scanTokens } from '../../sqlite/statements/sql-tokens.ts'
-import { beginsTransaction, controlOf, TransactionExtent } from '../client/control.ts'
+import { beginsWith, foldCase, scanTokens } from '../../sqlite/statements/sql-tokens.ts'
+import { beginsTransaction, controlOf, TransactionExtent, type Control } from '../client/control.ts'
 
 /** What the shell must do for a statement. With `note`, it has nothing to send. */
 export type TypedAction =
@@ -11,7 +14,14 @@ export type TypedAction =
 interface CollectedTransaction {
   readonly extent: TransactionExtent
   readonly statements: string[]
+  /** Whether foreign keys were on at its beginning. */
+  readonly hasForeignKeys: boolean
+  /** Whether the shell has begun it, for a statement that `changesConnection`. */
+  readonly isImplicit: boolean
 }
+
+const implicitBegin = 'this lasts only for one transaction, so one has begun: end it with COMMIT or ROLLBACK'
+const counterAdvice = 'last_insert_rowid() and changes() see only their own transaction: use BEGIN and COMMIT'
 
 /**
  * Collects the lines that are typed into the shell of `synod replicate sql`. It holds a transaction back until its end,
@@ -50,34 +60,45 @@ export class TypedSql {
   take(sql: string): TypedAction | undefined {
     const control = controlOf(sql)
     if (this.transaction !== undefined) return this.collect(sql, this.transaction)
+
+    if (readsCounter(sql)) return { type: 'refusal', text: counterAdvice }
     if (control === undefined && isReadOnly(sql)) return { type: 'query', sql }
     if (control?.type === 'get-foreign-keys') return { type: 'note', text: this.hasForeignKeys ? '1' : '0' }
-
     if (!this.mayWrite) return { type: 'refusal', text: 'this shell only runs queries: start it with --write' }
-    if (control === undefined) return this.writeOf([sql])
+
+    // A refusal would not stop a pasted script, which may go on to drop the table that it has tried to copy.
+    if (changesConnection(sql)) {
+      this.begin(undefined, [sql])
+      return { type: 'note', text: implicitBegin }
+    }
+    if (control === undefined) return writeOf([sql], this.hasForeignKeys)
 
     if (control.type === 'set-foreign-keys') this.hasForeignKeys = control.isOn
-    else if (!beginsTransaction(control)) return { type: 'refusal', text: 'no transaction is open' }
-    else
-      this.transaction = { extent: new TransactionExtent(control), statements: control.type === 'begin' ? [] : [sql] }
+    else if (beginsTransaction(control)) this.begin(control, control.type === 'begin' ? [] : [sql])
+    else return { type: 'refusal', text: 'no transaction is open' }
     return undefined
   }
 
-  private collect(sql: string, { extent, statements }: CollectedTransaction): TypedAction | undefined {
+  /** `control` is the user's BEGIN or SAVEPOINT, if there is one. */
+  private begin(control: Control | undefined, statements: string[]): void {
+    const extent = new TransactionExtent(control ?? { type: 'begin', isReadOnly: false })
+    this.transaction = { extent, statements, hasForeignKeys: this.hasForeignKeys, isImplicit: control === undefined }
+  }
+
+  private collect(sql: string, transaction: CollectedTransaction): TypedAction | undefined {
+    const { extent, statements, hasForeignKeys, isImplicit } = transaction
     const control = controlOf(sql)
     if (control?.type === 'begin') return { type: 'refusal', text: 'a transaction is already open' }
+
+    // The user has asked for no transaction, and so expects this setting to last.
+    if (isImplicit && control?.type === 'set-foreign-keys') this.hasForeignKeys = control.isOn
 
     const ending = extent.follow(control)
     if (ending === undefined) return void statements.push(sql)
 
     this.transaction = undefined
     const hasWork = ending === 'commit' && statements.length > 0
-    return hasWork ? this.writeOf(statements) : { type: 'note', text: 'nothing was written' }
-  }
-
-  private writeOf(statements: readonly string[]): TypedAction {
-    const setting = this.hasForeignKeys ? [] : ['PRAGMA foreign_keys = OFF;']
-    return { type: 'write', sql: [...setting, ...statements].join('\n') }
+    return hasWork ? writeOf(statements, hasForeignKeys) : { type: 'note', text: 'nothing was written' }
   }
 
   /** Forgets the unfinished statement, or if there is none, the transaction. */
@@ -85,6 +106,30 @@ export class TypedSql {
     if (!this.isInStatement) this.transaction = undefined
     this.unfinished = ''
   }
+}
+
+function writeOf(statements: readonly string[], hasForeignKeys: boolean): TypedAction {
+  const setting = hasForeignKeys ? [] : ['PRAGMA foreign_keys = OFF;']
+  return { type: 'write', sql: [...setting, ...statements].join('\n') }
+}
+
+/** Whether the statement creates a temporary object, or changes a setting from its default. */
+function changesConnection(sql: string): boolean {
+  if (mayCreateTemporaryObject(sql)) return true
+
+  const { name = '', value } = tryStatementOf(sql)?.pragma ?? {}
+  const usual = connectionSettings.get(name)
+  return value !== undefined && usual !== undefined && Number(isOn(value)) !== usual
+}
+
+/** Whether the statement calls a function such as `last_insert_rowid()`, which a new connection answers with 0. */
+function readsCounter(sql: string): boolean {
+  // A trigger or a view calls it only later.
+  if (beginsWith(sql, 'create')) return false
+
+  const tokens = [...scanTokens(sql)]
+  const isCall = (at: number): boolean => tokens[at + 1]?.word === '(' && tokens[at + 2]?.word === ')'
+  return tokens.some((token, at) => isCall(at) && counterFunctions.has(foldCase(token.name)))
 }
 
 /** Whether the text ends outside any statement, text or comment. */
