@@ -19,7 +19,7 @@ import { pageBytes } from '../pages/file/page.ts'
 import { chunksOfFile } from '../pages/state/file-chunks.ts'
 import { PageSums } from '../pages/state/page-sums.ts'
 import { encodeSnapshotHeader } from '../pages/state/snapshot-header.ts'
-import { checkIntegrity, firstValueOf, hasTable, snapshotHead } from './source-file.ts'
+import { checkIntegrity, copyWhole, firstValueOf, hasTable, snapshotHead } from './source-file.ts'
 import { refuseMembersDatabase } from './source-kind.ts'
 
 const readOnly = { readOnly: true }
@@ -66,7 +66,8 @@ function compactCopyOf(database: string, scratch: string, extensions: Extensions
   }
 
   const copy = join(scratch, 'copy.sqlite')
-  withExtensions(readablePathOf(database, scratch), readOnly, (db) => checkAndCopy(db, copy))
+  const readable = readablePathOf(database, scratch)
+  withExtensions(readable, readOnly, (db) => checkAndCopy(db, readable, copy))
 
   // The settings take a second copy, because a read-only connection cannot change them.
   const compacted = join(scratch, 'compacted.sqlite')
@@ -105,11 +106,11 @@ function readablePathOf(database: string, scratch: string): string {
   return recovered
 }
 
-function checkAndCopy(db: DatabaseSync, copy: string): void {
+function checkAndCopy(db: DatabaseSync, path: string, copy: string): void {
   if (hasTable(db, 'synod_state'))
     throw new Error("it belongs to a member: import that member's directory, or a backup")
 
-  db.prepare('VACUUM INTO ?').run(copy)
+  copyWhole(db, path, copy)
 }
 
 function snapshotOf(path: string): { readonly source: SnapshotSource; readonly hash: string } {

@@ -11,7 +11,7 @@ import { fingerprintOf } from '../migrations.ts'
 import { withDatabase } from '../node-sqlite.ts'
 import { identifier, tablesOf } from '../tables.ts'
 import { checkSchema } from './schema-check.ts'
-import { checkIntegrity, firstValueOf, hasTable, snapshotHead } from './source-file.ts'
+import { checkIntegrity, copyWhole, firstValueOf, hasTable, snapshotHead } from './source-file.ts'
 import { refuseMembersDatabase } from './source-kind.ts'
 
 /** Options for `backupFromDatabase`. */
@@ -45,7 +45,7 @@ export async function backupFromDatabase(options: DatabaseBackupOptions, file: s
       refuseMembersDatabase(database)
 
       // The import adds and drops tables, so it works on a copy.
-      withDatabase(database, (db) => db.prepare('VACUUM INTO ?').run(copy), { readOnly: true })
+      withDatabase(database, (db) => copyWhole(db, database, copy), { readOnly: true })
       const appliedCount = withDatabase(copy, (db) => convertCopy(db, options))
       return new MachineSnapshot(snapshotHead('sqlite', appliedCount), compactedFile(copy))
     } catch (cause) {

@@ -3,8 +3,22 @@
  *
  * @module
  */
+import { statSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import type { Head } from '../../machine/index.ts'
+
+/** Copies the file at `path`, which `db` has open. */
+export function copyWhole(db: DatabaseSync, path: string, copy: string): void {
+  const pageSize = Number(firstValueOf(db, 'PRAGMA page_size'))
+  const pageCount = Number(firstValueOf(db, 'PRAGMA page_count'))
+  const { size } = statSync(path)
+
+  // SQLite notices a missing page, but fills a partial one with zeros, and those may pass its integrity check.
+  const endsWithinPage = size % pageSize !== 0 && size < pageSize * pageCount
+  if (endsWithinPage) throw new Error('it is cut off in the middle of a page: copy or download it again')
+
+  db.prepare('VACUUM INTO ?').run(copy)
+}
 
 export function checkIntegrity(db: DatabaseSync): void {
   if (firstValueOf(db, 'PRAGMA encoding') !== 'UTF-8')

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { expect, onTestFinished, test } from 'vitest'
@@ -14,6 +14,7 @@ import {
 } from '../../../test/fixtures/sqlite/two-versions.ts'
 import { restoreFromBackup } from '../../replicate/backup/offline.ts'
 import { exportDatabase } from './export.ts'
+import { backupFromInteractiveDatabase } from './import-interactive.ts'
 import { backupFromDatabase } from './import.ts'
 
 // Goal: data gets into and out of a cluster whole. `backupFromDatabase` turns a plain SQLite file into a backup, from
@@ -70,6 +71,17 @@ test.each([
   await expect(backupFromDatabase({ database, machine: version1 }, join(target, 'backup'))).rejects.toThrow(reason)
 
   expect(readdirSync(target)).toEqual([])
+})
+
+test('a file that is cut off within its last page is refused by both kinds of import', async () => {
+  const script = 'CREATE TABLE t (v)'
+  const database = createFile(`${script}; INSERT INTO t VALUES ('the end of this text is the end of the file')`)
+  const machine = { migrations: [script] }
+
+  truncateSync(database, statSync(database).size - 10)
+
+  await expect(backupFromDatabase({ database, machine }, newPath())).rejects.toThrow('it is cut off')
+  await expect(backupFromInteractiveDatabase(database, newPath())).rejects.toThrow('it is cut off')
 })
 
 test('an export is a plain database with the same rows, indexes and sequences, and replaces no file', async () => {
