@@ -131,7 +131,7 @@ describe('validity', () => {
     expect(check(b.decide(undefined, { index: 2 }))).toBeUndefined()
   })
 
-  test.each(['red', '7'])('holds for the proposed string %j if it is decided as plain text', (text) => {
+  test.each(['red', '7', 'two\nlines'])('holds for the proposed string %j if it is decided as plain text', (text) => {
     const a = new FakeNode('a')
     const check = checker(validity, [a])
     a.inputs.push({ method: 'propose', argument: text })

@@ -1,7 +1,7 @@
 // The safety properties of consensus, as invariants for the simulator. The simulator calls an invariant's `watch` once
 // per run, and then calls the function that `watch` returned after every event.
 
-import { isSameBytes, type Command, type Index, type Invariant, type NodeId } from '../../core/index.ts'
+import { decodeUtf8, isSameBytes, type Command, type Index, type Invariant, type NodeId } from '../../core/index.ts'
 import { jsonOf, textOf } from './json-codec.ts'
 import type { Decision, ParticipantNode } from './participant-node.ts'
 
@@ -97,7 +97,8 @@ export const validity: Invariant<AnyNode> = {
       }
 
       // A proposed string may be decided as JSON, or as plain text, which `LockStep` does.
-      const proposed = [jsonOf(command), textOf(command)].some((value) => proposals.has(JSON.stringify(value)))
+      const readings = [jsonOf(command), decodeUtf8(command.bytes)]
+      const proposed = readings.some((value) => proposals.has(JSON.stringify(value)))
       return proposed
         ? undefined
         : `${id} decided ${commandText(command)}${atIndexText(index)}, which no process proposed`
