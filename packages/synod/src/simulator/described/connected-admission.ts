@@ -5,7 +5,8 @@ import type { World } from '../world.ts'
 
 type Process = SimulatedNode & { readonly hasCrashedForGood: boolean }
 
-const checkEvery: Milliseconds = 1
+/** The nodes may start up to one check apart, so the interval must be far below the protocol's time scale. */
+const checksPerPace = 400
 
 /**
  * Lets a node start its protocol only once all running nodes are connected. Before that, a message would be dropped
@@ -15,6 +16,7 @@ export function admitOnceConnected<Simulated extends Process>(
   world: World<Simulated>,
   id: NodeId,
   diskId: string,
+  pace: Milliseconds,
 ): Admission {
   const machine = world.node(id)
   const { life } = machine
@@ -23,7 +25,7 @@ export function admitOnceConnected<Simulated extends Process>(
     if (!machine.lives(life)) return
 
     if (areConnected(world)) world.act(id, start)
-    else world.schedule.after(checkEvery, () => startOrWait(start))
+    else world.schedule.after(pace / checksPerPace, () => startOrWait(start))
   }
   return { ...admitAll(diskId), onceAdmitted: startOrWait }
 }
@@ -33,7 +35,7 @@ function areConnected<Simulated extends Process>(world: World<Simulated>): boole
     ({ id, member }) => world.isUp(id) && member?.hasCrashedForGood === false,
   )
 
-  // A scenario or an edited plan may have a partition all the same, and the nodes must not wait for its end.
+  // A scenario or an edited plan may have a partition even so, and the nodes must not wait for it to end.
   const isCut = (a: NodeId, b: NodeId): boolean => world.link(`${a}>${b}`).isCut || world.link(`${b}>${a}`).isCut
   return running.every(({ id, welcomedBy }) =>
     running.every((peer) => peer.id === id || welcomedBy.has(peer.id) || isCut(id, peer.id)),

@@ -118,7 +118,8 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       ports,
       // Simulated nodes need no addresses, and every peer may connect.
       contacts: Object.fromEntries(plan.nodes.map((each) => [each, ''])),
-      admission: plan.reliableLinks === true ? admitOnceConnected(world, id, diskId) : admitAll(diskId),
+      admission:
+        plan.reliableLinks === true ? admitOnceConnected(world, id, diskId, paceOf(description)) : admitAll(diskId),
       make,
       codec,
       segmentBytes,

@@ -61,6 +61,24 @@ test.each<FaultType[][]>([[[]], [['stall', 'latency']], [['crash']]])(
   },
 )
 
+test('the nodes start within a small fraction of the pace', () => {
+  const subject = counters([])
+
+  for (const seed of seeds) {
+    // A node sends its first messages when it starts.
+    const startTimes = new Map<NodeId, number>()
+    simulate(subject, drawPlan(subject, seed, { duration: 100 }), {
+      log: (at, id, _level, message) => {
+        if (message === 'sends' && !startTimes.has(id)) startTimes.set(id, at)
+      },
+    })
+
+    const spread = Math.max(...startTimes.values()) - Math.min(...startTimes.values())
+    expect(spread).toBeGreaterThanOrEqual(0)
+    expect(spread).toBeLessThan(subject.pace / 200)
+  }
+})
+
 test('a plan from an older replay file starts the nodes before they are connected', () => {
   const subject = counters([])
   const { reliableLinks: _, ...olderPlan } = drawPlan(subject, 1)

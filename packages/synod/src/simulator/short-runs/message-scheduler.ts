@@ -49,9 +49,6 @@ const styles: readonly Style[] = [
   { hasBareMajorities: false, requestLoss: 0.1, requestHold: 0.6, responseHold: 0.6 },
 ]
 
-/** A message counts as a reaction to one that has arrived within this time, which leaves room for a disk sync. */
-const reactionTime: Milliseconds = 2.3
-
 /**
  * Delivers, loses and holds back the messages of a short run, in place of the world's links. It never reads a message,
  * and knows only its _depth_ in a chain of reactions. A message that follows an input or a timeout has depth 1, and
@@ -113,14 +110,15 @@ export class MessageScheduler<Simulated extends SimulatedNode> {
 
   private send(from: NodeId, to: NodeId, bytes: Uint8Array): void {
     const { world, style, now } = this
-    const { stream, pace, mayHold } = this.options
+    const { stream, pace, latency, mayHold } = this.options
 
     const link = `${from}>${to}`
     const frame = this.frameCounts.get(link) ?? 0
     this.frameCounts.set(link, frame + 1)
 
+    // A message counts as a reaction to one that has arrived within `latency`, which leaves time for a disk sync.
     const cause = this.lastArrivals.get(from)
-    const depth = cause !== undefined && now - cause.at < reactionTime ? cause.depth + 1 : 1
+    const depth = cause !== undefined && now - cause.at < latency ? cause.depth + 1 : 1
     const arrival = new FrameArrival(world, world.node(to), from, bytes, world.trace.count)
     const message = { from, to, frame, sentAt: now, depth, arrive: () => world.deliver(arrival) }
     this.messages.push(message)

@@ -23,10 +23,6 @@ type PlanSource = Omit<Subject, 'play'>
 const runPaces = 8
 /** A protocol that decides once runs for only this long after its first decision. */
 const pacesAfterDecision = 2
-/** All nodes have read their disks and are connected by this time. */
-const firstInputAt: Milliseconds = 20
-/** Not a round number, so that few events fall on the same instant, where a replay might order them differently. */
-const latency: Milliseconds = 2.37
 
 /** The result of a short run. */
 export interface ShortRun {
@@ -50,7 +46,7 @@ export function searchShortRun<Simulated extends SimulatedNode, State>(
     stream,
     nodes: plan.nodes,
     pace: subject.pace,
-    latency,
+    latency: timesOf(subject).latency,
     end: plan.duration,
     mayLose: allows(subject, 'loss'),
     mayHold: mayHoldMessages(subject),
@@ -88,9 +84,23 @@ function mayHoldMessages(subject: PlanSource): boolean {
   return allows(subject, 'latency') && allows(subject, 'reordering')
 }
 
+/** Returns the fixed times of a short run. They scale with `pace`, from which a protocol may derive its delay bound. */
+function timesOf({ pace }: PlanSource) {
+  const unit: Milliseconds = pace / 400
+  return {
+    // Not a round number, so that few events fall on the same instant, where a replay might order them differently.
+    latency: 2.37 * unit,
+    diskTime: 0.1 * unit,
+    syncTime: unit,
+    // All nodes have read their disks and are connected by this time.
+    firstInputAt: Math.ceil(20 * unit),
+  }
+}
+
 /** Generates everything but the fates of the messages. */
 function drawShortPlan(subject: PlanSource, seed: number, stream: RandomState): Plan {
   const { pace, sizes } = subject
+  const { latency, diskTime, syncTime, firstInputAt } = timesOf(subject)
 
   // The smallest cluster has the fewest orders of events to try.
   const nodes = nodesOf(chance(stream, 2 / 3) ? Math.min(...sizes) : pick(stream, sizes))
@@ -104,8 +114,8 @@ function drawShortPlan(subject: PlanSource, seed: number, stream: RandomState): 
     nodes,
     settings: subject.settings(stream, nodes),
     latency: { kind: 'uniform', min: latency, max: latency },
-    diskTime: { kind: 'uniform', min: 0.1, max: 0.1 },
-    syncTime: { kind: 'uniform', min: 1, max: 1 },
+    diskTime: { kind: 'uniform', min: diskTime, max: diskTime },
+    syncTime: { kind: 'uniform', min: syncTime, max: syncTime },
     skew: {},
     ...(subject.reliableLinks === true && { reliableLinks: true }),
     operations: drawInputs(subject, nodes, stream),
@@ -122,6 +132,7 @@ function drawShortPlan(subject: PlanSource, seed: number, stream: RandomState): 
 function drawInputs(subject: PlanSource, nodes: readonly NodeId[], stream: RandomState): ClientOperation[] {
   // If no message can be held back, the first input would be dealt with before a later one comes.
   const spread = mayHoldMessages(subject) ? subject.pace * pick(stream, [0, 0.1, 0.4]) : 0
+  const { firstInputAt } = timesOf(subject)
   const used = new Set<string>()
 
   const inputs = nodes.map((node, i) => {
