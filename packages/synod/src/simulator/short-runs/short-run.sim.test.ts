@@ -68,3 +68,11 @@ test.each([2, 400, 60_000])('without faults, a message takes less than half of a
     expect(searchShortRun(subject, seed, 1).failedPlan).toBeUndefined()
   }
 })
+
+test('a node is cut off for long only if the description allows partitions', () => {
+  const hasFailure = (faults: readonly FaultType[]): boolean =>
+    seeds.some((seed) => searchShortRun(heartbeats(400, faults, 0.1, 6), seed, 1).failedPlan !== undefined)
+
+  expect(hasFailure(['loss'])).toBe(false)
+  expect(hasFailure(['loss', 'partition'])).toBe(true)
+})

@@ -21,7 +21,7 @@ type PlanSource = Omit<Subject, 'play'>
 
 /** The length of a short run, as a multiple of the subject's time scale, `pace`. */
 const runPaces = 8
-/** A protocol that decides once runs for only this long after its first decision. */
+/** The rest of a run that ends soon after its first decision. */
 const pacesAfterDecision = 2
 
 /** The result of a short run. */
@@ -56,6 +56,8 @@ export function searchShortRun<Simulated extends SimulatedNode, State>(
     return subject.play(plan, context)
   }
 
+  // The first node to decide is cut off. If that went on for long, it would be a partition.
+  const endsSoonAfterDecision = subject.decidesOnce === true || !allows(subject, 'partition')
   let stopAt = Infinity
   const run = beginRun({ ...subject, play }, plan, options, {
     changed: (id, node) => {
@@ -63,7 +65,7 @@ export function searchShortRun<Simulated extends SimulatedNode, State>(
 
       // A wrong decision shows only if the others go on to make their own, and do not simply learn of this one.
       scheduler.isolated = id
-      if (subject.decidesOnce === true) stopAt = scheduler.now + pacesAfterDecision * subject.pace
+      if (endsSoonAfterDecision) stopAt = scheduler.now + pacesAfterDecision * subject.pace
     },
   })
 
