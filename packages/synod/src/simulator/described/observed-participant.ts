@@ -1,5 +1,6 @@
 import {
   AssertionFailed,
+  isPlainObject,
   notPromise,
   type Codec,
   type Command,
@@ -86,7 +87,9 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   ask(method: string, argument: Json): boolean {
     this.log?.debug('is asked', { [method]: argument })
     this.inputs.push({ method, argument })
-    return callInput(this.protocol, { method, argument })
+
+    // The argument is a part of the plan, which must stay the same for shrinking and for the replay file.
+    return callInput(this.protocol, { method, argument: copyOf(argument) })
   }
 
   decides(index: Index, term: Term, command: Command | undefined): void {
@@ -142,4 +145,12 @@ function idleEnvironment(self: NodeId): ParticipantEnvironment<unknown, unknown>
     respond: refuse,
     now: refuse,
   }
+}
+
+/** Returns a deep copy. */
+function copyOf(value: Json): Json {
+  if (Array.isArray(value)) return value.map(copyOf)
+  if (!isPlainObject(value)) return value
+
+  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, copyOf(field)]))
 }
