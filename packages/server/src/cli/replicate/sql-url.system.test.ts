@@ -46,6 +46,28 @@ test('a query has exact values and a limit, and cannot write', async () => {
   expect(await commandAt(url, `${urlToken}x`)(counts)).toMatchObject(failure(1, 'the token is not valid'))
 })
 
+test('a query does not wait for the write lock, and so ends no transaction', async () => {
+  const { url, client } = await servedBlog()
+  const transaction = await client.transaction('write')
+  await transaction.execute('INSERT INTO users VALUES (3)')
+
+  const queried = await commandAt(url)('SELECT count(*) AS n FROM users')
+
+  expect(queried).toMatchObject({ code: 0, stdout: 'n\n2\n' })
+  await transaction.commit()
+})
+
+test('a query that optimizes a full-text index changes nothing', async () => {
+  const { url, client } = await servedBlog()
+  await client.execute('CREATE VIRTUAL TABLE words USING fts4')
+  for (const word of ['tea', 'rice']) await client.execute('INSERT INTO words VALUES (?)', [word])
+
+  await commandAt(url)('SELECT optimize(words) FROM words LIMIT 1')
+
+  const segments = await client.execute('SELECT * FROM words_segdir')
+  expect(segments.rows).toHaveLength(2)
+})
+
 test('a dry run and a failed write leave nothing, and a write is one transaction', async () => {
   const sql = commandAt((await servedBlog()).url)
   const deletion = 'DELETE FROM users WHERE id = 1;'

@@ -29,8 +29,9 @@ export async function queryAtUrl(
 ): Promise<QueryResult> {
   const query = rejecting(() => withLimit(onlyQueryIn(script), limit))
 
-  // A query can write too, as one with FTS4's `optimize` does.
-  const results = await runSteps(endpoint, ['PRAGMA query_only = 1', query], signal).catch((error: unknown) => {
+  // A query can write too, as one with FTS4's `optimize` does, so it is rolled back. `PRAGMA query_only` would prevent
+  // that as well, but a setting waits for the write lock, and ends a slow transaction of the application.
+  const results = await runSteps(endpoint, ['BEGIN READONLY', query, 'ROLLBACK'], signal).catch((error: unknown) => {
     throw error instanceof StepFailed ? rejected(error.message) : error
   })
   return limited(results[1], limit)
