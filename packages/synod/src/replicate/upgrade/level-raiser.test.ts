@@ -48,6 +48,7 @@ class ScriptedMember extends ManualTime {
   statusAfterRead: EngineStatus | undefined
   /** Whether c's handshake shows a build of level 0. */
   handshakeShowsLevel0 = false
+  readonly loggedFields: unknown[] = []
   readonly signals = new Signals()
   readonly raiser: LevelRaiser = new LevelRaiser({
     member: this,
@@ -56,7 +57,7 @@ class ScriptedMember extends ManualTime {
     advertisement: { setHolding: () => undefined },
     holdUpgrade: false,
     isByzantine: false,
-    log: silent,
+    log: { ...silent, info: (_, fields) => this.loggedFields.push(fields) },
   })
 
   unhealthy(): string[] {
@@ -122,6 +123,15 @@ test('the level rises to the highest that all members support, and further when 
 
   // No more time needs to pass.
   expect(await member.levelAt(10_000)).toBe(newestLevel)
+})
+
+test('the log does not name a field `level`, which is the severity of a JSON line', () => {
+  const member = started({})
+  member.machine.isUnused = false
+
+  member.raiser.announceRaise(newestLevel)
+
+  expect(member.loggedFields).toEqual([{ clusterLevel: newestLevel }])
 })
 
 test('a new cluster waits only briefly for a member that has never started', async () => {

@@ -224,9 +224,12 @@ export class LevelRaiser {
 
   private logRaise(level: number): void {
     const { log } = this.parts
+    // In a JSON log, `level` is the severity.
+    const fields = { clusterLevel: level }
+
     if (level === newestLevel)
-      log.info('the Synod upgrade is finalized: members can no longer return to an earlier release', { level })
-    else log.info('the cluster level was raised: members can no longer return to a release without it', { level })
+      log.info('the Synod upgrade is finalized: members can no longer return to an earlier release', fields)
+    else log.info('the cluster level was raised: members can no longer return to a release without it', fields)
   }
 
   private logObstacle(): void {
