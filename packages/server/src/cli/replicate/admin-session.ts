@@ -18,8 +18,9 @@ export interface AdminOptions extends ClientTlsOptions, SecretOptions {
 }
 
 const adviceIfNoneResponds =
-  '--endpoints must name the `clients` address of a running member of synod/libsql or replicate(). ' +
-  'If it has a `secret`, pass that in --secret-file or SYNOD_SECRET. ' +
+  '--endpoints must name the `clients` address of a running member, which `serve` has from --clients-listen. ' +
+  'For its HTTP port, use `sql --url` instead. ' +
+  'If the member has a `secret`, pass that in --secret-file or SYNOD_SECRET. ' +
   "If it has certificates, pass a member's ca.crt, peer.crt and peer.key as --cacert, --cert and --key."
 
 /** The connections to the members that responded: at least one. Members that are ready come first. */

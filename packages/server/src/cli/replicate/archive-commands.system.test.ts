@@ -163,3 +163,9 @@ test('the writes before a migration are restored without the code of their versi
   const restored = await start(2, 'new', { time })
   expect(await restored.queries.all()).toEqual([{ v: 1, w: 0 }])
 })
+
+test('verify says that a new archive needs its first snapshot', async () => {
+  const url = pathToFileURL(newFolder(await Cluster.withPortsFor(1), 'archive')).href
+
+  expect(await archive('verify', url)).toMatchObject(failure(1, 'wait for its first snapshot'))
+})

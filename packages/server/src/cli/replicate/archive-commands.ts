@@ -58,7 +58,9 @@ export async function verify(url: string, options: VerifyOptions): Promise<numbe
   const reports = await withStore(url, options, 'the archive was not verified', async (store, operation) => {
     const listed = await surveyAll(store, options.lineage, operation)
     if (listed.every(({ survey, problems }) => survey.ranges.length === 0 && problems.length === 0))
-      throw new CommandError(`the archive ${url} has nothing that can be restored: check its URL`)
+      throw new CommandError(
+        `the archive ${url} has nothing that can be restored: check its URL, or if it is new, wait for its first snapshot`,
+      )
 
     const scratch = await mkdtemp(join(tmpdir(), 'synod-verify-'))
     try {

@@ -19,7 +19,7 @@ const commonSettings: readonly Setting[] = [
     argument: 'addresses',
     required: true,
     description:
-      'Comma-separated client addresses of members, from the option `clients` of synod/libsql or replicate()',
+      'Comma-separated client addresses of members, from --clients-listen of `serve`, or the option `clients`',
   },
   {
     flag: '--dial-timeout',

@@ -101,7 +101,7 @@ async function readSql(argument: string | undefined, { file }: SqlOptions): Prom
   if (Buffer.byteLength(text) > sqlBytesMax)
     throw new UsageError(
       `the SQL has more than ${size(sqlBytesMax)}: split it into several transactions. To start from a large dump, ` +
-        'load it into a file with sqlite3, and import that',
+        'use `synod replicate import`',
     )
   if (hasLineHiddenInComment(text))
     throw new UsageError(

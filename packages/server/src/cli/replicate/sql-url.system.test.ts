@@ -143,3 +143,20 @@ test.for([
   expect(ended).toMatchObject(failure(2, message))
   expect(ended.stderr).not.toContain('hidden')
 })
+
+test('the error for a URL in --endpoints names the flags that fit', async () => {
+  const { url } = await servedBlog()
+
+  const { stderr } = await runCommandInProcess(['replicate', 'sql', '--endpoints', url, 'SELECT 1'])
+
+  expect(stderr).toContain('--clients-listen')
+  expect(stderr).toContain('`sql --url`')
+})
+
+test('the error for a large dump names the command that takes it', async () => {
+  const file = join(newFolder(), 'shop.sql')
+  writeFileSync(file, 'SELECT 1;'.padEnd(17 * 1024 * 1024))
+  const sql = commandAt(await serveWith((_, response) => response.end()))
+
+  expect(await sql('--write', '--file', file)).toMatchObject(failure(2, '`synod replicate import`'))
+})
