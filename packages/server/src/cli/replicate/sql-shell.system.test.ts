@@ -66,7 +66,7 @@ test.runIf(canUse('script'))('it shows the schema, refuses writes without --writ
   const home = newFolder()
   const first = await startShell(url, home)
 
-  expect(await first.type('DELETE FROM users;\r')).toContain('start it with --write')
+  expect(await first.type('DELETE FROM users;\r')).toContain('start the shell with --write')
   expect(await first.type('SELECT missing;\r')).toContain('error: no such column: missing')
   expect(await first.type('.schema USERS\r')).toContain('CREATE TABLE users (id INTEGER PRIMARY KEY);\nsynod> ')
   expect(await first.type('.tables\r')).toContain('posts\nusers\n')

@@ -69,3 +69,7 @@ test('without permission to write, only queries are sent', () => {
 
   expect(actions.map((action) => action.split(':')[0])).toEqual(['query', 'refusal', 'refusal', 'refusal', 'refusal'])
 })
+
+test('a misspelled query is not taken for a write', () => {
+  expect(actionsFor('SELEC 1;', false)).toEqual([expect.stringMatching(/^refusal: .* check its spelling/)])
+})

@@ -20,6 +20,7 @@ interface CollectedTransaction {
   readonly isImplicit: boolean
 }
 
+const notAQuery = 'this is not a query: check its spelling, or start the shell with --write'
 const implicitBegin = 'this lasts only for one transaction, so one has begun: end it with COMMIT or ROLLBACK'
 const counterAdvice = 'last_insert_rowid() and changes() see only their own transaction: use BEGIN and COMMIT'
 
@@ -64,7 +65,7 @@ export class TypedSql {
     if (readsCounter(sql)) return { type: 'refusal', text: counterAdvice }
     if (control === undefined && isReadOnly(sql)) return { type: 'query', sql }
     if (control?.type === 'get-foreign-keys') return { type: 'note', text: this.hasForeignKeys ? '1' : '0' }
-    if (!this.mayWrite) return { type: 'refusal', text: 'this shell only runs queries: start it with --write' }
+    if (!this.mayWrite) return { type: 'refusal', text: notAQuery }
 
     // A refusal would not stop a pasted script, which may go on to drop the table that it has tried to copy.
     if (changesConnection(sql)) {
