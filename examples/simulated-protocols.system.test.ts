@@ -63,6 +63,13 @@ test('paxos: with the fix, 20 seeds pass', async () => {
   })
 })
 
+test('paxos: a proposer that is far behind catches up in time', async () => {
+  // In this seed, the acceptors have promised a ballot that is many rounds above the proposer's.
+  const { code } = await simulate('mended-paxos.ts', '--seed', '7310024')
+
+  expect(code).toBe(0)
+})
+
 // The custom invariant from docs/learn/simulator.md, which detects the bug at its source. `watch` returns the check for
 // one run, which returns a message if the invariant is violated.
 const votesAreDurable: Invariant<ParticipantNode<Paxos['state']>> = {
