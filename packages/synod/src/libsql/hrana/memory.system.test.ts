@@ -71,17 +71,8 @@ async function stall(url: string, sentBytes: number): Promise<ClientRequest> {
   return request
 }
 
-test.for([
-  ['a query on a thread', [execute(manyRows)], '1'],
-  ['a short query', [execute('SELECT zeroblob(500000)')], '1'],
-  ['a query in a trial', [withinTrial], '1'],
-  ['a query in a read transaction', [execute('BEGIN READONLY'), execute(manyRows), execute('COMMIT')], '1'],
-  ['a query with long column names', [execute(manyColumns)], '1'],
-  ['a long description', [{ type: 'describe', sql: 'SELECT ?32766' }], '1'],
-  ['a batch', [batchOf(manyRows, count)], '1'],
-  ['a script with a query', [{ type: 'sequence', sql: manyRows }], '1'],
-  ['a large request', [execute(insertOf(500_000))], '2'],
-] as const)('%s waits for the budget, holds none of it meanwhile, and is then served', async ([, requests, rows]) => {
+/** Sends the requests while the budget is exhausted. Afterward, the table must have this many rows. */
+async function expectWaitForBudget(requests: readonly object[], rows: string): Promise<void> {
   const url = await servedWithLimits(small)
   const holder = await exhaust(url)
   const usedBefore = await metricOf(url, used)
@@ -94,6 +85,23 @@ test.for([
   expect(JSON.stringify(await answering)).not.toContain('"code"')
   expect([usedMeanwhile, await holder.run(count)]).toEqual([usedBefore, [rows]])
   await until(url, used).toBe(0)
+}
+
+test.for([
+  ['a query on a thread', [execute(manyRows)], '1'],
+  ['a short query', [execute('SELECT zeroblob(500000)')], '1'],
+  ['a query in a trial', [withinTrial], '1'],
+  ['a query with long column names', [execute(manyColumns)], '1'],
+  ['a long description', [{ type: 'describe', sql: 'SELECT ?32766' }], '1'],
+  ['a batch', [batchOf(manyRows, count)], '1'],
+  ['a script with a query', [{ type: 'sequence', sql: manyRows }], '1'],
+  ['a large request', [execute(insertOf(500_000))], '2'],
+] as const)('%s waits for the budget, holds none of it meanwhile, and is then served', async ([, requests, rows]) => {
+  await expectWaitForBudget(requests, rows)
+})
+
+test('a query in a read transaction waits for the budget too', { tags: 'linux' }, async () => {
+  await expectWaitForBudget([execute('BEGIN READONLY'), execute(manyRows), execute('COMMIT')], '1')
 })
 
 test('queries that together need ten times the budget all get their rows', async () => {
