@@ -40,7 +40,8 @@ const cases: readonly Case[] = [
   {
     title: 'a removed name starts with an empty disk',
     plan: { incidents: ['removeAndAdd'] },
-    seeds: [1],
+    // In a third of the runs, the removal races with a replacement, and fails.
+    seeds: [1, 2],
     goal: 'empty starts with a removed name',
   },
   {
