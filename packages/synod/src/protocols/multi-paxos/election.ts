@@ -366,6 +366,13 @@ export function leadIfElected(paxos: MultiPaxosContext): void {
   if (state.role !== 'candidate' || state.decided < state.mustLearnThrough) return
   if (electionResult(paxos, state.promised.round, promisers(paxos)) !== 'won') return
 
+  // While it caught up, this candidate may have learned that other voters have elected a leader in this round or a later
+  // one. Acceptors would make it campaign again, but if it has become the only voter, there are no others.
+  if (state.decidedTerm >= state.promised.round) {
+    state.highestRoundSeen = Math.max(state.highestRoundSeen, state.decidedTerm)
+    return becomeFollower(paxos, undefined)
+  }
+
   endRepairAsWinner(paxos)
   becomeLeader(paxos)
 }

@@ -119,6 +119,36 @@ describe('a second leader of a round', () => {
   })
 })
 
+// Member a has missed the change that makes it the only voter. It learns of it as a candidate, and then needs no promise
+// but its own, so no acceptor is left to refuse it.
+describe('a candidate that becomes the only voter', () => {
+  const alone = simpleMembership(['a'])
+
+  test('leads a later round if it learns the values of a rival in its own', () => {
+    const member = new OneMember(['a', 'A', 'b'])
+    const { round } = member.campaign()
+    const values = [{ term: round }, { term: round, membership: alone }, ...Array(7).fill({ term: 0 })]
+
+    // The rival's ballot is the lower one, so its values do not raise the candidate's promise.
+    for (const value of values) learnNextSlot(member, ballotOf(round, 'A'), value)
+    expect(member.state.role).toBe('follower')
+
+    member.timeout('election')
+    expect(member.state).toMatchObject({ role: 'leader', promised: ballotOf(round + 1, 'a') })
+  })
+
+  test.for([0, 3])('leads a later round than that of a snapshot that is %i rounds ahead of its own', (lead) => {
+    const member = new OneMember()
+    const term = member.campaign().round + lead
+
+    member.receive('b', { type: 'installSnapshot', snapshot: { index: 30, term, membership: alone } })
+    expect(member.state.role).toBe('follower')
+
+    member.timeout('election')
+    expect(member.state).toMatchObject({ role: 'leader', promised: ballotOf(term + 1, 'a') })
+  })
+})
+
 // The only voter has decided its last slot and has restarted, before its successor has learned of the change.
 describe('after all voters are replaced', () => {
   const noOp = { term: 0 }
