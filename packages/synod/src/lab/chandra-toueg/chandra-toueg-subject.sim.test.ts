@@ -26,6 +26,15 @@ test('with ◊S, no invariant is violated and a majority decides', () => {
   }
 })
 
+test('with ◊S, the liveness check leaves no coordinator that is heard but hears nothing', () => {
+  // In this plan, nobody has decided when the faults end, and the coordinator is outside the core.
+  const plan = drawPlan(chandraTouegSubject, 1799147217)
+
+  const { violation } = simulate(chandraTouegSubject, plan)
+
+  expect(violation).toBe(undefined)
+})
+
 test('with S, no invariant is violated and the surviving processes decide', () => {
   for (const seed of seeds) {
     const { violation } = simulate(strongConsensusSubject, drawPlan(strongConsensusSubject, seed))

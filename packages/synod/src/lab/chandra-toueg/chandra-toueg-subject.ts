@@ -62,6 +62,11 @@ export interface ChandraTouegSettings {
    * different minorities, among which a later round must choose. Default: 0.
    */
   readonly lossyRounds?: number
+  /**
+   * Whether the liveness check cuts the minority off in both directions. The algorithm does not tolerate a coordinator
+   * that sends heartbeats but receives nothing, because nobody suspects it. Replay files of 0.4.0 lack this setting.
+   */
+  readonly isolatesCore?: boolean
 }
 
 /**
@@ -115,6 +120,7 @@ export const chandraTouegDescription: ProtocolDescription<AskedChandraToueg, Mes
     detector: pick(stream, ['heartbeat', 'gossip']),
     timeout: pick(stream, [1, 4, 20, pace / 2]),
     lossyRounds: pick(stream, [0, 30, 200, 200]),
+    isolatesCore: true,
   }),
   situations: coverageGoals(),
 }
@@ -135,7 +141,10 @@ export const chandraTouegSubject: Subject<Participant<AskedChandraToueg, Message
       { ...chandraTouegDescription, invariants },
       (id) => [new ChandraTouegReferee(id, nodes, check), decisions.refereeOf(id)],
     )
-    return describeProtocol(refereed).play(plan, stage)
+    const run = describeProtocol(refereed).play(plan, stage)
+
+    const { isolatesCore = false } = plan.settings as AsJson<ChandraTouegSettings>
+    return Object.assign(run, { isolatesCore: () => isolatesCore })
   },
 }
 
