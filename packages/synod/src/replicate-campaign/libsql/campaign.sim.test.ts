@@ -78,3 +78,12 @@ test('a fresh seed with short timeouts violates no guarantee, and gives the same
   expect(first.failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
   expect(second, `npx synod simulate libsql --seed ${plan.seed}`).toEqual(first)
 })
+
+test('a read that overtakes a write whose attempt seems lost sees no later write', async () => {
+  // In this run, both writes are applied while the first one waits behind another job for its next attempt.
+  const plan = libsqlPlanOf(1799147667)
+
+  const { failure } = await runLibsqlPlan(plan)
+
+  expect(failure).toBeUndefined()
+})

@@ -1,7 +1,15 @@
 import { andThen, isPending, orElse, type Eventual } from '../../platform/eventual.ts'
 import { present, Rejected, Unknown, type Failure } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
-import type { CallIdentity, ChangeInputs, OpenChange, Outcome, RunOperation, Speculation } from '../../machine/index.ts'
+import type {
+  CallIdentity,
+  ChangeInputs,
+  MachineState,
+  OpenChange,
+  Outcome,
+  RunOperation,
+  Speculation,
+} from '../../machine/index.ts'
 import type { Proposer } from '../calls/proposer.ts'
 import type { SentCommand } from '../execution/execution.ts'
 import type { ExclusiveWork } from './exclusive-work.ts'
@@ -243,6 +251,16 @@ export abstract class TransactionJob {
 
     this.phase = outcome === undefined ? 'numbering' : 'ended'
     this.numbered?.sent.applied(outcome, this.call.session)
+  }
+
+  /**
+   * Tells the listeners if this state has one of the job's attempts. A job that has lost track of its attempt otherwise
+   * finds that out only at the front of the scheduler's queue.
+   */
+  announceIfApplied(state: Pick<MachineState, 'isNew' | 'sessions'>): void {
+    const awaitsOutcome = this.phase !== 'numbering' && this.phase !== 'ended'
+    const isDecided = awaitsOutcome && this.mayBeDecided && !state.isNew(this.call)
+    if (isDecided) this.announceApplied(state.sessions.outcomeOf(this.call))
   }
 
   private announceApplied(outcome: Outcome | undefined): void {
