@@ -30,8 +30,9 @@ export function statementErrorFrom(thrown: unknown, style: HttpSettings['errors'
   // It is this member that has closed. The remote client is still open, and may try another.
   if (error.code === 'CLIENT_CLOSED') return { message: 'the member is stopping: try again', code: 'SQLITE_BUSY' }
 
-  // Synod's own errors say whether a write was applied, so they are the same in both styles.
-  const isFromSqlite = isError(error.cause) && error.cause.name === 'SqliteError'
+  // Synod's own errors say whether a write was applied, so they are the same in both styles. The one for a result that
+  // finds no memory is raised inside a statement, and so only looks like SQLite's.
+  const isFromSqlite = isError(error.cause) && error.cause.name === 'SqliteError' && error.code !== 'SQLITE_BUSY'
   if (style === 'sqld' && isFromSqlite) return sqldErrorOf(message, error.code)
 
   // `@libsql/client` passes on only this one code, and Payload, for example, needs to know which constraint has failed.
