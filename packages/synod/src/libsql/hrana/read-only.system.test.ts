@@ -65,6 +65,18 @@ test("the member's thread prepares none of a read-only token's statements", asyn
   expect(prepare.mock.calls.filter(([text]) => text.includes('marked'))).toEqual([])
 })
 
+test("a read-only token does not take over a baton's counters, so its queries need no rewriting", async () => {
+  const { url } = await servedAlone(tokens)
+  const stream = new RawStream(url, readOnlyToken)
+  stream.baton = Buffer.from(JSON.stringify({ v: 1, counters: '7 5 6' })).toString('base64url')
+
+  const answers = await stream.run('SELECT changes()')
+
+  const nextBaton = JSON.parse(Buffer.from(stream.baton, 'base64url').toString())
+  expect(answers).toEqual(['0'])
+  expect(nextBaton).not.toHaveProperty('counters')
+})
+
 test('a query on a thread sees whether its own stream has foreign keys on', async () => {
   const { url } = await servedAlone(tokens)
   const ask = 'SELECT * FROM pragma_foreign_keys'

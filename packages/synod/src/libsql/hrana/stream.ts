@@ -1,5 +1,5 @@
 import { SqlError, type SqlOutcome, type SqlResult } from '../../sqlite/interactive/contract.ts'
-import type { SqlSession } from '../../sqlite/interactive/session.ts'
+import { initialSessionState, type SqlSession } from '../../sqlite/interactive/session.ts'
 import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import { tryStatementOf } from '../../sqlite/pages/sql/statement.ts'
 import { Connection } from '../client/connection.ts'
@@ -48,7 +48,9 @@ export class Stream {
 
   /** If `state` has a transaction, that is lost. */
   constructor(source: SqlSource, session: SqlSession, quota: Quota, state: StreamState, isForMigration: boolean) {
-    session.state = state.session
+    // A read-only session has changed nothing, whatever its baton says. So the member need not rewrite its queries.
+    const { settings } = state.session
+    session.state = session.isReadOnly ? { ...initialSessionState, settings } : state.session
     session.rebuildGuard = state.hasAskedForForeignKeys ? 'off' : 'until-asked'
 
     // A migration ends by turning foreign keys on. In a pool, the next one may turn them off on another connection.
