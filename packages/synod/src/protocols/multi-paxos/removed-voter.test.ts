@@ -127,7 +127,8 @@ describe('a candidate that becomes the only voter', () => {
   test('leads a later round if it learns the values of a rival in its own', () => {
     const member = new OneMember(['a', 'A', 'b'])
     const { round } = member.campaign()
-    const values = [{ term: round }, { term: round, membership: alone }, ...Array(7).fill({ term: 0 })]
+    const noOps = Array.from({ length: 7 }, () => ({ term: 0 }))
+    const values = [{ term: round }, { term: round, membership: alone }, ...noOps]
 
     // The rival's ballot is the lower one, so its values do not raise the candidate's promise.
     for (const value of values) learnNextSlot(member, ballotOf(round, 'A'), value)
