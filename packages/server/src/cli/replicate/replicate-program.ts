@@ -19,7 +19,7 @@ const commonSettings: readonly Setting[] = [
     argument: 'addresses',
     required: true,
     description:
-      'Comma-separated client addresses of members, from --clients-listen of `serve`, or the option `clients`',
+      'Comma-separated client addresses of members, from --clients-listen of `serve`, or the option `clients` of synod/libsql or replicate()',
   },
   {
     flag: '--dial-timeout',
