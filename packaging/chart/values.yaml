@@ -1,4 +1,4 @@
-# Required: your image, built from packaging/Containerfile, such as registry.example/synod:0.4.0.
+# Required: your image, built from packaging/Containerfile, such as registry.example/synod:0.5.0.
 image: ''
 imagePullPolicy: ''
 imagePullSecrets: []

@@ -200,7 +200,7 @@ function kubeadmPod(node: string): PodSpec {
       apiVersion,
       kind: 'ClusterConfiguration',
       kubernetesVersion: 'v1.34.3',
-      etcd: { local: { imageRepository: 'registry.example/synod', imageTag: '0.4.0' } },
+      etcd: { local: { imageRepository: 'registry.example/synod', imageTag: '0.5.0' } },
     },
   ]
   writeFileSync(join(node, 'kubeadm.yaml'), documents.map((document) => JSON.stringify(document)).join('\n---\n'))
@@ -223,7 +223,7 @@ async function runKubeadmManifest(): Promise<void> {
     containers: [container],
     volumes,
   } = kubeadmPod(node.path)
-  assert.equal(container.image, 'registry.example/synod/etcd:0.4.0')
+  assert.equal(container.image, 'registry.example/synod/etcd:0.5.0')
 
   const mounts = container.volumeMounts.map(({ name, mountPath }) => ({
     source: join(node.path, volumes.find((volume) => volume.name === name)?.hostPath.path ?? ''),
