@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path'
+import { dirname, join } from 'node:path/posix'
 import { isCode, type SourceFile } from './tidy.ts'
 
 /**
@@ -19,8 +19,8 @@ export function importCycles(files: readonly SourceFile[]): string[] {
   return [...imports.keys()].flatMap((path) => cyclesFrom(path, []))
 }
 
-/** Relies on the formatter, which writes every specifier in single quotes. */
-function importsOf({ path, text }: SourceFile): Set<string> {
+/** Returns the paths that a file imports. Relies on the formatter, which writes every specifier in single quotes. */
+export function importsOf({ path, text }: SourceFile): Set<string> {
   const specifiers = text.matchAll(/\b(?:from |import |import\(\s*)'(\.[^']+)'/g)
   return new Set(Array.from(specifiers, ([, specifier = '']) => join(dirname(path), specifier)))
 }

@@ -1,6 +1,14 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { modules, platformModules, replicateDepthMax, replicateLayers, serverModules } from './modules.ts'
+import { forbiddenChains } from './import-chains.ts'
+import {
+  modules,
+  pagesBoundary,
+  platformModules,
+  replicateDepthMax,
+  replicateLayers,
+  serverModules,
+} from './modules.ts'
 import { differingModules, filesOf, type ModuleConfig } from './tidy.ts'
 
 // The tables in modules.ts say which folder may import which. They must match the project, and allow no cycle.
@@ -59,3 +67,14 @@ test("replicate's README lists its layers in the order that the linter checks", 
 
   expect(listed).toEqual(replicateLayers)
 })
+
+test("the storage of pages imports nothing from SQLite's other storages", () => {
+  expect(forbiddenChains(files, pagesBoundary)).toEqual([])
+})
+
+test.each([pagesBoundary.folder, ...pagesBoundary.forbidden])(
+  'the boundary of pages names a real folder: %s',
+  (folder) => {
+    expect(files.some(({ path }) => path.startsWith(folder))).toBe(true)
+  },
+)

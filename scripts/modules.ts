@@ -153,6 +153,15 @@ export const replicateLayers: readonly string[] = [
 export const replicateDepthMax = 3
 
 /**
+ * The storage of pages must not depend on the other two storages of the module `sqlite`, even through a shared file.
+ * Its tests may import them.
+ */
+export const pagesBoundary = {
+  folder: 'packages/synod/src/sqlite/pages/',
+  forbidden: ['packages/synod/src/sqlite/commands/', 'packages/synod/src/sqlite/replay/'],
+}
+
+/**
  * Like `modules`, for the folders of the server, from the lowest layer to the highest. Tests may import any of them,
  * and so may main.ts, the only file beside the folders.
  */

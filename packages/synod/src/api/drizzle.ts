@@ -3,5 +3,5 @@
  *
  * @module
  */
-export { readMigrations } from '../sqlite/orm/drizzle-migrations.ts'
-export { drizzle, type DrizzleDatabase, type ReadonlyDrizzleDatabase } from '../sqlite/orm/drizzle.ts'
+export { readMigrations } from '../sqlite/commands/orm/drizzle-migrations.ts'
+export { drizzle, type DrizzleDatabase, type ReadonlyDrizzleDatabase } from '../sqlite/commands/orm/drizzle.ts'

@@ -3,4 +3,4 @@
  *
  * @module
  */
-export { execute, kysely } from '../sqlite/orm/kysely.ts'
+export { execute, kysely } from '../sqlite/commands/orm/kysely.ts'

@@ -6,7 +6,7 @@
 export { sqlite, type SqliteMachine } from '../sqlite/index.ts'
 export type { PrepareOptions, Query, SqlParameters, SqlRow, SqlValue, Statement } from '../sqlite/index.ts'
 export { exportDatabase } from '../sqlite/transfer/export.ts'
-export { backupFromDatabase, type DatabaseBackupOptions } from '../sqlite/transfer/import.ts'
+export { backupFromDatabase, type DatabaseBackupOptions } from '../sqlite/commands/transfer/import.ts'
 
 // These are not deprecated. They come from `legacy` because they make the newer members of a database optional, which
 // older test doubles lack.

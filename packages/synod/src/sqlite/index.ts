@@ -9,4 +9,4 @@ export type {
   SqlValue,
   Statement,
 } from './database.ts'
-export { sqlite, type SqliteMachine, type SqliteOptions } from './sqlite.ts'
+export { sqlite, type SqliteMachine, type SqliteOptions } from './commands/sqlite.ts'

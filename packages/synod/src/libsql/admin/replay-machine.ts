@@ -1,7 +1,7 @@
 import type { SnapshotHeader } from '../../replicate/archive/objects.ts'
 import type { ReplayMachine } from '../../replicate/archive/restore/replay.ts'
 import * as replayCode from '../../sqlite/replay/index.ts'
-import { sqlite } from '../../sqlite/sqlite.ts'
+import { sqlite } from '../../sqlite/commands/sqlite.ts'
 import { libsqlMachine } from '../machine.ts'
 
 /**

@@ -1,5 +1,3 @@
-import type { CheckedFile } from '../files/checked-file.ts'
-
 /** The first scan reads this many bytes before the database serves anything, and the rest in the background. */
 const scannedAtStart = 256 * 2 ** 20
 /** How many bytes one step of a background scan reads. */
@@ -10,12 +8,16 @@ const scannedPerStep = 2 ** 20
  */
 const pauseTicks = { base: 100, perStep: 9 }
 
+/** A database file that can be checked in steps. It keeps the position of the current scan itself. */
+interface ScannedFile {
+  readonly hasChecksum: boolean
+  /** Reads this many more bytes, and returns true if that has completed a scan. */
+  verify(bytes: number): boolean
+}
+
 /**
  * Paces the scans of a database file. A _scan_ reads the whole file, checks it against its checksum, and throws if it
  * is damaged. Scans run one after another, in small steps and with a pause in between.
- *
- * The file itself keeps the position. `file.verify(bytes)` reads that many more bytes, and returns true if that has
- * completed a scan.
  */
 export class BackgroundScan {
   /** How many steps the current scan has taken. */
@@ -24,13 +26,13 @@ export class BackgroundScan {
   private pauseLeft = 0
 
   /** Begins the first scan. A file without a checksum is read completely, which computes one. */
-  start(file: Pick<CheckedFile, 'verify' | 'hasChecksum'>): void {
+  start(file: ScannedFile): void {
     const isComplete = file.verify(file.hasChecksum ? scannedAtStart : Infinity)
     if (isComplete) this.pauseLeft = pauseTicks.base
   }
 
   /** Runs one step, except during a pause. */
-  tick(file: Pick<CheckedFile, 'verify'>): void {
+  tick(file: Pick<ScannedFile, 'verify'>): void {
     if (this.pauseLeft-- > 0) return
 
     this.steps++

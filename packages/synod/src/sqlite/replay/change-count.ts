@@ -6,7 +6,7 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import { scanTokens } from '../statements/sql-tokens.ts'
-import type { StatementParts } from '../statements/statement-parts.ts'
+import type { StatementParts } from '../commands/statements/statement-parts.ts'
 
 /** Sets the count to an earlier value. SQLite allows that only by writing as many rows. */
 export function restoreChangeCount(db: DatabaseSync, count: number): void {

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { now, openStorage, Pair, rowsOf, runAll } from '../../../test/fixtures/sqlite/interactive.ts'
 import { standaloneRules } from '../../machine/index.ts'
-import { RedoLog } from '../redo-log.ts'
+import { RedoLog } from '../commands/redo-log.ts'
 import type { SqlArguments } from '../interactive/contract.ts'
 
 function pairWithTable(): Pair {

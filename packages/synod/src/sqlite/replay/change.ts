@@ -1,6 +1,6 @@
 import { assert, present } from '../../core/index.ts'
 import type { ChangeInputs, RulesInForce } from '../../machine/index.ts'
-import { refuse } from '../base-connection.ts'
+import { refuse } from '../commands/base-connection.ts'
 import type { SqlValue } from '../database.ts'
 import { isConstraintCode } from '../node-sqlite.ts'
 import { foldCase } from '../statements/sql-tokens.ts'

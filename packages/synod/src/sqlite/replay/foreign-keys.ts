@@ -7,7 +7,7 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { messageOf } from '../../core/index.ts'
 import { sqliteConstants } from '../node-sqlite.ts'
-import type { Access } from '../statements/sql-rules.ts'
+import type { Access } from '../commands/statements/sql-rules.ts'
 
 /**
  * Tells whether a COMMIT would fail because of a foreign key, without reading any of the user's tables.

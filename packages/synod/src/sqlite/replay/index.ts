@@ -3,6 +3,6 @@
  *
  * @module
  */
-export { verifyFile } from '../files/checked-file.ts'
+export { verifyFile } from '../commands/files/checked-file.ts'
 export { convertToPages, hasOnlyUserTables, settleDatabase } from './conversion.ts'
 export { ReplayStorage } from './replay-storage.ts'

@@ -1,5 +1,5 @@
 import type { DatabaseSync } from 'node:sqlite'
-import type { ChangeChecksum } from '../checksums/change-checksum.ts'
+import type { ChangeChecksum } from '../commands/checksums/change-checksum.ts'
 import { foldCase } from '../statements/sql-tokens.ts'
 import { floatColumnsQuery, type Table } from '../tables.ts'
 

@@ -3,9 +3,9 @@
  *
  * @module
  */
-import { refuse } from '../base-connection.ts'
+import { refuse } from '../commands/base-connection.ts'
 import { foldCase, type Token } from '../statements/sql-tokens.ts'
-import { isTableCopy } from '../statements/table-copy.ts'
+import { isTableCopy } from '../commands/statements/table-copy.ts'
 import { tokensOfOne } from '../interactive/one-statement.ts'
 import { slotsOf, type Slots } from '../interactive/parameters.ts'
 import { refusalOfDefinition, refusalOfNames, type AccessContext } from './rules.ts'

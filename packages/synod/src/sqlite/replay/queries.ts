@@ -6,7 +6,7 @@
 import { isError, messageOf } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import { codeOf, isStackOverflow } from '../node-sqlite.ts'
-import type { Inputs } from '../statements/functions.ts'
+import type { Inputs } from '../commands/statements/functions.ts'
 import type { SqlArguments, SqlFailure, SqlResult } from '../interactive/contract.ts'
 import type { ReplayConnection, Statement } from './replay-connection.ts'
 import { slotValuesOf } from '../interactive/parameters.ts'

@@ -8,8 +8,8 @@
  * @module
  */
 import { sqliteConstants } from '../node-sqlite.ts'
-import { isDateFunction, refusalOfTimeZone } from '../statements/functions.ts'
-import { isReserved, localFunctions, type Access } from '../statements/sql-rules.ts'
+import { isDateFunction, refusalOfTimeZone } from '../commands/statements/functions.ts'
+import { isReserved, localFunctions, type Access } from '../commands/statements/sql-rules.ts'
 import { foldCase, scanTokens, type Token } from '../statements/sql-tokens.ts'
 import { isNativePragma } from '../interactive/pragmas.ts'
 import { hasStandIn, isSchemaView } from './schema-views.ts'

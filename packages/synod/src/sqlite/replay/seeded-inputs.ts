@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { Inputs } from '../statements/functions.ts'
+import type { Inputs } from '../commands/statements/functions.ts'
 
 const bytesPerDraw = 4
 

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
-import { emptyBookmark, writeBookmark } from '../bookmark.ts'
-import { CheckedFile } from '../files/checked-file.ts'
+import { emptyBookmark, writeBookmark } from '../commands/bookmark.ts'
+import { CheckedFile } from '../commands/files/checked-file.ts'
 import { createPlainFile } from './export.ts'
 
 /** Writes an empty database of a member, and returns its path. */

@@ -15,7 +15,7 @@ import {
 import { restoreFromBackup } from '../../replicate/backup/offline.ts'
 import { exportDatabase } from './export.ts'
 import { backupFromInteractiveDatabase } from './import-interactive.ts'
-import { backupFromDatabase } from './import.ts'
+import { backupFromDatabase } from '../commands/transfer/import.ts'
 
 // Goal: data gets into and out of a cluster whole. `backupFromDatabase` turns a plain SQLite file into a backup, from
 // which a cluster can be restored, and `exportDatabase` does the reverse. Method: real files, and members in this
