@@ -44,6 +44,7 @@ export class MessageMemory {
   /** Whether statements are running that must not fail for lack of room. */
   private mustFinish = false
   private isCancelled = false
+  private isReleased = false
 
   constructor({ budget, limits }: MessageMemoryParts) {
     this.budget = budget
@@ -129,6 +130,9 @@ export class MessageMemory {
 
   /** Makes room for rows of this size, or throws `ResultRefused`. */
   growForRows({ bytes, blobs }: ResultSize, holdsWriteLock: boolean): void {
+    // A statement that was given up may outlast its message, and nobody would give its share back.
+    if (this.isReleased) return
+
     const { message, repeatable, share } = this
     const needed = this.cost + bytes * costPerResultByte + blobs * costPerBlob
     if (needed <= share.bytes + this.limits.smallMessageBytes) return
@@ -159,6 +163,7 @@ export class MessageMemory {
   }
 
   release(): void {
+    this.isReleased = true
     this.budget.resize(this.share, 0)
   }
 }
