@@ -88,7 +88,14 @@ export class PageDraft implements Draft {
 
     const running = this.current?.stop()
     if (running === undefined) this.undo()
-    else this.host.abandon(this, running)
+    else this.undoAfter(running)
+  }
+
+  private undoAfter(running: Promise<unknown>): void {
+    for (const { change } of this.runs) change?.expectUndo()
+    this.current?.expectUndo()
+
+    this.host.abandon(this, running)
   }
 
   undo(): void {

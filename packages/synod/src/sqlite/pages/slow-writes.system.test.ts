@@ -5,7 +5,7 @@ import { expect, test, vi } from 'vitest'
 import { GatedThreads, skipTime, until, type Gate } from '../../../test/fixtures/sqlite/gated-threads.ts'
 import { chunksOf, contextOf, PagePair, rowsIn, type PageMember } from '../../../test/fixtures/sqlite/page-members.ts'
 import { present } from '../../core/index.ts'
-import type { SqlContext } from '../interactive/contract.ts'
+import { NeedsTransaction, type SqlContext } from '../interactive/contract.ts'
 import { SqlSession } from '../interactive/session.ts'
 import { withDatabase } from '../node-sqlite.ts'
 
@@ -85,6 +85,21 @@ test('a slow write that is undone and repeated does not see the last rowid of it
   commit(await maker.proposeSlow(insert, context))
 
   expect(maker.value('SELECT v FROM t WHERE rowid = 2')).toBe(0n)
+})
+
+test('a query of a temporary table waits while the transaction that has dropped it cannot be undone', async () => {
+  const gate = new GatedThreads().newGate()
+  const { maker, commit } = pairWithRow()
+  const session = new SqlSession()
+  commit(await maker.proposeSlow("CREATE TEMP TABLE t AS SELECT 'temporary' AS v", contextOf(session)))
+  const { ended } = maker.beginSlow(['DROP TABLE t', updateAt(gate)], contextOf(session))
+  await gate.reached()
+
+  maker.discard()
+
+  expect(() => maker.select('SELECT v FROM t', contextOf(session))).toThrow(NeedsTransaction)
+  gate.open()
+  await ended
 })
 
 test('a read of an earlier commit waits while a thread writes', async () => {

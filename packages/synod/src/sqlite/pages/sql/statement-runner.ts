@@ -172,6 +172,18 @@ export class StatementRunner {
     this.earlierTemporaryObjects = undefined
   }
 
+  /**
+   * Lists the temporary objects that the transaction has dropped in its session again. The client's queries of those then
+   * wait for the undo, and do not read a table of the same name.
+   */
+  listDroppedObjects(): void {
+    const { session, earlierTemporaryObjects = [] } = this
+    const listed = new Set(session.temporaryObjects.map(({ name }) => name))
+    const dropped = earlierTemporaryObjects.filter(({ name }) => !listed.has(name))
+
+    session.temporaryObjects = [...session.temporaryObjects, ...dropped]
+  }
+
   /** Called when the commit is undone. Its changes to temporary objects cannot be, so all of those are given up. */
   noteUndone(): void {
     const { session, earlierTemporaryObjects } = this
