@@ -1,12 +1,13 @@
 /**
- * Threads for SQL in simulated time. A statement really runs on the simulator's own thread, at the beginning or at the
- * end of the time that it is said to take, so a seed repeats its run.
+ * Threads for SQL in simulated time. The simulator blocks while a statement really runs, at the beginning or at the end
+ * of the time that it is said to take, so a seed repeats its run.
  *
  * @module
  */
 import { assert } from '../../core/index.ts'
 import { withResolvers } from '../../platform/with-resolvers.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
+import type { Extensions } from '../../sqlite/extensions.ts'
 import { nodeSqlite } from '../../sqlite/node-sqlite.ts'
 import { LocalDatabase, type Database, type NativeStatement } from '../../sqlite/pages/sql/database.ts'
 import type { SqlThread } from '../../sqlite/pages/threads/sql-thread.ts'
@@ -24,12 +25,20 @@ export interface ThreadsWorld {
   timingOf(sql: string): StatementTiming
 }
 
+/** Opens a connection whose statements take their time on this thread. */
+export type Connect = (thread: SimulatedThread, ...parameters: Parameters<SqlThread['connect']>) => Database
+
 const startMs = 5
 
-export function simulatedThreads(world: ThreadsWorld): () => Promise<SimulatedThread> {
+const connectLocally: Connect = (thread, path, options) => new ThreadDatabase(path, options, thread)
+
+export function simulatedThreads(
+  world: ThreadsWorld,
+  connect: Connect = connectLocally,
+): () => Promise<SimulatedThread> {
   return async () => {
     await world.sleep(startMs)
-    return new SimulatedThread(world)
+    return new SimulatedThread(world, connect)
   }
 }
 
@@ -37,15 +46,17 @@ export class SimulatedThread implements SqlThread {
   isAlive = true
   statement: SqlThread['statement']
   private readonly world: ThreadsWorld
+  private readonly open: Connect
   private dueWork: (() => void) | undefined
 
-  constructor(world: ThreadsWorld) {
+  constructor(world: ThreadsWorld, open: Connect) {
     this.world = world
+    this.open = open
   }
 
-  connect(path: string, options: object): Database {
+  connect(path: string, options: object, extensions: Extensions): Database {
     this.checkIdle()
-    return new ThreadDatabase(path, options, this)
+    return this.open(this, path, options, extensions)
   }
 
   /** A real thread can take no request while a statement runs. */

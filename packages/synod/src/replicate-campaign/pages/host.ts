@@ -25,6 +25,10 @@ export interface Client {
   /** What its own queries must see, from each log index on. All but the first follow one of its runs. */
   readonly states: { readonly index: number; readonly ended?: Ended; readonly state: State }[]
   hasUsedTemporaryObjects: boolean
+  /** Its last result of `PRAGMA data_version`, and the log index at that time. */
+  dataVersion?: { readonly index: number; readonly value: unknown }
+  /** Whether its member may have taken one of its commits for another client's since then. */
+  hasLostTrack?: boolean
 }
 
 export interface Job {
@@ -84,8 +88,8 @@ export class Host {
   durableIndex = 0
   /** Counts how often the storage has closed its files, which ends all syncs, whether they are complete or not. */
   closings = 0
-  /** The error with which a sync has ended. */
-  syncError: Error | undefined
+  /** What has gone wrong outside the member's calls, such as in a sync. Its next action throws it. */
+  backgroundError: Error | undefined
   /** Whether the next log entry waits for a statement, or is a large run that is partly written to the WAL. */
   isPreparing = false
   /** Whether the member has yet to complete the switch to pages. */
@@ -110,8 +114,8 @@ export class Host {
   }
 
   private open(): LibsqlStorage {
-    const { plan, clock, checks } = this.trial
-    const newThread = simulatedThreads({ sleep: clock.sleep, timingOf: () => this.drawTiming() })
+    const { plan, clock, connect, checks } = this.trial
+    const newThread = simulatedThreads({ sleep: clock.sleep, timingOf: () => this.drawTiming() }, connect)
 
     const startThread = async (): Promise<SimulatedThread> => {
       const thread = await newThread()
@@ -137,6 +141,10 @@ export class Host {
   private warned(message: string): void {
     if (message.startsWith('copying the database')) this.trial.checks.count('copies that left a statement behind')
     this.note(`warns: ${message}`)
+
+    // Such a repair succeeds, and would hide its cause.
+    const hasCause = this.hasLostLocks || this.damage !== undefined
+    if (message.startsWith('reopening the database') && !hasCause) this.backgroundError ??= new Error(message)
   }
 
   /** Adds a line to the timeline. The temporary directory is left out, because it differs between two runs of a seed. */
@@ -186,6 +194,8 @@ export class Host {
 
   /** Called when the draft is gone. */
   repeatAttempts(): void {
+    if (this.client !== undefined) this.client.hasLostTrack = true
+
     const attempts = this.attempts.splice(0)
     if (attempts.length > 0) this.trial.checks.count('transactions that were undone')
 
@@ -193,7 +203,15 @@ export class Host {
 
     // A temporary object whose creation was undone counts as lost, but plain SQLite has never had it.
     const hasCreatedObject = attempts.some(({ job }) => createsTemporaryObject(job.script))
-    if (hasCreatedObject || attempts.some(({ change }) => !change.isRepeatable)) this.dropClient()
+    if (hasCreatedObject) return this.dropClient()
+
+    // The client's calls fail, and it goes on without its temporary objects.
+    if (attempts.some(({ change }) => !change.isRepeatable)) this.failWaitingJobs()
+  }
+
+  private failWaitingJobs(): void {
+    const [first] = this.waiting.splice(0)
+    first?.client.session.rewind(first.context)
   }
 
   dropClient(): void {
@@ -225,7 +243,7 @@ export class Host {
     this.attempts = []
     this.dropClient()
     this.reads.clear()
-    this.syncError = undefined
+    this.backgroundError = undefined
     this.hasLostLocks = false
     this.isPreparing = false
   }

@@ -7,10 +7,11 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../core/index.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
-import type { SqlOutcome } from '../../sqlite/interactive/contract.ts'
+import type { SqlOutcome, SqlResult } from '../../sqlite/interactive/contract.ts'
 import { codeOf, nodeSqlite } from '../../sqlite/node-sqlite.ts'
 import { identifier } from '../../sqlite/tables.ts'
 import { withPlainRows } from '../../sqlite/pages/sql/database.ts'
+import { isRefusal, mustBeRefused } from './refusals.ts'
 import type { Script } from './scripts.ts'
 import type { RandomStatement } from './statements.ts'
 
@@ -87,9 +88,18 @@ export class Reference {
 
 /** Returns a member's outcome in the form in which it is compared. */
 export function observe(sql: string, outcome: SqlOutcome): Observed {
-  if (outcome.type === 'failure') return { sql, message: outcome.message, code: outcome.code }
-  if (!isCounted(sql)) return { sql, rows: isComparable(sql) ? outcome.rows : [] }
+  if (outcome.type === 'failure')
+    return isRefusal(outcome) ? refusalOf(sql) : { sql, message: outcome.message, code: outcome.code }
+  if (!isCounted(sql)) return resultOf(sql, outcome)
   return { sql, changes: outcome.changes, lastInsertRowid: outcome.lastInsertRowid }
+}
+
+function refusalOf(sql: string): Observed {
+  return { sql, message: 'a refusal' }
+}
+
+function resultOf(sql: string, { columns, rows }: Pick<SqlResult, 'columns' | 'rows'>): Observed {
+  return isComparable(sql) ? { sql, columns, rows } : { sql }
 }
 
 function isCounted(sql: string): boolean {
@@ -101,14 +111,22 @@ function isComparable(sql: string): boolean {
   return !/^(EXPLAIN|PRAGMA incremental_vacuum)/.test(sql)
 }
 
-function selectIn(db: DatabaseSync, sql: string, values: readonly SqlValue[] = []): SqlValue[][] {
-  return withPlainRows(db.prepare(sql)).all(...values)
+function selectIn(db: DatabaseSync, sql: string): SqlValue[][] {
+  return withPlainRows(db.prepare(sql)).all()
 }
 
 export function executeIn(db: DatabaseSync, { sql, values }: RandomStatement): Observed {
+  if (mustBeRefused(sql)) return refusalOf(sql)
+
   try {
-    const rows = sql.includes('ALTER COLUMN') ? alterWordsIn(db, sql) : selectIn(db, sql, values)
-    if (!isCounted(sql)) return { sql, rows: isComparable(sql) ? rows : [] }
+    if (sql.includes('ALTER COLUMN')) {
+      alterColumnIn(db, sql)
+      return resultOf(sql, { columns: [], rows: [] })
+    }
+
+    const statement = withPlainRows(db.prepare(sql))
+    const rows = statement.all(...values)
+    if (!isCounted(sql)) return resultOf(sql, { columns: statement.columns().map(({ name }) => name), rows })
 
     const [changes, lastInsertRowid] = selectIn(db, 'SELECT changes(), last_insert_rowid()')[0] ?? []
     return { sql, changes: Number(changes), lastInsertRowid }
@@ -129,7 +147,7 @@ export function runScriptIn(db: DatabaseSync, { kind, statements, hasForeignKeys
   for (const statement of statements) if (db.isTransaction) observed.push(executeIn(db, statement))
 
   if (kind === 'commit' && db.isTransaction) {
-    const commit = executeIn(db, { sql: 'COMMIT', values: [] })
+    const commit = hasBrokenSchema(db) ? refusalOf('COMMIT') : executeIn(db, { sql: 'COMMIT', values: [] })
     if ('message' in commit) observed.push(commit)
   }
   if (db.isTransaction) db.exec('ROLLBACK')
@@ -144,13 +162,25 @@ function runUntilFailure(db: DatabaseSync, statements: readonly RandomStatement[
   return []
 }
 
-/** Plain SQLite lacks libSQL's ALTER COLUMN, so this edits the schema for the one column that the scripts alter. */
-function alterWordsIn(db: DatabaseSync, sql: string): SqlValue[][] {
-  const [, definition] = sql.split(' TO ')
-  const version = Number(selectIn(db, 'PRAGMA schema_version')[0]?.[0])
+function hasBrokenSchema(db: DatabaseSync): boolean {
+  return selectIn(db, "SELECT 1 FROM sqlite_master WHERE sql GLOB '*('").length > 0
+}
 
-  db.exec(`PRAGMA writable_schema = ON;
-    UPDATE sqlite_master SET sql = 'CREATE TABLE words (${definition})' WHERE name = 'words';
-    PRAGMA schema_version = ${version + 1}; PRAGMA writable_schema = RESET; REINDEX words`)
-  return []
+/** Plain SQLite lacks libSQL's ALTER COLUMN, so this edits the schema. The themes alter only a table's last column. */
+function alterColumnIn(db: DatabaseSync, sql: string): void {
+  const [, table, column, definition] = /^ALTER TABLE (\w+) ALTER COLUMN (\w+) TO (.*)/.exec(sql) ?? []
+  const version = Number(selectIn(db, 'PRAGMA schema_version')[0]?.[0])
+  const newSql = `substr(sql, 1, instr(sql, '${column} TEXT') - 1) || '${definition})'`
+
+  db.exec('SAVEPOINT altering')
+  try {
+    db.exec(`PRAGMA writable_schema = ON;
+      UPDATE sqlite_master SET sql = ${newSql} WHERE name = '${table}';
+      PRAGMA schema_version = ${version + 1}; PRAGMA writable_schema = RESET; REINDEX ${table}`)
+  } catch (error) {
+    db.exec('ROLLBACK TO altering')
+    throw error
+  } finally {
+    db.exec('RELEASE altering; PRAGMA writable_schema = RESET')
+  }
 }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { SqlOutcome } from '../../sqlite/interactive/contract.ts'
+import type { SqlFailure, SqlOutcome } from '../../sqlite/interactive/contract.ts'
 
 /** The statement needs a temporary object that went with an earlier connection. */
 export function isLostObject(outcome: SqlOutcome): boolean {
@@ -12,4 +12,14 @@ export function isLostObject(outcome: SqlOutcome): boolean {
 
 export function isTooLarge(outcome: SqlOutcome): boolean {
   return outcome.type === 'failure' && outcome.message.startsWith('the result is larger than')
+}
+
+/** Synod must refuse these statements. Plain SQLite would run them, even a pragma that ends with a syntax error. */
+export function mustBeRefused(sql: string): boolean {
+  return /^(ATTACH|EXPLAIN PRAGMA|SELECT fts3_tokenizer|ALTER TABLE tags ALTER COLUMN id|PRAGMA .* oops)/.test(sql)
+}
+
+/** Whether this is Synod's error for such a statement, or for a commit that breaks the schema. */
+export function isRefusal({ message }: SqlFailure): boolean {
+  return /not supported|cannot be altered|cannot load its schema|near "oops"/.test(message)
 }

@@ -22,14 +22,14 @@ export function sync(host: Host): void {
     if (host.closings !== closings) return
 
     if (error === undefined) host.durableIndex = Math.max(host.durableIndex, index)
-    else host.syncError = error
+    else host.backgroundError = error
   })
 }
 
 /** Runs one of a member's actions. If that fails, the member stops, and starts again. */
 export function act(host: Host, action: (host: Host) => void): void {
   try {
-    if (host.syncError !== undefined) throw host.syncError
+    if (host.backgroundError !== undefined) throw host.backgroundError
     action(host)
   } catch (error) {
     demandDamage(host, error)

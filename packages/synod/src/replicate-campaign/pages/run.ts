@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Draws } from '../../simulator/index.ts'
 import { keepTemporaryFilesIn } from '../../sqlite/files/temporary-directory.ts'
+import { startWorkerThread } from '../../sqlite/pages/threads/sql-thread.ts'
 import { Checks } from '../checks.ts'
 import { failureOf, memberNames, type Failure, type Run } from '../run.ts'
 import { Timeline } from '../timeline.ts'
@@ -10,16 +11,16 @@ import { Clock } from './clock.ts'
 import { checkFinalState } from './final-state.ts'
 import { startMembers } from './first-state.ts'
 import type { PagesCoverageGoal, PagesGuarantee } from './guarantees.ts'
+import { hideWritesToIndex } from './hidden-writes.ts'
 import { Host } from './host.ts'
 import { Log } from './log.ts'
 import type { PagesPlan } from './plan.ts'
 import { Reference } from './reference.ts'
 import { replace } from './replace.ts'
+import { connectThrough } from './thread-program.ts'
 import type { PagesTrial } from './trial.ts'
 import { VolatileDisk } from './volatile-disk.ts'
 import { World } from './world.ts'
-
-const steps = 2000
 
 interface PagesRunOptions {
   /** Called for each step, to show that the run does not hang. */
@@ -34,7 +35,7 @@ export async function runPagesPlan(
   { beat, scratch = tmpdir() }: PagesRunOptions = {},
 ): Promise<Run<PagesGuarantee, PagesCoverageGoal>> {
   using resources = new DisposableStack()
-  const trial = openTrial(plan, scratch, resources)
+  const trial = await openTrial(plan, scratch, resources)
   const hosts = openHosts(trial, resources)
 
   let failure: Failure | undefined
@@ -42,7 +43,7 @@ export async function runPagesPlan(
     startMembers(trial, hosts)
 
     const world = new World(trial, hosts)
-    for (let step = 0; step < steps; step++) {
+    for (let step = 0; step < plan.steps; step++) {
       await world.step()
       beat?.()
     }
@@ -56,15 +57,18 @@ export async function runPagesPlan(
   return { duration: clock.now, faults: timeline.faults, timeline: timeline.lines, checks, failure }
 }
 
-function openTrial(plan: PagesPlan, scratch: string, resources: DisposableStack): PagesTrial {
+async function openTrial(plan: PagesPlan, scratch: string, resources: DisposableStack): Promise<PagesTrial> {
   const directory = mkdtempSync(join(scratch, 'synod-pages-'))
   resources.defer(() => rmSync(directory, { recursive: true }))
 
   // SQLite has one such place for all threads. It would otherwise be a member's directory, which another run may remove.
   resources.defer(keepTemporaryFilesIn(scratch))
 
-  // The storage writes the WAL index only on Linux.
-  if (!plan.writesIndex) resources.defer(replace(process, { platform: 'darwin' }))
+  const worker = await startWorkerThread()
+  resources.defer(() => worker.stop())
+
+  if (!plan.writesIndex)
+    resources.defer(plan.failsTrial ? hideWritesToIndex() : replace(process, { platform: 'darwin' }))
 
   const clock = new Clock()
   resources.defer(() => clock.restore())
@@ -79,6 +83,7 @@ function openTrial(plan: PagesPlan, scratch: string, resources: DisposableStack)
     clock,
     reference,
     log: new Log(reference),
+    connect: connectThrough(worker),
     checks: new Checks(),
     timeline: new Timeline(() => clock.now, undefined),
   }

@@ -3,6 +3,7 @@ import { pick } from '../../simulator/index.ts'
 import type { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PagesPlan } from './plan.ts'
 import { initialSchema, randomTransaction, type RandomStatement } from './statements.ts'
+import { tablesOfThemes, themes, type Template } from './themes.ts'
 
 /**
  * What becomes one run. The statements of a `group` are single writes that have waited together. Those of a `script` are
@@ -19,10 +20,9 @@ export function schemaOf(hasPlainSchema: boolean): string[] {
   const schema = initialSchema.filter((sql) => !hasPlainSchema || !sql.includes('VIRTUAL'))
   return [
     ...schema,
+    ...(hasPlainSchema ? [] : tablesOfThemes.virtual),
+    ...tablesOfThemes.plain,
     'CREATE TABLE t (v)',
-    "CREATE TABLE twin AS SELECT 'main' AS v",
-    'CREATE TABLE words (word TEXT)',
-    'CREATE INDEX words_in_order ON words (word)',
     'CREATE VIEW own_counters AS SELECT changes(), last_insert_rowid()',
     'CREATE VIEW twin_and_counters AS SELECT v, changes(), last_insert_rowid() FROM twin',
   ]
@@ -54,35 +54,6 @@ const singles = [
   'DELETE FROM t WHERE rowid > 20 + $N',
 ]
 
-/** The temporary table `twin` hides a main one. */
-const temporaries = [
-  'CREATE TEMP TABLE notes (id INTEGER PRIMARY KEY, note)',
-  "CREATE TEMP TABLE twin AS SELECT 'temporary' AS v",
-  'CREATE TEMP VIEW seen_counters AS SELECT rowid, * FROM counters',
-  'CREATE TEMP TRIGGER note_owner AFTER INSERT ON owners BEGIN INSERT INTO counters VALUES (0, 0); END',
-  'INSERT INTO notes (note) VALUES ($N)',
-  'INSERT INTO notes (note) VALUES ($N)',
-  'INSERT INTO counters SELECT count(*), max(note) FROM notes',
-  "INSERT INTO owners (name) VALUES ('name$N')",
-  "UPDATE twin SET v = substr(v, 1, 4) || '$N'",
-  'DROP TABLE notes',
-  'DROP TABLE twin',
-  "CREATE TABLE main.twin AS SELECT 'main' AS v",
-]
-
-/** Each definition raises the schema's version by one, so an undone one and another member's often have the same. */
-const definitions = [
-  'CREATE TABLE s$N (a DEFAULT $N, b)',
-  'CREATE TABLE s$N (b, a DEFAULT $N)',
-  'DROP TABLE s$N',
-  'INSERT INTO s$N (b) VALUES ($N)',
-  'INSERT INTO s$N (b) VALUES ($N)',
-  'ALTER TABLE words ALTER COLUMN word TO word TEXT COLLATE NOCASE',
-  'ALTER TABLE words ALTER COLUMN word TO word TEXT',
-  "INSERT INTO words VALUES (substr('abc', $N + 1, 1)), (substr('ABC', $N + 1, 1))",
-  "INSERT INTO counters SELECT count(*), $N FROM words WHERE word >= 'b'",
-]
-
 const grouped = [
   "INSERT INTO owners (name) VALUES ('name$N')",
   'INSERT OR ROLLBACK INTO owners (id) VALUES ($N)',
@@ -102,6 +73,13 @@ export const rebuildScript: Script = scriptOf('commit', [
   'DROP TABLE t',
   'CREATE TABLE t AS SELECT * FROM old_t',
   'DROP TABLE old_t',
+])
+
+/** Synod must refuse its commit. */
+const schemaBreakingScript = scriptOf('commit', [
+  'PRAGMA writable_schema = ON',
+  "UPDATE sqlite_master SET sql = 'CREATE TABLE prices (' WHERE name = 'prices'",
+  'PRAGMA writable_schema = OFF',
 ])
 
 function scriptOf(kind: Script['kind'], texts: readonly string[]): Script {
@@ -124,27 +102,57 @@ export function randomScript(random: RandomState, plan: PagesPlan, session: SqlS
   }
 }
 
-function anyScript(random: RandomState, { hasPlainSchema, hasLargeTransactions, theme }: PagesPlan): Script {
-  const fill = (templates: readonly string[]): string =>
-    pick(random, templates).replaceAll('$N', () => String(choose(random, 3)))
-  const some = (templates: readonly string[]): string[] =>
-    Array.from({ length: 2 + choose(random, 4) }, () => fill(templates))
+/** Returns what a new client runs first, if anything. */
+export function firstScript({ theme }: PagesPlan): Script | undefined {
+  const setup = theme === undefined ? undefined : themes[theme].setup
+  return setup && scriptOf('commit', setup)
+}
 
+function anyScript(random: RandomState, { hasPlainSchema, hasLargeTransactions, theme }: PagesPlan): Script {
   const dice = choose(random, 100)
   const refilledPages = hasLargeTransactions ? 1100 : 60
   if (dice < 3) return scriptOf('commit', ['DELETE FROM t', insertPages(refilledPages, pick(random, ['x', 'y', 'z']))])
   if (dice < 4) return rebuildScript
+  if (dice < 5) return schemaBreakingScript
 
-  const preferred = { 'temporary objects': temporaries, definitions, nothing: undefined }[theme]
-  const isPreferred = preferred !== undefined && choose(random, 3) > 0
-  const ungrouped = isPreferred ? preferred : [...singles, ...singles, ...temporaries, ...definitions]
-  const mixed = isPreferred ? preferred : [...ungrouped, ...grouped, ...grouped]
+  const preferred = theme !== undefined && choose(random, 4) > 0 ? themes[theme].templates : undefined
+  const ungrouped = preferred ?? [
+    ...singles,
+    ...singles,
+    ...themes['temporary objects'].templates,
+    ...themes.definitions.templates,
+  ]
+  const mixed = preferred ?? [...ungrouped, ...grouped, ...grouped]
 
-  if (dice < 40) return scriptOf('single', [fill(ungrouped)])
-  if (dice < 50) return scriptOf('group', some(grouped))
-  if (dice < 58) return scriptOf('script', some(mixed.filter((sql) => sql !== 'VACUUM')))
+  if (dice < 40) {
+    const texts = textsOf(random, pick(random, ungrouped))
+    return scriptOf(texts.length === 1 ? 'single' : 'commit', texts)
+  }
+  if (dice < 50) return scriptOf('group', someOf(random, preferred?.filter(isWrite) ?? grouped))
+  if (dice < 58) return scriptOf('script', someOf(random, mixed.filter(mayBeInScript)))
 
-  const kind = choose(random, isPreferred ? 3 : 8) === 0 ? 'rollback' : 'commit'
-  if (dice < 68 || hasPlainSchema || isPreferred) return scriptOf(kind, some([...mixed, ...savepoints]))
+  const kind = choose(random, preferred === undefined ? 8 : 3) === 0 ? 'rollback' : 'commit'
+  const isSimple = dice < 68 || hasPlainSchema || preferred !== undefined
+  if (isSimple) return scriptOf(kind, someOf(random, [...mixed, ...savepoints]))
   return { kind, statements: randomTransaction(random), hasForeignKeys: choose(random, 4) > 0 }
+}
+
+function isWrite(template: Template): boolean {
+  return typeof template === 'string' && /^(INSERT|UPDATE|DELETE)/.test(template)
+}
+
+function mayBeInScript(template: Template): boolean {
+  if (typeof template !== 'string' || template === 'VACUUM') return false
+
+  // A script's statements share a commit, at which a full-text table writes its index, and so sets `changes()`.
+  return !/^(INSERT INTO|DELETE FROM) (posts|g0)\b/.test(template)
+}
+
+function someOf(random: RandomState, templates: readonly Template[]): string[] {
+  const chosen = Array.from({ length: 2 + choose(random, 4) }, () => pick(random, templates))
+  return chosen.flatMap((template) => textsOf(random, template))
+}
+
+function textsOf(random: RandomState, template: Template): string[] {
+  return [template].flat().map((text) => text.replaceAll('$N', () => String(choose(random, 3))))
 }

@@ -9,8 +9,8 @@ import type { SqlContext } from '../../sqlite/interactive/contract.ts'
 import type { Client, Ended, Host } from './host.ts'
 import { checkOutcome, queryNow, readIn, readsMax } from './reads.ts'
 import { executeIn, type Observed, type State } from './reference.ts'
-import { contextOf } from './storage-driver.ts'
-import { oneIn } from './trial.ts'
+import { contextOf, type Entry } from './storage-driver.ts'
+import { demandEqual, oneIn } from './trial.ts'
 
 const counters = 'changes(), last_insert_rowid()'
 
@@ -51,6 +51,36 @@ export function checkSession(host: Host): void {
     if (!isIdle) trial.checks.count("queries beside their client's transaction")
     checkOutcome(host, 'a session keeps its settings and counters', { index: member.index, outcome, expected })
   }
+
+  if (isIdle) checkDataVersion(host, client)
+}
+
+/** `PRAGMA data_version` must change if another client has committed, and otherwise stay as it is. */
+function checkDataVersion(host: Host, client: Client): void {
+  const { member, trial } = host
+  const { dataVersion: earlier, hasLostTrack } = client
+
+  const outcome = queryNow(host, 'PRAGMA data_version', queryContext(host, client))
+  if (outcome?.type !== 'result') return
+
+  const value = outcome.rows[0]?.[0]
+  client.dataVersion = { index: member.index, value }
+  client.hasLostTrack = client.states.some(({ index }) => index > member.index)
+  if (earlier === undefined) return
+
+  const ownRuns = new Set<Entry | undefined>(client.states.map(({ ended }) => ended?.run))
+  const isOthersCommit = (entry: Entry): boolean =>
+    entry.type === 'run' && entry.pages !== undefined && !ownRuns.has(entry)
+  const mustChange = trial.log.entries.slice(earlier.index, member.index).some(isOthersCommit)
+  if (!mustChange && hasLostTrack === true) return
+
+  const subject = `between the indexes ${earlier.index} and ${member.index}, the data version of ${host.name}`
+  const found = { hasChanged: value !== earlier.value }
+  demandEqual(trial, 'a session keeps its settings and counters', {
+    subject,
+    found,
+    expected: { hasChanged: mustChange },
+  })
 }
 
 /** Begins a read transaction or a slow query for the client. */

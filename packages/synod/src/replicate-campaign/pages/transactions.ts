@@ -14,7 +14,7 @@ import type { Attempt, Client, Ended, Host, Job } from './host.ts'
 import { checkData } from './reads.ts'
 import { observe, runScriptIn, type Observed } from './reference.ts'
 import { isLostObject, isTooLarge } from './refusals.ts'
-import { createsTemporaryObject, randomScript, rebuildScript } from './scripts.ts'
+import { createsTemporaryObject, firstScript, randomScript, rebuildScript } from './scripts.ts'
 import { sessionStateOf } from './session-reads.ts'
 import type { RandomStatement } from './statements.ts'
 import { resultOf, type Steps } from './steps.ts'
@@ -41,13 +41,15 @@ export function mayWrite(host: Host): boolean {
 
 function newJob(host: Host): Job {
   const { trial } = host
+  const isNewClient = host.client === undefined
   host.client ??= newClient(host)
   const { client } = host
   const { session } = client
 
   // A changed value is soon overwritten or found, so a rebuild would rarely meet it by chance.
   const rebuilds = host.damage === 'value' && oneIn(trial, 3)
-  const script = rebuilds ? rebuildScript : randomScript(trial.random, trial.plan, session)
+  const setup = isNewClient ? firstScript(trial.plan) : undefined
+  const script = rebuilds ? rebuildScript : (setup ?? randomScript(trial.random, trial.plan, session))
   client.hasUsedTemporaryObjects ||= createsTemporaryObject(script)
 
   // The results of a remote client have a limit, and are therefore read in another way. A script returns none.
@@ -134,11 +136,22 @@ function* runTogether(host: Host, { script, context }: Job, change: PageChange):
     context,
     run: () => andThen(change.execute(sql, values), (outcome) => [outcome]),
   }))
-  const outcomes = (yield* resultOf(member.enter(() => change.executeGroup(writes)))).flat()
-  if (outcomes.some((outcome) => isExcused(host, outcome))) return undefined
+  const outcomes = yield* runGroup(host, change, writes)
+  if (outcomes === undefined || outcomes.some((outcome) => isExcused(host, outcome))) return undefined
 
   const observed = outcomes.map((outcome, at) => observe(statements[at]?.sql ?? '', outcome))
   return { observed, script, isRolledBack: false }
+}
+
+/** Returns undefined if the whole group has to be undone, because SQLite has committed a write whose result is refused. */
+function* runGroup(host: Host, change: PageChange, writes: readonly GroupedWrite[]): Steps<SqlOutcome[] | undefined> {
+  try {
+    const outcomes = yield* resultOf(host.member.enter(() => change.executeGroup(writes)))
+    return outcomes.flat()
+  } catch (error) {
+    if (error instanceof SqlError && isTooLarge(error.failure)) return undefined
+    throw error
+  }
 }
 
 function* runEach(host: Host, { script, context }: Job, change: PageChange): Steps<Results | undefined> {
@@ -149,8 +162,13 @@ function* runEach(host: Host, { script, context }: Job, change: PageChange): Ste
 
   for (const statement of script.statements) {
     const outcome = yield* resultOf(member.enter(() => change.execute(statement.sql, statement.values, context)))
-    if (isExcused(host, outcome)) return undefined
     const endsTransaction = outcome.type === 'failure' && outcome.endsTransaction
+
+    if (isExcused(host, outcome)) {
+      // A statement that needs a lost object does not begin, so its transaction can go on.
+      if (isLostObject(outcome) && !endsTransaction) continue
+      return undefined
+    }
 
     // If the transaction goes on, it must be as if the statement had never run. But an EXPLAIN resets a counter.
     if (isTooLarge(outcome)) {

@@ -1,6 +1,7 @@
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { choose, type RandomState } from '../../core/index.ts'
 import type { Checks } from '../checks.ts'
+import type { Connect } from '../libsql/simulated-threads.ts'
 import type { Timeline } from '../timeline.ts'
 import type { Clock } from './clock.ts'
 import type { PagesCoverageGoal, PagesGuarantee } from './guarantees.ts'
@@ -17,6 +18,8 @@ export interface PagesTrial {
   readonly clock: Clock
   readonly reference: Reference
   readonly log: Log
+  /** Opens the connections of the members' threads. */
+  readonly connect: Connect
   readonly checks: Checks<PagesGuarantee, PagesCoverageGoal>
   readonly timeline: Timeline
 }

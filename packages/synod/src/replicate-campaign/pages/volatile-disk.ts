@@ -1,5 +1,6 @@
 import fs from 'node:fs'
 import { dirname } from 'node:path'
+import { assert } from '../../core/index.ts'
 import { replace } from './replace.ts'
 import { Volume } from './volume.ts'
 
@@ -62,6 +63,9 @@ export class VolatileDisk {
 
     const makeDurable = volume.beginSync(ino)
     volume.syncs.push((error) => {
+      // A real sync knows only the descriptor's number, and may begin this late.
+      assert(error !== undefined || fs.fstatSync(descriptor).ino === ino, 'a file stays open until its sync has ended')
+
       if (error === undefined) makeDurable()
       done(error ?? null)
     })

@@ -55,21 +55,22 @@ export class World {
   private actions(): Action[] {
     const { plan, random } = this.trial
     const rivalry = plan.hasRivals ? 12 : 1
+    const load = plan.isBusy ? 4 : 1
 
     return [
-      [280, 'maker', work],
+      [280 * load, 'maker', work],
       [6 * rivalry, 'any', work],
-      [170, 'maker', send],
+      [170 * load, 'maker', send],
       [10 * rivalry, 'any', send],
-      [200, 'any', (host) => catchUp(host, 1 + choose(random, 6))],
-      [120, 'maker', (host) => catchUp(host, 10)],
+      [200 * load, 'any', (host) => catchUp(host, 1 + choose(random, 6))],
+      [120 * load, 'maker', (host) => catchUp(host, 10)],
       [8, 'any', (host) => (this.maker = host)],
       [5, 'any', discardDraft],
       [4, 'maker', giveUpClient],
 
       [25, 'any', checkData],
       [10, 'any', checkSession],
-      [30, 'maker', checkSession],
+      [30 * load, 'maker', checkSession],
       [12, 'maker', beginSessionRead],
       [12, 'any', beginReadTransaction],
       [8, 'any', beginSlowQuery],

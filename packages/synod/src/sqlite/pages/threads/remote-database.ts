@@ -22,7 +22,7 @@ interface Description {
 }
 
 /** What a connection needs of its thread. */
-interface ThreadLink {
+export interface ThreadLink {
   readonly isAlive: boolean
   /** Undefined unless a statement is running. */
   readonly statement: object | undefined

@@ -4,15 +4,7 @@ import { StorageFailure } from '../../../machine/index.ts'
 import type { Extensions } from '../../extensions.ts'
 import type { Database } from '../sql/database.ts'
 import { refusableActions } from '../sql/rules.ts'
-import {
-  counters,
-  program,
-  type Interim,
-  type Question,
-  type Request,
-  type Response,
-  type ThreadData,
-} from './program.ts'
+import { counters, program, type Interim, type Request, type Response, type ThreadData } from './program.ts'
 import { RemoteDatabase, type RowReceiver } from './remote-database.ts'
 
 /** A thread with connections to SQLite. It runs one statement at a time. A simulation has its own kind. */
@@ -43,7 +35,7 @@ const responseWaitMs = 60_000
 const outOfMemoryCode = 7
 
 /** A thread runs the modules that `NODE_OPTIONS` preloads. One may fail the second time, as if it opens a port. */
-export async function startWorkerThread(): Promise<SqlThread> {
+export async function startWorkerThread(): Promise<WorkerThread> {
   try {
     return await startWith(process.env)
   } catch (error) {
@@ -53,7 +45,7 @@ export async function startWorkerThread(): Promise<SqlThread> {
   }
 }
 
-async function startWith(env: NodeJS.ProcessEnv): Promise<SqlThread> {
+async function startWith(env: NodeJS.ProcessEnv): Promise<WorkerThread> {
   const { port1, port2 } = new MessageChannel()
   const signals = new Int32Array(new SharedArrayBuffer(8))
   const workerData: ThreadData = { port: port2, signals, refusableActions: refusableActions() }
@@ -100,22 +92,22 @@ export class WorkerThread implements SqlThread {
   }
 
   /** Blocks until the thread has responded. */
-  call(database: RemoteDatabase, request: Request): Response {
+  call(database: RemoteDatabase, request: Request, receiver?: RowReceiver): Response {
     assert(this.isAlive && this.exchange === undefined, 'the thread is idle')
     this.send(request)
 
     for (;;) {
       const message = this.receiveNow()
-      if (!('question' in message)) return message
-      this.send(database.answer(message))
+      if (isResponse(message)) return message
+      this.handle(message, database, receiver)
     }
   }
 
-  private receiveNow(): Question | Response {
+  private receiveNow(): Interim | Response {
     for (;;) {
       const seen = Atomics.load(this.signals, counters.toMember)
       const received = receiveMessageOnPort(this.port)
-      if (received !== undefined) return received.message as Question | Response
+      if (received !== undefined) return received.message as Interim | Response
 
       if (Atomics.wait(this.signals, counters.toMember, seen, responseWaitMs) === 'timed-out')
         throw new StorageFailure('a thread that runs SQL does not respond: restart this member')
@@ -144,10 +136,14 @@ export class WorkerThread implements SqlThread {
     const { exchange } = this
     if (exchange === undefined) return
 
-    if ('question' in message) this.send(exchange.database.answer(message))
-    else if ('offeredSize' in message) this.send(Number(exchange.receiver?.accepts(message.offeredSize)))
-    else if ('rows' in message) exchange.receiver?.add(message.rows)
-    else this.respond(message)
+    if (isResponse(message)) this.respond(message)
+    else this.handle(message, exchange.database, exchange.receiver)
+  }
+
+  private handle(message: Interim, database: RemoteDatabase, receiver: RowReceiver | undefined): void {
+    if ('question' in message) this.send(database.answer(message))
+    else if ('offeredSize' in message) this.send(Number(receiver?.accepts(message.offeredSize)))
+    else receiver?.add(message.rows)
   }
 
   private respond(response: Response): void {
@@ -170,4 +166,8 @@ export class WorkerThread implements SqlThread {
     if (this.isAlive) this.send({ type: 'stop', connection: 0 })
     this.isAlive = false
   }
+}
+
+function isResponse(message: Interim | Response): message is Response {
+  return 'isTransaction' in message
 }
