@@ -57,7 +57,9 @@ export async function configOf(
   // A value that is not an object is left for `createClient` to refuse.
   const { http = {} } = options
   const withListen = isPlainObject(http) ? { listen: defaultHttpListen, ...http } : http
-  return { config: { ...options, http: withListen } as unknown as ServeConfig, origins }
+  const unchecked: object = { ...options, http: withListen }
+
+  return { config: unchecked as ServeConfig, origins }
 }
 
 function valueAt(options: Options, path: string): unknown {

@@ -85,7 +85,7 @@ export function userProtocolOf(subject: Subject, file: string): Protocol {
   // The file may also export a subject that was built by hand.
   if (descriptionOf(subject) === undefined) return protocol
 
-  const described = subject as unknown as Subject<SimulatedNode, ParticipantNode<unknown>>
+  const described = subject as Subject<SimulatedNode, ParticipantNode<unknown>>
   return { ...protocol, searchShortRun: (...run) => searchShortRun(described, ...run) }
 }
 

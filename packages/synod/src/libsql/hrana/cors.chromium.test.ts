@@ -19,7 +19,8 @@ async function serveEmptyPage(): Promise<string> {
 }
 
 test('a page of a listed origin can send SQL with a token and read errors, and another page cannot', async () => {
-  const [listed, other] = [await serveEmptyPage(), await serveEmptyPage()]
+  const listed = await serveEmptyPage()
+  const other = await serveEmptyPage()
   const { url, embedded } = await servedAlone({ token, cors: [`${listed}/`] })
   await using browser = await chromium.launch(chromiumOptions())
   const page = await browser.newPage()

@@ -178,7 +178,8 @@ test('a dump that is not read gives way to one that waits for its memory', { tag
 test('a dump ends when its client goes, or reads nothing for too long', { tags: 'linux' }, async () => {
   const url = await servedWithLimits({ idleMs: 500 })
   await remote(url).execute(manyRows)
-  const [leaving, idle] = [await beginDump(url), await beginDump(url)]
+  const leaving = await beginDump(url)
+  const idle = await beginDump(url)
 
   leaving.destroy()
 

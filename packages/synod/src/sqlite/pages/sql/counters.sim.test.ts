@@ -74,7 +74,8 @@ test('a write gets its counters after the rollback of the first one that asked f
 test('a client continues from the attempts that are applied, even if it has made a later one', () => {
   const { maker } = new PagePair()
   const session = new SqlSession()
-  const [first, second] = [contextOf(session), contextOf(session)]
+  const first = contextOf(session)
+  const second = contextOf(session)
   const attempt = (context: SqlContext, rowid: number) => {
     const change = maker.begin()
     rowsOf(maker.enter(() => change.execute(`INSERT INTO t (rowid) VALUES (${rowid})`, [], context)))
