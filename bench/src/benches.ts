@@ -68,10 +68,6 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'CPU time to import the installed synod/libsql and run one query, against @libsql/client',
     run: async (options) => (await import('./libsql/first-query.ts')).main(options),
   },
-  'large-writes': {
-    about: 'an UPDATE and a CREATE INDEX on a million rows through synod/libsql, against a local file',
-    run: async (options) => (await import('./libsql/large-writes.ts')).main(options),
-  },
   'real-size': {
     about: 'synod/libsql on a million rows: the delays that slow statements cause, and writes on distant members',
     run: async (options) => (await import('./real-size/main.ts')).main(options),
