@@ -9,6 +9,13 @@ import { blocks, fenced, fromHelp, list, type Pages, table } from './markdown.ts
 const help = new Help()
 const clientFlags: ReadonlySet<string | undefined> = new Set(clientSettings.map(({ flag }) => flag))
 
+/** Options that many commands have. The page lists them once, and these commands link to the list. */
+interface SharedOptions {
+  readonly title: string
+  readonly introduction: string
+  readonly items: readonly string[]
+}
+
 /** The pages that are generated from the command line's definition. */
 export async function commandPages(): Promise<Pages> {
   const program = createProgram([], {}, () => undefined)
@@ -22,32 +29,51 @@ export async function commandPages(): Promise<Pages> {
 function commandsPage(program: Command): string {
   const groups = [...Map.groupBy(subcommandsOf(program), (command) => command.helpGroup().replace(/:$/, ''))]
   const link = (command: Command): string => `[\`${command.name()}\`](#${anchorOf(pathOf(command))})`
-  const shared = optionsOf(subcommand(program, 'put')).filter(({ long }) => clientFlags.has(long))
+  const shared = sharedOptionsOf(program)
 
   return blocks(
     '# Commands',
     'This page has the same text as `synod COMMAND --help`. [Configuration](configuration.md) lists the flags of `synod start`.',
     list(groups.map(([heading, commands]) => `**${heading}:** ${commands.map(link).join(', ')}`)),
     fenced('text', notesOf(program)),
-    '## Client options',
-    'Commands that connect to a cluster accept these options.',
-    list(shared.map(optionItem)),
+    shared.flatMap(({ title, introduction, items }) => [`## ${title}`, introduction, list(items)]),
     groups.flatMap(([heading, commands]) =>
       [`## ${heading}`].concat(commands.map((command) => commandSection(command, shared))),
     ),
   )
 }
 
-function commandSection(command: Command, shared: readonly Option[], level = '###'): string {
-  const options = optionsOf(command)
-  // A command that has all of the `shared` client options links to their list instead of repeating them.
-  const inherited = new Set(
-    shared.map((sharedOption) => options.find((option) => optionItem(option) === optionItem(sharedOption))),
-  )
-  const isClient = !inherited.has(undefined)
-  const optionItems = options.filter((option) => !isClient || !inherited.has(option)).map(optionItem)
-  if (isClient) optionItems.push('The [client options](#client-options)')
+function sharedOptionsOf(program: Command): SharedOptions[] {
+  const clientOptions = optionsOf(subcommand(program, 'put')).filter(({ long }) => clientFlags.has(long))
+  // `status` has no options of its own.
+  const replicateOptions = optionsOf(subcommand(subcommand(program, 'replicate'), 'status'))
 
+  return [
+    {
+      title: 'Client options',
+      introduction: 'Commands that connect to a cluster accept these options.',
+      items: clientOptions.map(optionItem),
+    },
+    {
+      title: 'Replicate options',
+      introduction: 'The subcommands of `synod replicate` that connect to a member accept these options instead.',
+      items: replicateOptions.map(optionItem),
+    },
+  ]
+}
+
+/** Lists a command's options. If it has all options of a shared list, one link replaces them. */
+function optionItemsOf(command: Command, shared: readonly SharedOptions[]): string[] {
+  const items = optionsOf(command).map(optionItem)
+  const inherited = shared.find((options) => options.items.every((item) => items.includes(item)))
+  if (inherited === undefined) return items
+
+  const ownItems = items.filter((item) => !inherited.items.includes(item))
+  return [...ownItems, `The [${inherited.title.toLowerCase()}](#${anchorOf(inherited.title)})`]
+}
+
+function commandSection(command: Command, shared: readonly SharedOptions[], level = '###'): string {
+  const optionItems = optionItemsOf(command, shared)
   const subcommands = subcommandsOf(command)
   return blocks(
     `${level} ${pathOf(command)}`,

@@ -97,6 +97,16 @@ test('the pages list settings and subcommands, but no hidden ones', async () => 
   expect(pages.get('commands.md')).not.toContain('synod cluster adversary')
 })
 
+test('a command links to the options that it shares with others, and lists its own', async () => {
+  const pages = await commandPages()
+
+  const sections = pages.get('commands.md')?.split('\n#### ') ?? []
+  const section = sections.find((text) => text.startsWith('synod replicate sql\n'))
+  expect(section).toContain('- The [replicate options](#replicate-options)')
+  expect(section).toContain('- `--write`')
+  expect(section).not.toContain('- `--dial-timeout')
+})
+
 test('missing and changed pages are stale', () => {
   const folder = mkdtempSync(join(tmpdir(), 'reference-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
