@@ -4,8 +4,6 @@ import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
 import { sourceCommit } from './source-commit.ts'
 
-// The edits move no line of code, so the source maps stay valid.
-
 const getter =
   /^Object\.defineProperty\(exports, ["']([\w$]+)["'], \{\s+enumerable: true,\s+get: function ?\(\) \{\s+return ([\w$.]+);\s+\}\s+\}\);\n?/gm
 
@@ -28,10 +26,7 @@ export function plainExports(): Plugin {
       if (code.includes('__esm')) this.error(`${fileName} initializes its exports late, so they cannot be copied`)
 
       // A literal keeps V8's fast layout, which an object loses when many properties are added one by one.
-      return {
-        code: `${code.replaceAll(getter, '')}\nmodule.exports = { ${properties.join(', ')}, ...exports };`,
-        map: null,
-      }
+      return `${code.replaceAll(getter, '')}\nmodule.exports = { ${properties.join(', ')}, ...exports };`
     },
   }
 }
@@ -43,13 +38,11 @@ export function plainExports(): Plugin {
 export function lazyBuiltins(): Plugin {
   return {
     name: 'lazy-builtins',
-    renderChunk: (code) => ({
-      code: code.replaceAll(
+    renderChunk: (code) =>
+      code.replaceAll(
         /^let (\w+) = (require\("node:[\w/]+"\));$(?!\n\1 =)/gm,
         'let $1 = new Proxy({}, { get: (_, name) => ($1 = $2)[name] });',
       ),
-      map: null,
-    }),
   }
 }
 
@@ -72,7 +65,7 @@ export function commit(): Plugin {
     name: 'commit',
     transform: {
       filter: { id: /base[/\\]version\.ts$/ },
-      handler: (code) => ({ code: code.replace("'unknown'", JSON.stringify(sourceCommit())), map: null }),
+      handler: (code) => code.replace("'unknown'", JSON.stringify(sourceCommit())),
     },
   }
 }

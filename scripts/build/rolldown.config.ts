@@ -6,7 +6,8 @@ export const serverFolder: string = join(import.meta.dirname, '../../packages/se
 
 /**
  * How programs of the server package are bundled. Each `import()` becomes a file that is loaded on demand. The files
- * are CommonJS, which Node.js loads faster, and are not minified, so that stack traces stay readable.
+ * are CommonJS, which Node.js loads faster, and are not minified, so that stack traces stay readable. There are no
+ * source maps, because most of the code comes from other packages, whose sources the server's package does not have.
  *
  * `folder` must be two levels below the package, like the source files that find the package by a relative path.
  */
@@ -28,8 +29,6 @@ export function bundleOptions(folder: string, input: Readonly<Record<string, str
       // With the hash, a running member cannot load a file of a newer installation.
       chunkFileNames: '[name]-[hash].cjs',
       comments: false,
-      sourcemap: true,
-      sourcemapExcludeSources: true,
     },
   }
 }

@@ -7,6 +7,7 @@ import { Argument, Command } from 'commander'
 import { parseDocument } from 'yaml'
 import { sourceCommit } from '../build/source-commit.ts'
 import { artifacts, releaseFolder, root, version } from './artifacts.ts'
+import { removeStaleOutput } from './source-maps.ts'
 import { softwareBillOfMaterials, thirdPartyLicenses } from './third-party.ts'
 
 const allParts = ['executable', 'archive', 'packages', 'chart']
@@ -37,7 +38,10 @@ function buildPackages(): void {
   run('npx', 'tsc', '-b', 'packages/synod/src/api', 'packages/server/src')
   run('npm', 'run', 'build:libsql')
 
-  const workspaces = ['synod', 'client', 'server'].map((name) => `--workspace=packages/${name}`)
+  const folders = ['packages/synod', 'packages/client', 'packages/server']
+  for (const folder of folders) removeStaleOutput(join(root, folder))
+
+  const workspaces = folders.map((folder) => `--workspace=${folder}`)
   run('npm', 'pack', '--loglevel=error', ...workspaces, '--pack-destination', releaseFolder)
 }
 

@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { entryPointsOf } from '../../scripts/api/surface.ts'
 import { artifacts, root } from '../../scripts/release/artifacts.ts'
+import { missingSources } from '../../scripts/release/source-maps.ts'
 import { Checklist } from '../checklist.ts'
 import { assertRefusesProtocol, command, tryCommands, tryExercise, trySimulation } from './commands.ts'
 import { firstSteps, type Usage } from './first-steps.ts'
@@ -111,6 +112,16 @@ await check('the tarballs pass publint and attw', async (project) => {
     project.run('publint', tarball, '--strict')
     if (/^synod-\d/.test(basename(tarball))) await assertTypesResolve(tarball, { entrypoints: [...entryPoints] })
     else await assertTypesResolve(tarball)
+  }
+})
+
+await check("the tarballs' source maps point only to files of their own package", (project) => {
+  for (const tarball of tarballs()) {
+    const folder = join(project.folder, basename(tarball))
+    mkdirSync(folder)
+    project.run('tar', '-xzf', tarball, '-C', folder)
+
+    assert.deepEqual(missingSources(join(folder, 'package')), [], tarball)
   }
 })
 

@@ -10,8 +10,7 @@ function canUseCache(): boolean {
   const isNode = process.versions['bun'] === undefined && process.versions['deno'] === undefined
   // The cache file is executed, so it must be private to this user. Checking that takes Unix file modes.
   const canCheckPrivacy = hasFileModes()
-  // Source maps work only with Node's own loader.
-  return isNode && canCheckPrivacy && !process.sourceMapsEnabled
+  return isNode && canCheckPrivacy
 }
 
 const folder = import.meta.dirname

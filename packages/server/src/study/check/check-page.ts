@@ -38,10 +38,7 @@ function pageScript(): string {
   const code = readPackageFile(join(import.meta.dirname, folder, `page${extension}`)).toString()
 
   // `stripTypeScriptTypes` is looked up only when it is needed. Node.js 20 lacks it, and would fail on a static import.
-  const script =
-    extension === '.ts'
-      ? process.getBuiltinModule('node:module').stripTypeScriptTypes(code)
-      : code.replace(/^\/\/# sourceMappingURL=.*$/m, '')
+  const script = extension === '.ts' ? process.getBuiltinModule('node:module').stripTypeScriptTypes(code) : code
 
   // Remove the `export {}` that the compiler adds to a module that exports only types.
   return script.replace(/^export \{\}.*$/m, '')
