@@ -23,6 +23,32 @@ clean_up() {
 }
 trap clean_up EXIT
 
+# Lists the files that differ from the commit or are untracked, each with a hash of its contents.
+uncommitted_files() {
+  local entry path hash
+  git --no-optional-locks status --porcelain -z --no-renames --untracked-files=all |
+    while IFS= read -rd '' entry; do
+      path=${entry:3}
+      hash=none
+      if [[ -f $path ]]; then hash=$(git hash-object -- "$path"); fi
+      echo "$path $hash"
+    done | sort
+}
+
+# Edits from before the run are the developer's, and do not count against it.
+uncommitted_files >"$results/uncommitted-before" 2>/dev/null || rm "$results/uncommitted-before"
+
+# Fails if the run has created, changed or deleted a file that git does not ignore.
+check_tree() {
+  local changed
+  changed=$(uncommitted_files | sort - "$results/uncommitted-before" | uniq -u | sed 's/ [^ ]*$//' | sort -u)
+  if [[ -z $changed ]]; then return; fi
+
+  echo "$changed"
+  echo 'error: the run has changed the files above. Checks must write to a temporary or an ignored folder.'
+  return 1
+}
+
 # record NAME TEXT PASSED FAILED SKIPPED
 record() {
   echo "--- $1: $2" | tee -a "$results/summary"
@@ -100,8 +126,13 @@ wait_for_background() {
   done
 }
 
-# finish JOB... prints the totals, and fails unless these jobs have ended without a failure.
+# finish JOB... prints the totals, and fails unless these jobs have ended without a failure and left the tree as it was.
 finish() {
+  # No seed can repeat this part.
+  local TEST_SEED='' unable=''
+  [[ -e $results/uncommitted-before ]] || unable='git cannot read this folder'
+  part clean-tree check_tree
+
   for job in "$@"; do
     [[ -e $results/$job.done ]] || record "$job" 'failed, because the job did not run to its end' 0 1 0
   done
