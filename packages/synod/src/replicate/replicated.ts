@@ -3,6 +3,7 @@ import type { Halt, MembershipChange, NodeId } from '../core/index.ts'
 import { handlersOf, type AnswerOf, type MachineApi, type ReadContext } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
 import { abortable, abortedBefore } from './base/abort.ts'
+import { namingErrorPage } from './base/manual.ts'
 import { changeTimers, failedTimers, type FailedTimer } from './operations/failed-timers.ts'
 import { transferLeadership } from './operations/leadership-transfer.ts'
 import { backUpReplica, type WriteBackup } from './backup/live-backup.ts'
@@ -14,7 +15,7 @@ import {
   type ReadOptions,
 } from './calls/call-options.ts'
 import type { ClusterEvent, ReplicatedEvent } from './base/event-types.ts'
-import { Calls, type Commands, type Queries } from './calls/calls.ts'
+import { Calls, type CallTarget, type Commands, type Queries } from './calls/calls.ts'
 import { metricsText, type ProcessFigures } from './monitoring/metrics.ts'
 import { checkName, joiningMember, nameOf, type JoiningMember } from './base/names.ts'
 import type { Replica } from './replica.ts'
@@ -100,7 +101,15 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     // command waits until the cluster has switched to that version.
     const untilVersion = async (allows: (version: number) => boolean): Promise<void> =>
       replica.versionSwitch.until(allows, replica.local.now() + replica.parts.timeout)
-    this.calls = new Calls(handlersOf(replica.parts.code.machine), this, replica.execution, untilVersion)
+
+    // The errors of these functions name no page of the manual yet, because `calls` also serves remote clients.
+    const target: CallTarget = {
+      version: () => this.version,
+      propose: (command, options) => replica.proposer.propose(command, options),
+      read: (select, options) => this.readState(select, options),
+    }
+
+    this.calls = new Calls(handlersOf(replica.parts.code.machine), target, replica.execution, untilVersion)
     this.commands = this.calls.methods('commands') as Commands<Api>
     this.queries = this.calls.methods('queries') as Queries<Api>
   }
@@ -113,7 +122,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * may still be. The response may share objects with the member's state, so do not modify it.
    */
   propose(command: Command, options?: CommandOptions): Promise<AnswerOf<Result>> {
-    return this.replica.proposer.propose(command, options) as Promise<AnswerOf<Result>>
+    const proposal = this.replica.proposer.propose(command, options) as Promise<AnswerOf<Result>>
+    return namingErrorPage(proposal)
   }
 
   /**
@@ -130,19 +140,24 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * unless `options.consistency` is `local`. Throws `Rejected` if it times out or is aborted, or if the member has
    * stopped.
    */
-  async read(): Promise<State>
+  read(): Promise<State>
   /**
    * Returns the result of calling `select` on the state. Set `options.consistency` to `local` to allow a stale read.
    * `select` must be synchronous unless the state is immutable. It blocks the member, and no signal can interrupt it.
    */
-  async read<Selected>(
-    select: (state: State, context: ReadContext) => Selected,
-    options?: ReadOptions,
-  ): Promise<Selected>
-  async read(
+  read<Selected>(select: (state: State, context: ReadContext) => Selected, options?: ReadOptions): Promise<Selected>
+  read(
     select: (state: State, context: ReadContext) => unknown = (state) => state,
-    options: ReadOptions = {},
+    options?: ReadOptions,
   ): Promise<unknown> {
+    return namingErrorPage(this.readState(select, options))
+  }
+
+  /** @internal Like `read`, but its errors name no page of the manual, so that the caller can name its own. */
+  async readState<Selected>(
+    select: (state: State, context: ReadContext) => Selected,
+    options: ReadOptions = {},
+  ): Promise<Selected> {
     // A member that has stopped serves no reads, because its state may be wrong.
     const { refusal } = this.replica.local
     if (refusal !== undefined) throw refusal
@@ -163,7 +178,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     // More commands may have been applied since the wait ended. The state, its version and the `position` of its newest
     // event must belong together, so all three are read here, with no `await` in between.
     const { position } = this.replica.machine.state
-    return this.selections.run(() => select(this.state, { position }), this.version, signal)
+    return this.selections.run(() => select(this.state, { position }), this.version, signal) as Selected
   }
 
   private get state(): State {

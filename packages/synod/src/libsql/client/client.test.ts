@@ -146,10 +146,11 @@ describe('errors of the cluster', () => {
       transaction.commit(),
     ])
 
+    const message = `${code}: the reason (docs/replicate/libsql.md#handle-errors)`
     for (const outcome of outcomes) {
       const { reason } = outcome as { reason: LibsqlError }
       expect(reason).toBeInstanceOf(LibsqlError)
-      expect([reason.message, reason.code, reason.rawCode]).toEqual([`${code}: the reason`, code, rawCode])
+      expect([reason.message, reason.code, reason.rawCode]).toEqual([message, code, rawCode])
       expect(reason.cause).toBe(cause)
     }
   })

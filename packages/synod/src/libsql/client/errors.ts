@@ -1,6 +1,7 @@
 import { recognizeInAllCopies } from '../../core/copies.ts'
 import { Rejected, Unknown } from '../../core/errors.ts'
 import { isError, isInstance } from '../../core/realms.ts'
+import { callErrorPages, withManualPage } from '../../replicate/base/manual.ts'
 import { SqlError, type SqlFailure } from '../../sqlite/interactive/contract.ts'
 import { explainedMessage } from './libsql-additions.ts'
 import { extendedNameOf, primaryNameOf, resultCodes } from './result-codes.ts'
@@ -53,14 +54,17 @@ export class LibsqlBatchError extends LibsqlError {
   }
 }
 
-/** Returns the error that the program gets for an error of the layers below. */
-export function clientErrorOf(error: unknown): unknown {
+/**
+ * Returns the error that the program gets for an error of the layers below. The errors that only replication causes
+ * name `page` of the manual. SQLite's errors keep their messages.
+ */
+export function clientErrorOf(error: unknown, page: string = callErrorPages.embedded): unknown {
   if (error instanceof SqlError) return statementErrorOf(error.failure)
-  if (isRejection(error)) return rejectionErrorOf(error)
+  if (isRejection(error)) return rejectionErrorOf(error, page)
 
   // Without `rawCode`, no driver can mistake this for an error after which it may retry.
   if (error instanceof Unknown)
-    return new LibsqlError(error.message, 'SYNOD_OUTCOME_UNKNOWN', undefined, undefined, error)
+    return new LibsqlError(withManualPage(error.message, page), 'SYNOD_OUTCOME_UNKNOWN', undefined, undefined, error)
 
   return error
 }
@@ -89,8 +93,8 @@ export function isRejection(error: unknown): error is Rejected | RangeError {
 
 const tooLargeMessage = 'the transaction has more than 19 MiB of statements and parameters: split it into several'
 
-function rejectionErrorOf(rejection: Rejected | RangeError): LibsqlError {
-  const { message } = rejection
+function rejectionErrorOf(rejection: Rejected | RangeError, page: string): LibsqlError {
+  const message = withManualPage(rejection.message, page)
   const code = rejection instanceof Rejected ? rejection.detail.code : 'too-large'
 
   // Programs retry after SQLITE_BUSY, which would never help in these two cases.
@@ -102,7 +106,7 @@ function rejectionErrorOf(rejection: Rejected | RangeError): LibsqlError {
 
 /** The error of a script that was rejected after a part of it was committed, so that SQLITE_BUSY would be wrong. */
 export function interruptedScriptError(rejection: Rejected | RangeError, completed: number): LibsqlError {
-  const reason = rejectionErrorOf(rejection).message.replace(/^\w+: /, '')
+  const reason = rejectionErrorOf(rejection, callErrorPages.embedded).message.replace(/^\w+: /, '')
   const message = `the script was interrupted after statement ${completed}, and its commits remain: ${reason}`
   return sqliteErrorOf(message, resultCodes.interrupt, rejection)
 }

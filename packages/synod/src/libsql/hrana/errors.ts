@@ -5,6 +5,7 @@
  * @module
  */
 import { isError, messageOf, type Logger } from '../../core/index.ts'
+import { callErrorPages, withManualPage } from '../../replicate/base/manual.ts'
 import { severalStatements } from '../../sqlite/interactive/one-statement.ts'
 import { clientErrorOf, LibsqlError } from '../client/errors.ts'
 import type { HttpSettings } from '../http-options.ts'
@@ -18,17 +19,18 @@ export interface StatementError {
 
 /** Converts any error of a stream. One that nobody has expected is logged, and says nothing about the outcome. */
 export function statementErrorFrom(thrown: unknown, style: HttpSettings['errors'], log: Logger): StatementError {
-  const error = clientErrorOf(thrown)
+  const error = clientErrorOf(thrown, callErrorPages.url)
   if (!(error instanceof LibsqlError)) {
     log.error('a request to the URL has failed unexpectedly', { error })
-    return { message: messageOf(error), code: 'SYNOD_OUTCOME_UNKNOWN' }
+    return { message: withUrlPage(messageOf(error)), code: 'SYNOD_OUTCOME_UNKNOWN' }
   }
 
   // The client's library puts the code in front of the message again.
   const message = error.message.slice(`${error.code}: `.length)
 
   // It is this member that has closed. The remote client is still open, and may try another.
-  if (error.code === 'CLIENT_CLOSED') return { message: 'the member is stopping: try again', code: 'SQLITE_BUSY' }
+  if (error.code === 'CLIENT_CLOSED')
+    return { message: withUrlPage('the member is stopping: try again'), code: 'SQLITE_BUSY' }
 
   // Synod's own errors say whether a write was applied, so they are the same in both styles. The one for a result that
   // finds no memory is raised inside a statement, and so only looks like SQLite's.
@@ -67,13 +69,18 @@ function sqldErrorOf(message: string, code: string): StatementError {
   return { message: `SQLite error: ${message}`, code: 'SQLITE_UNKNOWN' }
 }
 
+/** Adds the page that tells a remote caller whether it may repeat a request. */
+export function withUrlPage(message: string): string {
+  return withManualPage(message, callErrorPages.url)
+}
+
 /** The error of a statement of which nothing was applied, and that may succeed if it is repeated. */
 export function busy(message: string): LibsqlError {
-  return new LibsqlError(message, 'SQLITE_BUSY')
+  return new LibsqlError(withUrlPage(message), 'SQLITE_BUSY')
 }
 
 export function outcomeUnknown(message: string): LibsqlError {
-  return new LibsqlError(message, 'SYNOD_OUTCOME_UNKNOWN')
+  return new LibsqlError(withUrlPage(message), 'SYNOD_OUTCOME_UNKNOWN')
 }
 
 export function lostTransaction(): LibsqlError {

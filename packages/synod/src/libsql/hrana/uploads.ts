@@ -6,6 +6,7 @@
  */
 import { HttpError } from './access.ts'
 import { peekBaton } from './baton.ts'
+import { withUrlPage } from './errors.ts'
 import { smallBodyBytes, type Exchange } from './exchange.ts'
 import { inMebibytes, type Limits } from './limits.ts'
 
@@ -156,7 +157,7 @@ export class Uploads {
 
     const problem = `the upload has stalled for ${stallMs} ms, while other requests were waiting for its memory`
     for (const { progress, refuse } of free)
-      if (progress.silentMs > stallMs) refuse(new HttpError(408, 'SQLITE_BUSY', `${problem}: try again`))
+      if (progress.silentMs > stallMs) refuse(new HttpError(408, 'SQLITE_BUSY', withUrlPage(`${problem}: try again`)))
   }
 }
 

@@ -1,4 +1,6 @@
+import { Rejected, Unknown } from '../../core/index.ts'
 import type { MemberOptions } from '../../member/index.ts'
+import { isFailure } from './failures.ts'
 
 /** The pages and options that a member's errors name. `synod/libsql` and `replicate()` have the same. */
 export const libraryManual: NonNullable<MemberOptions['manual']> = {
@@ -10,7 +12,42 @@ export const libraryManual: NonNullable<MemberOptions['manual']> = {
   identitySettings: '`data`, `node` and `members`',
 }
 
-/** Adds the page that explains the codes to the reason for a halt or a failed start, unless that names a page. */
-export function withManualPage(reason: string): string {
-  return reason.includes('docs/replicate/') ? reason : `${reason} (${libraryManual.haltedMember})`
+/** The pages that explain the errors of single calls, for each way to make a call. */
+export const callErrorPages = {
+  machine: 'docs/replicate/errors.md#codes',
+  embedded: 'docs/replicate/libsql.md#handle-errors',
+  url: 'docs/replicate/url.md#handle-errors',
+} as const
+
+/** Adds a page to a message, unless that names one. The default page explains halts and failed starts. */
+export function withManualPage(message: string, page: string = libraryManual.haltedMember): string {
+  return message.includes('docs/replicate/') ? message : `${message} (${page})`
+}
+
+/**
+ * With these codes, the message comes from the application's code, its schema, or another client that it has called.
+ * Programs show such messages to their own users.
+ */
+const foreignCodes: ReadonlySet<string> = new Set(['thrown', 'invalid', 'rpc'])
+
+/**
+ * Returns the error that the program gets for a failed command or query. It is a copy, because a stopped member fails
+ * all calls with the same object, including those of `synod/libsql`, which have another page.
+ */
+export function withCallErrorPage(error: unknown): unknown {
+  if (!isFailure(error) || foreignCodes.has(error.detail.code)) return error
+
+  const message = withManualPage(error.message, callErrorPages.machine)
+  return error instanceof Rejected
+    ? new Rejected(message, error.detail, error.cause)
+    : new Unknown(message, error.detail, error.cause)
+}
+
+/** Waits for a call, and converts its error with `withCallErrorPage`. */
+export async function namingErrorPage<Result>(call: Promise<Result>): Promise<Result> {
+  try {
+    return await call
+  } catch (error) {
+    throw withCallErrorPage(error)
+  }
 }

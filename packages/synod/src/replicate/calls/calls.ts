@@ -2,6 +2,7 @@ import { isInstance, Rejected } from '../../core/index.ts'
 import type { CallTypes, Handler, Handlers, MachineApi, ReadContext } from '../../machine/index.ts'
 import { declaredHandler, encodeValue, isEncodable, nouns } from '../../machine/index.ts'
 import { unlessAborted } from '../base/abort.ts'
+import { withCallErrorPage } from '../base/manual.ts'
 import type { ExecutionChoice } from '../execution/choice.ts'
 import { checkCall, commandRules, queryRules, type CommandOptions, type ReadOptions } from './call-options.ts'
 import type { ProposalOptions } from './proposer.ts'
@@ -38,9 +39,10 @@ export type Admit = () => Promise<void> | undefined
  */
 export type QueryStep = (run: () => unknown) => unknown
 
-/** The replica on which the calls run. `version` is the version of the machine that its state has. */
-interface CallTarget {
-  readonly version: number
+/** The replica on which the calls run. */
+export interface CallTarget {
+  /** The version of the machine that the replica's state has. */
+  version(): number
   propose(command: unknown, options?: CommandOptions): Promise<unknown>
   read(select: (state: unknown, context: ReadContext) => unknown, options?: ReadOptions): Promise<unknown>
 }
@@ -73,12 +75,14 @@ export class Calls {
     const names = this.handlers?.[kind].keys() ?? []
     for (const name of names)
       methods[name] = async (input: unknown, options?: CommandOptions & ReadOptions) => {
-        if (kind === 'commands') {
-          checkCall(name, options, commandRules)
-          return this.command(name, input, options, 'member')
+        checkCall(name, options, kind === 'commands' ? commandRules : queryRules)
+
+        try {
+          if (kind === 'commands') return await this.command(name, input, options, 'member')
+          return await this.query(name, input, options, 'member')
+        } catch (error) {
+          throw withCallErrorPage(error)
         }
-        checkCall(name, options, queryRules)
-        return this.query(name, input, options, 'member')
       }
     return methods
   }
@@ -149,7 +153,7 @@ export class Calls {
       }
     }
 
-    return allows(this.target.version) ? command : this.untilVersion(allows).then(() => command)
+    return allows(this.target.version()) ? command : this.untilVersion(allows).then(() => command)
   }
 
   /** Validates and runs a query. Throws `Rejected`, also if the query throws. */
@@ -174,7 +178,7 @@ export class Calls {
    * Returns the handler from the version of the machine that the state has, which may be older than this code's newest.
    */
   private handlerInForce(kind: Kind, name: string): Handler {
-    const { version } = this.target
+    const version = this.target.version()
     const handler = this.handlers?.at(version)?.[kind].get(name)
     if (handler !== undefined) return handler
 

@@ -44,7 +44,7 @@ test('a member with data names its peer’s latest failure, and is never advised
   await cluster.start(cluster.options('b', 'b', 'other'))
   await expect.poll(() => replicaOf(a).events.problem, patiently).toContain('cluster ID mismatch')
 
-  const cause = /Member b refuses this member: cluster ID mismatch[^.]*\. Check the addresses[^.]*$/
+  const cause = /Member b refuses this member: cluster ID mismatch[^.]*\. Check the addresses[^.]* \(docs\S+\)$/
   await expect.poll(() => errorOf(a.propose(1)), patiently).toMatch(cause)
 })
 

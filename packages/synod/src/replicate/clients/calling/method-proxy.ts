@@ -2,6 +2,7 @@ import { Rejected } from '../../../core/index.ts'
 import type { Rule } from '../../../core/index.ts'
 import { checkCall, type CommandOptions, type ReadOptions } from '../../calls/call-options.ts'
 import type { Intent } from './call.ts'
+import { namingErrorPage } from '../../base/manual.ts'
 import { writeValue } from '../../base/message-values.ts'
 import { valueLengthMax } from '../messages.ts'
 import type { Transport } from './transport.ts'
@@ -40,7 +41,7 @@ export function methodProxy(
   intentOf: (name: string, options: CommandOrReadOptions | undefined) => Intent,
 ): object {
   // The checks run inside the promise, so an invalid call rejects instead of throwing.
-  const methodNamed = (name: string) => (input: unknown, options?: CommandOrReadOptions) =>
+  const call = (name: string, input: unknown, options: CommandOrReadOptions | undefined): Promise<unknown> =>
     new Promise((resolve, reject) => {
       checkCall(name, options, optionRules)
       const text = writeValue(input, 'input')
@@ -49,6 +50,9 @@ export function methodProxy(
 
       transport.start(intentOf(name, options), text, resolve, reject, options?.signal)
     })
+
+  const methodNamed = (name: string) => (input: unknown, options?: CommandOrReadOptions) =>
+    namingErrorPage(call(name, input, options))
 
   // `await` looks for `then` on any object, and `JSON.stringify` for `toJSON`. Those must not become remote calls, so
   // no machine may declare them.
