@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { reportOf } from './report.ts'
+import { homesOf, reportOf } from './report.ts'
 import { adapted, type EntryPoint } from './surface.ts'
 
 // Checks and writes the API reports in `packages/*/api-report`, which record the signature of everything that a package
@@ -8,8 +8,8 @@ import { adapted, type EntryPoint } from './surface.ts'
 
 /** The text of each report, by its path. */
 function reportsOf(entries: readonly EntryPoint[]): Map<string, string> {
-  const exported = new Set(entries.flatMap(({ exports }) => exports.map(({ declaration }) => declaration)))
-  return new Map(entries.map((entry) => [join(reportFolder(entry), `${entry.file}.txt`), reportOf(entry, exported)]))
+  const homes = homesOf(entries)
+  return new Map(entries.map((entry) => [join(reportFolder(entry), `${entry.file}.txt`), reportOf(entry, homes)]))
 }
 
 function reportFolder({ folder }: EntryPoint): string {
