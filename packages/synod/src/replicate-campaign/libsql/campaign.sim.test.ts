@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { testSeed } from '../../../../../scripts/seed.ts'
 import { areAmple } from '../timeouts.ts'
 import { longRunGuarantees, type LibsqlCoverageGoal } from './guarantees.ts'
+import { kindOfRun } from './kinds.ts'
 import { ampleTimeLimit } from './limits.ts'
 import { dominantWeight } from './load.ts'
 import { libsqlPlanOf, type LibsqlPlan } from './plan.ts'
@@ -19,11 +20,10 @@ const usualGoals: LibsqlCoverageGoal[] = [
 ]
 
 /** Returns the first suitable plan from the test's seed on, so that the command can repeat it by its seed. */
-function freshPlan(isSuitable: (plan: LibsqlPlan) => boolean): LibsqlPlan {
+function freshPlan(isSuitable: (plan: LibsqlPlan) => boolean, kind = 'long'): LibsqlPlan {
   for (let seed = testSeed(); ; seed++) {
     const plan = libsqlPlanOf(seed)
-    const isLongRun = plan.transition === undefined && plan.url === undefined
-    if (isLongRun && plan.members === 3 && isSuitable(plan)) return plan
+    if (kindOfRun(seed) === kind && plan.members === 3 && isSuitable(plan)) return plan
   }
 }
 
@@ -77,6 +77,15 @@ test('a fresh seed with short timeouts violates no guarantee, and gives the same
 
   expect(first.failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
   expect(second, `npx synod simulate libsql --seed ${plan.seed}`).toEqual(first)
+})
+
+test('a fresh seed with pipelines keeps the order of their calls', async () => {
+  const plan = freshPlan(({ load }) => load.thinkMsMax === 100, 'pipelines')
+
+  const { failure, checks } = await runLibsqlPlan(plan)
+
+  expect(failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
+  expect(checks.counts.get('reads before a write of their client')).toBeGreaterThan(0)
 })
 
 test('a read that overtakes a write whose attempt seems lost sees no later write', async () => {

@@ -31,7 +31,8 @@ export async function useCounters(shared: EmbeddedCaller, id: string): Promise<v
   await shared.borrowClient(async (client) => {
     const caller = { ...shared, client }
     const isCaseSensitive = caller.choose(2) === 0
-    if (!(await succeeds(client.execute(`PRAGMA case_sensitive_like = ${isCaseSensitive}`)))) return
+    const setting = succeeds(client.execute(`PRAGMA case_sensitive_like = ${isCaseSensitive}`))
+    if (caller.choose(2) === 0) await setting
 
     const probing: Promise<Probe>[] = []
     for (let left = 2 + caller.choose(4); left > 0; left--) {
@@ -39,8 +40,11 @@ export async function useCounters(shared: EmbeddedCaller, id: string): Promise<v
       if (caller.choose(2) === 0) await Promise.all(probing)
     }
 
+    const [isSet, probes] = await Promise.all([setting, Promise.all(probing)])
+    if (!isSet) return
+
     let earlier: Call | undefined
-    for (const { call, row } of await Promise.all(probing)) {
+    for (const { call, row } of probes) {
       if (call.outcome === 'committed') {
         const [rowid, isAlike] = row
         const hasRowid = earlier?.outcome !== 'committed' || rowid === earlier.after[0]?.place

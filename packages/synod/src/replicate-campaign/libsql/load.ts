@@ -5,6 +5,7 @@ import { drawWeights, weightsText, type Weights } from '../weights.ts'
 /** What the callers of one run do, and how fast. */
 export interface Load {
   readonly weights: Weights
+  readonly callersPerMember: number
   /** The longest pause between two activities of a caller, in milliseconds. */
   readonly thinkMsMax: number
   /** The longest sleep between two statements of an ordinary transaction. */
@@ -14,12 +15,29 @@ export interface Load {
 /** A dominant activity then makes up about a quarter of a mix. */
 export const dominantWeight = 30
 
-export function drawLoad(stream: RandomState, usual: Weights): Load {
+export function drawLoad(stream: RandomState, usual: Weights, members: number): Load {
   return {
+    callersPerMember: members > 3 ? 2 : 3,
     weights: drawWeights(stream, usual, dominantWeight),
     thinkMsMax: pick(stream, [40, 200, 200, 600]),
     pauseMax: pick(stream, [0, 12, 12, 25]),
   }
+}
+
+/** Every seed has pipelines of short calls. The other activities take the lock away from the leader, so they are rare. */
+export function drawPipelineLoad(stream: RandomState): Load {
+  const rarely = (): number => pick(stream, [0, 0, 1, 4])
+  const weights = {
+    'short pipeline': 12,
+    'short pipeline on its own client': pick(stream, [0, 6]),
+    'read between short writes': rarely(),
+    counters: rarely(),
+    'temporary table': rarely(),
+    pipeline: rarely(),
+    write: rarely(),
+  }
+
+  return { weights, callersPerMember: pick(stream, [1, 1, 2]), thinkMsMax: pick(stream, [10, 30, 100]), pauseMax: 12 }
 }
 
 export function loadText({ weights, thinkMsMax }: Load): string {

@@ -3,8 +3,9 @@ import type { RandomState } from '../../core/index.ts'
 import { chance, Draws, pick } from '../../simulator/index.ts'
 import { engines } from '../plan.ts'
 import type { Weights } from '../weights.ts'
+import { kindOfRun } from './kinds.ts'
 import { drawLimits, limitsTexts, type Allowance, type Limits } from './limits.ts'
-import { drawLoad, loadText, type Load } from './load.ts'
+import { drawLoad, drawPipelineLoad, loadText, type Load } from './load.ts'
 import { transitionPlanOf, transitionPlanText, type TransitionPlan } from './transitions/plan.ts'
 import { urlPlanOf, urlPlanText, type UrlPlan } from './url/plan.ts'
 import { usualWeights } from './workload.ts'
@@ -71,6 +72,8 @@ const storageTexts: Readonly<Record<LibsqlPlan['storage'], string>> = {
 
 export function libsqlPlanOf(seed: number): LibsqlPlan {
   const plan = drawPlan(seed)
+  if (kindOfRun(seed) === 'pipelines') return asPipelinePlan(plan)
+
   const url = urlPlanOf(seed)
   if (url === undefined) return plan
 
@@ -91,6 +94,26 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
   }
 }
 
+/** A read loses its place once a call of its member has failed, or a snapshot arrives. So these plans make both rare. */
+function asPipelinePlan(plan: LibsqlPlan): LibsqlPlan {
+  const stream = new Draws(plan.seed).for('pipelines')
+  const limits = drawLimits(stream, pick(stream, ['all ample', 'ample timeouts'] as const))
+
+  return {
+    ...plan,
+    members: 3,
+    limits,
+    load: drawPipelineLoad(stream),
+    faults: 'aimed',
+    sleepsPerFault: pick(stream, [25, 100, 400]),
+    keepsLog: chance(stream, 0.8),
+    storage: 'pages',
+    archive: undefined,
+    hasMigrations: false,
+    hasLargeTransactions: false,
+  }
+}
+
 function drawPlan(seed: number): LibsqlPlan {
   const draws = new Draws(seed)
   const stream = draws.for('plan')
@@ -102,14 +125,17 @@ function drawPlan(seed: number): LibsqlPlan {
   // The checks of the archive and of migrations need calls that succeed.
   const hasAmpleTimeouts = allowance !== 'short timeouts'
 
+  const engine = pick(stream, engines)
+  const members = chance(stream, 0.1) ? 5 : 3
+
   return {
     seed,
     transition,
     url: undefined,
-    engine: pick(stream, engines),
-    members: chance(stream, 0.1) ? 5 : 3,
+    engine,
+    members,
     limits: drawLimits(draws.for('limits'), allowance),
-    load: drawLoad(draws.for('load'), drawUsualWeights(stream, faults, storage)),
+    load: drawLoad(draws.for('load'), drawUsualWeights(stream, faults, storage), members),
     faults,
     sleepsPerFault: pick(stream, [8, 25, 80]),
     keepsLog: chance(stream, faults === 'failovers' ? 0.5 : 0.2),
@@ -159,6 +185,7 @@ export function libsqlPlanText(plan: LibsqlPlan): string {
 
   const parts = [`${plan.members} members of ${plan.engine}`, storageTexts[plan.storage], faultTexts[plan.faults]]
   if (plan.url !== undefined) parts.push(urlPlanText(plan.url))
+  if (kindOfRun(plan.seed) === 'pipelines') parts.push('a short run of pipelines')
   if (plan.keepsLog) parts.push('a long log')
   if (plan.archive !== undefined) parts.push(archiveText(plan.archive))
   if (plan.hasMigrations) parts.push('migrations')

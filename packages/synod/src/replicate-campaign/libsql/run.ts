@@ -9,7 +9,9 @@ import { archiverWith } from '../../replicate/archive/archiver.ts'
 import { ArchiveTrial } from './archive.ts'
 import type { LibsqlCoverageGoal, LibsqlGuarantee } from './guarantees.ts'
 import type { LibsqlChecks } from './history.ts'
+import { kindOfRun } from './kinds.ts'
 import { fullMachine, replayMachine } from './machines.ts'
+import { playPipelineScenario } from './pipeline-scenario.ts'
 import type { LibsqlPlan } from './plan.ts'
 import { playLibsqlScenario } from './scenario.ts'
 import { SlowStatements } from './slow-statements.ts'
@@ -58,7 +60,7 @@ export async function runLibsqlPlan(
 
   const run = await playToEnd(replicas, timeline, async () => {
     void archive?.disturb()
-    await (plan.url === undefined ? playLibsqlScenario(trial) : playUrlScenario(trial, plan.url))
+    await playScenario(trial)
     await archive?.finish()
     demandNoRepair(checks, timeline)
   })
@@ -70,4 +72,11 @@ export async function runLibsqlPlan(
   } catch (error) {
     return { ...run, checks, failure: failureOf(error, replicas.fault) }
   }
+}
+
+async function playScenario(trial: LibsqlTrial): Promise<void> {
+  const { url, seed } = trial.plan
+
+  if (url !== undefined) return playUrlScenario(trial, url)
+  return kindOfRun(seed) === 'pipelines' ? playPipelineScenario(trial) : playLibsqlScenario(trial)
 }

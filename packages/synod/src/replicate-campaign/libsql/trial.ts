@@ -48,7 +48,6 @@ interface SimulatedCaller extends EmbeddedCaller {
 
 /** A fault is aimed at the start of an activity this many times less often than at a sleep inside one. */
 const startRarity = 2
-const callersPerMember = { 3: 3, 5: 2 }
 /** How long the calls in progress may take once the load has ended. Each of them may keep the lock for a while. */
 const lastCallsMsMax = 20_000
 
@@ -229,7 +228,7 @@ export class LibsqlTrial {
       }
     }
     const callers = this.replicas.members.flatMap((member) =>
-      Array.from({ length: callersPerMember[this.plan.members] }, async () => keepCalling(member)),
+      Array.from({ length: this.plan.load.callersPerMember }, async () => keepCalling(member)),
     )
 
     const keepMaintaining = async (member: string): Promise<void> => {

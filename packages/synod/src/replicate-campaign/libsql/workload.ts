@@ -110,6 +110,7 @@ const activities = {
   'failing transaction': call('failing transaction', inTransaction(transactions.failWithoutLooking)),
   'unsafe integer': call('failing batch', batchWithUnsafeInteger),
   'short pipeline': pipelineShortCalls,
+  'short pipeline on its own client': onOwnClient(pipelineShortCalls),
   pipeline: pipelineAnyCalls,
   counters: useCounters,
   'temporary table': useTemporaryTable,
