@@ -7,6 +7,9 @@ import { Subprocess } from '../scripts/subprocess.ts'
 import { freePorts } from '../verify/free-ports.ts'
 import type { Order } from './orders-machine.ts'
 
+// @module-tag slow
+// Its quicker twin is sqlite/commands/orm/drizzle-rollout.test.ts.
+
 // Goal: the order service is upgraded while it serves, and loses or repeats no order. Method: three processes, which
 // are replaced one by one while clients place orders. Version 2 adds the shipping of orders.
 

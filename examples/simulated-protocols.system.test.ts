@@ -17,6 +17,9 @@ import { runCommandInProcess, type Ended } from '../packages/server/test/fixture
 import { Paxos, type Durable, type Message } from './paxos.ts'
 import { temporaryFolder } from './run-example.ts'
 
+// @module-tag slow
+// Its quicker twin is study/simulate/run-seed.sim.test.ts.
+
 // paxos.ts and lowest-leader.ts are protocols for the simulator. paxos.ts has a deliberate bug, which mended-paxos.ts
 // fixes. The simulator must find that bug, shrink the failing run, and save it as a replay file (`--artefact`).
 

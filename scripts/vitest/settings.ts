@@ -20,6 +20,9 @@ const seed = testSeed()
 /** `npm run test:slower-way` leaves out the tests with this tag. */
 export const linuxTag = 'linux'
 
+/** `.ci/run` leaves the files with this tag to `--all`. */
+export const slowTag = 'slow'
+
 const cpuTimeSetup = 'scripts/vitest/cpu-time-setup.ts'
 
 /** The settings that all tests share. */
@@ -30,7 +33,10 @@ export const commonSettings: InlineConfig = {
   execArgv: ['-C', sourceCondition, ...v8Flags],
   sequence: { shuffle: { tests: true }, seed },
   setupFiles: [cpuTimeSetup],
-  tags: [{ name: linuxTag, description: 'Needs the threads or views that `synod/libsql` has only on Linux' }],
+  tags: [
+    { name: linuxTag, description: 'Needs the threads or views that `synod/libsql` has only on Linux' },
+    { name: slowTag, description: 'Has a quicker twin' },
+  ],
   // These limits only end a test that hangs. A shared machine may be several times slower than on another day.
   testTimeout: 100_000,
   hookTimeout: 100_000,

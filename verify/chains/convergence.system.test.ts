@@ -7,6 +7,9 @@ import { freePorts } from '../free-ports.ts'
 import { founders, Network } from './network.ts'
 import type { Report } from './node-messages.ts'
 
+// @module-tag slow
+// Its quicker twin is lab/chains/chain-suite.test.ts.
+
 // Goal: each blockchain converges after a long partition, kills and a late joiner. Method: one process for each node,
 // with real disks and sockets. Each step waits for a state of the chain, so a busy machine only slows the test down.
 

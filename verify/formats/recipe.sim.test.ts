@@ -6,6 +6,9 @@ import { freePorts } from '../free-ports.ts'
 import { MixedCluster, type Engine, type Release } from './mixed-cluster.ts'
 import { importNext, isolateNext, nextVersion } from './next-release.ts'
 
+// @module-tag slow
+// Its quicker twin is journal-versions.test.ts.
+
 // Goal: "Change a format" in docs/contribute/formats.md works. Method: a second copy of the library (`next`) follows
 // the recipe, and adds a field to every record and message. A cluster with real connections and directories moves to it
 // member by member.

@@ -6,6 +6,9 @@ import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { endJobsAtSignals, runInProcess, Searcher, type RunJob, type Search } from './campaign-search.ts'
 import { selectSearches, warningForCheck } from './campaign-selection.ts'
 
+// @module-tag slow
+// Its quicker twin is campaign-share.test.ts.
+
 // Goal: a bug counts as found only if a campaign fails because of it. A campaign is a series of simulations with
 // consecutive seeds, and a search runs one with a planted bug until a seed fails or the CPU time is used up.
 

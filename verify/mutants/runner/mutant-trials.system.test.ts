@@ -5,6 +5,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { tryAll } from './mutant-trials.ts'
 import { mutant } from './sample-mutant.ts'
 
+// @module-tag slow
+// Its quicker twin is mutants.system.test.ts.
+
 // A trial runs a test with one planted bug, a mutant. Its verdict is "caught" only if the test fails because of that
 // mutant. Method: try mutants of a one-line module.
 

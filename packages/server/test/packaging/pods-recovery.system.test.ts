@@ -11,6 +11,9 @@ import {
 import { runCommandInProcess } from '../fixtures/processes.ts'
 import { StatefulSet } from '../fixtures/stateful-set.ts'
 
+// @module-tag slow
+// Its quicker twin is disaster-recovery/survivor.system.test.ts.
+
 // Goal: pods that have lost their data or their quorum form a new cluster only when an operator asks for it. Method:
 // `synod kubernetes start` in local processes. `StatefulSet` stands in for Kubernetes, and numbers its pods from 0.
 // `startCluster` starts pods and stores one key, and `waitUntilSettled` returns their member IDs once all are voters.

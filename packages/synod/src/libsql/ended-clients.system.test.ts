@@ -8,6 +8,9 @@ import type { Config } from './config.ts'
 import { createClient, type Client } from './create-client.ts'
 import { Gate } from './gate.ts'
 
+// @module-tag slow
+// Its quicker twin is create-client.system.test.ts.
+
 // Goal: memory does not grow with the clients that a process has seen. Method: beside one client that keeps the member
 // running, let many come and go, and count the objects that a garbage collection leaves.
 

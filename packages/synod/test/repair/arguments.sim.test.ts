@@ -4,6 +4,9 @@ import { replay, search, type Space } from '../../src/explorer/index.ts'
 import { multiPaxosRepair, type Bounds as PaxosBounds } from './multi-paxos-specification.ts'
 import { raftRepair, type Bounds as RaftBounds } from './raft-specification.ts'
 
+// @module-tag slow
+// Its quicker twin is member/repair/healthy-quorum.sim.test.ts.
+
 // Goal: the way in which each engine repairs a member that has lost records is safe with up to five voters, and each of
 // its rules is needed. Method: model-check the specifications in this folder, and again with one rule left out (a
 // `mistake`), which must violate an invariant. A mistake that needs five voters comes with its counterexample, which

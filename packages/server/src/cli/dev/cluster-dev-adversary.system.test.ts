@@ -4,6 +4,9 @@ import { freePorts } from '../../../test/fixtures/ports.ts'
 import { runCommandInProcess, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { startCluster } from '../../../test/fixtures/start/dev-cluster.ts'
 
+// @module-tag slow
+// Its quicker twin is lab/pbft/lying-member.sim.test.ts.
+
 // Goal: the cluster serves despite a Byzantine member, and the journals convict only that member. Method: the adversary
 // equivocates (signs contradictory messages) only while it is the primary. The order of primaries depends on the ports,
 // so the test transfers leadership until there is proof.

@@ -6,6 +6,9 @@ import { freePorts } from '../../../test/fixtures/ports.ts'
 import { runCommandInProcess, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { memberPids, startCluster } from '../../../test/fixtures/start/dev-cluster.ts'
 
+// @module-tag slow
+// Its quicker twin is cluster-dev.system.test.ts.
+
 // Goal: a development cluster works with PBFT, and with the commands that exist for it. Each of its four members takes
 // two ports.
 //

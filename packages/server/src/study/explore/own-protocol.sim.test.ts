@@ -6,6 +6,9 @@ import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { stepTapeIn } from '../play/tape-format.ts'
 import { subjectOfFile } from '../simulate/protocol-file.ts'
 
+// @module-tag slow
+// Its quicker twin is explore.sim.test.ts.
+
 // Goal: the simulator and the model checker (`synod explore`) find the same bugs in a user's protocol.
 // Method: copies of examples/sequencer.ts, a small replicated log, with bugs planted by replacing text.
 

@@ -9,6 +9,9 @@ import {
 import { expect, test } from 'vitest'
 import { run } from '../../../test/fixtures/processes.ts'
 
+// @module-tag slow
+// Its quicker twin is replicate-campaign/campaign.sim.test.ts.
+
 test('synod simulate replicate repeats the run of a seed in the source, and prints its timeline and coverage', async () => {
   // A failed test of the campaign recommends the command. This seed converts an immutable state, with stack overflows.
   const seed = 58

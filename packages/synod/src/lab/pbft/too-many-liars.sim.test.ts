@@ -3,6 +3,9 @@ import { drawPlan, simulate, type Outcome } from '../../simulator/index.ts'
 import { attacks, type Attack } from './attacks.ts'
 import { pbftSubject } from './index.ts'
 
+// @module-tag slow
+// Its quicker twin is conflicting-decisions.sim.test.ts.
+
 // Goal: f, the number of Byzantine replicas that PBFT tolerates, is the limit. Two faulty replicas of four can do
 // damage that one cannot. A title begins with the name of its attack: see attacks.ts.
 // Method: simulator runs without any other faults. The attacks that need worst-case timing are scripted instead, in

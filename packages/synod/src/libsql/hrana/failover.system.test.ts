@@ -5,6 +5,9 @@ import { RawStream, remote, roundRobin, send, servedCluster, withUrl } from '../
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { withResolvers } from '../../platform/index.ts'
 
+// @module-tag slow
+// Its quicker twin is replicate-campaign/libsql/url/campaign.sim.test.ts.
+
 // Goal: no client is misled when a member starts, stops or dies. Method: real members, in processes where they are killed.
 
 const insert = 'INSERT INTO t VALUES (1)'

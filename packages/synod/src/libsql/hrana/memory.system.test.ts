@@ -14,6 +14,9 @@ import {
 import { begin, responseTo, servedWithLimits, token, unlessBlocked } from '../../../test/fixtures/libsql/url.ts'
 import { limitsFor, readOnlyLimitsOf } from './limits.ts'
 
+// @module-tag slow
+// Its quicker twin is replicate-campaign/libsql/url/campaign.sim.test.ts.
+
 // Goal: large messages take turns, and nothing keeps the others from theirs. Method: a real member with a small budget.
 // verify/url/memory.ts checks that the real limits keep a process within its memory.
 

@@ -2,6 +2,9 @@ import { expect, test } from 'vitest'
 import { search } from '../../../src/explorer/index.ts'
 import { changingVoters, type Bounds } from './specification.ts'
 
+// @module-tag slow
+// Its quicker twin is protocols/multi-paxos/repair-after-changes.test.ts.
+
 // Goal: the repair of Multi-Paxos is safe across membership changes, with one or two damaged members.
 //
 // Method: search all states of the model in specification.ts, which runs the engine's own rules of repair. To show that
