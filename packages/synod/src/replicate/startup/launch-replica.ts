@@ -3,6 +3,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import { isError } from '../../core/index.ts'
+import type { MemberIdentity } from '../../assembly/index.ts'
 import { defaultEngine } from '../../assembly/names/index.ts'
 import type { DiskError, Halt, Logger } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
@@ -22,7 +23,9 @@ import { checkNamedOwner, identify } from '../setup/identity.ts'
 import { checkKind, markKind } from '../setup/kind-marker.ts'
 import { isLone } from '../setup/lone-member.ts'
 import { restoredMarker } from '../base/lineage.ts'
+import { withLoneName } from '../base/lone-name-logger.ts'
 import { withManualPage } from '../base/manual.ts'
+import { loneId, nameOf } from '../base/names.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { processHost } from './process-host.ts'
 import { defaultTimeout } from '../execution/abandonment.ts'
@@ -62,23 +65,24 @@ export function startWaits(
 /** Opens the data directory and the port for peers, and builds the replica. */
 export async function launchReplica<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-  { join, urls, listen, clients, log, keys, tls }: ParsedOptions,
+  { join, urls, listen, clients, log: userLog, keys, tls }: ParsedOptions,
   settings: Launch,
   onHalt: (reason: Halt) => void,
 ): Promise<LaunchedMember<Replica>> {
   const { node, data, engine = defaultEngine } = options
   const { electionTimeout = 1000, timeout = defaultTimeout(options.commandTimeLimit) } = options
   const machineCode = new MachineCode(options.machine)
-  const archive = options.archive && (await openArchive(options.archive, data, log))
   // The callback `assemble` below creates the replica. `onHalt` and `release` may be called before it exists.
   let replica: Replica | undefined
   let launched: LaunchedMember<Replica> | undefined
+  let identity: MemberIdentity | undefined
 
-  const { decision } = settings
+  const log = withLoneName(userLog, () => loneNameFor(node, identity, replica))
+  const archive = options.archive && (await openArchive(options.archive, data, log))
+
   const publicKeys = options.signing?.publicKeys
-  const identityOptions = { node, data, engine, join, decision, urls, publicKeys, tls }
+  const identityOptions = { node, data, engine, join, decision: settings.decision, urls, publicKeys, tls }
   const peerUrls = [urls[node] ?? '']
-  const clientUrls = clients === undefined ? [] : [clients.url]
 
   launched = await launchMember({
     directory: data,
@@ -97,7 +101,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     },
     electionTimeout,
     // Finds out which member of which cluster this is.
-    identify: async (ports) => identify(identityOptions, ports),
+    identify: async (ports) => (identity = await identify(identityOptions, ports)),
     check: ({ self }, membership) => checkNamedOwner(self, membership, identityOptions),
     answerInquiry: answering((question) => replica?.admission.answer(question)),
     tunnelUser: settings.tunnelUser,
@@ -130,7 +134,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         timeout,
         joinsAutomatically: join === 'auto',
         settings: { ...parts.settings, ...volumeSettings },
-        description: { name: node, clientUrls, peerUrls },
+        description: { name: node, clientUrls: clients === undefined ? [] : [clients.url], peerUrls },
       })
 
       // Load the saved timers and idempotency keys in steps, so that the event loop is not blocked.
@@ -139,6 +143,12 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     },
   })
   return launched
+}
+
+/** The name of the member that began without `members`, as far as this member knows it yet. */
+function loneNameFor(node: string, identity: MemberIdentity | undefined, replica: Replica | undefined): string {
+  if (identity?.self === loneId) return node
+  return nameOf(loneId, { contacts: { ...identity?.introducers, ...replica?.member.status.membership.contacts } })
 }
 
 const copyAdvice: NonNullable<MemberOptions['copyAdvice']> = {

@@ -2,7 +2,7 @@ import { isError, Rejected, Unknown, type Failure, type Logger, type NodeId } fr
 import { newestLevel, nextLevel, type MachineState } from '../../machine/index.ts'
 import type { Alarm } from '../base/alarm.ts'
 import { asRejected, type LocalMember } from '../base/local-member.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
 import type { Advertisement } from './advertisement.ts'
 import { mayRaise } from './level-support.ts'
@@ -109,7 +109,7 @@ export class LevelRaiser {
   private get releaseObstacle(): string | undefined {
     const { outdated } = this.levels
     if (outdated.length === 0) return undefined
-    return `an earlier release still runs on ${names(outdated)}: upgrade Synod there`
+    return `an earlier release still runs on ${this.names(outdated)}: upgrade Synod there`
   }
 
   /** Describes obstacle 2 or 3, members that hold the upgrade or are unhealthy, if there are any. */
@@ -119,13 +119,21 @@ export class LevelRaiser {
     const holders = new Set(this.levels.holders)
     if (holdUpgrade) holders.add(member.self)
     if (holders.size > 0)
-      return `\`holdUpgrade\` is set on ${names([...holders])}: call \`finalizeUpgrade()\`, or run \`synod replicate finalize\``
+      return `\`holdUpgrade\` is set on ${this.names([...holders])}: call \`finalizeUpgrade()\`, or run \`synod replicate finalize\``
 
     // If a member fails with this release, the operator must be able to go back, so the raise waits for all to be
     // healthy. It does not wait in a new cluster, which has nothing to go back to, nor if it is urgent.
     const skipsHealthCheck = machine.commands === 0 || this.parts.isUrgent?.() === true
     const failed = skipsHealthCheck ? [] : member.unhealthy()
-    return failed.length === 0 ? undefined : `waiting for ${names(failed)} to be healthy`
+    return failed.length === 0 ? undefined : `waiting for ${this.names(failed)} to be healthy`
+  }
+
+  private names(members: readonly NodeId[]): string {
+    const { membership } = this.parts.member.status
+    return members
+      .map((id) => nameOf(id, membership))
+      .toSorted()
+      .join(', ')
   }
 
   /** Runs when the cluster's status or health has changed. Proposes the raise if it is due, or else sets the alarm. */
@@ -263,8 +271,4 @@ function noMajority(): Unknown {
   return new Unknown('the upgrade was not finalized in time: with pbft, most voters must ask for it at the same time', {
     code: 'timeout',
   })
-}
-
-function names(members: readonly NodeId[]): string {
-  return members.map(nameIn).toSorted().join(', ')
 }

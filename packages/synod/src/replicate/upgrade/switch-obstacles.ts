@@ -1,7 +1,7 @@
 import type { Logger } from '../../core/index.ts'
 import { libsqlVersions, type MachineCode, type MachineState } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { nameIn } from '../base/names.ts'
+import { nameOf } from '../base/names.ts'
 import type { ClusterEvent } from '../base/event-types.ts'
 import type { Advertisement } from './advertisement.ts'
 import { differingLibraries } from './libraries.ts'
@@ -57,7 +57,7 @@ export class SwitchObstacles {
     const { membership } = member.status
     const members = [...blockersOf(membership, version), ...conditions.awaitedLearners(version)]
       .filter((candidate) => candidate !== member.self)
-      .map(nameIn)
+      .map((id) => nameOf(id, membership))
     if (members.length > 0) return this.notDeployed(version, members)
 
     // No member blocks the switch. It may still have to wait because the migration is refused, because the voters have
@@ -81,7 +81,9 @@ export class SwitchObstacles {
     const version = newestVersionOf(membership)
     if (version <= this.parts.machine.version) return undefined
 
-    const members = [...blockersOf(membership, version), ...outdatedLearners(membership, version)].map(nameIn)
+    const members = [...blockersOf(membership, version), ...outdatedLearners(membership, version)].map((id) =>
+      nameOf(id, membership),
+    )
     return members.length === 0 ? undefined : this.notDeployed(version, members)
   }
 
@@ -113,7 +115,7 @@ export class SwitchObstacles {
   private whyCannotStartAt(version: number): string {
     const membership = this.parts.member.status.committedMembership
 
-    const blockers = blockersOf(membership, version).map(nameIn)
+    const blockers = blockersOf(membership, version).map((id) => nameOf(id, membership))
     if (blockers.length > 0) return `it is not supported by ${blockers.join(', ')}`
 
     const migrationProblem = this.conditions.whyMigrationIsRefused(version) ?? this.conditions.migrationMismatch
