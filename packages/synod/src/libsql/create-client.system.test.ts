@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { inspect } from 'node:util'
 import type { Client as LocalClient } from '@libsql/client'
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
-import { clusterOf, column, open, runScript } from '../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, directoryOnReplay, open, patiently, runScript } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { singleMember, start, version1 } from '../../test/fixtures/sqlite/two-versions.ts'
 import { silent } from '../replicate/options.ts'
@@ -202,4 +202,34 @@ test('the directories of a lone member and of a cluster member are told apart, a
 
   await expect(open({ data: a.data }).member).rejects.toThrow('pass `node` and `members`')
   expect(await column(open({ ...a, ...lone }), 'SELECT count(*) FROM t')).toEqual([0])
+})
+
+/** Returns a logger that adds each line, with its fields, to `lines`. */
+function loggerInto(lines: string[]): typeof silent {
+  const add = (message: string, fields?: object): void => void lines.push(`${message} ${inspect(fields)}`)
+  return { debug: add, info: add, warn: add, error: add }
+}
+
+test('the logs call a member that began alone by the name that it has taken', async () => {
+  const { a, b } = await clusterOf('a', 'b')
+  const lone = open({ data: a.data })
+  await lone.execute(createTable)
+  await lone.close()
+
+  const lines: string[] = []
+  const log = loggerInto(lines)
+  await open({ ...a, log }).execute('SELECT 1')
+  await open({ ...b, log }).execute('INSERT INTO t VALUES (1)')
+
+  expect(lines).toContainEqual(expect.stringMatching(/^connected to a .*peer: 'a'/s))
+  expect(lines.filter((line) => /\b_local\b/.test(line))).toEqual([])
+})
+
+test('a cluster that replays statements warns of that, and names the page about the switch', async () => {
+  const lines: string[] = []
+
+  await open({ data: await directoryOnReplay(), log: loggerInto(lines) }).execute('SELECT 1')
+
+  const warning = /it would refuse less SQL.*`switchToPages: true`.*libsql-differences\.md#clusters-of-release-030/
+  await expect.poll(() => lines, patiently).toContainEqual(expect.stringMatching(warning))
 })

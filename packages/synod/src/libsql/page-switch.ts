@@ -30,9 +30,9 @@ const copiesOnDisk = 4
 const journalBytesMax = 256 * 2 ** 20
 
 const benefits =
-  'this cluster replays each statement on every member, as Synod 0.3.0 does. If it replicated pages, any SQL would ' +
-  'work, only one member would run it, and Node.js could be updated at any time: to switch for good, start all ' +
-  'members with `switchToPages: true`'
+  'this cluster runs each statement on every member, as Synod 0.3.0 does. If it replicated pages, it would refuse ' +
+  'less SQL, only one member would run a statement, and Node.js could be updated at any time: to switch for good, ' +
+  'start all members with `switchToPages: true` (docs/replicate/libsql-differences.md#clusters-of-release-030)'
 
 /** Call it once the member has caught up. It never rejects. */
 export async function offerSwitchToPages({ replicated, data, isRequested, log, signal }: SwitchParts): Promise<void> {

@@ -33,6 +33,16 @@ describe.for(['libsql', 'sqlite'] as const)('with %s', (kind) => {
     expect(atB.stdout).toBe(atA.stdout)
   })
 
+  test('the status names a machine version only if the user has defined the machine', async () => {
+    const cluster = await sqlCluster(kind)
+
+    const { stdout } = await cluster.run('status')
+
+    expect(stdout).toContain(
+      `with raft, ${kind === 'libsql' ? 'replicating pages' : 'machine version 1'}, as a sees it`,
+    )
+  })
+
   test('a dry run and a failed write leave nothing', async () => {
     const cluster = await sqlCluster(kind)
     const afterDelete = async (statement: string): Promise<unknown> =>

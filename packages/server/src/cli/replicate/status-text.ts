@@ -3,10 +3,12 @@ import { table } from '../../terminal/output.ts'
 
 /**
  * The output of `synod replicate status`: a table of the members, and then a few lines about the whole cluster. The
- * "machine version" is the version of the application's state machine, as opposed to the release of Synod.
+ * "machine version" is the version of the application's state machine, as opposed to the release of Synod. Users
+ * of `synod/libsql` have no machine of their own, so they see what the cluster replicates instead.
  */
 export function statusText(status: ClusterStatus): string {
-  const { cluster, engine, machineVersion, reportedBy, problem, leader } = status
+  const { cluster, engine, machineVersion, replicates, reportedBy, problem, leader } = status
+  const state = replicates === undefined ? `machine version ${machineVersion}` : `replicating ${replicates}`
   const roleOf = (name: string, votes: boolean): string => {
     if (name === leader) return 'leader'
     return votes ? 'voter' : 'non-voter'
@@ -23,7 +25,7 @@ export function statusText(status: ClusterStatus): string {
   return [
     table([['MEMBER', 'ADDRESS', 'CLIENTS', 'ROLE', 'CONDITION', 'LAG'], ...rows]),
     '',
-    `cluster ${cluster} with ${engine}, machine version ${machineVersion}, as ${reportedBy} sees it`,
+    `cluster ${cluster} with ${engine}, ${state}, as ${reportedBy} sees it`,
     ...(problem === null ? [] : [`${reportedBy} is not ready: ${problem}`]),
     ...blockedSwitchLines(status),
     ...timerLines(status),
@@ -42,10 +44,14 @@ function upgradeLines({ upgrade }: ClusterStatus): string[] {
 }
 
 /** A line if the members cannot yet switch to a new version of the application's state machine. */
-function blockedSwitchLines({ blockedSwitch }: ClusterStatus): string[] {
+function blockedSwitchLines({ blockedSwitch, replicates }: ClusterStatus): string[] {
   if (blockedSwitch === null) return []
   const { version, failed, reason } = blockedSwitch
-  return [`the switch to machine version ${version} ${failed ? 'has failed' : 'is waiting'}: ${reason}`]
+
+  // For `synod/libsql`, the only switch is that to pages, and its reason may be a whole sentence about it.
+  if (reason.startsWith('the switch to pages')) return [reason]
+  const target = replicates === undefined ? `machine version ${version}` : 'pages'
+  return [`the switch to ${target} ${failed ? 'has failed' : 'is waiting'}: ${reason}`]
 }
 
 /** A line if some of the application's timers could not run their command. */

@@ -1,4 +1,5 @@
 import type { EngineName } from '../../assembly/names/index.ts'
+import { libsqlVersions } from '../../machine/index.ts'
 import { readContact, type Condition } from '../../member/index.ts'
 import { nameOf } from '../base/names.ts'
 import type { ArchiveStatus } from '../archive/archiver.ts'
@@ -19,6 +20,11 @@ export interface ClusterStatus {
   readonly tolerance: number
   /** The version of the user's machine that the cluster runs. */
   readonly machineVersion: number
+  /**
+   * What a cluster of `synod/libsql` replicates, which is the meaning of its `machineVersion`. Absent for other
+   * machines. Members of 0.4.0 and earlier do not report it.
+   */
+  readonly replicates?: 'pages' | 'statements'
   /**
    * Set if a newer version of the machine is deployed on some or all members, but the cluster does not switch to it.
    */
@@ -87,6 +93,7 @@ export function clusterStatus(replica: Replica): ClusterStatus {
     leader: leader === undefined ? null : nameOf(leader, member.status.membership),
     tolerance,
     machineVersion: machine.state.version,
+    ...(parts.code.isLibsql && { replicates: replicatedAt(machine.state.version) }),
     blockedSwitch:
       blocked === undefined
         ? null
@@ -118,6 +125,10 @@ export function clusterStatus(replica: Replica): ClusterStatus {
       }
     }),
   }
+}
+
+function replicatedAt(libsqlVersion: number): 'pages' | 'statements' {
+  return libsqlVersion === libsqlVersions.replay ? 'statements' : 'pages'
 }
 
 /** Returns the first URL as `host:port`, or null if there is none. */
