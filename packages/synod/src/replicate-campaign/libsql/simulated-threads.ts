@@ -48,6 +48,8 @@ export class SimulatedThread implements SqlThread {
   private readonly world: ThreadsWorld
   private readonly open: Connect
   private dueWork: (() => void) | undefined
+  /** The requests that have arrived during the statement. */
+  private readonly postponed: (() => void)[] = []
 
   constructor(world: ThreadsWorld, open: Connect) {
     this.world = world
@@ -87,8 +89,19 @@ export class SimulatedThread implements SqlThread {
     this.doDueWork()
 
     await settled
-    this.statement = undefined
+    this.becomeIdle()
     return await outcome
+  }
+
+  /** Calls `action` once the statement has ended, or now if there is none. */
+  whenIdle(action: () => void): void {
+    if (this.statement === undefined) action()
+    else this.postponed.push(action)
+  }
+
+  private becomeIdle(): void {
+    this.statement = undefined
+    for (const action of this.postponed.splice(0)) action()
   }
 
   /** Lets SQLite run the statement now, unless it has already. */
@@ -105,8 +118,8 @@ export class SimulatedThread implements SqlThread {
   /** Ends the thread together with its statement, as the end of its process does. */
   kill(): void {
     this.stop()
-    this.statement = undefined
     this.dueWork = undefined
+    this.becomeIdle()
   }
 }
 

@@ -13,6 +13,7 @@ import { WatchedPaths } from '../watched-paths.ts'
 import type { Accident } from './plan.ts'
 import type { Observed, State } from './reference.ts'
 import { createsTemporaryObject, type Script } from './scripts.ts'
+import type { RandomStatement } from './statements.ts'
 import type { Steps } from './steps.ts'
 import { openStorage, StorageDriver, type Run } from './storage-driver.ts'
 import { oneIn, type PagesTrial } from './trial.ts'
@@ -34,6 +35,13 @@ export interface Client {
 export interface Job {
   readonly client: Client
   readonly script: Script
+  readonly context: SqlContext
+  /** The script's `visitors`, each with the context of its own client. */
+  readonly visits: readonly Visit[]
+}
+
+export interface Visit {
+  readonly statements: readonly RandomStatement[]
   readonly context: SqlContext
 }
 

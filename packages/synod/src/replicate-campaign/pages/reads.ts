@@ -57,10 +57,16 @@ export function beginReadTransaction(host: Host): void {
   const { member, trial } = host
   if (host.reads.size >= readsMax) return
 
-  const view = member.storage.state.beginRead?.(contextOf())
+  const hasForeignKeys = oneIn(trial, 2)
+  const view = member.storage.state.beginRead?.({ ...contextOf(), hasForeignKeys })
   if (view === undefined) return
 
-  const state = trial.log.stateAt(member.index)
+  const setting = {
+    sql: 'SELECT * FROM pragma_foreign_keys',
+    columns: ['foreign_keys'],
+    rows: [[BigInt(hasForeignKeys)]],
+  }
+  const state = [...trial.log.stateAt(member.index), setting]
   const queries = Array.from({ length: 1 + choose(trial.random, 6) }, () => someOf(host, state))
   host.reads.add(readIn(host, view, member.index, queries))
 }

@@ -8,7 +8,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../core/index.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
 import type { SqlOutcome, SqlResult } from '../../sqlite/interactive/contract.ts'
-import { codeOf, nodeSqlite } from '../../sqlite/node-sqlite.ts'
+import { codeOf, nodeSqlite, withDatabase } from '../../sqlite/node-sqlite.ts'
 import { identifier } from '../../sqlite/tables.ts'
 import { withPlainRows } from '../../sqlite/pages/sql/database.ts'
 import { isRefusal, mustBeRefused } from './refusals.ts'
@@ -60,6 +60,23 @@ export class Reference {
 
     db.exec('PRAGMA synchronous = OFF')
     return db
+  }
+
+  /** Runs a batch for a new client. It ends at its first failure, and is then rolled back. */
+  runBatch(statements: readonly RandomStatement[]): Observed[] {
+    return withDatabase(this.path, (db) => {
+      const observed: Observed[] = []
+      db.exec('PRAGMA synchronous = OFF; BEGIN')
+
+      for (const statement of statements) {
+        const result = executeIn(db, statement)
+        observed.push(result)
+        if ('message' in result) return observed
+      }
+
+      const commit = executeIn(db, { sql: 'COMMIT', values: [] })
+      return 'message' in commit ? [...observed, commit] : observed
+    })
   }
 
   get state(): State {

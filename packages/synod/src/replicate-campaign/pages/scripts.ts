@@ -3,7 +3,7 @@ import { pick } from '../../simulator/index.ts'
 import type { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PagesPlan } from './plan.ts'
 import { initialSchema, randomTransaction, type RandomStatement } from './statements.ts'
-import { tablesOfThemes, themes, type Template } from './themes.ts'
+import { storeCounters, tablesOfThemes, themes, type Template } from './themes.ts'
 
 /**
  * What becomes one run. The statements of a `group` are single writes that have waited together. Those of a `script` are
@@ -13,6 +13,8 @@ export interface Script {
   readonly kind: 'single' | 'group' | 'script' | 'commit' | 'rollback'
   readonly statements: readonly RandomStatement[]
   readonly hasForeignKeys: boolean
+  /** Only for a group: the batches that follow its statements. Each comes from a new client, as at the URL. */
+  readonly visitors?: readonly (readonly RandomStatement[])[]
 }
 
 /** Returns the statements of the first transaction. */
@@ -45,8 +47,8 @@ const singles = [
   'PRAGMA ignore_check_constraints = $N',
   'PRAGMA secure_delete = $N',
   "INSERT INTO counters SELECT 'a' LIKE 'A', recursive_triggers FROM pragma_recursive_triggers",
-  'INSERT INTO counters VALUES (changes(), last_insert_rowid())',
-  'INSERT INTO counters VALUES (changes(), last_insert_rowid())',
+  storeCounters,
+  storeCounters,
   "INSERT INTO owners (name) VALUES ('a'), ('b') RETURNING name",
   insertPages(3),
   insertPages(40),
@@ -60,7 +62,7 @@ const grouped = [
   'INSERT OR FAIL INTO owners (id) VALUES (NULL), ($N)',
   'INSERT INTO pets VALUES ($N)',
   'DELETE FROM owners WHERE id = $N',
-  'INSERT INTO counters VALUES (changes(), last_insert_rowid())',
+  storeCounters,
   'INSERT INTO t$N (a, b) VALUES ($N, $N)',
   'INSERT INTO notes (note) VALUES ($N)',
 ]
@@ -98,8 +100,16 @@ export function randomScript(random: RandomState, plan: PagesPlan, session: SqlS
 
   for (;;) {
     const script = anyScript(random, plan)
-    if (!script.statements.some(createsAgain)) return script
+    if (script.statements.some(createsAgain)) continue
+
+    const isShared = script.kind === 'group' && session.isPlain && choose(random, 2) === 0
+    return isShared ? { ...script, visitors: [randomBatch(random), randomBatch(random)] } : script
   }
+}
+
+function randomBatch(random: RandomState): RandomStatement[] {
+  const texts = [...someOf(random, grouped).slice(choose(random, 3)), storeCounters]
+  return texts.map((sql) => ({ sql, values: [] }))
 }
 
 /** Returns what a new client runs first, if anything. */

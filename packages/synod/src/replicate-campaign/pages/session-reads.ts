@@ -14,11 +14,12 @@ import { demandEqual, oneIn } from './trial.ts'
 
 const counters = 'changes(), last_insert_rowid()'
 
-/** None of their results depends on the main database. The second is slow, and the others hide their calls in a view. */
+/** None of their results depends on the main database. The second is slow, and the others hide their calls. */
 const counterQueries = [
   `SELECT ${counters}`,
   `SELECT ${counters} FROM (SELECT count(*) FROM pets WHERE owner % 2 = 0)`,
   'SELECT * FROM own_counters',
+  `SELECT * FROM (SELECT ${counters}, 1 + changes())`,
   'SELECT * FROM (WITH own_counters AS (SELECT 0) SELECT * FROM own_counters, main.own_counters AS stored)',
 ]
 
@@ -44,6 +45,11 @@ export function checkSession(host: Host): void {
   for (const expected of [...(appliedStateOf(host, client) ?? []), ...certain]) {
     const outcome = queryNow(host, expected.sql, queryContext(host, client))
 
+    // As a transaction, the query would run behind its client's later writes.
+    const mayWait = member.pages.isRunning || !counterQueries.includes(expected.sql)
+    const details = (): string => `${host.name} needs a transaction for ${expected.sql}`
+    trial.checks.demand('a session keeps its settings and counters', outcome !== undefined || mayWait, details)
+
     // A pending DROP hides a temporary table at once. The client makes its reads wait for its writes.
     const isHidden = outcome?.type === 'failure' && !isIdle
     if (outcome === undefined || isHidden || appliedStateOf(host, client) === undefined) continue
@@ -68,7 +74,9 @@ function checkDataVersion(host: Host, client: Client): void {
   client.hasLostTrack = client.states.some(({ index }) => index > member.index)
   if (earlier === undefined) return
 
-  const ownRuns = new Set<Entry | undefined>(client.states.map(({ ended }) => ended?.run))
+  const ownRuns = new Set<Entry | undefined>(
+    client.states.map(({ ended }) => (ended?.script.visitors ? undefined : ended?.run)),
+  )
   const isOthersCommit = (entry: Entry): boolean =>
     entry.type === 'run' && entry.pages !== undefined && !ownRuns.has(entry)
   const mustChange = trial.log.entries.slice(earlier.index, member.index).some(isOthersCommit)
@@ -92,7 +100,7 @@ export function beginSessionRead(host: Host): void {
   const context = queryContext(host, client)
   const { state: storage } = member.storage
   const ofCounters = state.filter(({ sql }) => counterQueries.includes(sql))
-  const single = pick(trial.random, ofCounters)
+  const single = pick(trial.random, [...ofCounters, ...ofUnhiddenTable(host, client)])
   const isTransaction = oneIn(trial, 2)
 
   const view = isTransaction ? storage.beginRead?.(context) : storage.viewIfSlow?.([{ ...single, values: [] }], context)
@@ -104,6 +112,11 @@ export function beginSessionRead(host: Host): void {
   const batch = [...ofCounters, ...throughTemporaryView(host, client)]
   host.reads.add(readIn(host, view, member.index, isTransaction ? [batch, batch, batch] : [[single]]))
   trial.checks.count('views of a client that writes')
+}
+
+/** A single query of the main table `twin` must not see a temporary one that its client creates later. */
+function ofUnhiddenTable({ member, trial }: Host, { hasUsedTemporaryObjects }: Client): State {
+  return hasUsedTemporaryObjects ? [] : trial.log.stateAt(member.index).filter(({ sql }) => sql.includes('FROM "twin"'))
 }
 
 /** The temporary view `seen_counters` shows a main table, so it must show the state of a read transaction. */

@@ -32,7 +32,7 @@ export const tablesOfThemes: Readonly<Record<'plain' | 'virtual', readonly strin
   virtual: ['CREATE VIRTUAL TABLE places USING rtree(id, low, high)', 'CREATE VIRTUAL TABLE posts USING fts5(body)'],
 }
 
-const storeCounters = 'INSERT INTO counters VALUES (changes(), last_insert_rowid())'
+export const storeCounters = 'INSERT INTO counters VALUES (changes(), last_insert_rowid())'
 
 /** The temporary table `twin` hides a main one. */
 const temporaryObjects = [

@@ -34,14 +34,11 @@ export function connectThrough(worker: WorkerThread): Connect {
       get statement() {
         return thread.statement
       },
-      send: (request) => {
-        // A real thread takes a request only after its statement has ended.
-        thread.doDueWork()
-
-        // Closing changes the files, so it must not happen in the background.
-        if (request.type === 'close') call({ ...request, isSilent: false })
-        else worker.send(request)
-      },
+      // Closing changes the files, so it must not happen in the background.
+      send: (request) =>
+        thread.whenIdle(() =>
+          request.type === 'close' ? call({ ...request, isSilent: false }) : worker.send(request),
+        ),
       call: (_, request) => {
         if (request.type !== 'close') thread.checkIdle()
         return call(request)

@@ -3,14 +3,14 @@
  *
  * @module
  */
-import { andThen } from '../../platform/eventual.ts'
+import { andThen, inSequence, type Eventual } from '../../platform/eventual.ts'
 import { chance } from '../../simulator/index.ts'
 import { SqlError, type GroupedWrite, type SqlOutcome } from '../../sqlite/interactive/contract.ts'
 import { fixedLimit } from '../../sqlite/interactive/result-size.ts'
 import { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
 import { maybeChangeCommit } from './changed-bytes.ts'
-import type { Attempt, Client, Ended, Host, Job } from './host.ts'
+import type { Attempt, Client, Ended, Host, Job, Visit } from './host.ts'
 import { checkData } from './reads.ts'
 import { observe, runScriptIn, type Observed } from './reference.ts'
 import { isLostObject, isTooLarge } from './refusals.ts'
@@ -18,6 +18,7 @@ import { createsTemporaryObject, firstScript, randomScript, rebuildScript } from
 import { sessionStateOf } from './session-reads.ts'
 import type { RandomStatement } from './statements.ts'
 import { resultOf, type Steps } from './steps.ts'
+import { contextOf } from './storage-driver.ts'
 import { demandEqual, oneIn } from './trial.ts'
 
 /** Two values exceed it. */
@@ -58,7 +59,8 @@ function newJob(host: Host): Job {
 
   const isAutocommit = script.kind !== 'commit' && script.kind !== 'rollback'
   const context = { session, hasForeignKeys: script.hasForeignKeys, isAutocommit }
-  return { client, script, context }
+  const visits = (script.visitors ?? []).map((statements) => ({ statements, context: contextOf() }))
+  return { client, script, context, visits }
 }
 
 function newClient({ trial }: Host): Client {
@@ -120,7 +122,7 @@ function isExcused(host: Host, outcome: SqlOutcome): boolean {
   return isLostObject(outcome) || host.isDueToAccident(outcome)
 }
 
-function* runTogether(host: Host, { script, context }: Job, change: PageChange): Steps<Results | undefined> {
+function* runTogether(host: Host, { script, context, visits }: Job, change: PageChange): Steps<Results | undefined> {
   const { member } = host
   const { statements } = script
 
@@ -136,18 +138,25 @@ function* runTogether(host: Host, { script, context }: Job, change: PageChange):
     context,
     run: () => andThen(change.execute(sql, values), (outcome) => [outcome]),
   }))
-  const outcomes = yield* runGroup(host, change, writes)
-  if (outcomes === undefined || outcomes.some((outcome) => isExcused(host, outcome))) return undefined
+  const outcomes = yield* runGroup(host, change, [...writes, ...visits.map((visit) => batchOf(change, visit))])
+  if (outcomes === undefined || outcomes.flat().some((outcome) => isExcused(host, outcome))) return undefined
 
-  const observed = outcomes.map((outcome, at) => observe(statements[at]?.sql ?? '', outcome))
+  const texts = [...statements.map((statement) => [statement]), ...visits.map((visit) => visit.statements)]
+  const observed = outcomes.flatMap((ofWrite, write) =>
+    ofWrite.map((outcome, at) => observe(texts[write]?.[at]?.sql ?? 'COMMIT', outcome)),
+  )
   return { observed, script, isRolledBack: false }
 }
 
+function batchOf(change: PageChange, { statements, context }: Visit): GroupedWrite {
+  const execute = ({ sql, values }: RandomStatement): Eventual<SqlOutcome> => change.execute(sql, values)
+  return { context, run: () => inSequence(statements, execute, ({ type }) => type === 'failure') }
+}
+
 /** Returns undefined if the whole group has to be undone, because SQLite has committed a write whose result is refused. */
-function* runGroup(host: Host, change: PageChange, writes: readonly GroupedWrite[]): Steps<SqlOutcome[] | undefined> {
+function* runGroup(host: Host, change: PageChange, writes: readonly GroupedWrite[]): Steps<SqlOutcome[][] | undefined> {
   try {
-    const outcomes = yield* resultOf(host.member.enter(() => change.executeGroup(writes)))
-    return outcomes.flat()
+    return yield* resultOf(host.member.enter(() => change.executeGroup(writes)))
   } catch (error) {
     if (error instanceof SqlError && isTooLarge(error.failure)) return undefined
     throw error
@@ -222,6 +231,8 @@ export function send(host: Host): void {
   if (stagedParts < parts) return log.add(member.partOf(run, stagedParts))
 
   const expected = runScriptIn(client.reference, script)
+  for (const batch of script.visitors ?? []) expected.push(...trial.reference.runBatch(batch))
+
   const subject = `the transaction of ${host.name} at index ${log.entries.length + 1}`
   demandEqual(trial, 'a transaction has the results of plain SQLite', { subject, found: observed, expected })
 
