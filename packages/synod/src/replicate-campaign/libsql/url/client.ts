@@ -131,7 +131,9 @@ export class StreamClient {
     const authorization = `Bearer ${tokens[this.access]}`
     const request = { endpoint: message.endpoint, headers: { host: 'localhost', authorization }, body: bodyOf(json) }
 
-    const isInvalid = trial.replicas.choose(messagesPerInvalidOne) === 0
+    // An invalid message does not count as the lock holder's, so it may wait for memory until its transaction times out.
+    const mayBeInvalid = balancer.hasFaults || this.model.savepoints.length === 0
+    const isInvalid = trial.replicas.choose(messagesPerInvalidOne) === 0 && mayBeInvalid
     if (isInvalid) return this.sendInvalid(invalidVariantOf(request, plan, trial.replicas))
 
     const began = trial.now()
