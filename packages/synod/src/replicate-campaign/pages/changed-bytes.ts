@@ -8,10 +8,12 @@ import { choose } from '../../core/index.ts'
 import { pick, within } from '../../simulator/index.ts'
 import { databaseName } from '../../sqlite/database-name.ts'
 import type { Host } from './host.ts'
+import type { Entry } from './storage-driver.ts'
 import { oneIn } from './trial.ts'
 
 const walName = `${databaseName}-wal`
 const commitsPerChange = 40
+const runsPerChange = 100
 /** Only the long values in the table `t` contain these. */
 const runsOfLetters = ['x', 'y', 'z'].map((letter) => letter.repeat(64))
 
@@ -30,6 +32,20 @@ export function maybeChangeCommit(host: Host, start: number): void {
 
   host.damage = 'byte'
   trial.checks.count('bytes that changed in a commit before it was proposed')
+}
+
+/** Sometimes returns another member's run with a byte that has changed in this member's memory. */
+export function maybeChangeEntry(host: Host, entry: Entry): Entry | undefined {
+  const { trial, member } = host
+  if (entry.type !== 'run' || entry.pages?.parts !== 0 || member.keepsDraft(entry)) return undefined
+  if (!host.mayMeet('changed bytes') || !oneIn(trial, runsPerChange)) return undefined
+
+  const bytes = Buffer.from(entry.pages.bytes)
+  const position = choose(trial.random, bytes.length)
+  bytes.writeUInt8(bytes.readUInt8(position) ^ 2, position)
+
+  host.noteFault(`has a changed byte in the run at index ${member.index + 1}, at ${position}`)
+  return { ...entry, pages: { parts: 0, bytes } }
 }
 
 /** Changes any byte of the database, its WAL, its undo log or its staged parts. */

@@ -170,7 +170,8 @@ export class Host {
 
   /** Whether the member is in one of the states that last only for a few steps. */
   get isInMidstOfWork(): boolean {
-    return this.isPreparing || this.hasStagedParts || this.threads.some(({ statement }) => statement !== undefined)
+    const hasStatement = this.threads.some(({ statement }) => statement !== undefined)
+    return this.isPreparing || this.hasStagedParts || hasStatement || this.volume.syncs.length > 0
   }
 
   /** Whether the plan has this accident. A member has only one at a time, so that its cause is clear. */

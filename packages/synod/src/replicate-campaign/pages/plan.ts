@@ -17,13 +17,15 @@ export interface PagesPlan {
   readonly hasPlainSchema: boolean
   /** Whether some transactions are staged in parts. A database of that size makes a run several times slower. */
   readonly hasLargeTransactions: boolean
+  /** Whether SQLite's cache is so small that transactions write to the WAL before their commit. */
+  readonly hasSmallCache: boolean
   /** The share of the transactions that run on a thread. */
   readonly shareOnThread: number
   /** What most statements are about, if anything. */
   readonly theme: ThemeName | undefined
   /** Whether all members write at once, so that many transactions are undone for another's. */
   readonly hasRivals: boolean
-  /** Whether faults prefer the short moments in which a thread runs, or a large transaction is in parts. */
+  /** Whether faults prefer the short moments in which a thread or a sync runs, or a large transaction is in parts. */
   readonly aimsFaults: boolean
   readonly limits: Limits
   /** What happens to the members' files, besides crashes and power failures. */
@@ -51,6 +53,10 @@ export function pagesPlanOf(seed: number): PagesPlan {
   const shareOnThread = pick(stream, [0, 0.2, 0.7])
   const isBusy = chance(stream, 0.4)
   const theme = isBusy || chance(stream, 0.4) ? pick(stream, themeNames) : undefined
+  const hasSmallCache = chance(stream, 0.3)
+
+  // SQLite reads such a transaction's frames back, and gives them new checksums. That is a known limit.
+  const possibleAccidents = accidents.filter((accident) => !hasSmallCache || accident !== 'changed bytes')
 
   return {
     seed,
@@ -61,6 +67,7 @@ export function pagesPlanOf(seed: number): PagesPlan {
     beginsWithReplay: chance(stream, 0.3),
     hasPlainSchema: theme !== 'virtual tables' && chance(stream, isBusy ? 0.7 : 0.25),
     hasLargeTransactions: !isBusy && chance(stream, 0.4),
+    hasSmallCache,
     shareOnThread: writesIndex ? shareOnThread : 0,
     limits: {
       checkpointFrames: pick(stream, [16, 128, 1024, writesIndex ? 8192 : 512]),
@@ -68,7 +75,7 @@ export function pagesPlanOf(seed: number): PagesPlan {
       readWalLimit: pick(stream, [256 * kibibyte, 4 * mebibyte, 1024 * mebibyte]),
       readTimeLimit: pick(stream, [500, 5000, 60_000]),
     },
-    accidents: accidents.filter(() => chance(stream, isBusy ? 0.15 : 0.5)),
+    accidents: possibleAccidents.filter(() => chance(stream, isBusy ? 0.15 : 0.5)),
     theme,
     hasRivals: chance(stream, 0.3),
     aimsFaults: chance(stream, 0.4),
@@ -85,6 +92,7 @@ export function pagesPlanText(plan: PagesPlan): string {
   if (plan.hasPlainSchema) parts.push('no virtual tables')
   if (plan.hasLargeTransactions) parts.push('large transactions')
   if (plan.theme !== undefined) parts.push(`mostly ${plan.theme}`)
+  if (plan.hasSmallCache) parts.push('a small cache')
   if (plan.hasRivals) parts.push('writes on all members')
   if (plan.aimsFaults) parts.push('aimed faults')
   if (plan.shareOnThread > 0) parts.push(`${100 * plan.shareOnThread}% of the writes on a thread`)

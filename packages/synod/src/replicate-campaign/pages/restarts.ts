@@ -19,6 +19,8 @@ export function sync(host: Host): void {
 
   member.save()
   member.files.sync((error) => {
+    // The closed descriptor's number could have belonged to another file.
+    if (messageOf(error).includes('EBADF')) host.backgroundError = error
     if (host.closings !== closings) return
 
     if (error === undefined) host.durableIndex = Math.max(host.durableIndex, index)

@@ -125,7 +125,8 @@ function anyScript(random: RandomState, { hasPlainSchema, hasLargeTransactions, 
   if (dice < 4) return rebuildScript
   if (dice < 5) return schemaBreakingScript
 
-  const preferred = theme !== undefined && choose(random, 4) > 0 ? themes[theme].templates : undefined
+  const isPreferred = theme !== undefined && (themes[theme].isPure === true || choose(random, 4) > 0)
+  const preferred = isPreferred ? themes[theme].templates : undefined
   const ungrouped = preferred ?? [
     ...singles,
     ...singles,

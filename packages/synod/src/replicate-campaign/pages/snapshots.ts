@@ -29,6 +29,15 @@ export function readSnapshot(sender: Host, hosts: readonly Host[]): void {
   if (receiver !== undefined) act(receiver, () => install(receiver, { sender, index, chunks }))
 }
 
+/** Installs a whole snapshot now, if another member is ahead. Only that closes the files while their process lives on. */
+export function receiveSnapshot(host: Host, hosts: readonly Host[]): void {
+  const sender = hosts.find(({ member, damage }) => member.index > host.member.index && damage === undefined)
+  if (sender === undefined) return
+
+  const { index, storage } = sender.member
+  install(host, { sender, index, chunks: chunksOf(storage.snapshot()) })
+}
+
 function install(host: Host, { sender, index, chunks }: Snapshot): void {
   const { checks } = host.trial
   const guarantee = 'the snapshot of an intact member is accepted'

@@ -11,6 +11,8 @@ interface Theme {
   /** Each new client runs these first. */
   readonly setup?: readonly string[]
   readonly templates: readonly Template[]
+  /** Whether no other statements are mixed in. */
+  readonly isPure?: boolean
 }
 
 export const themeNames = ['temporary objects', 'definitions', 'settings', 'failures', 'virtual tables'] as const
@@ -96,6 +98,9 @@ const settings = [
   'SELECT tags.tag, changes(), last_insert_rowid() FROM tags',
   'SELECT "changes()" FROM (SELECT changes())',
   'SELECT * FROM own_counters',
+  'SELECT total_changes()',
+  'SELECT total_changes()',
+  'INSERT INTO tags (id) VALUES (7 + $N), (7)',
 ]
 
 /** A member neither caches such a text, nor prepares it by itself. */
@@ -146,7 +151,8 @@ const virtualTables = [
 export const themes: Readonly<Record<ThemeName, Theme>> = {
   'temporary objects': { setup: temporaryObjects, templates: usesOfTemporaryObjects },
   definitions: { templates: definitions },
-  settings: { templates: settings },
+  // Plain SQLite's `total_changes()` would count the imitation of ALTER COLUMN.
+  settings: { templates: settings, isPure: true },
   failures: { templates: failures },
   'virtual tables': { templates: virtualTables },
 }

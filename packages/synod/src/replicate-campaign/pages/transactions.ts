@@ -9,7 +9,7 @@ import { SqlError, type GroupedWrite, type SqlOutcome } from '../../sqlite/inter
 import { fixedLimit } from '../../sqlite/interactive/result-size.ts'
 import { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
-import { maybeChangeCommit } from './changed-bytes.ts'
+import { maybeChangeCommit, maybeChangeEntry } from './changed-bytes.ts'
 import type { Attempt, Client, Ended, Host, Job, Visit } from './host.ts'
 import { checkData } from './reads.ts'
 import { observe, runScriptIn, type Observed } from './reference.ts'
@@ -18,7 +18,7 @@ import { createsTemporaryObject, firstScript, randomScript, rebuildScript } from
 import { sessionStateOf } from './session-reads.ts'
 import type { RandomStatement } from './statements.ts'
 import { resultOf, type Steps } from './steps.ts'
-import { contextOf } from './storage-driver.ts'
+import { contextOf, type Entry } from './storage-driver.ts'
 import { demandEqual, oneIn } from './trial.ts'
 
 /** Two values exceed it. */
@@ -190,10 +190,17 @@ function* runEach(host: Host, { script, context }: Job, change: PageChange): Ste
     observed.push(observe(statement.sql, outcome))
     if (endsTransaction) return { ...results, isRolledBack: true }
 
+    if (trial.plan.hasSmallCache) shrinkCache(change)
+
     // Other things may happen while an interactive transaction is open.
     if (!context.isAutocommit && oneIn(trial, 8)) yield
   }
   return { ...results, isRolledBack: script.kind === 'rollback' }
+}
+
+/** The setting lasts for as long as the connection does. */
+function shrinkCache({ writer }: PageChange): void {
+  if (writer?.db.isOpen === true) writer.db.exec('PRAGMA cache_size = 4')
 }
 
 /** Undoes the client's transactions that are not in the log. The next job gets a new client. */
@@ -266,9 +273,25 @@ export function catchUp(host: Host, count: number): void {
       host.isPreparing = awaitsStatement || member.prepare(entry)
       if (host.isPreparing) return
     }
+
+    const changed = maybeChangeEntry(host, entry)
+    if (changed !== undefined) return applyChanged(host, changed)
     member.apply([entry])
 
     // A later transaction could overwrite what a damaged member has sent, before a random query looks at it.
     if (trial.log.suspectRuns.has(entry)) checkData(host)
+  }
+}
+
+/** The member may stop, now or later, but must not have wrong data. */
+function applyChanged(host: Host, entry: Entry): void {
+  host.damage = 'byte'
+  host.member.apply([entry])
+
+  try {
+    host.damage = undefined
+    checkData(host)
+  } finally {
+    host.damage = 'byte'
   }
 }

@@ -7,7 +7,7 @@ import { loseLocks, loseWal, replaceDatabase, runOutsideCheckpoint, toggleOutsid
 import { beginReadTransaction, beginSlowQuery, checkData, continueRead } from './reads.ts'
 import { act, crash, stop, sync } from './restarts.ts'
 import { beginSessionRead, checkSession } from './session-reads.ts'
-import { readSnapshot } from './snapshots.ts'
+import { readSnapshot, receiveSnapshot } from './snapshots.ts'
 import { catchUp, discardDraft, giveUpClient, mayWrite, send, work } from './transactions.ts'
 import { oneIn, type PagesTrial } from './trial.ts'
 
@@ -18,9 +18,11 @@ const tickMsMax = 30
 const stepsPerAimedFault = 25
 
 /** Each accident happens only if the plan has it. */
-const aimedFaults = [
+const aimedFaults: readonly ((host: Host, hosts: readonly Host[]) => void)[] = [
   crash,
   discardDraft,
+  receiveSnapshot,
+  receiveSnapshot,
   loseLocks,
   loseWal,
   loseWal,
@@ -107,7 +109,7 @@ export class World {
     act(host, run)
 
     const isAimedAt = trial.plan.aimsFaults && host.isInMidstOfWork && oneIn(trial, stepsPerAimedFault)
-    if (isAimedAt) act(host, pick(random, aimedFaults))
+    if (isAimedAt) act(host, () => pick(random, aimedFaults)(host, hosts))
 
     // Several things can happen in one tick.
     if (oneIn(trial, 3)) return
