@@ -54,7 +54,7 @@ const outcomeOfCode: Readonly<Record<string, Outcome>> = {
 /** Runs a program, and records its call. */
 export async function recordCall(
   caller: Caller,
-  label: Pick<Call, 'id' | 'kind' | 'isLocal' | 'follows' | 'precedes'>,
+  label: Pick<Call, 'id' | 'kind' | 'isLocal' | 'follows' | 'precedes' | 'isUnobstructed'>,
   program: Program,
 ): Promise<Call> {
   const seen = { before: [], after: [] }

@@ -9,6 +9,7 @@ import type { InStatement } from '../../libsql/client/client-interface.ts'
 import { failureOf, recordCall, type Caller, type EmbeddedCaller, type Program } from './caller.ts'
 import type { Call } from './history.ts'
 import { appendAtOnce, incrementCounter, observationsOf, selectCounter } from './ledger.ts'
+import { shortWrite } from './lone-calls.ts'
 
 const guarantee = 'a client keeps its counters, settings and temporary objects'
 
@@ -34,13 +35,16 @@ export async function useCounters(shared: EmbeddedCaller, id: string): Promise<v
     const setting = succeeds(client.execute(`PRAGMA case_sensitive_like = ${isCaseSensitive}`))
     if (caller.choose(2) === 0) await setting
 
+    // Another client's write may begin a group, which these writes must not join.
+    const neighbor = caller.choose(2) === 0 && recordCall(shared, { id: `${id} neighbor`, kind: 'write' }, shortWrite)
+
     const probing: Promise<Probe>[] = []
     for (let left = 2 + caller.choose(4); left > 0; left--) {
       probing.push(probe(caller, `${id} write ${probing.length}`, [selectConnection]))
       if (caller.choose(2) === 0) await Promise.all(probing)
     }
 
-    const [isSet, probes] = await Promise.all([setting, Promise.all(probing)])
+    const [isSet, probes] = await Promise.all([setting, Promise.all(probing), neighbor])
     if (!isSet) return
 
     let earlier: Call | undefined

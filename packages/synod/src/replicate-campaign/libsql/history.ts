@@ -41,6 +41,8 @@ export interface Call {
   readonly follows?: string | undefined
   /** The ID of a write that a read must not see, because its client has called that afterward. */
   readonly precedes?: string | undefined
+  /** Whether the workload has nothing meanwhile that could make that earlier write wait. */
+  readonly isUnobstructed?: boolean
 }
 
 /** A call with its position in the serial order. */

@@ -24,16 +24,16 @@ export function drawLoad(stream: RandomState, usual: Weights, members: number): 
   }
 }
 
-/** Every seed has pipelines of short calls. The other activities take the lock away from the leader, so they are rare. */
+/** Every seed has pipelines of short calls. The other activities take the lock away from the leader, so they are mostly rare. */
 export function drawPipelineLoad(stream: RandomState): Load {
   const rarely = (): number => pick(stream, [0, 0, 1, 4])
   const weights = {
     'short pipeline': 12,
     'short pipeline on its own client': pick(stream, [0, 6]),
     'read between short writes': rarely(),
-    counters: rarely(),
+    counters: pick(stream, [0, 1, 4]),
     'temporary table': rarely(),
-    pipeline: rarely(),
+    pipeline: pick(stream, [0, 1, 4, 24]),
     write: rarely(),
   }
 

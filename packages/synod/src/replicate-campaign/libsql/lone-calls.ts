@@ -12,7 +12,10 @@ import { appendAtOnce, failAfterOwnEntry, incrementCounter, selectOwnEntry } fro
 import { fillBulk, selectEntries, type BulkChange, type Entry, type FinalState } from './ledger.ts'
 
 /** A read has its own entrance, because its record says which writes it must see. */
-export async function recordRead(caller: Caller, label: Pick<Call, 'id' | 'follows' | 'precedes'>): Promise<Call> {
+export async function recordRead(
+  caller: Caller,
+  label: Pick<Call, 'id' | 'follows' | 'precedes' | 'isUnobstructed'>,
+): Promise<Call> {
   return recordCall(caller, { ...label, kind: 'read', isLocal: caller.readsLocally }, async ({ before }) => {
     before.push(...observationsOf(await caller.client.execute(selectState)))
     return 'confirmed'

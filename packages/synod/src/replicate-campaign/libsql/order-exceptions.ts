@@ -61,7 +61,8 @@ export class OrderExceptions {
     if (call.outcome === 'rejected' || call.outcome === 'unknown') this.disruptedAt = call.ended
     if (call.kind !== 'read') return call
 
-    const follows = this.obstructedUntil < call.began ? call.follows : undefined
+    const mayOvertake = this.obstructedUntil >= call.began && call.isUnobstructed !== true
+    const follows = mayOvertake ? undefined : call.follows
     const precedes = this.disruptedAt < call.began ? call.precedes : undefined
     return { ...call, follows, precedes }
   }

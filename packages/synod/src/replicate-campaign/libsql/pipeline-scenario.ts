@@ -1,10 +1,15 @@
 import { changeLeader } from '../operator.ts'
 import { pause } from '../trial.ts'
-import { chooseFrom } from './caller.ts'
+import { chooseFrom, recordCall } from './caller.ts'
 import { checkHistory } from './history.ts'
+import { recordRead, shortWrite, write } from './lone-calls.ts'
 import { createTables, finalStates } from './scenario.ts'
 import type { LibsqlTrial } from './trial.ts'
 import { mixOf } from './workload.ts'
+
+const loneWrites = 12
+/** The ticket of a slow write is gone after this long. */
+const settlingMs = 60
 
 const rounds = 8
 const roundMsMax = 1000
@@ -17,9 +22,32 @@ export async function playPipelineScenario(trial: LibsqlTrial): Promise<void> {
   const { plan, checks, calls } = trial
 
   await createTables(trial)
+  await trial.underLoad(mixOf({ 'short write': 1 }), async () => readBehindLoneWrites(trial))
   await trial.underLoad(mixOf(plan.load.weights), async () => playFaults(trial))
 
   checkHistory(checks, calls, await finalStates(trial))
+}
+
+/**
+ * The only writes that may be slow come one at a time, so none waits for another, and no read may overtake one.
+ * Elsewhere, that demand depends on the state of the write lock, which could itself be wrong.
+ */
+async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
+  const { replicas } = trial
+  const writer = chooseFrom(replicas, replicas.members)
+
+  for (let left = loneWrites; left > 0; left--) {
+    const member = replicas.choose(3) === 0 ? chooseFrom(replicas, replicas.members) : writer
+    const caller = trial.callerOf(member)
+    const id = trial.newId(member)
+    const program = chooseFrom(replicas, [write, write, shortWrite])
+
+    await Promise.all([
+      recordCall(caller, { id, kind: 'write' }, program),
+      recordRead(caller, { id: `${id} read`, follows: id, isUnobstructed: true }),
+    ])
+    await replicas.sleep(settlingMs)
+  }
 }
 
 async function playFaults(trial: LibsqlTrial): Promise<void> {

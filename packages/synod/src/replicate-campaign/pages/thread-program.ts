@@ -30,7 +30,9 @@ export function connectThrough(worker: WorkerThread): Connect {
 
     const link: ThreadLink = {
       // The worker outlives a member that crashes, which must therefore still close its connections.
-      isAlive: true,
+      get isAlive() {
+        return worker.isAlive
+      },
       get statement() {
         return thread.statement
       },
