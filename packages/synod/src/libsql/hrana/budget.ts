@@ -25,6 +25,10 @@ export class Budget {
     return this.claims.size
   }
 
+  isWaiting(share: Share): boolean {
+    return this.claims.has(share)
+  }
+
   newShare(): Share {
     return { bytes: 0 }
   }

@@ -130,8 +130,9 @@ export class MessageMemory {
 
   /** Makes room for rows of this size, or throws `ResultRefused`. */
   growForRows({ bytes, blobs }: ResultSize, holdsWriteLock: boolean): void {
-    // A statement that was given up may outlast its message, and nobody would give its share back.
-    if (this.isReleased) return
+    // A statement that was given up may still return rows. Nobody would give their share back if the message has ended,
+    // or if it waits for a new share.
+    if (this.isReleased || this.budget.isWaiting(this.share)) return
 
     const { message, repeatable, share } = this
     const needed = this.cost + bytes * costPerResultByte + blobs * costPerBlob
