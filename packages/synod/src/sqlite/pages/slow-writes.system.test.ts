@@ -102,6 +102,24 @@ test('a query of a temporary table waits while the transaction that has dropped 
   await ended
 })
 
+test('a lost temporary table stays lost while the transaction that has dropped it cannot be undone', async () => {
+  const gate = new GatedThreads().newGate()
+  const { maker } = pairWithRow()
+  const session = new SqlSession()
+  const query = () => maker.select('SELECT v FROM t', contextOf(session))
+  maker.propose("CREATE TEMP TABLE t AS SELECT 'temporary' AS v", contextOf(session))
+  maker.discard()
+  expect(query).toThrow('t is lost')
+  const { ended } = maker.beginSlow(['DROP TABLE t', updateAt(gate)], contextOf(session))
+  await gate.reached()
+
+  maker.discard()
+
+  expect(query).toThrow('t is lost')
+  gate.open()
+  await ended
+})
+
 test('a read of an earlier commit waits while a thread writes', async () => {
   const gate = new GatedThreads().newGate()
   const { maker, follower, write, commit } = pairWithRow()

@@ -174,7 +174,7 @@ export class StatementRunner {
 
   /**
    * Lists the temporary objects that the transaction has dropped in its session again. The client's queries of those then
-   * wait for the undo, and do not read a table of the same name.
+   * wait for the undo, or fail if the object was lost, and do not read a table of the same name.
    */
   listDroppedObjects(): void {
     const { session, earlierTemporaryObjects = [] } = this
@@ -182,6 +182,7 @@ export class StatementRunner {
     const dropped = earlierTemporaryObjects.filter(({ name }) => !listed.has(name))
 
     session.temporaryObjects = [...session.temporaryObjects, ...dropped]
+    this.restoreLostObjects()
   }
 
   /** Called when the commit is undone. Its changes to temporary objects cannot be, so all of those are given up. */
