@@ -1,4 +1,4 @@
-import { connect, replicate } from 'synod'
+import { connect, Rejected, replicate } from 'synod'
 import { expect, test } from 'vitest'
 import { machine, withLedger } from '../fixtures/ledger.ts'
 
@@ -35,4 +35,17 @@ test("a command's own error keeps its message", () =>
 
     await expect(member.commands.add('bad')).rejects.toThrow(/^a bad entry$/)
     await expect(client.commands.add('bad')).rejects.toThrow(/^a bad entry$/)
+  }))
+
+test("the application's own subclass of Rejected passes through a read unchanged", () =>
+  withLedger(noMembers, async () => {
+    class SoldOut extends Rejected {}
+    const { member } = await startMemberAndClient()
+    const soldOut = new SoldOut('sold out', { code: 'conflict' })
+
+    const reading = member.read(() => {
+      throw soldOut
+    })
+
+    await expect(reading).rejects.toBe(soldOut)
   }))

@@ -37,6 +37,9 @@ const foreignCodes: ReadonlySet<string> = new Set(['thrown', 'invalid', 'rpc'])
 export function withCallErrorPage(error: unknown): unknown {
   if (!isFailure(error) || foreignCodes.has(error.detail.code)) return error
 
+  // The function that is passed to `read` may throw the application's own subclass, which a copy would lose.
+  if (error.constructor !== Rejected && error.constructor !== Unknown) return error
+
   const message = withManualPage(error.message, callErrorPages.machine)
   return error instanceof Rejected
     ? new Rejected(message, error.detail, error.cause)
