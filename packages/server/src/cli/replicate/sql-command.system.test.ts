@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { connect, createServer, type AddressInfo } from 'node:net'
+import { createClient } from 'synod/libsql'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { run, runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { rowsOf, sqlCluster, startSqlite } from '../../../test/fixtures/replicate/sql-cluster.ts'
@@ -14,6 +15,18 @@ async function idsAt(cluster: Cluster, node = 'a'): Promise<unknown> {
 }
 
 const endlessQuery = 'WITH c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c) SELECT count(*) FROM c'
+
+test('a member that has no state yet does not claim that its cluster replicates pages', async () => {
+  const cluster = await Cluster.withPortsFor(2)
+  const { machine: _, ...options } = cluster.options('a', ['a', 'b'])
+  const client = createClient({ ...options, engine: 'raft', join: false })
+  onTestFinished(async () => client.close())
+  await client.member
+
+  const { stdout } = await cluster.run('status')
+
+  expect(stdout).toContain('with raft, machine version 0, as a sees it')
+})
 
 describe.for(['libsql', 'sqlite'] as const)('with %s', (kind) => {
   test('a write through either member is seen at once through the other', async () => {

@@ -22,7 +22,7 @@ export interface ClusterStatus {
   readonly machineVersion: number
   /**
    * What a cluster of `synod/libsql` replicates, which is the meaning of its `machineVersion`. Absent for other
-   * machines. Members of 0.4.0 and earlier do not report it.
+   * machines, and until the member has a state. Members of 0.4.0 and earlier do not report it.
    */
   readonly replicates?: 'pages' | 'statements'
   /**
@@ -93,7 +93,7 @@ export function clusterStatus(replica: Replica): ClusterStatus {
     leader: leader === undefined ? null : nameOf(leader, member.status.membership),
     tolerance,
     machineVersion: machine.state.version,
-    ...(parts.code.isLibsql && { replicates: replicatedAt(machine.state.version) }),
+    ...(parts.code.isLibsql && replicatedAt(machine.state.version)),
     blockedSwitch:
       blocked === undefined
         ? null
@@ -127,8 +127,11 @@ export function clusterStatus(replica: Replica): ClusterStatus {
   }
 }
 
-function replicatedAt(libsqlVersion: number): 'pages' | 'statements' {
-  return libsqlVersion === libsqlVersions.replay ? 'statements' : 'pages'
+function replicatedAt(libsqlVersion: number): Pick<ClusterStatus, 'replicates'> {
+  // A member without state cannot know it yet.
+  if (libsqlVersion === 0) return {}
+
+  return { replicates: libsqlVersion === libsqlVersions.replay ? 'statements' : 'pages' }
 }
 
 /** Returns the first URL as `host:port`, or null if there is none. */
