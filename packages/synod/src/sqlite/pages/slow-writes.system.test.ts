@@ -120,6 +120,19 @@ test('a lost temporary table stays lost while the transaction that has dropped i
   await ended
 })
 
+test('a commit on the thread that outlasts the files reads none of their descriptors', async () => {
+  const { maker } = pairWithRow()
+  const peekCommits = vi.spyOn(present(maker.storage['pages'], 'the storage has pages')['file'], 'peekCommits')
+  const change = maker.begin(true)
+  await change.execute('CREATE TABLE copied AS SELECT * FROM t', [], contextOf())
+  const committing = change.flush()
+
+  maker.crash()
+  await Promise.allSettled([committing])
+
+  expect(peekCommits).not.toHaveBeenCalled()
+})
+
 test('a read of an earlier commit waits while a thread writes', async () => {
   const gate = new GatedThreads().newGate()
   const { maker, follower, write, commit } = pairWithRow()
