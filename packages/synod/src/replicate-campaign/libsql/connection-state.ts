@@ -36,7 +36,8 @@ export async function useCounters(shared: EmbeddedCaller, id: string): Promise<v
     if (caller.choose(2) === 0) await setting
 
     // Another client's write may begin a group, which these writes must not join.
-    const neighbor = caller.choose(2) === 0 && recordCall(shared, { id: `${id} neighbor`, kind: 'write' }, shortWrite)
+    const otherWrites: Promise<Call>[] = []
+    if (caller.choose(2) === 0) otherWrites.push(recordCall(shared, { id: `${id} other`, kind: 'write' }, shortWrite))
 
     const probing: Promise<Probe>[] = []
     for (let left = 2 + caller.choose(4); left > 0; left--) {
@@ -44,7 +45,7 @@ export async function useCounters(shared: EmbeddedCaller, id: string): Promise<v
       if (caller.choose(2) === 0) await Promise.all(probing)
     }
 
-    const [isSet, probes] = await Promise.all([setting, Promise.all(probing), neighbor])
+    const [isSet, probes] = await Promise.all([setting, Promise.all(probing), ...otherWrites])
     if (!isSet) return
 
     let earlier: Call | undefined

@@ -41,7 +41,7 @@ export interface Call {
   readonly follows?: string | undefined
   /** The ID of a write that a read must not see, because its client has called that afterward. */
   readonly precedes?: string | undefined
-  /** Whether the workload has nothing meanwhile that could make that earlier write wait. */
+  /** Whether no transaction or slow write can delay the write that a read `follows`. */
   readonly isUnobstructed?: boolean
 }
 

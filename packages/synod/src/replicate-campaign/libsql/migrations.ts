@@ -4,10 +4,11 @@
  *
  * @module
  */
-import { messageOf, present, Rejected, Unknown } from '../../core/index.ts'
-import type { LibsqlClient } from '../../libsql/client/client.ts'
+import { messageOf, overlay, present, Rejected, Unknown } from '../../core/index.ts'
+import { LibsqlClient } from '../../libsql/client/client.ts'
 import type { InStatement } from '../../libsql/client/client-interface.ts'
 import { LibsqlError } from '../../libsql/client/errors.ts'
+import type { SqlSource } from '../../libsql/source.ts'
 import type { MachineState } from '../../machine/index.ts'
 import { replicaOf } from '../../replicate/replicated.ts'
 import { pause } from '../trial.ts'
@@ -42,6 +43,8 @@ interface Deployment {
   readonly mix: Mix
   /** Whether the migrator goes on after a migration that has lost the lock. */
   readonly ignoresConflicts: boolean
+  /** Whether its first migration blocks the member until after the short time limit. */
+  readonly overruns?: boolean
 }
 
 /** One call of `setup`. */
@@ -50,7 +53,7 @@ interface SetupRun {
   /** `stopped` stands for a crash, and for the time limit. */
   ending: 'completed' | 'repeated' | 'interrupted' | 'stopped' | undefined
   hasIgnoredConflict: boolean
-  /** The first migration that it has begun after its ending. */
+  /** The first migration that it has begun after its ending, or that has outlasted its time limit. */
   firstLateMigration: number
 }
 
@@ -86,6 +89,7 @@ function drawDeployment({ replicas }: LibsqlTrial, members: readonly string[]): 
     timeLimit: hasLongLimit ? longTimeLimit : shortTimeLimit,
     mix: isQuiet ? mixes.reads : mixes['beside setups'],
     ignoresConflicts: replicas.choose(2) === 0,
+    overruns: !hasLongLimit && replicas.choose(4) === 0,
   }
 }
 
@@ -120,6 +124,7 @@ class Setups {
   /** The current deployment's incident, until it has begun. */
   private incident: Incident | undefined
   private stepsUntilIncident = 0
+  private isOverrunDue = false
   private incidentEnd: Promise<void> | undefined
 
   constructor(trial: LibsqlTrial) {
@@ -131,6 +136,7 @@ class Setups {
     const { members, incident, mix } = deployment
     this.migrationCount += migrationsPerDeployment
     this.incident = incident
+    this.isOverrunDue = deployment.overruns === true
     this.stepsUntilIncident = chooseFrom(this.trial.replicas, incidentSteps)
 
     await this.trial.underLoad(mix, async () => {
@@ -141,11 +147,11 @@ class Setups {
 
   private async restartUntilSetUp(member: string, deployment: Deployment): Promise<void> {
     let run: SetupRun | undefined
-    const setup = async (client: LibsqlClient): Promise<void> => {
+    const setup = async (source: SqlSource): Promise<void> => {
       if (run !== undefined) run.ending = 'repeated'
       run = { id: this.trial.newId(member), ending: undefined, hasIgnoredConflict: false, firstLateMigration: Infinity }
       this.runs.push(run)
-      await this.migrate(client, member, run, deployment)
+      await this.migrate(source, member, run, deployment)
     }
 
     for (;;) {
@@ -160,7 +166,8 @@ class Setups {
   }
 
   /** Like Drizzle's migrator, it reads the journal outside the transactions of its migrations. */
-  private async migrate(client: LibsqlClient, member: string, run: SetupRun, deployment: Deployment): Promise<void> {
+  private async migrate(source: SqlSource, member: string, run: SetupRun, deployment: Deployment): Promise<void> {
+    const client = clientOf(source)
     const step = (): boolean => this.step(member, deployment.timeLimit)
     const mayIgnore = (error: unknown): void => {
       if (!deployment.ignoresConflicts || failureOf(error).reason !== 'conflict') throw error
@@ -173,6 +180,13 @@ class Setups {
 
     for (let migration = Number(newestApplied) + 1; migration <= this.migrationCount; migration++) {
       const statements = [multiplyPrice, { sql: addToJournal, args: [migration, run.id, Number(ledgerLength)] }]
+
+      if (this.isOverrunDue) {
+        this.isOverrunDue = false
+        run.firstLateMigration = migration
+        await clientOf(overrunning(source, this.trial, member)).batch(statements, 'write')
+        continue
+      }
 
       // The incident strikes before the migration, or while it is on its way.
       const isIdling = this.incident === idle
@@ -212,6 +226,25 @@ class Setups {
     this.incidentEnd = incident(this.trial, member, timeLimit)
     return true
   }
+}
+
+function clientOf(source: SqlSource): LibsqlClient {
+  return new LibsqlClient(source, { intMode: 'number', close: async () => {} })
+}
+
+/** Returns a source whose writes take longer than the short time limit. No timer can fire meanwhile. */
+function overrunning(source: SqlSource, { replicas, noteFault }: LibsqlTrial, member: string): SqlSource {
+  const milliseconds = shortTimeLimit + 500
+
+  const write: SqlSource['write'] = async (work) => {
+    const blockingWork: typeof work = (change) => {
+      noteFault(member, `is blocked for ${milliseconds} ms by a migration`)
+      replicas.pause(member, milliseconds)
+      return work(change)
+    }
+    return source.write(blockingWork, { needsLock: true })
+  }
+  return overlay(source, { write })
 }
 
 /** Throws any error that no fault can have caused. */

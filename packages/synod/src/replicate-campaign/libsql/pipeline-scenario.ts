@@ -8,7 +8,7 @@ import type { LibsqlTrial } from './trial.ts'
 import { mixOf } from './workload.ts'
 
 const loneWrites = 12
-/** The ticket of a slow write is gone after this long. */
+/** The write lock is free again this long after a write. */
 const settlingMs = 60
 
 const rounds = 8
@@ -30,7 +30,7 @@ export async function playPipelineScenario(trial: LibsqlTrial): Promise<void> {
 
 /**
  * The only writes that may be slow come one at a time, so none waits for another, and no read may overtake one.
- * Elsewhere, that demand depends on the state of the write lock, which could itself be wrong.
+ * Other reads are excused whenever the write lock has a time limit, even if a bug has left that in place.
  */
 async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
   const { replicas } = trial

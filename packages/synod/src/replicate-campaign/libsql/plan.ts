@@ -17,6 +17,8 @@ export interface LibsqlPlan {
   readonly transition: TransitionPlan | undefined
   /** If it is set, the callers use the URL, in a scenario of their own. */
   readonly url: UrlPlan | undefined
+  /** Whether the run is a short one, in which a few callers send pipelines. */
+  readonly isPipelineRun: boolean
   readonly engine: EngineName
   readonly members: 3 | 5
   readonly limits: Limits
@@ -94,13 +96,14 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
   }
 }
 
-/** A read loses its place once a call of its member has failed, or a snapshot arrives. So these plans make both rare. */
+/** A read may see later writes once a call of its member has failed, or a snapshot arrives. So these plans make both rare. */
 function asPipelinePlan(plan: LibsqlPlan): LibsqlPlan {
   const stream = new Draws(plan.seed).for('pipelines')
   const limits = drawLimits(stream, pick(stream, ['all ample', 'ample timeouts'] as const))
 
   return {
     ...plan,
+    isPipelineRun: true,
     members: 3,
     limits,
     load: drawPipelineLoad(stream),
@@ -132,6 +135,7 @@ function drawPlan(seed: number): LibsqlPlan {
     seed,
     transition,
     url: undefined,
+    isPipelineRun: false,
     engine,
     members,
     limits: drawLimits(draws.for('limits'), allowance),
@@ -185,7 +189,7 @@ export function libsqlPlanText(plan: LibsqlPlan): string {
 
   const parts = [`${plan.members} members of ${plan.engine}`, storageTexts[plan.storage], faultTexts[plan.faults]]
   if (plan.url !== undefined) parts.push(urlPlanText(plan.url))
-  if (kindOfRun(plan.seed) === 'pipelines') parts.push('a short run of pipelines')
+  if (plan.isPipelineRun) parts.push('a short run of pipelines')
   if (plan.keepsLog) parts.push('a long log')
   if (plan.archive !== undefined) parts.push(archiveText(plan.archive))
   if (plan.hasMigrations) parts.push('migrations')

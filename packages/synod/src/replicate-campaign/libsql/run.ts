@@ -9,7 +9,6 @@ import { archiverWith } from '../../replicate/archive/archiver.ts'
 import { ArchiveTrial } from './archive.ts'
 import type { LibsqlCoverageGoal, LibsqlGuarantee } from './guarantees.ts'
 import type { LibsqlChecks } from './history.ts'
-import { kindOfRun } from './kinds.ts'
 import { fullMachine, replayMachine } from './machines.ts'
 import { playPipelineScenario } from './pipeline-scenario.ts'
 import type { LibsqlPlan } from './plan.ts'
@@ -75,8 +74,8 @@ export async function runLibsqlPlan(
 }
 
 async function playScenario(trial: LibsqlTrial): Promise<void> {
-  const { url, seed } = trial.plan
+  const { url, isPipelineRun } = trial.plan
 
   if (url !== undefined) return playUrlScenario(trial, url)
-  return kindOfRun(seed) === 'pipelines' ? playPipelineScenario(trial) : playLibsqlScenario(trial)
+  return isPipelineRun ? playPipelineScenario(trial) : playLibsqlScenario(trial)
 }

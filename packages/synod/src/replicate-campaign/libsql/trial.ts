@@ -108,7 +108,7 @@ export class LibsqlTrial {
   async restartWithSetup(
     member: string,
     timeLimit: number,
-    setup: (client: LibsqlClient) => Promise<void>,
+    setup: (source: SqlSource) => Promise<void>,
   ): Promise<void> {
     await this.callerOf(member).client.close()
     this.replicas.start(member)
@@ -120,11 +120,9 @@ export class LibsqlTrial {
 
     const { transactions } = caller
     const { log } = replicaOf(handle).parts
-    const callSetup = async (source: SqlSource): Promise<void> =>
-      setup(new LibsqlClient(source, { intMode: 'number', close: async () => {} }))
 
     try {
-      await runSetup({ transactions, timeLimit, log }, callSetup)
+      await runSetup({ transactions, timeLimit, log }, setup)
       gate.open(transactions)
     } catch (error) {
       gate.shut(new Rejected('the setup has failed', { code: 'stopping' }))

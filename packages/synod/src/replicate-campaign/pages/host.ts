@@ -29,18 +29,18 @@ export interface Client {
   /** Its last result of `PRAGMA data_version`, and the log index at that time. */
   dataVersion?: { readonly index: number; readonly value: unknown }
   /** Whether its member may have taken one of its commits for another client's since then. */
-  hasLostTrack?: boolean
+  mayMistakeOwnCommit?: boolean
 }
 
 export interface Job {
   readonly client: Client
   readonly script: Script
   readonly context: SqlContext
-  /** The script's `visitors`, each with the context of its own client. */
-  readonly visits: readonly Visit[]
+  /** The script's `otherBatches`, each with the context of its own client. */
+  readonly otherBatches: readonly Batch[]
 }
 
-export interface Visit {
+export interface Batch {
   readonly statements: readonly RandomStatement[]
   readonly context: SqlContext
 }
@@ -203,7 +203,7 @@ export class Host {
 
   /** Called when the draft is gone. */
   repeatAttempts(): void {
-    if (this.client !== undefined) this.client.hasLostTrack = true
+    if (this.client !== undefined) this.client.mayMistakeOwnCommit = true
 
     const attempts = this.attempts.splice(0)
     if (attempts.length > 0) this.trial.checks.count('transactions that were undone')

@@ -7,7 +7,7 @@ export interface PagesPlan {
   /** Whether members write the WAL index. Otherwise they apply pages in the slower way, and have no threads or views. */
   readonly writesIndex: boolean
   /** Whether the slower way is due to the file system, and not to the operating system. */
-  readonly failsTrial: boolean
+  readonly hidesIndexWrites: boolean
   readonly steps: number
   /** Whether most steps belong to transactions. A client then makes many of them between two restarts. */
   readonly isBusy: boolean
@@ -61,7 +61,7 @@ export function pagesPlanOf(seed: number): PagesPlan {
   return {
     seed,
     writesIndex,
-    failsTrial: !writesIndex && chance(stream, 0.5),
+    hidesIndexWrites: !writesIndex && chance(stream, 0.5),
     steps: pick(stream, [600, 1200, 2000]),
     isBusy,
     beginsWithReplay: chance(stream, 0.3),
@@ -86,7 +86,7 @@ export function pagesPlanText(plan: PagesPlan): string {
   const { checkpointFrames, undoLogBytes, readWalLimit, readTimeLimit } = plan.limits
 
   const parts = [plan.writesIndex ? 'pages through the WAL index' : 'pages in the slower way']
-  if (plan.failsTrial) parts.push('a file system that fails the trial')
+  if (plan.hidesIndexWrites) parts.push('a file system that hides writes to the index')
   parts.push(`${plan.steps} steps${plan.isBusy ? ', mostly of transactions' : ''}`)
   if (plan.beginsWithReplay) parts.push('a switch from the replay')
   if (plan.hasPlainSchema) parts.push('no virtual tables')

@@ -17,9 +17,9 @@ import { Log } from './log.ts'
 import type { PagesPlan } from './plan.ts'
 import { Reference } from './reference.ts'
 import { replace } from './replace.ts'
-import { connectThrough } from './thread-program.ts'
 import type { PagesTrial } from './trial.ts'
 import { VolatileDisk } from './volatile-disk.ts'
+import { connectThrough } from './worker-connections.ts'
 import { World } from './world.ts'
 
 interface PagesRunOptions {
@@ -68,7 +68,7 @@ async function openTrial(plan: PagesPlan, scratch: string, resources: Disposable
   resources.defer(() => worker.stop())
 
   if (!plan.writesIndex)
-    resources.defer(plan.failsTrial ? hideWritesToIndex() : replace(process, { platform: 'darwin' }))
+    resources.defer(plan.hidesIndexWrites ? hideWritesToIndex() : replace(process, { platform: 'darwin' }))
 
   const clock = new Clock()
   resources.defer(() => clock.restore())

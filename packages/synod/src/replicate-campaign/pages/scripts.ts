@@ -14,7 +14,7 @@ export interface Script {
   readonly statements: readonly RandomStatement[]
   readonly hasForeignKeys: boolean
   /** Only for a group: the batches that follow its statements. Each comes from a new client, as at the URL. */
-  readonly visitors?: readonly (readonly RandomStatement[])[]
+  readonly otherBatches?: readonly (readonly RandomStatement[])[]
 }
 
 /** Returns the statements of the first transaction. */
@@ -103,7 +103,7 @@ export function randomScript(random: RandomState, plan: PagesPlan, session: SqlS
     if (script.statements.some(createsAgain)) continue
 
     const isShared = script.kind === 'group' && session.isPlain && choose(random, 2) === 0
-    return isShared ? { ...script, visitors: [randomBatch(random), randomBatch(random)] } : script
+    return isShared ? { ...script, otherBatches: [randomBatch(random), randomBatch(random)] } : script
   }
 }
 
@@ -119,13 +119,14 @@ export function firstScript({ theme }: PagesPlan): Script | undefined {
 }
 
 function anyScript(random: RandomState, { hasPlainSchema, hasLargeTransactions, theme }: PagesPlan): Script {
+  // Each threshold below is a percentage of all scripts, including those of the earlier cases.
   const dice = choose(random, 100)
   const refilledPages = hasLargeTransactions ? 1100 : 60
   if (dice < 3) return scriptOf('commit', ['DELETE FROM t', insertPages(refilledPages, pick(random, ['x', 'y', 'z']))])
   if (dice < 4) return rebuildScript
   if (dice < 5) return schemaBreakingScript
 
-  const isPreferred = theme !== undefined && (themes[theme].isPure === true || choose(random, 4) > 0)
+  const isPreferred = theme !== undefined && (themes[theme].isExclusive === true || choose(random, 4) > 0)
   const preferred = isPreferred ? themes[theme].templates : undefined
   const ungrouped = preferred ?? [
     ...singles,

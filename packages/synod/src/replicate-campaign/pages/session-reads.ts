@@ -64,23 +64,23 @@ export function checkSession(host: Host): void {
 /** `PRAGMA data_version` must change if another client has committed, and otherwise stay as it is. */
 function checkDataVersion(host: Host, client: Client): void {
   const { member, trial } = host
-  const { dataVersion: earlier, hasLostTrack } = client
+  const { dataVersion: earlier, mayMistakeOwnCommit } = client
 
   const outcome = queryNow(host, 'PRAGMA data_version', queryContext(host, client))
   if (outcome?.type !== 'result') return
 
   const value = outcome.rows[0]?.[0]
   client.dataVersion = { index: member.index, value }
-  client.hasLostTrack = client.states.some(({ index }) => index > member.index)
+  client.mayMistakeOwnCommit = client.states.some(({ index }) => index > member.index)
   if (earlier === undefined) return
 
   const ownRuns = new Set<Entry | undefined>(
-    client.states.map(({ ended }) => (ended?.script.visitors ? undefined : ended?.run)),
+    client.states.map(({ ended }) => (ended?.script.otherBatches ? undefined : ended?.run)),
   )
   const isOthersCommit = (entry: Entry): boolean =>
     entry.type === 'run' && entry.pages !== undefined && !ownRuns.has(entry)
   const mustChange = trial.log.entries.slice(earlier.index, member.index).some(isOthersCommit)
-  if (!mustChange && hasLostTrack === true) return
+  if (!mustChange && mayMistakeOwnCommit === true) return
 
   const subject = `between the indexes ${earlier.index} and ${member.index}, the data version of ${host.name}`
   const found = { hasChanged: value !== earlier.value }

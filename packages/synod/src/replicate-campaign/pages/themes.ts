@@ -12,7 +12,7 @@ interface Theme {
   readonly setup?: readonly string[]
   readonly templates: readonly Template[]
   /** Whether no other statements are mixed in. */
-  readonly isPure?: boolean
+  readonly isExclusive?: boolean
 }
 
 export const themeNames = ['temporary objects', 'definitions', 'settings', 'failures', 'virtual tables'] as const
@@ -121,6 +121,7 @@ const failures = [
   'PRAGMA case_sensitive_like = $N',
   'ALTER TABLE tags ALTER COLUMN tag TO tag TEXT COLLATE NOCASE',
   'ALTER TABLE tags ALTER COLUMN tag TO tag TEXT',
+  ["INSERT INTO tags (tag) VALUES ('q'), ('Q')", 'ALTER TABLE tags ALTER COLUMN tag TO tag TEXT COLLATE NOCASE'],
 
   'ALTER TABLE tags ALTER COLUMN id TO id INTEGER',
   "ATTACH ':memory:' AS other",
@@ -152,7 +153,7 @@ export const themes: Readonly<Record<ThemeName, Theme>> = {
   'temporary objects': { setup: temporaryObjects, templates: usesOfTemporaryObjects },
   definitions: { templates: definitions },
   // Plain SQLite's `total_changes()` would count the imitation of ALTER COLUMN.
-  settings: { templates: settings, isPure: true },
+  settings: { templates: settings, isExclusive: true },
   failures: { templates: failures },
   'virtual tables': { templates: virtualTables },
 }

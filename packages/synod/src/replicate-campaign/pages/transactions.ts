@@ -10,7 +10,7 @@ import { fixedLimit } from '../../sqlite/interactive/result-size.ts'
 import { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
 import { maybeChangeCommit, maybeChangeEntry } from './changed-bytes.ts'
-import type { Attempt, Client, Ended, Host, Job, Visit } from './host.ts'
+import type { Attempt, Client, Ended, Host, Job, Batch } from './host.ts'
 import { checkData } from './reads.ts'
 import { observe, runScriptIn, type Observed } from './reference.ts'
 import { isLostObject, isTooLarge } from './refusals.ts'
@@ -59,8 +59,8 @@ function newJob(host: Host): Job {
 
   const isAutocommit = script.kind !== 'commit' && script.kind !== 'rollback'
   const context = { session, hasForeignKeys: script.hasForeignKeys, isAutocommit }
-  const visits = (script.visitors ?? []).map((statements) => ({ statements, context: contextOf() }))
-  return { client, script, context, visits }
+  const otherBatches = (script.otherBatches ?? []).map((statements) => ({ statements, context: contextOf() }))
+  return { client, script, context, otherBatches }
 }
 
 function newClient({ trial }: Host): Client {
@@ -122,7 +122,11 @@ function isExcused(host: Host, outcome: SqlOutcome): boolean {
   return isLostObject(outcome) || host.isDueToAccident(outcome)
 }
 
-function* runTogether(host: Host, { script, context, visits }: Job, change: PageChange): Steps<Results | undefined> {
+function* runTogether(
+  host: Host,
+  { script, context, otherBatches }: Job,
+  change: PageChange,
+): Steps<Results | undefined> {
   const { member } = host
   const { statements } = script
 
@@ -138,17 +142,17 @@ function* runTogether(host: Host, { script, context, visits }: Job, change: Page
     context,
     run: () => andThen(change.execute(sql, values), (outcome) => [outcome]),
   }))
-  const outcomes = yield* runGroup(host, change, [...writes, ...visits.map((visit) => batchOf(change, visit))])
+  const outcomes = yield* runGroup(host, change, [...writes, ...otherBatches.map((batch) => batchOf(change, batch))])
   if (outcomes === undefined || outcomes.flat().some((outcome) => isExcused(host, outcome))) return undefined
 
-  const texts = [...statements.map((statement) => [statement]), ...visits.map((visit) => visit.statements)]
+  const texts = [...statements.map((statement) => [statement]), ...otherBatches.map((batch) => batch.statements)]
   const observed = outcomes.flatMap((ofWrite, write) =>
     ofWrite.map((outcome, at) => observe(texts[write]?.[at]?.sql ?? 'COMMIT', outcome)),
   )
   return { observed, script, isRolledBack: false }
 }
 
-function batchOf(change: PageChange, { statements, context }: Visit): GroupedWrite {
+function batchOf(change: PageChange, { statements, context }: Batch): GroupedWrite {
   const execute = ({ sql, values }: RandomStatement): Eventual<SqlOutcome> => change.execute(sql, values)
   return { context, run: () => inSequence(statements, execute, ({ type }) => type === 'failure') }
 }
@@ -238,7 +242,7 @@ export function send(host: Host): void {
   if (stagedParts < parts) return log.add(member.partOf(run, stagedParts))
 
   const expected = runScriptIn(client.reference, script)
-  for (const batch of script.visitors ?? []) expected.push(...trial.reference.runBatch(batch))
+  for (const batch of script.otherBatches ?? []) expected.push(...trial.reference.runBatch(batch))
 
   const subject = `the transaction of ${host.name} at index ${log.entries.length + 1}`
   demandEqual(trial, 'a transaction has the results of plain SQLite', { subject, found: observed, expected })
@@ -288,6 +292,7 @@ function applyChanged(host: Host, entry: Entry): void {
   host.damage = 'byte'
   host.member.apply([entry])
 
+  // The queries of a damaged member are not compared. But its background scan may still find the change, and stop it.
   try {
     host.damage = undefined
     checkData(host)

@@ -24,6 +24,8 @@ export interface UrlPlan {
   readonly mishaps: Readonly<Record<Mishap, number>>
   /** Whether the schema has a deferred foreign key. It keeps the writes of a group from sharing a SQLite transaction. */
   readonly hasDeferredKey: boolean
+  /** The copy of the table that clients rebuild. Its name may reveal that it is one, or only its rows. */
+  readonly copyName: string
 }
 
 export interface Population {
@@ -111,6 +113,7 @@ export function urlPlanOf(seed: number): UrlPlan | undefined {
     streamsPerSpecialToken: pick(stream, [2, 5, 10]),
     mishaps: drawWeights(stream, usualMishaps),
     hasDeferredKey: chance(stream, 0.5),
+    copyName: pick(stream, ['new_posts', 'articles']),
   }
 }
 

@@ -69,7 +69,7 @@ export type Chooser = Pick<Caller, 'choose'>
 const guardedRows = 5
 
 /** The tables besides the ledger. May be run more than once. */
-export function createUrlTables({ hasDeferredKey }: Pick<UrlPlan, 'hasDeferredKey'>): string[] {
+export function createUrlTables({ hasDeferredKey, copyName }: UrlPlan): string[] {
   const deferral = hasDeferredKey ? 'DEFERRABLE INITIALLY DEFERRED' : 'NOT DEFERRABLE'
 
   return [
@@ -85,8 +85,8 @@ export function createUrlTables({ hasDeferredKey }: Pick<UrlPlan, 'hasDeferredKe
 
     'CREATE TABLE IF NOT EXISTS posts (id INTEGER PRIMARY KEY)',
     'CREATE TABLE IF NOT EXISTS comments (id INTEGER PRIMARY KEY REFERENCES posts ON DELETE CASCADE)',
-    'CREATE TABLE IF NOT EXISTS new_posts (id INTEGER PRIMARY KEY)',
-    ...['posts', 'comments', 'new_posts'].map((table) => `INSERT OR IGNORE INTO ${table} VALUES (1)`),
+    `CREATE TABLE IF NOT EXISTS ${copyName} (id INTEGER PRIMARY KEY)`,
+    ...['posts', 'comments', copyName].map((table) => `INSERT OR IGNORE INTO ${table} VALUES (1)`),
   ]
 }
 

@@ -233,11 +233,11 @@ export class StreamModel {
     }
 
     const hasFailedInTransaction = isOwnFailure ? this.transaction !== undefined : endsAt === script.length - 1
-    const staysBehindFailure = this.mustFail && endsAt === -1
+    const mustStillFail = this.mustFail && endsAt === -1
     const mayHaveRun = reply.code !== 'SQLITE_BUSY' && !isOwnFailure
     for (const statement of script.slice(completed)) this.followFailure(statement, mayHaveRun)
 
-    this.mustFail = isLeftOpen || staysBehindFailure || (hasFailedInTransaction && (isOwnFailure || beginsAt === 0))
+    this.mustFail = isLeftOpen || mustStillFail || (hasFailedInTransaction && (isOwnFailure || beginsAt === 0))
     this.isUnsure = true
     this.isInDoubt = reply.code === unknown.code
     if (isInterrupted) this.lastingCodes.add('SQLITE_BUSY')
