@@ -133,6 +133,23 @@ test('a commit on the thread that outlasts the files reads none of their descrip
   expect(peekCommits).not.toHaveBeenCalled()
 })
 
+test("a transaction that is undone late does not change its client's last rowid afterward", async () => {
+  const gate = new GatedThreads().newGate()
+  const { maker } = pairWithRow()
+  const session = new SqlSession()
+  const lastRowid = (): unknown => maker.select('SELECT last_insert_rowid()', contextOf(session))
+  const { ended } = maker.beginSlow(`INSERT INTO t VALUES (${gate.sql})`, contextOf(session))
+  await gate.reached()
+  maker.discard()
+  const beforeUndo = lastRowid()
+
+  gate.open()
+  await ended
+  await until(() => !maker.pages.isRunning)
+
+  expect([beforeUndo, lastRowid()]).toEqual([[[0n]], [[0n]]])
+})
+
 test('a read of an earlier commit waits while a thread writes', async () => {
   const gate = new GatedThreads().newGate()
   const { maker, follower, write, commit } = pairWithRow()

@@ -48,6 +48,8 @@ export class StatementRunner {
   /** The session that has begun the transaction. The connection may serve another one by the time of an undo. */
   private readonly session: SqlSession
   private readonly parts: RunnerParts
+  /** If so, the client may have seen its earlier counters again, and those must not change afterward. */
+  private isUndoneLate = false
 
   constructor(parts: RunnerParts) {
     this.parts = parts
@@ -164,7 +166,10 @@ export class StatementRunner {
   rollBack(): void {
     const { writer } = this
     if (writer.db.isTransaction) writer.db.exec('ROLLBACK')
+
+    const { lastInsertRowid, changes, totalChanges } = writer.session.state
     writer.saveSessionState()
+    if (this.isUndoneLate) writer.session.state = { ...writer.session.state, lastInsertRowid, changes, totalChanges }
     this.restoreLostObjects()
 
     if (this.changesSchema) writer.reloadSchema()
@@ -172,11 +177,17 @@ export class StatementRunner {
     this.earlierTemporaryObjects = undefined
   }
 
+  /** Called when the undo has to wait for a statement on the thread, while the client goes on. */
+  expectUndo(): void {
+    this.isUndoneLate = true
+    this.listDroppedObjects()
+  }
+
   /**
    * Lists the temporary objects that the transaction has dropped in its session again. The client's queries of those then
    * wait for the undo, or fail if the object was lost, and do not read a table of the same name.
    */
-  listDroppedObjects(): void {
+  private listDroppedObjects(): void {
     const { session, earlierTemporaryObjects = [] } = this
     const listed = new Set(session.temporaryObjects.map(({ name }) => name))
     const dropped = earlierTemporaryObjects.filter(({ name }) => !listed.has(name))
