@@ -34,7 +34,7 @@ export class ReadOrder {
   private readonly waiting = new Set<WaitingRead>()
   private lastWrite: TransactionJob | undefined
 
-  /** Called for each single write, and for each transaction whose commit is asked for. */
+  /** Called for each single write, and for each transaction whose commit is asked for. No read follows an `unordered` one. */
   noteWrite(job: TransactionJob): void {
     if (job.order > (this.lastWrite?.order ?? 0)) this.lastWrite = job
   }

@@ -55,7 +55,6 @@ describe.each(['raft', 'multi-paxos'] as const)('on %s', (engine) => {
     })
   })
 
-  // On Raft, the last case crashes the leader while a transaction waits to repeat its steps.
   test.each([
     { storage: 'pages', seed: 1 },
     { storage: 'pages', seed: 109 },
@@ -102,6 +101,25 @@ describe('the write lock', () => {
       expect(await increment(on('c'))).toBeLessThan(50)
       traffic.left = 0
       await Promise.all(callers)
+    })
+  })
+
+  test('is not passed on until the transactions behind a lost run have repeated their steps', async () => {
+    await withCounter({}, async (cluster) => {
+      const { replicas, on } = cluster
+      const blocker = await begin(on('a'))
+      const lost = increment(on('b'))
+      const stillOpen = increment(on('b'), () => replicas.sleep(100))
+      await replicas.sleep(500)
+      const rival = increment(on('c'))
+      await replicas.sleep(500)
+      const losses = [new Unknown('timed out', { code: 'timeout' })]
+      failOperations(cluster, 'b', (type) => (type === 'run' ? losses.pop() : undefined))
+
+      await blocker.commit()
+
+      expect(await Promise.all([lost, stillOpen, rival])).toEqual([1, 2, 3])
+      expect(losses).toEqual([])
     })
   })
 
@@ -333,6 +351,22 @@ describe.each(['linearizable', 'local'] as const)('a %s read', (reads) => {
       calls.push(source.read(count), source.write(add), source.read(count))
 
       expect(await Promise.all(calls)).toEqual([0, 1, 1, 2, 2, 3, 3])
+    })
+  })
+
+  test('does not see a later write, however long it waits for its state', async () => {
+    await withCounter({ reads }, async ({ replicas, on }) => {
+      await on('b').write(get)
+      const replica = replicas.replica('b')
+      const readState = replica.readState.bind(replica)
+      vi.spyOn(replica, 'readState').mockImplementationOnce(async (select, options) => {
+        await replicas.sleep(500)
+        return readState(select, options)
+      })
+
+      const calls = [on('b').read(count), on('b').write(add)]
+
+      expect(await Promise.all(calls)).toEqual([0, 1])
     })
   })
 
