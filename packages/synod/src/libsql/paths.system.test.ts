@@ -399,8 +399,9 @@ describe('a transaction', () => {
     await aborted.execute('SELECT * FROM places WHERE high > 0')
     await expect(aborted.execute('INSERT OR ROLLBACK INTO orders VALUES (1)')).rejects.toThrow('UNIQUE')
 
+    // The scan moves this write to a thread. A connection would see its own commit despite the open read.
     const [, counts] = await Promise.all([
-      other.execute('INSERT INTO orders VALUES (2)'),
+      other.execute('INSERT INTO orders SELECT sum(id) + 1 FROM orders'),
       inTransaction(client, 'SELECT count(*) FROM orders'),
     ])
 

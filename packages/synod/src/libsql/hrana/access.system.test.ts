@@ -9,6 +9,7 @@ import {
   token,
   unlessBlocked,
 } from '../../../test/fixtures/libsql/url.ts'
+import { forbidWritingIndex } from '../../../test/fixtures/sqlite/page-members.ts'
 
 // Goal: nobody gets more than their token allows, and what is missing is explained. Method: exact requests to a member.
 
@@ -90,6 +91,16 @@ test('a read-only token can read, also in a transaction, and cannot write in any
   await stream.pipeline({ type: 'sequence', sql: `SELECT 1; ${insert}` }, { type: 'batch', batch: { steps } })
 
   expect(await column(embedded, all)).toEqual([])
+})
+
+test('a read-only token cannot optimize an index outside Linux, where such a query becomes a transaction', async () => {
+  forbidWritingIndex()
+  const { url, embedded } = await servedAlone({ token, readOnlyToken })
+  await embedded.executeMultiple("CREATE VIRTUAL TABLE words USING fts4; INSERT INTO words VALUES ('a')")
+
+  const outcomes = await new RawStream(url, readOnlyToken).run('SELECT optimize(words) FROM words')
+
+  expect(outcomes).toEqual(['SQLITE_READONLY'])
 })
 
 test(

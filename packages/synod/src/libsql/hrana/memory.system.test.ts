@@ -146,15 +146,21 @@ test('a write to a temporary table is not stopped for lack of room, which would 
 })
 
 test('a script is not stopped for lack of room after it has committed a statement', async () => {
-  const stream = new RawStream(await servedWithoutRoom())
-  await stream.run('CREATE TABLE parent AS SELECT 1 AS id', 'CREATE UNIQUE INDEX ids ON parent (id)')
-  await stream.run('CREATE TABLE child (up REFERENCES parent (id) ON DELETE CASCADE)', 'INSERT INTO child VALUES (1)')
-  for (let table = 0; table < 40; table++) await stream.run(`CREATE TABLE other${table} (id)`)
+  const url = await servedWithLimits({ ...small, budgetBytes: 9 * mebibyte })
+  const holder = new RawStream(url)
+  await holder.run('BEGIN')
 
-  // The search for a copy of the table reads a row for each newer one, so this script has rows without a query.
-  const [reply] = await stream.pipeline({ type: 'sequence', sql: 'INSERT INTO t VALUES (1); DROP TABLE parent' })
+  // The script reserves 4 MiB, but its blobs need nearly twice as much. A large write waits behind it, with the rest.
+  const script = `INSERT INTO t VALUES (1); ${numbers} SELECT x'' FROM numbers`
+  const answering = new RawStream(url).pipeline({ type: 'sequence', sql: script })
+  await until(url, used).toBeGreaterThan(4 * mebibyte)
+  const writing = new RawStream(url).run(insertOf(1_000_000))
+  await until(url, used).toBeGreaterThan(7 * mebibyte)
 
-  expect([reply.type, await stream.run(count)]).toEqual(['ok', ['1']])
+  await holder.run('COMMIT')
+  const [[reply]] = await Promise.all([answering, writing])
+
+  expect([reply.type, await holder.run(count)]).toEqual(['ok', ['2']])
 })
 
 test.for([

@@ -112,6 +112,19 @@ test('a query does not see the counters of a later transaction that was rolled b
   expect(rows).toEqual([[0n, 0n, 0n]])
 })
 
+test("a query that is repeated does not get the counters that its client's next write has left on the connection", () => {
+  const { maker } = new PagePair()
+  const session = new SqlSession()
+  const nextWrite = contextOf(session)
+  maker.propose('INSERT INTO t VALUES (1)', nextWrite)
+  maker.discard()
+
+  const queryContext = { ...contextOf(session), next: { transaction: nextWrite } }
+  const rows = maker.enter(() => maker.select(selectCounters, queryContext))
+
+  expect(rows).toEqual([[0n, 0n, 0n]])
+})
+
 test('the counters of a pending commit reach neither a query nor a read transaction', () => {
   const { maker } = new PagePair()
   const session = sessionWith(2n, 5n)
