@@ -8,6 +8,7 @@ import { isPending } from '../../../platform/eventual.ts'
 import type { SqlArguments } from '../../interactive/contract.ts'
 import { fixedLimit, ResultRefused } from '../../interactive/result-size.ts'
 import { SqlSession } from '../../interactive/session.ts'
+import { Trials } from './trials.ts'
 
 // Goal: a query runs on the member's thread only while it is sure to be short, and has the same result either way.
 // Method: a view returns a promise only for a query on a thread. The clock stands still unless a test moves it.
@@ -227,12 +228,16 @@ describe('a trial', { tags: 'linux' }, () => {
   test('does not begin once the others have used up the time of a tick', async () => {
     const member = memberWith(...schema)
     const sql = 'SELECT id FROM posts WHERE user = -1'
+    const runTrial = vi.spyOn(Trials.prototype, 'run')
+    onTestFinished(() => runTrial.mockRestore())
     useClock(1)
 
     const outcomes = Array.from({ length: 20 }, () => member.beginRead().query(sql, []))
     const places = outcomes.map((outcome) => (isPending(outcome) ? 'thread' : 'member'))
     await Promise.all([...outcomes, nextTick()])
 
+    // A late trial would be stopped too, but only after the member has planned and prepared its query.
+    expect(runTrial.mock.calls.length).toBeLessThan(10)
     expect([places[0], places.at(-1)]).toEqual(['member', 'thread'])
     expect(await placeOf(member, sql)).toBe('member')
   })
