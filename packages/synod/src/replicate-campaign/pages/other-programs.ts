@@ -42,6 +42,9 @@ export function runOutsideCheckpoint(host: Host): void {
   // In the slower way, the read that holds checkpoints off begins again at each commit. That is a known limit.
   if (!plan.writesIndex) host.isAheadOfUndoLog = true
 
+  // That read also ends whenever the member reopens its files. It must stop if it then cannot undo a pending commit.
+  if (!plan.writesIndex && host.member.pending.length > 0) host.damage = 'undo'
+
   // The member's next checkpoint would remove any trace, so its reads go on at once.
   for (let read = 0; read < host.reads.size; read++) continueRead(host)
   checkData(host)
