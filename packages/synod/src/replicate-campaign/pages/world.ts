@@ -59,6 +59,9 @@ export class World {
     const rivalry = plan.hasRivals ? 12 : 1
     const load = plan.isBusy ? 4 : 1
 
+    // Most accidents end in a stop, and must stay rare. An outside checkpoint does not, but seldom meets its moment.
+    const outsiders = plan.accidents.includes('outside checkpoints') ? pick(random, [1, 4, 8]) : 1
+
     return [
       [280 * load, 'maker', work],
       [6 * rivalry, 'any', work],
@@ -86,8 +89,8 @@ export class World {
 
       [1, 'any', stop],
       [5, 'any', crash],
-      [8, 'any', toggleOutsideReader],
-      [16, 'maker', toggleOutsideReader],
+      [8 * outsiders, 'any', toggleOutsideReader],
+      [16 * outsiders, 'maker', toggleOutsideReader],
       [8, 'any', runOutsideCheckpoint],
       [3, 'any', loseLocks],
       [1, 'any', loseWal],
