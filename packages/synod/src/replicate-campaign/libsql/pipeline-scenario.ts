@@ -42,9 +42,12 @@ async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
     const id = trial.newId(member)
     const program = chooseFrom(replicas, [write, write, shortWrite])
 
+    // A local read does not wait for a write until its member has heard from a quorum.
+    const follows = caller.readsLocally ? undefined : id
+
     await Promise.all([
       recordCall(caller, { id, kind: 'write' }, program),
-      recordRead(caller, { id: `${id} read`, follows: id, isUnobstructed: true }),
+      recordRead(caller, { id: `${id} read`, follows, isUnobstructed: true }),
     ])
     await replicas.sleep(settlingMs)
   }
