@@ -2,12 +2,14 @@ import { changeLeader } from '../operator.ts'
 import { pause } from '../trial.ts'
 import { chooseFrom, recordCall } from './caller.ts'
 import { checkHistory } from './history.ts'
+import { append } from './ledger.ts'
 import { recordRead, shortWrite, write } from './lone-calls.ts'
 import { createTables, finalStates } from './scenario.ts'
 import type { LibsqlTrial } from './trial.ts'
 import { mixOf } from './workload.ts'
 
 const loneWrites = 12
+const slowWriteMs = 300
 /** The write lock is free again this long after a write. */
 const settlingMs = 60
 
@@ -41,6 +43,9 @@ async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
     const caller = trial.callerOf(member)
     const id = trial.newId(member)
     const program = chooseFrom(replicas, [write, write, shortWrite])
+
+    // A write that has so far been quick may be forwarded, and turn out to be slow only at the leader.
+    if (program === write && replicas.choose(4) === 0) trial.slowStatements?.plan(append, slowWriteMs)
 
     // A local read does not wait for a write until its member has heard from a quorum.
     const follows = caller.readsLocally ? undefined : id
