@@ -28,6 +28,8 @@ export class ConnectionModel {
   /** The facts that the open transaction has changed or seen. */
   private provisional: Facts = {}
   private hasDeferredViolation = false
+  /** Whether the open transaction may have written to the full-text table that the embedded caller creates. */
+  private mayHaveIndexed = false
 
   constructor(parts: ConnectionParts) {
     this.parts = parts
@@ -45,6 +47,11 @@ export class ConnectionModel {
 
     this.hasDeferredViolation ||= meaning.type === 'deferred violation' && isInTransaction
     if (meaning.type === 'facts' && result !== undefined) this.learn(this.checkFacts(result), isInTransaction)
+
+    // As in plain SQLite, that table writes its index at these statements, which sets `changes()`.
+    const writesIndex = meaning.type === 'commit' || meaning.type === 'savepoint' || meaning.type === 'release'
+    if (writesIndex && this.mayHaveIndexed) this.forget({ changes: undefined })
+    this.mayHaveIndexed ||= meaning.type === 'append' && isInTransaction && this.parts.plan.hasEmbeddedCaller
 
     // SQLite ignores this pragma inside a transaction.
     if (isInTransaction && 'foreign_keys' in effects) return
@@ -182,6 +189,7 @@ export class ConnectionModel {
 
   transactionEnded(): void {
     this.provisional = {}
+    this.mayHaveIndexed = false
     this.hasDeferredViolation = false
   }
 
