@@ -39,6 +39,8 @@ async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
   const writer = chooseFrom(replicas, replicas.members)
 
   for (let left = loneWrites; left > 0; left--) {
+    await replicas.sleep(settlingMs)
+
     const member = replicas.choose(3) === 0 ? chooseFrom(replicas, replicas.members) : writer
     const caller = trial.callerOf(member)
     const id = trial.newId(member)
@@ -54,7 +56,6 @@ async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
       recordCall(caller, { id, kind: 'write' }, program),
       recordRead(caller, { id: `${id} read`, follows, isUnobstructed: true }),
     ])
-    await replicas.sleep(settlingMs)
   }
 }
 
