@@ -38,6 +38,9 @@ async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
   const { replicas } = trial
   const writer = chooseFrom(replicas, replicas.members)
 
+  // With a short wait for a proposal, a slow write gets a second attempt, which has to wait for the first.
+  const isUnobstructed = trial.plan.limits.timeouts.proposal > 2 * slowWriteMs
+
   for (let left = loneWrites; left > 0; left--) {
     await replicas.sleep(settlingMs)
 
@@ -54,7 +57,7 @@ async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
 
     await Promise.all([
       recordCall(caller, { id, kind: 'write' }, program),
-      recordRead(caller, { id: `${id} read`, follows, isUnobstructed: true }),
+      recordRead(caller, { id: `${id} read`, follows, isUnobstructed }),
     ])
   }
 }
