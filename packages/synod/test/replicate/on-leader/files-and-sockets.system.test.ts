@@ -5,6 +5,7 @@ import { backupFromDirectory, collections, connect, restoreFromBackup, table, Un
 import { sqlite } from '../../../src/api/sqlite.ts'
 import { crash } from '../../fixtures/replicate/crash.ts'
 import { LocalCluster } from '../../fixtures/replicate/local-cluster.ts'
+import { replicaOf } from '../../../src/replicate/replicated.ts'
 
 // With `execution: 'leader'`, a command need not be deterministic, and its code may change. These tests cover backups
 // and clients in that mode.
@@ -89,7 +90,10 @@ test('a client is told that its call was abandoned, and does not send it again',
   onTestFinished(async () => client.close())
   const id = await client.commands.add()
   // A member abandons a call that has lost two leaders, since the command may be what kills them. Fake that outcome.
-  const propose = vi.spyOn(member, 'propose').mockRejectedValue(new Unknown('leaders were lost', { code: 'abandoned' }))
+  const { proposer } = replicaOf(member)
+  const propose = vi
+    .spyOn(proposer, 'propose')
+    .mockRejectedValue(new Unknown('leaders were lost', { code: 'abandoned' }))
 
   await expect(client.commands.add()).rejects.toMatchObject({ name: 'Unknown', detail: { code: 'abandoned' } })
 
