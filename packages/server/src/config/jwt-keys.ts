@@ -1,5 +1,6 @@
 import { createPrivateKey, createPublicKey, createSecretKey, X509Certificate } from 'node:crypto'
 import type { AsymmetricKeyDetails, KeyObject } from 'node:crypto'
+import { isSameKey } from 'synod/internal/runtime'
 import { UsageError } from '../base/exit.ts'
 import { readStartupFile } from '../base/input.ts'
 
@@ -49,7 +50,7 @@ export function readJwtKeys(method: string, publicFile: string | undefined, priv
 
   if (verifyKey === undefined)
     throw new UsageError('jwt needs priv-key, or pub-key if this member only verifies tokens')
-  if (publicHalfOfSignKey !== undefined && !publicHalfOfSignKey.equals(verifyKey)) {
+  if (publicHalfOfSignKey !== undefined && !isSameKey(publicHalfOfSignKey, verifyKey)) {
     throw new UsageError(
       `pub-key ${publicFile} is not the public key of priv-key ${privateFile}, so no token would be accepted: ` +
         'use the matching file, or leave pub-key out',

@@ -1,7 +1,7 @@
 import { constants } from 'node:crypto'
 import type { X509Certificate } from 'node:crypto'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
-import { dateProblem, isOf, secureContextOf } from 'synod/internal/runtime'
+import { dateProblem, isOf, isSameKey, secureContextOf } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../base/exit.ts'
 import type { Purpose } from './certificates/certificate.ts'
 import { pemOf, purposesOf } from './certificates/reading.ts'
@@ -149,7 +149,7 @@ function intermediatesOf(
   if (authorities.some((authority) => isOf(certificate, authority))) return []
 
   // Leave out this certificate and its copies, so that it is not taken for its own issuer, and the recursion ends.
-  const others = chain.filter((link) => !link.publicKey.equals(certificate.publicKey))
+  const others = chain.filter((link) => !isSameKey(link.publicKey, certificate.publicKey))
   const latestFirst = others.toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo))
   const issuer = latestFirst.find((link) => isOf(certificate, link))
   return issuer === undefined ? [] : [issuer, ...intermediatesOf(issuer, others, authorities)]

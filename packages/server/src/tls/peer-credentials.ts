@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Logger } from 'synod/internal/core'
-import { isOf, memberNamesIn } from 'synod/internal/runtime'
+import { isOf, isSameKey, memberNamesIn } from 'synod/internal/runtime'
 import { purposesOf } from './certificates/reading.ts'
 import { CommandError } from '../base/exit.ts'
 import type { ServerConfig } from '../config/server-config.ts'
@@ -88,7 +88,7 @@ function keepsClientsOut(peerSide: Credentials, clients: Credentials | undefined
   // Whether a certificate from `clientCa` might also be trusted through `peerCa`.
   const mayOverlap = (peerCa: X509Certificate, clientCa: X509Certificate): boolean => {
     // `isOf(certificate, ca)` holds if the certificate is the CA's own, or the CA has signed it.
-    const isSameOrIssuedByPeerCa = clientCa.publicKey.equals(peerCa.publicKey) || isOf(clientCa, peerCa)
+    const isSameOrIssuedByPeerCa = isSameKey(clientCa.publicKey, peerCa.publicKey) || isOf(clientCa, peerCa)
     if (isSameOrIssuedByPeerCa) return true
 
     // `clientCa` could still descend from `peerCa` through other CAs. That depends on who has issued `clientCa`:

@@ -2,6 +2,7 @@ import { createPublicKey, type KeyObject } from 'node:crypto'
 import { messageOf } from '../core/index.ts'
 import type { NodeId, Signature, Signs } from '../core/index.ts'
 import { signerIn } from '../member/index.ts'
+import { isSameKey } from './same-key.ts'
 import { Ed25519Verifier } from './signatures.ts'
 
 /**
@@ -61,7 +62,7 @@ export function addedKeyProblem(
     // Keys are compared after parsing, because several texts in base64 can encode the same key.
     const addedKeysInBase64 = Object.values(contacts).flatMap((contact) => signerIn(contact) ?? [])
     const keysInUse = [...initialKeys, ...addedKeysInBase64.map(parsePublicKey)]
-    const isTaken = keysInUse.some((other) => other.equals(publicKey))
+    const isTaken = keysInUse.some((other) => isSameKey(other, publicKey))
     return isTaken ? 'another member already uses this key: each member needs its own' : undefined
   } catch (error) {
     const reason = messageOf(error)

@@ -1,6 +1,7 @@
 import { createPublicKey, hash, sign, verify, type KeyObject } from 'node:crypto'
 import type { Digest, NodeId, Signature, Signs } from '../core/index.ts'
 import { Recent } from './recent.ts'
+import { isSameKey } from './same-key.ts'
 
 /** Computes a SHA-256 digest with the crypto module of Node.js. */
 export function nativeDigest(bytes: Uint8Array): Digest {
@@ -77,7 +78,7 @@ export class Ed25519Signatures extends Ed25519Verifier implements Signs {
 
     this.privateKey = privateKey
     const ownPublicKey = createPublicKey(privateKey)
-    this.self = Object.keys(publicKeys).find((id) => publicKeys[id]?.equals(ownPublicKey) === true)
+    this.self = Object.keys(publicKeys).find((id) => isSameKey(publicKeys[id], ownPublicKey))
   }
 
   /** Signs a statement. The same statement always gives the same signature (RFC 8032). */

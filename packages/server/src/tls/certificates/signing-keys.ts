@@ -2,6 +2,7 @@ import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeId } from 'synod/internal/core'
+import { isSameKey } from 'synod/internal/runtime'
 import { signersName, signingKeyName } from '../../config/certificate-flags.ts'
 import { CommandError, messageOf } from '../../base/exit.ts'
 import { memberWithKey } from '../../base/identity.ts'
@@ -41,7 +42,7 @@ export function readSigningKey({ keyFile, signersFile, publicKeys }: SigningSett
 
   // An initial member's public key is listed under its ID. A member that was added later has an ID that is derived from
   // its public key, so for such a member the ID itself proves that the key is right.
-  if (publicKeys[self]?.equals(publicKey) === true) return key
+  if (isSameKey(publicKeys[self], publicKey)) return key
   if (memberWithKey(signerText(publicKey)) === self) return key
 
   throw new CommandError(

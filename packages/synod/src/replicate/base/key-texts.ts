@@ -6,6 +6,7 @@
  */
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto'
 import { messageOf } from '../../core/index.ts'
+import { isSameKey } from '../../runtime/same-key.ts'
 
 export function readPrivateKey(pem: string): KeyObject {
   return readKey('signing.key', () => createPrivateKey(pem))
@@ -19,7 +20,7 @@ export function readPublicKeys(given: Readonly<Record<string, string>>): Record<
 
   // A signature shows only which key has made it. If two members shared a key, a vote of one would count for both.
   for (const [name, key] of entries) {
-    const isShared = entries.some(([otherName, otherKey]) => otherName !== name && otherKey.equals(key))
+    const isShared = entries.some(([otherName, otherKey]) => otherName !== name && isSameKey(otherKey, key))
     if (isShared) throw new TypeError(`signing.publicKeys: ${name} has the same key as another member`)
   }
   return Object.fromEntries(entries)

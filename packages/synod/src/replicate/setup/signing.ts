@@ -6,7 +6,7 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
 import { encodeUtf8, sha256, type NodeId } from '../../core/index.ts'
 import { mergeContact, writeContact, writeContactWithKey } from '../../member/index.ts'
-import { Ed25519Signatures, addedKeyProblem, type SigningKeys } from '../../runtime/index.ts'
+import { Ed25519Signatures, addedKeyProblem, isSameKey, type SigningKeys } from '../../runtime/index.ts'
 import { readPrivateKey, readPublicKey, readPublicKeys } from '../base/key-texts.ts'
 import type { JoiningMember } from '../base/names.ts'
 import type { ReplicateSigning } from '../options.ts'
@@ -15,7 +15,7 @@ import type { ReplicateSigning } from '../options.ts'
 export function readKeys(signing: ReplicateSigning, name: string): SigningKeys {
   const publicKeys = readPublicKeys(signing.publicKeys)
   const privateKey = readPrivateKey(signing.key)
-  if (publicKeys[name]?.equals(createPublicKey(privateKey)) !== true)
+  if (!isSameKey(publicKeys[name], createPublicKey(privateKey)))
     throw new TypeError(`signing.key does not match signing.publicKeys.${name}`)
 
   // This object is built only as a check: its constructor throws for keys that are not Ed25519.
