@@ -176,6 +176,16 @@ test.each([1, 1100])('a member that has missed a transaction stops at the next, 
   expect(follower.index).toBeLessThan(maker.index)
 })
 
+test("a member stops if a run's size of the database has grown in its memory", () => {
+  const { maker, follower } = new PagePair()
+  const [run] = maker.propose('INSERT INTO t VALUES (1)')
+  const bytes = Buffer.from(run?.type === 'run' ? (run.pages?.bytes ?? []) : [])
+
+  bytes.writeUInt32LE(500, 1)
+
+  expect(() => follower.apply([{ type: 'run', stamp: 0, pages: { parts: 0, bytes } }])).toThrow('lacks its last page')
+})
+
 test('a snapshot that was damaged on its way is refused, and the database stays as it was', () => {
   const { maker, follower } = pairWithRow()
   const snapshot = Buffer.concat(chunksOf(maker.storage.snapshot()))

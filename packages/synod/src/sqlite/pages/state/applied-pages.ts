@@ -141,6 +141,9 @@ export class AppliedPages {
   }
 
   private endTransaction({ pageCount, sum }: PartHeader): void {
+    // A transaction has every page that it adds. Missing ones would not show in the checksum.
+    if (pageCount > this.pageCount) throw damaged(`a transaction lacks its last page, ${pageCount}`)
+
     for (let removed = pageCount + 1; removed <= this.pageCount; removed++) {
       this.preserve(removed)
       this.unpublished.delete(removed)
