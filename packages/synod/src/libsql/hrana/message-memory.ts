@@ -20,7 +20,7 @@ interface MessageMemoryParts {
 /** A statement that has found no room waits for this many times what it has had, so it is seldom run more than twice. */
 const growthAfterWait = 16
 
-/** A client gets this only if the statement cannot wait, because its message's results have outgrown their reserve. */
+/** A client gets this only if the statement cannot wait, because its message's earlier results hold a share. */
 const noRoom = 'other requests have the memory that the result needs: try again, or send fewer queries at once'
 
 export function isForLackOfRoom(outcome: SqlOutcome | undefined): boolean {

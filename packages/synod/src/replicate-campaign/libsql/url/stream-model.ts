@@ -67,6 +67,8 @@ export class StreamModel {
   private isInDoubt = false
   /** Whether a statement has succeeded that would have failed on a lost stream. */
   private hasProvedAlive = false
+  /** Whether the response has a result so far. The member cannot give back the memory for that while it waits for more. */
+  private hasResult = false
 
   constructor(parts: ModelParts) {
     this.parts = parts
@@ -91,6 +93,7 @@ export class StreamModel {
     const isFutile = this.transaction === undefined && isFutileMessage(message, this.parts.isMigrator)
     this.sending = isFutile ? { ...sending, faultCodes: [...sending.faultCodes, 'SQLITE_MISUSE'] } : sending
     this.hasProvedAlive = false
+    this.hasResult = false
     if (sending.isReadOnly) this.connection.forgetCounters()
 
     this.parts.demand(ownError, replies.length === requests.length, 'each request has one reply')
@@ -257,6 +260,7 @@ export class StreamModel {
     demand(ownError, storedAs === undefined || this.stored.has(storedAs), `no text has the number ${storedAs}`)
 
     this.connection.succeeded(statement, result, this.transaction !== undefined)
+    this.hasResult = true
     this.mustFail = false
     this.isUnsure = false
     this.isInDoubt = false
@@ -323,7 +327,10 @@ export class StreamModel {
 
     // Even a healthy cluster aborts a read transaction whose state is gone, and does not repeat a temporary change.
     const isConflict = /has read: begin it|received a snapshot|temporary objects cannot be repeated/.test(message)
-    const isExplained = isOwn || isConflict || this.lastingCodes.has(code) || this.sending.faultCodes.includes(code)
+    const couldNotWait = this.hasResult && message.startsWith('other requests have the memory')
+    const isDueToFault = this.lastingCodes.has(code) || this.sending.faultCodes.includes(code)
+
+    const isExplained = isOwn || isConflict || couldNotWait || isDueToFault
     demand(isFaultCode(code) ? 'without faults, no statement at the URL fails' : ownError, isExplained, message)
   }
 
