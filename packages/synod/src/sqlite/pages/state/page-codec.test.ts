@@ -91,3 +91,10 @@ test.each([true, false])('a part that ends inside a page is malformed, with defl
   for (const length of [0, 8, 10, 12, part.length - 1])
     expect(() => decodeAll(part.subarray(0, length)), `${length} bytes`).toThrow(Malformed)
 })
+
+test('a part that writes a page beyond the end of its database is malformed', () => {
+  encoder.add(6, undefined, newImage().fill(7))
+  const part = encoder.finish({ ...header, pageCount: 5 }, false)
+
+  expect(() => decodeAll(part)).toThrow(Malformed)
+})

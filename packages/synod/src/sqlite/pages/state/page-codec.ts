@@ -137,7 +137,8 @@ export class PartDecoder {
     const number = this.readNumber()
     const kind = kinds[number % 4]
     this.page = Math.floor(number / 4)
-    if (kind === undefined || this.page === 0 || this.page >= 2 ** 32)
+    const lastPage = kind === 'removed' ? 2 ** 32 - 1 : this.header.pageCount
+    if (kind === undefined || this.page === 0 || this.page > lastPage)
       throw new Malformed('a page of a transaction has an invalid number')
 
     this.kind = kind
