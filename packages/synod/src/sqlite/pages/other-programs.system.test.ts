@@ -203,6 +203,19 @@ describe('a process that has copied its directory', () => {
     expect(() => maker.value(value)).toThrow('it was deleted or replaced')
   })
 
+  test("in the slower way, does not open an older file that has taken the database's place", () => {
+    forbidWritingIndex()
+    const { maker, follower } = new PagePair()
+    const older = follower.finalBytes()
+    follower.start()
+
+    writeFileSync(`${follower.path}-copy`, older)
+    renameSync(`${follower.path}-copy`, follower.path)
+
+    // The pages of a large transaction go into the WAL at once.
+    expect(() => follower.apply(maker.propose(insertPages(1100)))).toThrow('it was deleted or replaced')
+  })
+
   test('leaves a program behind that has the old WAL, and that later runs a checkpoint', async () => {
     const { maker, write } = pairWithWal()
     await using viewer = await startViewer(maker)

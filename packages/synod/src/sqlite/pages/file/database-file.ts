@@ -352,7 +352,12 @@ export class DatabaseFile {
     this.watch.checkIndexOrReopen()
     const end = frameWriter.end(pageCount)
     this.showToRecovery()
-    if (!this.writesIndex) return this.files.rebuildIndex(end.frames)
+
+    if (!this.writesIndex) {
+      // The files are opened by their names again, after which nothing would show that one is not the same.
+      this.watch.checkSameDatabase()
+      return this.files.rebuildIndex(end.frames)
+    }
 
     this.header = this.files.opened.index.commit(this.header, frameWriter.pages, end)
     this.files.unlock()

@@ -149,7 +149,8 @@ export class InterferenceWatch {
     return !isStillAt(walFile, `${this.files.path}-wal`) || !isStillAt(indexFile, `${this.files.path}-shm`)
   }
 
-  private checkSameDatabase(): void {
+  /** Throws if the path no longer leads to the file that is open. */
+  checkSameDatabase(): void {
     if (this.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
   }
 
