@@ -9,6 +9,7 @@ import {
 } from '../../../test/fixtures/libsql/simulated-clients.ts'
 import type { ClientCluster } from '../../../test/fixtures/libsql/simulated-clients.ts'
 import { elect } from '../../../test/fixtures/replicate/leadership.ts'
+import { Unknown } from '../../core/index.ts'
 import type { InStatement } from '../../libsql/client/client-interface.ts'
 import { LibsqlClient } from '../../libsql/client/client.ts'
 import { replicaOf } from '../replicated.ts'
@@ -77,6 +78,40 @@ test("a query that overtakes a write does not get the setting of its client's ne
     await Promise.all([deleting, setting])
 
     expect(read && firstColumn(read)).toEqual(['Ant'])
+  })
+})
+
+test('a read that overtakes a write whose attempt seems lost sees no later write', async () => {
+  await withClients({}, async (cluster) => {
+    const { replicas, on, until, transactionsOf } = cluster
+    const { local } = replicaOf(replicas.replica('b'))
+    const scheduler = transactionsOf('b')['scheduler']
+    await on('b').execute('DELETE FROM items WHERE id = 0')
+    await replicas.sleep(2000)
+
+    // Both runs are applied, but member b is told that they have timed out. Its queue then stands still.
+    const send = local.sendAccepted.bind(local)
+    const nextJob = vi.spyOn(scheduler, 'next')
+    const sending = vi.spyOn(local, 'sendAccepted').mockImplementation((operation, recipient) => {
+      const timeOut = (): void => {
+        nextJob.mockReturnValue(undefined)
+        recipient.failed(new Unknown('timed out', { code: 'timeout' }))
+      }
+      return send(operation, { applied: timeOut, readable: () => undefined, failed: timeOut })
+    })
+    const names = readBetweenWrites(cluster)
+    await until(() => sending.mock.calls.length === 2)
+    await replicas.sleep(100)
+    sending.mockRestore()
+
+    const obstruction = vi.spyOn(scheduler, 'isObstructed', 'get').mockReturnValue(true)
+    scheduler.wake()
+    await replicas.sleep(100)
+    obstruction.mockRestore()
+    nextJob.mockRestore()
+    scheduler.wake()
+
+    expect(await names).toEqual(['before', null])
   })
 })
 
