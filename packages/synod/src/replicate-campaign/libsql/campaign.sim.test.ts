@@ -88,11 +88,11 @@ test('a fresh seed with pipelines keeps the order of their calls', async () => {
   expect(checks.counts.get('reads before a write of their client')).toBeGreaterThan(0)
 })
 
-test('a read that overtakes a write whose attempt seems lost sees no later write', async () => {
-  // In this run, both writes are applied while the first one waits behind another job for its next attempt.
-  const plan = libsqlPlanOf(1799147667)
+test.each(['lost attempts', 'setups'])('a fresh seed with %s violates no guarantee', async (kind) => {
+  const plan = freshPlan(() => true, kind)
 
-  const { failure } = await runLibsqlPlan(plan)
+  const { failure, faults } = await runLibsqlPlan(plan)
 
-  expect(failure).toBeUndefined()
+  expect(failure, `npx synod simulate libsql --seed ${plan.seed}`).toBeUndefined()
+  expect(faults).toBeGreaterThan(0)
 })

@@ -43,6 +43,9 @@ export async function useCounters(shared: EmbeddedCaller, id: string): Promise<v
     for (let left = 2 + caller.choose(4); left > 0; left--) {
       probing.push(probe(caller, `${id} write ${probing.length}`, [selectConnection]))
       if (caller.choose(2) === 0) await Promise.all(probing)
+
+      // A link may be cut here.
+      if (caller.choose(2) === 0) await caller.sleep(0)
     }
 
     const [isSet, probes] = await Promise.all([setting, Promise.all(probing), ...otherWrites])

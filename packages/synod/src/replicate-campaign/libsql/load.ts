@@ -40,6 +40,21 @@ export function drawPipelineLoad(stream: RandomState): Load {
   return { weights, callersPerMember: pick(stream, [1, 1, 2]), thinkMsMax: pick(stream, [10, 30, 100]), pauseMax: 12 }
 }
 
+/** These activities show whether a result comes from the attempt that was applied, and from a state that has existed. */
+export function drawLoadOfLostAttempts(stream: RandomState): Load {
+  const usual = {
+    counters: 8,
+    'temporary table': 2,
+    'short pipeline': 4,
+    pipeline: 4,
+    'failing transaction': 2,
+    blind: 2,
+  }
+  const weights = { 'long pipeline': 24, ...drawWeights(stream, usual, 8) }
+
+  return { weights, callersPerMember: pick(stream, [1, 2]), thinkMsMax: pick(stream, [10, 40, 100]), pauseMax: 4 }
+}
+
 export function loadText({ weights, thinkMsMax }: Load): string {
   return `${weightsText(weights)}, with pauses of up to ${thinkMsMax} ms`
 }

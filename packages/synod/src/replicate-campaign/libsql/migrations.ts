@@ -20,7 +20,7 @@ import { mixes, type Mix } from './workload.ts'
 const createJournal = 'CREATE TABLE IF NOT EXISTS journal (migration, run, seen_length, actual_length)'
 const addToJournal = 'INSERT INTO journal SELECT ?, ?, ?, count(*) FROM ledger'
 
-const multiplyPrice = 'UPDATE prices SET cents = cents * 10'
+const multiplyPrice = 'UPDATE prices SET cents = cents * 3'
 
 const migrationsPerDeployment = 2
 /** Each migration has two steps. Only an incident at the very first can come before any commit, so that is likelier. */
@@ -45,6 +45,8 @@ interface Deployment {
   readonly ignoresConflicts: boolean
   /** Whether its first migration blocks the member until after the short time limit. */
   readonly overruns?: boolean
+  /** Whether another part of its first `setup` throws, while the migrator goes on. */
+  readonly throws?: boolean
 }
 
 /** One call of `setup`. */
@@ -58,30 +60,44 @@ interface SetupRun {
 }
 
 export async function playMigrations(trial: LibsqlTrial): Promise<void> {
-  const { replicas, checks } = trial
+  const { checks } = trial
   const setups = new Setups(trial)
-  await createTables(trial)
+  await createMigrationTables(trial)
 
   await deploySlowMigration(trial, setups)
   const [first, ...later] = setups.runs
   const hasFinished = first?.ending === 'completed' && later.length === 0
   checks.demand('a slow migration on a healthy member finishes', hasFinished, () => JSON.stringify(setups.runs))
 
+  await deployWithIncidents(trial, setups)
+}
+
+/** The migrations of a short run. All have the short time limit. */
+export async function playInterruptedSetups(trial: LibsqlTrial): Promise<void> {
+  await createMigrationTables(trial)
+  await deployWithIncidents(trial, new Setups(trial))
+}
+
+async function deployWithIncidents(trial: LibsqlTrial, setups: Setups): Promise<void> {
+  const { plan, replicas } = trial
+  const singleDeployments = plan.focus === 'setups' ? 7 : 2
+
   // If all members restart, another migrator waits for the lock. If only one does, the application's writes do.
-  const anyMember = (): string[] => [chooseFrom(replicas, replicas.members)]
-  for (const members of [replicas.members, anyMember(), anyMember()])
-    await setups.deploy(drawDeployment(trial, members))
+  await setups.deploy(drawDeployment(trial, replicas.members))
+  for (let left = singleDeployments; left > 0; left--)
+    await setups.deploy(drawDeployment(trial, [chooseFrom(replicas, replicas.members)]))
 
   await replicas.heal()
   await checkJournal(trial, setups)
 }
 
-function drawDeployment({ replicas }: LibsqlTrial, members: readonly string[]): Deployment {
+function drawDeployment({ plan, replicas }: LibsqlTrial, members: readonly string[]): Deployment {
   const incident = chooseFrom(replicas, [pauseMember, cutOff, cutOff, takeLock, takeLock, takeLock, crash, idle, idle])
 
   // Without other writes, only its ending keeps a setup from writing.
-  const isQuiet = replicas.choose(incident === idle ? 2 : 8) === 0
-  const hasLongLimit = incident !== idle && replicas.choose(3) === 0
+  const throws = replicas.choose(5) === 0
+  const isQuiet = replicas.choose(incident === idle || throws ? 2 : 8) === 0
+  const hasLongLimit = plan.focus !== 'setups' && incident !== idle && replicas.choose(3) === 0
 
   return {
     members,
@@ -90,6 +106,7 @@ function drawDeployment({ replicas }: LibsqlTrial, members: readonly string[]): 
     mix: isQuiet ? mixes.reads : mixes['beside setups'],
     ignoresConflicts: replicas.choose(2) === 0,
     overruns: !hasLongLimit && replicas.choose(4) === 0,
+    throws,
   }
 }
 
@@ -106,7 +123,7 @@ async function deploySlowMigration(trial: LibsqlTrial, setups: Setups): Promise<
   return setups.deploy({ ...terms, incident: undefined })
 }
 
-async function createTables(trial: LibsqlTrial): Promise<void> {
+async function createMigrationTables(trial: LibsqlTrial): Promise<void> {
   const statements = [createJournal, 'CREATE TABLE IF NOT EXISTS prices AS SELECT 7 AS cents']
 
   for (const member of trial.replicas.members) {
@@ -125,6 +142,7 @@ class Setups {
   private incident: Incident | undefined
   private stepsUntilIncident = 0
   private isOverrunDue = false
+  private isThrowDue = false
   private incidentEnd: Promise<void> | undefined
 
   constructor(trial: LibsqlTrial) {
@@ -137,6 +155,7 @@ class Setups {
     this.migrationCount += migrationsPerDeployment
     this.incident = incident
     this.isOverrunDue = deployment.overruns === true
+    this.isThrowDue = deployment.throws === true
     this.stepsUntilIncident = chooseFrom(this.trial.replicas, incidentSteps)
 
     await this.trial.underLoad(mix, async () => {
@@ -151,7 +170,9 @@ class Setups {
       if (run !== undefined) run.ending = 'repeated'
       run = { id: this.trial.newId(member), ending: undefined, hasIgnoredConflict: false, firstLateMigration: Infinity }
       this.runs.push(run)
-      await this.migrate(source, member, run, deployment)
+
+      const migrating = this.migrate(source, member, run, deployment)
+      await Promise.all([migrating, this.takeThrow(member)])
     }
 
     for (;;) {
@@ -163,6 +184,15 @@ class Setups {
       run = undefined
       await pause(this.trial, 500)
     }
+  }
+
+  private async takeThrow(member: string): Promise<void> {
+    if (!this.isThrowDue) return
+    this.isThrowDue = false
+
+    await pause(this.trial, 60)
+    this.trial.noteFault(member, 'has a setup that throws beside its migrator')
+    throw new Rejected('another part of the setup has failed', { code: 'stopping' })
   }
 
   /** Like Drizzle's migrator, it reads the journal outside the transactions of its migrations. */
@@ -233,8 +263,9 @@ function clientOf(source: SqlSource): LibsqlClient {
 }
 
 /** Returns a source whose writes take longer than the short time limit. No timer can fire meanwhile. */
-function overrunning(source: SqlSource, { replicas, noteFault }: LibsqlTrial, member: string): SqlSource {
-  const milliseconds = shortTimeLimit + 500
+function overrunning(source: SqlSource, { plan, replicas, noteFault }: LibsqlTrial, member: string): SqlSource {
+  // Statements on a thread take time, for which the deadline moves by up to four time limits.
+  const milliseconds = (plan.hasThreads ? 5 : 1) * shortTimeLimit + 500
 
   const write: SqlSource['write'] = async (work) => {
     const blockingWork: typeof work = (change) => {
@@ -356,7 +387,7 @@ async function checkJournal({ replicas, checks }: LibsqlTrial, { runs, migration
   const details = (): string => JSON.stringify({ journal, runs })
 
   const hasEachOnce = journal.length === migrationCount && journal.every(({ migration }, at) => migration === at + 1)
-  const hasRightPrice = journal[0]?.cents === 7 * 10 ** migrationCount
+  const hasRightPrice = journal[0]?.cents === 7 * 3 ** migrationCount
   checks.demand('a migration is applied once', hasEachOnce && hasRightPrice, details)
 
   const hasSeenAll = journal.every(({ seenLength, actualLength }) => seenLength === actualLength)

@@ -14,9 +14,8 @@ const pollMs = 10
 /** How long the switch may take once the faults have ended. */
 const switchMsMax = 10_000
 
-/** Resolves once a member has switched. `healed` is aborted when the other faults have ended. */
-export async function switchToPages(trial: LibsqlTrial, healed: AbortSignal): Promise<void> {
-  const { plan, replicas, checks, slowStatements, noteFault } = trial
+export async function deployCodeForPages(trial: LibsqlTrial): Promise<void> {
+  const { plan, replicas, slowStatements, noteFault } = trial
   const statementOptions = { startThread: slowStatements?.startThread, ...plan.limits.storage }
 
   for (const member of replicas.members) {
@@ -24,10 +23,16 @@ export async function switchToPages(trial: LibsqlTrial, healed: AbortSignal): Pr
     noteFault(member, 'restarts with the code for pages')
     replicas.deploy(member, fullMachine(statementOptions))
   }
+}
 
+/** Resolves once a member has switched. `healed` is aborted when the other faults have ended. */
+export async function switchToPages(trial: LibsqlTrial, healed: AbortSignal): Promise<void> {
+  const { replicas, checks, aimedFaults } = trial
   await requestUntilSwitched(trial, healed)
   checks.count('switches to pages')
-  if (healed.aborted) return
+
+  // No member may crash once the healing has begun, because that reads from each.
+  if (!aimedFaults.isEnabled) return
 
   // The other members may not have switched yet, and the first transaction has yet to make their files equal.
   checks.count('switches to pages during faults')

@@ -20,6 +20,11 @@ interface Step {
 const pauseMsMax = 12
 
 const read: Step = { kind: 'read' }
+const failingTransaction: Step = {
+  kind: 'failing transaction',
+  program: inTransaction(failWithoutLooking),
+  isTransaction: true,
+}
 
 /** A member forwards its writes only while all that wait are of these kinds. */
 const shortSteps: readonly Step[] = [
@@ -34,22 +39,27 @@ const shortSteps: readonly Step[] = [
   { kind: 'failing batch', program: failingShortBatch },
 ]
 
-const allSteps: readonly Step[] = [
-  ...shortSteps,
+/** These need the write lock, and each runs on top of the earlier ones while those are still in flight. */
+const longSteps: readonly Step[] = [
   { kind: 'write', program: write },
   { kind: 'batch', program: batch },
   { kind: 'increment', program: inTransaction(increment), isTransaction: true },
   { kind: 'blind', program: inTransaction(writeBlindly), isTransaction: true },
   { kind: 'rollback', program: inTransaction(rollBack), isTransaction: true },
-  { kind: 'failing transaction', program: inTransaction(failWithoutLooking), isTransaction: true },
+  failingTransaction,
 ]
 
 export async function pipelineShortCalls(caller: Caller, id: string): Promise<void> {
   await pipeline(caller, id, shortSteps)
 }
 
+export async function pipelineLongCalls(caller: Caller, id: string): Promise<void> {
+  // A later statement would notice a wrong state. The error of a failing transaction has none behind it.
+  await pipeline(caller, id, [...longSteps, failingTransaction, failingTransaction, failingTransaction])
+}
+
 export async function pipelineAnyCalls(caller: Caller, id: string): Promise<void> {
-  await pipeline(caller, id, allSteps)
+  await pipeline(caller, id, [...shortSteps, ...longSteps])
 }
 
 async function pipeline(caller: Caller, id: string, choices: readonly Step[]): Promise<void> {

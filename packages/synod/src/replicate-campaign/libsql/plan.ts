@@ -5,7 +5,7 @@ import { engines } from '../plan.ts'
 import type { Weights } from '../weights.ts'
 import { kindOfRun } from './kinds.ts'
 import { drawLimits, limitsTexts, type Allowance, type Limits } from './limits.ts'
-import { drawLoad, drawPipelineLoad, loadText, type Load } from './load.ts'
+import { drawLoad, drawLoadOfLostAttempts, drawPipelineLoad, loadText, type Load } from './load.ts'
 import { transitionPlanOf, transitionPlanText, type TransitionPlan } from './transitions/plan.ts'
 import { urlPlanOf, urlPlanText, type UrlPlan } from './url/plan.ts'
 import { usualWeights } from './workload.ts'
@@ -17,8 +17,8 @@ export interface LibsqlPlan {
   readonly transition: TransitionPlan | undefined
   /** If it is set, the callers use the URL, in a scenario of their own. */
   readonly url: UrlPlan | undefined
-  /** Whether the run is a short one, in which a few callers send pipelines. */
-  readonly isPipelineRun: boolean
+  /** If it is set, the run is a short one, with only this subject. */
+  readonly focus: Focus | undefined
   readonly engine: EngineName
   readonly members: 3 | 5
   readonly limits: Limits
@@ -49,6 +49,8 @@ export interface LibsqlPlan {
   readonly hasThreads: boolean
 }
 
+export type Focus = 'pipelines' | 'lost attempts' | 'setups'
+
 export interface ArchivePlan {
   readonly keepMs: number
   /** Whether members keep so few entries for the store that a short outage leaves a gap. */
@@ -74,7 +76,10 @@ const storageTexts: Readonly<Record<LibsqlPlan['storage'], string>> = {
 
 export function libsqlPlanOf(seed: number): LibsqlPlan {
   const plan = drawPlan(seed)
-  if (kindOfRun(seed) === 'pipelines') return asPipelinePlan(plan)
+  const kind = kindOfRun(seed)
+  if (kind === 'pipelines') return asPipelinePlan(plan)
+  if (kind === 'lost attempts') return asPlanOfLostAttempts(plan)
+  if (kind === 'setups') return asSetupPlan(plan)
 
   const url = urlPlanOf(seed)
   if (url === undefined) return plan
@@ -100,17 +105,51 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
 function asPipelinePlan(plan: LibsqlPlan): LibsqlPlan {
   const stream = new Draws(plan.seed).for('pipelines')
   const limits = drawLimits(stream, pick(stream, ['all ample', 'ample timeouts'] as const))
+  const timeouts = { ...limits.timeouts, proposal: pick(stream, [200, 800, 800]) }
 
   return {
-    ...plan,
-    isPipelineRun: true,
-    members: 3,
-    limits,
+    ...asShortPlan(plan, 'pipelines'),
+    limits: { ...limits, timeouts },
     load: drawPipelineLoad(stream),
-    faults: 'aimed',
     sleepsPerFault: pick(stream, [25, 100, 400]),
     keepsLog: chance(stream, 0.8),
     storage: 'pages',
+  }
+}
+
+/** A member soon treats an attempt as lost, but its caller waits, and so sees what becomes of the later ones. */
+function asPlanOfLostAttempts(plan: LibsqlPlan): LibsqlPlan {
+  const stream = new Draws(plan.seed).for('lost attempts')
+  const limits = drawLimits(stream, 'all ample')
+  const timeouts = { ...limits.timeouts, proposal: pick(stream, [80, 80, 200, 800]) }
+
+  return {
+    ...asShortPlan(plan, 'lost attempts'),
+    limits: { ...limits, timeouts },
+    load: drawLoadOfLostAttempts(stream),
+    sleepsPerFault: pick(stream, [2, 4, 8]),
+    keepsLog: chance(stream, 0.5),
+  }
+}
+
+function asSetupPlan(plan: LibsqlPlan): LibsqlPlan {
+  const stream = new Draws(plan.seed).for('setups')
+  const load = { ...plan.load, callersPerMember: 1, thinkMsMax: pick(stream, [200, 600]) }
+
+  // Only a statement without a thread can keep the time limit's timer from firing.
+  const hasThreads = plan.hasThreads && chance(stream, 0.5)
+
+  return { ...asShortPlan(plan, 'setups'), limits: drawLimits(stream, 'all ample'), load, hasThreads }
+}
+
+/** Takes from a plan whatever needs a phase of its own. */
+function asShortPlan(plan: LibsqlPlan, focus: Focus): LibsqlPlan {
+  return {
+    ...plan,
+    focus,
+    members: 3,
+    faults: 'aimed',
+    storage: plan.storage === 'switch' ? 'pages' : plan.storage,
     archive: undefined,
     hasMigrations: false,
     hasLargeTransactions: false,
@@ -135,7 +174,7 @@ function drawPlan(seed: number): LibsqlPlan {
     seed,
     transition,
     url: undefined,
-    isPipelineRun: false,
+    focus: undefined,
     engine,
     members,
     limits: drawLimits(draws.for('limits'), allowance),
@@ -143,15 +182,15 @@ function drawPlan(seed: number): LibsqlPlan {
     faults,
     sleepsPerFault: pick(stream, [8, 25, 80]),
     keepsLog: chance(stream, faults === 'failovers' ? 0.5 : 0.2),
-    archive: hasAmpleTimeouts && chance(stream, 0.5) ? drawArchivePlan(stream) : undefined,
-    hasMigrations: hasAmpleTimeouts && chance(stream, 0.6),
+    archive: hasAmpleTimeouts && chance(stream, 0.7) ? drawArchivePlan(stream) : undefined,
+    hasMigrations: hasAmpleTimeouts && chance(stream, 0.3),
     ...storage,
   }
 }
 
 function drawAllowance(stream: RandomState, faults: LibsqlPlan['faults']): Allowance {
   if (faults === 'failovers') return 'all ample'
-  return chance(stream, 0.55) ? 'short timeouts' : 'ample timeouts'
+  return chance(stream, 0.4) ? 'short timeouts' : 'ample timeouts'
 }
 
 /** Only short writes are forwarded to the leader, and only with pages. */
@@ -171,7 +210,7 @@ function drawStorage(stream: RandomState, faults: LibsqlPlan['faults']): Storage
   const switches = faults !== 'failovers' && chance(stream, 0.3)
   return {
     storage: switches ? 'switch' : 'pages',
-    hasLargeTransactions: chance(stream, 0.25),
+    hasLargeTransactions: chance(stream, 0.35),
     hasThreads: chance(stream, 0.75),
   }
 }
@@ -189,7 +228,7 @@ export function libsqlPlanText(plan: LibsqlPlan): string {
 
   const parts = [`${plan.members} members of ${plan.engine}`, storageTexts[plan.storage], faultTexts[plan.faults]]
   if (plan.url !== undefined) parts.push(urlPlanText(plan.url))
-  if (plan.isPipelineRun) parts.push('a short run of pipelines')
+  if (plan.focus !== undefined) parts.push(`a short run of ${plan.focus}`)
   if (plan.keepsLog) parts.push('a long log')
   if (plan.archive !== undefined) parts.push(archiveText(plan.archive))
   if (plan.hasMigrations) parts.push('migrations')

@@ -10,9 +10,9 @@ import { ArchiveTrial } from './archive.ts'
 import type { LibsqlCoverageGoal, LibsqlGuarantee } from './guarantees.ts'
 import type { LibsqlChecks } from './history.ts'
 import { fullMachine, replayMachine } from './machines.ts'
-import { playPipelineScenario } from './pipeline-scenario.ts'
 import type { LibsqlPlan } from './plan.ts'
 import { playLibsqlScenario } from './scenario.ts'
+import { playShortRun } from './short-runs.ts'
 import { SlowStatements } from './slow-statements.ts'
 import { runTransition } from './transitions/run.ts'
 import { LibsqlTrial, type LibsqlReplicas } from './trial.ts'
@@ -74,8 +74,8 @@ export async function runLibsqlPlan(
 }
 
 async function playScenario(trial: LibsqlTrial): Promise<void> {
-  const { url, isPipelineRun } = trial.plan
+  const { url, focus } = trial.plan
 
   if (url !== undefined) return playUrlScenario(trial, url)
-  return isPipelineRun ? playPipelineScenario(trial) : playLibsqlScenario(trial)
+  return focus === undefined ? playLibsqlScenario(trial) : playShortRun(trial, focus)
 }

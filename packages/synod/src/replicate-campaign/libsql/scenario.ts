@@ -10,7 +10,7 @@ import { writeLargeTransactions } from './large-transactions.ts'
 import { createSchema, hasBulkRows, readDatabase, type FinalState } from './ledger.ts'
 import { fullMachine } from './machines.ts'
 import { playMigrations } from './migrations.ts'
-import { switchToPages } from './page-switch.ts'
+import { deployCodeForPages, switchToPages } from './page-switch.ts'
 import { checkLargeTransactions, checkProgress, checkRecovery } from './progress.ts'
 import type { LibsqlTrial } from './trial.ts'
 import { callOnce, mixOf } from './workload.ts'
@@ -74,8 +74,10 @@ async function loadWithFaults(trial: LibsqlTrial): Promise<void> {
 
   await trial.underLoad(mixOf(plan.load.weights), async () => {
     const healing = new AbortController()
-    const faults = playFaults(trial).then(() => healing.abort())
-    await Promise.all([faults, plan.storage === 'switch' && switchToPages(trial, healing.signal)])
+    const deployment = plan.storage === 'switch' ? deployCodeForPages(trial) : undefined
+
+    const faults = playFaults(trial, deployment).then(() => healing.abort())
+    await Promise.all([faults, deployment?.then(async () => switchToPages(trial, healing.signal))])
 
     // The switch may have restarted a member since.
     await replicas.heal()
@@ -85,7 +87,8 @@ async function loadWithFaults(trial: LibsqlTrial): Promise<void> {
   checkHistory(checks, calls, await finalStates(trial))
 }
 
-async function playFaults(trial: LibsqlTrial): Promise<void> {
+/** The restarts of `deployment` count among the faults. */
+async function playFaults(trial: LibsqlTrial, deployment: Promise<void> | undefined): Promise<void> {
   const { plan, replicas, aimedFaults } = trial
   const { timeouts } = plan.limits
   const operation = new AbortController()
@@ -94,6 +97,7 @@ async function playFaults(trial: LibsqlTrial): Promise<void> {
   aimedFaults.begin()
   await Promise.all([
     operate(trial).then(() => operation.abort()),
+    deployment,
     keepBackingUp(trial, operation.signal),
     !areAmple(timeouts) && outlastTimeouts(trial, timeouts, operation.signal),
     plan.hasLargeTransactions && writeLargeTransactions(trial, backUp, operation.signal),

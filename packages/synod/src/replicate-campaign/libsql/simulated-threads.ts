@@ -111,6 +111,12 @@ export class SimulatedThread implements SqlThread {
     dueWork?.()
   }
 
+  /** Also serves the requests behind the statement. The member learns of its end only when its time has passed. */
+  hurry(): void {
+    this.doDueWork()
+    for (const action of this.postponed.splice(0)) action()
+  }
+
   stop(): void {
     this.isAlive = false
   }

@@ -5,7 +5,7 @@ import { useCounters, useTemporaryTable } from './connection-state.ts'
 import type { Call } from './history.ts'
 import { batch, failingBatch, failingWrite, migrate, recordRead, write } from './lone-calls.ts'
 import { batchWithUnsafeInteger, failingShortBatch, shortBatch, shortWrite, writeWithLongResult } from './lone-calls.ts'
-import { pipelineAnyCalls, pipelineShortCalls } from './pipeline.ts'
+import { pipelineAnyCalls, pipelineLongCalls, pipelineShortCalls } from './pipeline.ts'
 import * as sqlControl from './sql-control.ts'
 import * as transactions from './transactions.ts'
 import { inTransaction, recordReadTransaction } from './transactions.ts'
@@ -111,6 +111,7 @@ const activities = {
   'unsafe integer': call('failing batch', batchWithUnsafeInteger),
   'short pipeline': pipelineShortCalls,
   'short pipeline on its own client': onOwnClient(pipelineShortCalls),
+  'long pipeline': pipelineLongCalls,
   pipeline: pipelineAnyCalls,
   counters: useCounters,
   'temporary table': useTemporaryTable,

@@ -1,33 +1,70 @@
+/**
+ * The short runs with one subject. In a long run, each of these subjects has only a few moments.
+ *
+ * @module
+ */
+import { replicaOf } from '../../replicate/replicated.ts'
 import { changeLeader } from '../operator.ts'
 import { pause } from '../trial.ts'
 import { chooseFrom, recordCall } from './caller.ts'
 import { checkHistory } from './history.ts'
 import { append } from './ledger.ts'
 import { recordRead, shortWrite, write } from './lone-calls.ts'
+import { playInterruptedSetups } from './migrations.ts'
+import type { Focus } from './plan.ts'
 import { createTables, finalStates } from './scenario.ts'
 import type { LibsqlTrial } from './trial.ts'
 import { mixOf } from './workload.ts'
 
 const loneWrites = 12
 const slowWriteMs = 300
-/** The write lock is free again this long after a write. */
-const settlingMs = 60
+/** The write lock is usually free again this long after a write, and always after that long. */
+const settling = { usualMs: 60, maxMs: 600 }
 
 const rounds = 8
 const roundMsMax = 1000
+
+const lostAttemptRounds = 14
+/** In each round, a fault may begin for this long. */
+const strikingMs = 60
+const recoveryMsMax = 200
+
+const scenarios: Readonly<Record<Focus, (trial: LibsqlTrial) => Promise<unknown>>> = {
+  pipelines: playPipelines,
+  'lost attempts': playLostAttempts,
+  setups: playInterruptedSetups,
+}
+
+export async function playShortRun(trial: LibsqlTrial, focus: Focus): Promise<void> {
+  await createTables(trial)
+  await scenarios[focus](trial)
+
+  checkHistory(trial.checks, trial.calls, await finalStates(trial))
+}
+
+/** One cut link follows another, each while a member has calls in progress. */
+async function playLostAttempts(trial: LibsqlTrial): Promise<void> {
+  const { plan, replicas, aimedFaults } = trial
+
+  await trial.underLoad(mixOf(plan.load.weights), async () => {
+    for (let round = 0; round < lostAttemptRounds; round++) {
+      aimedFaults.begin()
+      await replicas.sleep(strikingMs)
+      await aimedFaults.end()
+
+      await pause(trial, recoveryMsMax)
+    }
+    await replicas.heal()
+  })
+}
 
 /**
  * A few callers send calls that they do not await, while the write lock and the leader move. In a long run, most calls
  * wait behind transactions, where few rules about their order apply.
  */
-export async function playPipelineScenario(trial: LibsqlTrial): Promise<void> {
-  const { plan, checks, calls } = trial
-
-  await createTables(trial)
+async function playPipelines(trial: LibsqlTrial): Promise<void> {
   await trial.underLoad(mixOf({ 'short write': 1 }), async () => readBehindLoneWrites(trial))
-  await trial.underLoad(mixOf(plan.load.weights), async () => playFaults(trial))
-
-  checkHistory(checks, calls, await finalStates(trial))
+  await trial.underLoad(mixOf(trial.plan.load.weights), async () => playFaults(trial))
 }
 
 /**
@@ -42,7 +79,7 @@ async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
   const isUnobstructed = trial.plan.limits.timeouts.proposal > 2 * slowWriteMs
 
   for (let left = loneWrites; left > 0; left--) {
-    await replicas.sleep(settlingMs)
+    await untilSlowWritesAreOver(trial)
 
     const member = replicas.choose(3) === 0 ? chooseFrom(replicas, replicas.members) : writer
     const caller = trial.callerOf(member)
@@ -60,6 +97,18 @@ async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
       recordRead(caller, { id: `${id} read`, follows, isUnobstructed }),
     ])
   }
+}
+
+/** Until a member sees that the ticket of a slow write is gone, its reads overtake its writes. */
+async function untilSlowWritesAreOver({ replicas }: LibsqlTrial): Promise<void> {
+  const seesTimeLimit = (member: string): boolean => {
+    const { holder } = replicaOf(replicas.replica(member)).machine.state.writeLock
+    return holder !== undefined && holder.limit > 0
+  }
+
+  const deadline = replicas.now + settling.maxMs
+  do await replicas.sleep(settling.usualMs)
+  while (replicas.members.some(seesTimeLimit) && replicas.now < deadline)
 }
 
 async function playFaults(trial: LibsqlTrial): Promise<void> {
