@@ -14,6 +14,7 @@ import { oneIn } from './trial.ts'
 const walName = `${databaseName}-wal`
 const commitsPerChange = 40
 const runsPerChange = 100
+const recentWalBytes = 64 * 1024
 /** Only the long values in the table `t` contain these. */
 const runsOfLetters = ['x', 'y', 'z'].map((letter) => letter.repeat(64))
 
@@ -48,14 +49,14 @@ export function maybeChangeEntry(host: Host, entry: Entry): Entry | undefined {
   return { ...entry, pages: { parts: 0, bytes } }
 }
 
-/** Changes any byte of the database, its WAL, its undo log or its staged parts. */
+/** Changes any byte of the database, its WAL, its undo log, its staged parts, or the pages that a snapshot has put aside. */
 export function changeAnyByte(host: Host): void {
   const { random, checks } = host.trial
   if (!host.mayMeet('changed bytes')) return
 
-  const names = readdirSync(host.volume.path).filter((name) => !name.endsWith('-shm') && !name.endsWith('-aside'))
-  const parts = names.filter((name) => name.includes('-parts-'))
-  const name = pick(random, (parts.length > 0 && oneIn(host.trial, 2) ? parts : names).toSorted())
+  const names = readdirSync(host.volume.path).filter((name) => !name.endsWith('-shm'))
+  const shortLived = names.filter((name) => name.includes('-parts-') || name.endsWith('-aside'))
+  const name = pick(random, (shortLived.length > 0 && !oneIn(host.trial, 3) ? shortLived : names).toSorted())
   const bytes = host.volume.read(name)
   if (bytes.length === 0) return
 
@@ -68,14 +69,22 @@ export function changeAnyByte(host: Host): void {
   checks.count('bytes that changed in a file')
 }
 
-/** Changes one letter of a long value, in the database or its WAL. The member goes on writing. */
+/** Changes one letter each of a few long values, in the database or its WAL. The member goes on writing. */
 export function changeValue(host: Host): void {
-  const { random, checks } = host.trial
   if (!host.mayMeet('changed bytes')) return
 
-  const name = pick(random, [databaseName, databaseName, walName])
+  // Most copies of a value are obsolete, so one letter often has no effect. But of several, any check finds one.
+  for (let left = pick(host.trial.random, [1, 2, 6]); left > 0; left--) changeLetter(host)
+}
+
+function changeLetter(host: Host): void {
+  const { random, checks } = host.trial
+  const name = host.walBytes > 0 ? pick(random, [databaseName, walName, walName]) : databaseName
   const bytes = host.volume.read(name)
-  const searchStart = choose(random, bytes.length + 1)
+
+  // In the WAL, the current copies are near the end.
+  const searchedBytes = name === walName ? Math.min(bytes.length, recentWalBytes) : bytes.length
+  const searchStart = bytes.length - choose(random, searchedBytes + 1)
   const runStart = runsOfLetters.map((run) => bytes.indexOf(run, searchStart)).find((position) => position >= 0)
   if (runStart === undefined) return
 

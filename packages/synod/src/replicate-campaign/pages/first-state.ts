@@ -14,7 +14,7 @@ import { oneIn, type PagesTrial } from './trial.ts'
 
 export function startMembers(trial: PagesTrial, hosts: readonly Host[]): void {
   const { plan, random, reference, log } = trial
-  const statements = [...schemaOf(plan.hasPlainSchema), insertPages(5), 'PRAGMA user_version = 7']
+  const statements = [...schemaOf(plan), insertPages(5), 'PRAGMA user_version = 7']
   reference.connect().exec(statements.join('; '))
 
   if (plan.beginsWithReplay) {

@@ -5,6 +5,7 @@ import type { LibsqlStorage } from '../../libsql/storage.ts'
 import { silent } from '../../replicate/options.ts'
 import type { SqlContext, SqlOutcome } from '../../sqlite/interactive/contract.ts'
 import type { SqlSession } from '../../sqlite/interactive/session.ts'
+import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import { isLocalError } from '../../sqlite/node-sqlite.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
 import { reopenedFailure } from '../../sqlite/pages/sql/failures.ts'
@@ -25,6 +26,7 @@ export interface Client {
   readonly reference: DatabaseSync
   /** What its own queries must see, from each log index on. All but the first follow one of its runs. */
   readonly states: { readonly index: number; readonly ended?: Ended; readonly state: State }[]
+  hasJobs: boolean
   hasUsedTemporaryObjects: boolean
   /** Its last result of `PRAGMA data_version`, and the log index at that time. */
   dataVersion?: { readonly index: number; readonly value: unknown }
@@ -73,7 +75,14 @@ export interface Attempt {
  */
 export type Damage = 'value' | 'byte' | 'wal' | 'file' | 'undo'
 
-interface OutgoingSnapshot {
+/** What an episode wants of a member's next job. */
+export interface Prescription {
+  readonly script: Script
+  /** If it is set, the job runs on a thread, and its first write takes this long. */
+  readonly milliseconds?: number
+}
+
+export interface OutgoingSnapshot {
   readonly source: SnapshotSource
   readonly index: number
   readonly chunks: Uint8Array[]
@@ -106,12 +115,21 @@ export class Host {
   damage: Damage | undefined
   /** Whether its process has lost SQLite's locks at some time. */
   hasLostLocks = false
+  /** Whether its process has ever made a copy, to leave a statement behind. */
+  hasCopiedDatabase = false
+  /** Whether its computer has lost power since its last start. */
+  hasLostPower = false
   /** Whether the database file may have pages that the undo log has not synced. See `runOutsideCheckpoint`. */
   isAheadOfUndoLog = false
   outsideReader: DatabaseSync | undefined
+  /** The outside readers that are still connected to a WAL that was deleted or replaced. */
+  readonly readersOfOldWals: DatabaseSync[] = []
   /** The database file as it was earlier. See `replaceDatabase`. */
   olderCopy: Buffer | undefined
   snapshot: OutgoingSnapshot | undefined
+  prescription: Prescription | undefined
+  /** The duration of the next write on a thread, if it is prescribed. */
+  nextWriteMs: number | undefined
   private readonly threads: SimulatedThread[] = []
 
   constructor(name: string, trial: PagesTrial, volume: Volume) {
@@ -123,7 +141,7 @@ export class Host {
 
   private open(): LibsqlStorage {
     const { plan, clock, connect, checks } = this.trial
-    const newThread = simulatedThreads({ sleep: clock.sleep, timingOf: () => this.drawTiming() }, connect)
+    const newThread = simulatedThreads({ sleep: clock.sleep, timingOf: (sql) => this.drawTiming(sql) }, connect)
 
     const startThread = async (): Promise<SimulatedThread> => {
       const thread = await newThread()
@@ -140,14 +158,24 @@ export class Host {
   }
 
   /** A few statements take so long that the member copies its database to get rid of them. */
-  private drawTiming(): StatementTiming {
-    const { trial } = this
-    const millisecondsMax = oneIn(trial, 60) ? 4000 : oneIn(trial, 10) ? 300 : 10
+  private drawTiming(sql: string): StatementTiming {
+    const { trial, nextWriteMs } = this
+    if (nextWriteMs !== undefined && !isReadOnly(sql)) {
+      this.nextWriteMs = undefined
+      return { milliseconds: nextWriteMs, runsFirst: oneIn(trial, 3) }
+    }
+
+    // The other kinds of run would spend most of their steps waiting.
+    const rarity = trial.plan.kind === 'random' ? 1 : 15
+    const millisecondsMax = oneIn(trial, 60 * rarity) ? 4000 : oneIn(trial, 10 * rarity) ? 300 : 10
     return { milliseconds: choose(trial.random, millisecondsMax), runsFirst: oneIn(trial, 2) }
   }
 
   private warned(message: string): void {
-    if (message.startsWith('copying the database')) this.trial.checks.count('copies that left a statement behind')
+    if (message.startsWith('copying the database')) {
+      this.hasCopiedDatabase = true
+      this.trial.checks.count('copies that left a statement behind')
+    }
     this.note(`warns: ${message}`)
 
     // Such a repair succeeds, and would hide its cause.
@@ -170,8 +198,15 @@ export class Host {
 
   /** Whether the member is in one of the states that last only for a few steps. */
   get isInMidstOfWork(): boolean {
-    const hasStatement = this.threads.some(({ statement }) => statement !== undefined)
-    return this.isPreparing || this.hasStagedParts || hasStatement || this.volume.syncs.length > 0
+    return this.isPreparing || this.hasStagedParts || this.hasStatementOnThread || this.volume.syncs.length > 0
+  }
+
+  get hasStatementOnThread(): boolean {
+    return this.threads.some(({ statement }) => statement !== undefined)
+  }
+
+  hurryThreads(): void {
+    for (const thread of this.threads) thread.hurry()
   }
 
   /** Whether the plan has this accident. A member has only one at a time, so that its cause is clear. */
@@ -219,7 +254,7 @@ export class Host {
   }
 
   private failWaitingJobs(): void {
-    const [first] = this.waiting.splice(0)
+    const first = this.waiting.splice(0).find(({ client }) => client === this.client)
     first?.client.session.rewind(first.context)
   }
 
@@ -232,6 +267,15 @@ export class Host {
   closeOutsideReader(): void {
     this.outsideReader?.close()
     this.outsideReader = undefined
+  }
+
+  /** Leaves the outside reader connected, but no longer uses it. */
+  abandonOutsideReader(): void {
+    if (this.outsideReader === undefined) return
+
+    this.readersOfOldWals.push(this.outsideReader)
+    this.outsideReader = undefined
+    this.trial.checks.count('programs that stayed connected to an old WAL')
   }
 
   /** Ends all that uses the member's files from outside its storage. */
@@ -254,6 +298,8 @@ export class Host {
     this.reads.clear()
     this.backgroundError = undefined
     this.hasLostLocks = false
+    this.hasCopiedDatabase = false
+    this.nextWriteMs = undefined
     this.isPreparing = false
   }
 }

@@ -3,16 +3,20 @@
  *
  * @module
  */
-import { closeSync, copyFileSync, existsSync, openSync, readFileSync } from 'node:fs'
+import { closeSync, copyFileSync, existsSync, openSync, readdirSync, readFileSync } from 'node:fs'
 import { renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { isError } from '../../core/index.ts'
 import { pick } from '../../simulator/index.ts'
 import { databaseName } from '../../sqlite/database-name.ts'
 import { isCorruption, nodeSqlite, withDatabase } from '../../sqlite/node-sqlite.ts'
 import { removeWal } from '../../sqlite/pages/file/open-database.ts'
 import type { Host } from './host.ts'
-import { checkData, continueRead } from './reads.ts'
+import { checkData, continueRead, invalidateSharedReader } from './reads.ts'
 import { oneIn } from './trial.ts'
+
+/** Where Linux describes each descriptor of this process, with its locks. */
+const descriptorsFolder = '/proc/self/fdinfo'
 
 /** Begins a read transaction, or ends it. In the slower way, a member relies on closing all connections of its process. */
 export function toggleOutsideReader(host: Host): void {
@@ -73,8 +77,8 @@ export function lookAfterCrash(host: Host): void {
     if (!isCorruption(error)) throw error
   }
 
-  // Only a member that writes the index can hide its WAL from such a program.
-  if (!plan.writesIndex) host.damage = 'undo'
+  // Only a member that writes the index can hide its WAL from such a program. Otherwise the undo log must be complete.
+  if (!plan.writesIndex && host.hasLostPower) host.damage = 'undo'
 }
 
 /** A process loses its locks on a file when it closes any descriptor of it, as after copying it. This damages nothing. */
@@ -86,6 +90,31 @@ export function loseLocks(host: Host): void {
   host.noteFault('has lost all locks')
   host.trial.checks.count('lost locks')
   for (const suffix of ['', '-shm']) releaseLocksOn(host.member.path + suffix)
+}
+
+/** A member that has had time to notice the loss of its locks must hold one again. */
+export function checkLocks({ member, trial, name, isBusy }: Host): void {
+  if (!trial.plan.writesIndex || isBusy || member.pages.isRunning || !existsSync(descriptorsFolder)) return
+
+  trial.clock.advance(1000)
+  member.files.verify?.()
+
+  const isLocked = hasLockOn(member.path)
+  trial.checks.demand('a member regains its locks', isLocked, () => `${name} has no lock on its database`)
+}
+
+function hasLockOn(path: string): boolean {
+  const lockLine = new RegExp(`^lock:.*:${statSync(path).ino} `, 'm')
+
+  return readdirSync(descriptorsFolder).some((descriptor) => {
+    try {
+      return lockLine.test(readFileSync(join(descriptorsFolder, descriptor), 'latin1'))
+    } catch (error) {
+      // Another thread has closed it meanwhile.
+      if (isError(error) && 'code' in error && error.code === 'ENOENT') return false
+      throw error
+    }
+  })
 }
 
 function releaseLocksOn(path: string): void {
@@ -105,21 +134,28 @@ export function loseWal(host: Host): void {
   const isQuerying = oneIn(host.trial, 2)
   if (isQuerying) checkData(host)
 
+  const accident = pick(random, [deleteWalInUse, readAlone, readAloneAndDeleteWal])
+  if (accident === deleteWalInUse) host.abandonOutsideReader()
   host.closeOutsideReader()
-  pick(random, [deleteWalInUse, readAlone, readAloneAndDeleteWal])(host, path)
+
+  accident(host, path)
   host.damage = 'wal'
   checks.count('lost WALs')
 
   if (isQuerying) checkData(host)
 }
 
-/** Copies the database file. The next call moves that copy back, as someone might do to restore it. */
+/** Moves an older copy of the database file into its place, as someone might do to restore it. */
 export function replaceDatabase(host: Host): void {
   const { member, volume, olderCopy, trial } = host
   if (!host.mayMeet('lost WALs')) return
 
-  host.olderCopy = olderCopy === undefined ? volume.read(databaseName) : undefined
+  host.olderCopy = volume.read(databaseName)
   if (olderCopy === undefined) return
+
+  // A busy member has just looked at its files.
+  if (oneIn(trial, 2)) checkData(host)
+  if (oneIn(trial, 2)) invalidateSharedReader(host)
 
   // The copy may have been made in the member's own process.
   if (oneIn(trial, 2)) loseLocks(host)
@@ -134,8 +170,8 @@ export function replaceDatabase(host: Host): void {
   host.damage = 'file'
 
   // The member may stop, but must not answer from that file.
-  trial.clock.advance(pick(trial.random, [0, 2]))
-  checkData(host)
+  trial.clock.advance(pick(trial.random, [0, 0, 2]))
+  if (oneIn(trial, 2)) checkData(host)
 }
 
 /** The locks on the WAL index still hold, so the program's last checkpoint is incomplete. */
@@ -163,7 +199,12 @@ function openAlone({ member, trial }: Host, sql: string): void {
   for (const suffix of ['', '-wal']) copyFileSync(member.path + suffix, copyPath + suffix)
 
   withDatabase(copyPath, (db) => {
-    db.exec(`PRAGMA synchronous = OFF; ${sql}`)
+    try {
+      db.exec(`PRAGMA synchronous = OFF; ${sql}`)
+    } catch (error) {
+      // The program finds no WAL, and after an incomplete checkpoint the file by itself may be malformed.
+      if (!isCorruption(error)) throw error
+    }
 
     const database = readFileSync(copyPath)
     writeFileSync(member.path, database, { flag: 'r+' })

@@ -1,3 +1,4 @@
+import { present } from '../../core/index.ts'
 import { chance, Draws, pick } from '../../simulator/index.ts'
 import { themeNames, type ThemeName } from './themes.ts'
 
@@ -9,8 +10,12 @@ export interface PagesPlan {
   /** Whether the slower way is due to the file system, and not to the operating system. */
   readonly hidesIndexWrites: boolean
   readonly steps: number
-  /** Whether most steps belong to transactions. A client then makes many of them between two restarts. */
-  readonly isBusy: boolean
+  /**
+   * - `random`: each step is drawn by itself.
+   * - `busy`: the same, but most belong to transactions. A client then makes many of them between two restarts.
+   * - `episodes`: the steps come from episodes.ts.
+   */
+  readonly kind: 'random' | 'busy' | 'episodes'
   /** Whether the members begin with the replay of statements, and switch to pages. */
   readonly beginsWithReplay: boolean
   /** Without virtual tables and deferred keys, the statements of a group share a transaction. */
@@ -47,26 +52,58 @@ export const accidents: readonly Accident[] = ['changed bytes', 'lost WALs', 'ou
 const kibibyte = 2 ** 10
 const mebibyte = 2 ** 20
 
+/** What a run is mainly about. */
+interface Subject {
+  readonly kind: PagesPlan['kind']
+  readonly hasLargeTransactions?: true
+  readonly isSlowerWay?: true
+  readonly theme?: ThemeName
+  readonly accident?: Accident
+}
+
+/** The subjects take turns, so that even a short campaign has all of them. */
+const subjects: readonly Subject[] = [
+  { kind: 'random' },
+  { kind: 'busy', theme: 'temporary objects' },
+  { kind: 'episodes', accident: 'changed bytes' },
+  { kind: 'busy', theme: 'settings' },
+  { kind: 'episodes', accident: 'lost WALs' },
+  { kind: 'busy', theme: 'definitions' },
+  { kind: 'episodes', accident: 'outside checkpoints' },
+  { kind: 'busy', theme: 'virtual tables' },
+  { kind: 'episodes', hasLargeTransactions: true },
+  { kind: 'busy', theme: 'temporary objects' },
+  { kind: 'episodes' },
+  { kind: 'busy', theme: 'failures' },
+  { kind: 'episodes', accident: 'outside checkpoints', hasLargeTransactions: true, isSlowerWay: true },
+]
+
 export function pagesPlanOf(seed: number): PagesPlan {
   const stream = new Draws(seed).for('plan')
-  const writesIndex = chance(stream, 0.75) && process.platform === 'linux'
-  const shareOnThread = pick(stream, [0, 0.2, 0.7])
-  const isBusy = chance(stream, 0.4)
-  const theme = isBusy || chance(stream, 0.4) ? pick(stream, themeNames) : undefined
-  const hasSmallCache = chance(stream, 0.3)
+  const subject = present(subjects[seed % subjects.length], 'each remainder has a subject')
+  const { kind } = subject
+  const isBusy = kind === 'busy'
+
+  const prefersIndex = subject.isSlowerWay !== true && chance(stream, kind === 'random' ? 0.6 : 0.9)
+  const writesIndex = prefersIndex && process.platform === 'linux'
+  const shareOnThread = pick(stream, kind === 'episodes' ? [0.05, 0.2] : [0, 0.2, 0.7])
+  const theme = subject.theme ?? (kind === 'random' && chance(stream, 0.3) ? pick(stream, themeNames) : undefined)
+
+  const accidentChance = kind === 'random' || subject.hasLargeTransactions ? 0.6 : 0
+  const chosenAccidents = accidents.filter((one) => one === subject.accident || chance(stream, accidentChance))
 
   // SQLite reads such a transaction's frames back, and gives them new checksums. That is a known limit.
-  const possibleAccidents = accidents.filter((accident) => !hasSmallCache || accident !== 'changed bytes')
+  const hasSmallCache = !chosenAccidents.includes('changed bytes') && chance(stream, 0.3)
 
   return {
     seed,
     writesIndex,
     hidesIndexWrites: !writesIndex && chance(stream, 0.5),
-    steps: pick(stream, [600, 1200, 2000]),
-    isBusy,
-    beginsWithReplay: chance(stream, 0.3),
-    hasPlainSchema: theme !== 'virtual tables' && chance(stream, isBusy ? 0.7 : 0.25),
-    hasLargeTransactions: !isBusy && chance(stream, 0.4),
+    steps: stepsOf(subject, writesIndex),
+    kind,
+    beginsWithReplay: chance(stream, kind === 'random' ? 0.6 : 0.15),
+    hasPlainSchema: theme !== 'virtual tables' && chance(stream, kind === 'random' ? 0.2 : 0.9),
+    hasLargeTransactions: subject.hasLargeTransactions ?? (kind === 'random' && chance(stream, 0.3)),
     hasSmallCache,
     shareOnThread: writesIndex ? shareOnThread : 0,
     limits: {
@@ -75,19 +112,32 @@ export function pagesPlanOf(seed: number): PagesPlan {
       readWalLimit: pick(stream, [256 * kibibyte, 4 * mebibyte, 1024 * mebibyte]),
       readTimeLimit: pick(stream, [500, 5000, 60_000]),
     },
-    accidents: possibleAccidents.filter(() => chance(stream, isBusy ? 0.15 : 0.5)),
+    accidents: chosenAccidents,
     theme,
-    hasRivals: chance(stream, 0.3),
-    aimsFaults: chance(stream, 0.4),
+    hasRivals: chance(stream, isBusy ? 0.5 : 0.3),
+    aimsFaults: kind === 'random' && chance(stream, 0.5),
   }
 }
+
+/** Each run takes one or two seconds of CPU time. */
+function stepsOf({ kind, accident, hasLargeTransactions }: Subject, writesIndex: boolean): number {
+  if (kind === 'busy') return 3000
+  if (kind === 'random') return 1200
+
+  // In the slower way, no step waits for a thread, and each commit opens all connections again.
+  const usualSteps = accident === 'changed bytes' ? 450 : 900
+  const steps = hasLargeTransactions && writesIndex ? 250 : usualSteps
+  return writesIndex ? steps : Math.ceil(steps / 3)
+}
+
+const kindTexts = { random: '', busy: ', mostly of transactions', episodes: ' in episodes' }
 
 export function pagesPlanText(plan: PagesPlan): string {
   const { checkpointFrames, undoLogBytes, readWalLimit, readTimeLimit } = plan.limits
 
   const parts = [plan.writesIndex ? 'pages through the WAL index' : 'pages in the slower way']
   if (plan.hidesIndexWrites) parts.push('a file system that hides writes to the index')
-  parts.push(`${plan.steps} steps${plan.isBusy ? ', mostly of transactions' : ''}`)
+  parts.push(`${plan.steps} steps${kindTexts[plan.kind]}`)
   if (plan.beginsWithReplay) parts.push('a switch from the replay')
   if (plan.hasPlainSchema) parts.push('no virtual tables')
   if (plan.hasLargeTransactions) parts.push('large transactions')

@@ -8,6 +8,7 @@ import { isPending } from '../../platform/eventual.ts'
 import { pick } from '../../simulator/index.ts'
 import { NeedsTransaction, ViewEnded } from '../../sqlite/interactive/contract.ts'
 import type { SqlContext, SqlOutcome, SqlView } from '../../sqlite/interactive/contract.ts'
+import { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PagesGuarantee } from './guarantees.ts'
 import { isLostObject, isTooLarge } from './refusals.ts'
 import type { Host } from './host.ts'
@@ -17,15 +18,34 @@ import { contextOf } from './storage-driver.ts'
 import { demandEqual, oneIn } from './trial.ts'
 
 export const readsMax = 3
+const queryAttemptsMax = 4
 
 /** The member has the data of its log index, whatever is pending or staged. */
 export function checkData(host: Host): void {
   const { index } = host.member
 
+  // A client's query may need a connection that can write.
+  const context = oneIn(host.trial, 2) ? contextOf() : undefined
+
   for (const expected of host.trial.log.stateAt(index)) {
-    const outcome = queryNow(host, expected.sql)
+    const outcome = queryNow(host, expected.sql, context)
     if (outcome !== undefined) checkOutcome(host, 'a query sees the applied state', { index, outcome, expected })
   }
+  if (context !== undefined) context.session.isClosed = true
+
+  if (oneIn(host.trial, 3)) invalidateSharedReader(host)
+}
+
+/** Another client's setting leaves a trace on the shared reader, so the next query has to open a connection. */
+export function invalidateSharedReader(host: Host): void {
+  const session = new SqlSession()
+  session.state = { ...session.state, settings: new Map([['case_sensitive_like', 'PRAGMA case_sensitive_like = 1']]) }
+
+  const sql = "SELECT 'a' LIKE 'A' AS isAlike"
+  const outcome = queryNow(host, sql, contextOf(session))
+  const expected = { sql, columns: ['isAlike'], rows: [[0n]] }
+  if (outcome !== undefined)
+    checkOutcome(host, 'a session keeps its settings and counters', { index: host.member.index, outcome, expected })
 }
 
 /** Returns undefined if the query would have to wait for a statement on a thread. */
@@ -68,7 +88,7 @@ export function beginReadTransaction(host: Host): void {
   }
   const state = [...trial.log.stateAt(member.index), setting]
   const queries = Array.from({ length: 1 + choose(trial.random, 6) }, () => someOf(host, state))
-  host.reads.add(readIn(host, view, member.index, queries))
+  host.reads.add(readIn(host, { view, index: member.index, batches: queries, isTransaction: true }))
 }
 
 /** Returns one query, or all of them. */
@@ -83,21 +103,29 @@ export function beginSlowQuery(host: Host): void {
 
   const query = pick(trial.random, trial.log.stateAt(member.index))
   const view = member.storage.state.viewIfSlow?.([{ sql: query.sql, values: [] }], contextOf())
-  if (view !== undefined) host.reads.add(readIn(host, view, member.index, [[query]]))
+  if (view === undefined) return
+
+  host.reads.add(readIn(host, { view, index: member.index, batches: [[query]], isTransaction: false }))
+}
+
+interface Read {
+  readonly view: SqlView
+  /** The log index whose data it must see. */
+  readonly index: number
+  readonly batches: readonly State[]
+  readonly isTransaction: boolean
 }
 
 /** Runs the queries of each batch one after another, and pauses between the batches. */
-export function* readIn(host: Host, view: SqlView, index: number, batches: readonly State[]): Steps {
+export function* readIn(host: Host, read: Read): Steps {
+  const { view, index, batches } = read
   const { checks, log, random } = host.trial
 
   try {
     for (const batch of batches) {
       for (const expected of batch) {
-        const query = view.query(expected.sql, [])
-        if (isPending(query)) checks.count('queries on threads')
-
-        const outcome = yield* resultOf(query)
-        if (isTemporaryViewGone(outcome)) continue
+        const outcome = yield* queryIn(host, read, expected.sql)
+        if (outcome === undefined || isTemporaryViewGone(outcome)) continue
 
         checkOutcome(host, 'a view keeps its state', { index, outcome, expected })
         if (log.stateAt(host.member.index) !== log.stateAt(index)) checks.count('queries on a view of an earlier state')
@@ -108,11 +136,35 @@ export function* readIn(host: Host, view: SqlView, index: number, batches: reado
       for (let pause = 0; pause <= pauses; pause++) yield
     }
   } catch (error) {
-    // A query of a temporary object cannot run while its client's connection is in use.
-    if (!(error instanceof ViewEnded || error instanceof NeedsTransaction)) throw error
-    if (error instanceof ViewEnded) checks.count('views that the member ended')
+    if (!(error instanceof ViewEnded)) throw error
+
+    checks.count('views that the member ended')
+    checks.demand('a view keeps its state', hasCause(host, error), () => error.message)
   }
   view.close()
+}
+
+/** The other reasons are limits and snapshots. An ordinary checkpoint must wait for a view. */
+function hasCause(host: Host, { message }: ViewEnded): boolean {
+  if (message.includes('has had to empty its WAL')) return host.hasCopiedDatabase
+  return !message.includes('another program has run a checkpoint') || host.trial.plan.accidents.length > 0
+}
+
+/** A query of a temporary object cannot run while its client's connection is in use. Returns undefined if that lasts. */
+function* queryIn({ trial }: Host, { view, isTransaction }: Read, sql: string): Steps<SqlOutcome | undefined> {
+  for (let attempts = 0; attempts < queryAttemptsMax; attempts++) {
+    try {
+      const query = view.query(sql, [])
+      if (isPending(query)) trial.checks.count('queries on threads')
+
+      return yield* resultOf(query)
+    } catch (error) {
+      // A single query gets a view only if it needs no such object.
+      if (!(error instanceof NeedsTransaction && isTransaction)) throw error
+    }
+    yield
+  }
+  return undefined
 }
 
 /** Temporary objects belong to no state, so a client may drop one during its own read transaction. */

@@ -28,6 +28,10 @@ const generalQueries = [
   'SELECT type, name, tbl_name, sql FROM sqlite_master',
   'PRAGMA user_version',
   'PRAGMA application_id',
+  // It counts as slow.
+  'SELECT max(v) FROM "twin"',
+  // Only a client's own connection knows this setting.
+  'SELECT count(*), max(counters.rowid) FROM counters, pragma_foreign_keys',
 ]
 
 /** It makes a value that is too large for a trial, so on a view it moves to a thread. */

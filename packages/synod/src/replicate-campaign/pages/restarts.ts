@@ -45,9 +45,15 @@ export function act(host: Host, action: (host: Host) => void): void {
 function demandDamage(host: Host, error: unknown): void {
   if (error instanceof Violation) throw error
 
-  const isExplained = host.damage !== undefined && error instanceof StorageFailure
+  const isExplained =
+    error instanceof StorageFailure ? host.damage !== undefined : host.hasChangedBytes && isDamagedCopy(error)
   const details = (): string => `${host.name} has failed with ${isError(error) ? error.stack : messageOf(error)}`
   host.trial.checks.demand('only a damaged member stops or needs a repair', isExplained, details)
+}
+
+/** That fails only the snapshot for which the pages were put aside. */
+function isDamagedCopy(error: unknown): boolean {
+  return messageOf(error).includes('-aside does not match its checksum')
 }
 
 /** Sometimes kills the process at one of the syncs or renames of `work`. Returns false if it did. */
@@ -93,7 +99,17 @@ export function crash(host: Host): void {
     if (host.reads.size > 0) checks.count('power failures with an open view')
     if (host.hasStagedParts) checks.count('power failures with staged parts')
   }
-  restart(host, losesPower)
+
+  if (losesPower || host.outsideReader === undefined || host.damage !== undefined) return restart(host, losesPower)
+  restartBesideReader(host)
+}
+
+/** Another program outlives the member's process, and still has its WAL open. */
+function restartBesideReader(host: Host): void {
+  host.abandonOutsideReader()
+  host.endProcess()
+  host.member.start()
+  noteStart(host)
 }
 
 /** Ends the member's process, and starts another. */
@@ -123,9 +139,14 @@ export function restart(host: Host, losesPower: boolean = oneIn(host.trial, 2)):
     return startEmpty(host)
   }
 
-  host.note(`starts at index ${member.index}`)
+  noteStart(host)
+}
+
+function noteStart(host: Host): void {
+  host.note(`starts at index ${host.member.index}`)
   checkProgress(host)
   host.isSwitching = false
+  host.hasLostPower = false
   host.isAheadOfUndoLog = false
 
   // A start checks or replaces all files but the staged parts.
@@ -135,6 +156,7 @@ export function restart(host: Host, losesPower: boolean = oneIn(host.trial, 2)):
 function losePower(host: Host): void {
   const { random, checks } = host.trial
   host.noteFault('loses power')
+  host.hasLostPower = true
   checks.count('power failures')
   if (host.isSwitching) checks.count('power failures during the switch to pages')
 

@@ -1,3 +1,4 @@
+import crypto from 'node:crypto'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -15,6 +16,7 @@ import { hideWritesToIndex } from './hidden-writes.ts'
 import { Host } from './host.ts'
 import { Log } from './log.ts'
 import type { PagesPlan } from './plan.ts'
+import { preemptMembers } from './preemption.ts'
 import { Reference } from './reference.ts'
 import { replace } from './replace.ts'
 import type { PagesTrial } from './trial.ts'
@@ -37,6 +39,7 @@ export async function runPagesPlan(
   using resources = new DisposableStack()
   const trial = await openTrial(plan, scratch, resources)
   const hosts = openHosts(trial, resources)
+  resources.defer(preemptMembers(hosts))
 
   let failure: Failure | undefined
   try {
@@ -70,6 +73,10 @@ async function openTrial(plan: PagesPlan, scratch: string, resources: Disposable
   if (!plan.writesIndex)
     resources.defer(plan.hidesIndexWrites ? hideWritesToIndex() : replace(process, { platform: 'darwin' }))
 
+  // Some files have such an ID in their names, which must be the same when a seed is repeated.
+  let ids = 0
+  resources.defer(replace(crypto, { randomUUID: () => String(++ids).padStart(8, '0') }))
+
   const clock = new Clock()
   resources.defer(() => clock.restore())
 
@@ -98,6 +105,7 @@ function openHosts(trial: PagesTrial, resources: DisposableStack): Host[] {
     mkdirSync(path)
 
     const host = new Host(name, trial, disk.addVolume(path))
+    resources.defer(() => host.readersOfOldWals.forEach((reader) => reader.close()))
     resources.defer(() => host.endProcess())
     return host
   })

@@ -17,13 +17,17 @@ export interface Script {
   readonly otherBatches?: readonly (readonly RandomStatement[])[]
 }
 
+/** A connection that has had `case_sensitive_like` cannot load this, so it is not for runs whose writers may set that. */
+const indexWithLike = "CREATE INDEX words_with_a ON words (word) WHERE word LIKE 'a%'"
+
 /** Returns the statements of the first transaction. */
-export function schemaOf(hasPlainSchema: boolean): string[] {
+export function schemaOf({ hasPlainSchema, kind }: PagesPlan): string[] {
   const schema = initialSchema.filter((sql) => !hasPlainSchema || !sql.includes('VIRTUAL'))
   return [
     ...schema,
     ...(hasPlainSchema ? [] : tablesOfThemes.virtual),
     ...tablesOfThemes.plain,
+    ...(kind === 'episodes' ? [indexWithLike] : []),
     'CREATE TABLE t (v)',
     'CREATE VIEW own_counters AS SELECT changes(), last_insert_rowid()',
     'CREATE VIEW twin_and_counters AS SELECT v, changes(), last_insert_rowid() FROM twin',
@@ -71,11 +75,31 @@ const savepoints = ['SAVEPOINT step', 'SAVEPOINT step', 'ROLLBACK TO step', 'ROL
 
 /** Copies the long values to other pages, and frees the old ones without changing them. */
 export const rebuildScript: Script = scriptOf('commit', [
-  'CREATE TABLE old_t AS SELECT * FROM t',
+  'CREATE TABLE new_t AS SELECT * FROM t',
   'DROP TABLE t',
-  'CREATE TABLE t AS SELECT * FROM old_t',
-  'DROP TABLE old_t',
+  'ALTER TABLE new_t RENAME TO t',
 ])
+
+/** Returns a write to the table `t`, whose values an accident may have changed. */
+export function scriptOfLongValues(random: RandomState): Script {
+  if (choose(random, 8) === 0) return rebuildScript
+
+  const template = pick(random, [
+    insertPages(2),
+    "UPDATE t SET v = '$N' || substr(v, 2)",
+    "UPDATE t SET v = '$N' || substr(v, 2) WHERE rowid % 3 = $N",
+    'DELETE FROM t WHERE rowid > 5 + $N',
+  ])
+  return scriptOf(pick(random, ['single', 'single', 'commit'] as const), textsOf(random, template))
+}
+
+/** It is staged in parts. Its large table is dropped again, so that the later steps stay quick. */
+export function largeScript(random: RandomState): Script {
+  const numbers = 'WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT 1100)'
+  const fill = `CREATE TABLE filler AS ${numbers} SELECT zeroblob(3000) FROM numbers`
+
+  return scriptOf('commit', [fill, 'DROP TABLE filler', ...textsOf(random, "UPDATE t SET v = '$N' || substr(v, 2)")])
+}
 
 /** Synod must refuse its commit. */
 const schemaBreakingScript = scriptOf('commit', [
@@ -84,12 +108,13 @@ const schemaBreakingScript = scriptOf('commit', [
   'PRAGMA writable_schema = OFF',
 ])
 
-function scriptOf(kind: Script['kind'], texts: readonly string[]): Script {
+export function scriptOf(kind: Script['kind'], texts: readonly string[]): Script {
   return { kind, statements: texts.map((sql) => ({ sql, values: [] })), hasForeignKeys: true }
 }
 
+/** The header of the temporary database counts as such an object. */
 export function createsTemporaryObject({ statements }: Script): boolean {
-  return statements.some(({ sql }) => sql.startsWith('CREATE TEMP'))
+  return statements.some(({ sql }) => /^(CREATE TEMP|PRAGMA temp\.\w+ =)/.test(sql))
 }
 
 export function randomScript(random: RandomState, plan: PagesPlan, session: SqlSession): Script {

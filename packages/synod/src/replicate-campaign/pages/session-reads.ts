@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { present } from '../../core/index.ts'
 import { pick } from '../../simulator/index.ts'
 import type { SqlContext } from '../../sqlite/interactive/contract.ts'
 import type { Client, Ended, Host } from './host.ts'
@@ -25,6 +26,8 @@ const counterQueries = [
 
 /** This table exists only as a temporary one. */
 const notesQuery = 'SELECT count(*), total(note) FROM notes'
+
+const longBatchLength = 20_000
 
 /** While the client has no transaction in flight, its settings and the table that a name means are certain too. */
 const idleQueries = ["SELECT 'a' LIKE 'A'", 'SELECT * FROM twin', 'SELECT * FROM twin_and_counters']
@@ -100,23 +103,32 @@ export function beginSessionRead(host: Host): void {
   const context = queryContext(host, client)
   const { state: storage } = member.storage
   const ofCounters = state.filter(({ sql }) => counterQueries.includes(sql))
-  const single = pick(trial.random, [...ofCounters, ...ofUnhiddenTable(host, client)])
+  const single = ofUnhiddenTable(host, client).find(() => oneIn(trial, 2)) ?? pick(trial.random, ofCounters)
   const isTransaction = oneIn(trial, 2)
 
-  const view = isTransaction ? storage.beginRead?.(context) : storage.viewIfSlow?.([{ ...single, values: [] }], context)
+  // The member takes no time to plan a long batch. Only one of its queries is run here.
+  const isLongBatch = client.session.temporaryObjects.some(({ name }) => name === 'notes') && oneIn(trial, 8)
+  const lone = isLongBatch ? present(state.at(-1), 'the state ends with the notes') : single
+  const statements = Array.from({ length: isLongBatch ? longBatchLength : 1 }, () => ({ sql: lone.sql, values: [] }))
+
+  const view = isTransaction ? storage.beginRead?.(context) : storage.viewIfSlow?.(statements, context)
   if (view === undefined) return
 
   // Opening the view may have undone the draft.
   if (appliedStateOf(host, client) === undefined) return view.close()
 
   const batch = [...ofCounters, ...throughTemporaryView(host, client)]
-  host.reads.add(readIn(host, view, member.index, isTransaction ? [batch, batch, batch] : [[single]]))
+  const batches = isTransaction ? [batch, batch, batch] : [[lone]]
+  host.reads.add(readIn(host, { view, index: member.index, batches, isTransaction }))
   trial.checks.count('views of a client that writes')
 }
 
 /** A single query of the main table `twin` must not see a temporary one that its client creates later. */
-function ofUnhiddenTable({ member, trial }: Host, { hasUsedTemporaryObjects }: Client): State {
-  return hasUsedTemporaryObjects ? [] : trial.log.stateAt(member.index).filter(({ sql }) => sql.includes('FROM "twin"'))
+function ofUnhiddenTable({ member, trial }: Host, { hasUsedTemporaryObjects, session }: Client): State {
+  // A setting may change the names of its columns.
+  if (hasUsedTemporaryObjects || !session.isPlain) return []
+
+  return trial.log.stateAt(member.index).filter(({ sql }) => sql.includes('FROM "twin"'))
 }
 
 /** The temporary view `seen_counters` shows a main table, so it must show the state of a read transaction. */
@@ -128,12 +140,12 @@ function throughTemporaryView({ member, trial }: Host, { session }: Client): Obs
 }
 
 /**
- * Returns undefined if the draft does not know all of the client's transactions that are not applied. It keeps no record
- * of one that was rolled back, and may have lost track of one that is in the log.
+ * Returns undefined if the draft does not know all of the client's transactions that are in the log, but not applied. It
+ * keeps no record of one that was rolled back, and may have lost track of others.
  */
-function appliedStateOf({ member, attempts }: Host, { states }: Client): State | undefined {
+function appliedStateOf({ member }: Host, { states }: Client): State | undefined {
   const isPendingCommit = ({ run, isRolledBack }: Ended): boolean => !isRolledBack && member.pending.includes(run)
-  const unapplied = [...states.filter(({ index }) => index > member.index), ...attempts]
+  const unapplied = states.filter(({ index }) => index > member.index)
   const isKnown = unapplied.every(({ ended }) => ended === undefined || isPendingCommit(ended))
   if (!isKnown || member.hasLostDraft) return undefined
 
@@ -142,6 +154,7 @@ function appliedStateOf({ member, attempts }: Host, { states }: Client): State |
 
 /** As the real client does, it names the first transaction that the query must not see. */
 function queryContext({ attempts, waiting }: Host, { session }: Client): SqlContext {
-  const transaction = (attempts[0]?.job ?? waiting[0])?.context
+  const jobs = [...attempts.map(({ job }) => job), ...waiting]
+  const transaction = jobs.find(({ client }) => client.session === session)?.context
   return { ...contextOf(session), next: transaction === undefined ? {} : { transaction } }
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { present, type Logger, type SnapshotSource } from '../../core/index.ts'
@@ -59,6 +59,9 @@ export class StorageDriver {
 
   /** Opens the storage from its files alone. `version` applies if there are none. */
   start(version: number = libsqlVersions.pages): void {
+    // A member does this before it opens its storage.
+    for (const name of readdirSync(this.directory)) if (name.endsWith('-aside')) rmSync(join(this.directory, name))
+
     this.opened = this.parts.open()
     this.opened.reset(version)
 
@@ -236,10 +239,10 @@ export class StorageDriver {
   install(chunks: readonly Uint8Array[], index: number): void {
     const sink = this.storage.install(libsqlVersions.pages, { index, records: recordsAt(index) })
     for (const chunk of chunks) sink.write(chunk)
-    sink.finish()
 
+    this.discard()
+    sink.finish()
     this.index = index
-    this.forgetDraft()
   }
 }
 

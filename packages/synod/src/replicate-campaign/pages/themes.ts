@@ -51,11 +51,13 @@ const usesOfTemporaryObjects = [
   'INSERT INTO notes (note) VALUES ($N)',
   'INSERT INTO links (parent) VALUES (-1 - $N)',
   'INSERT INTO counters SELECT count(*), max(note) FROM notes',
+  storeCounters,
   "INSERT INTO owners (name) VALUES ('name$N')",
   "UPDATE twin SET v = substr(v, 1, 4) || '$N'",
   "UPDATE twin SET v = substr(v, 1, 4) || '$N'",
   'DROP TABLE notes',
   'DROP TABLE twin',
+  ['DROP TABLE twin', storeCounters, storeCounters],
   "CREATE TABLE main.twin AS SELECT 'main' AS v",
 ]
 
@@ -66,6 +68,8 @@ const definitions = [
   'DROP TABLE s$N',
   'INSERT INTO s$N (b) VALUES ($N)',
   'INSERT INTO s$N (b) VALUES ($N)',
+  `CREATE VIEW long AS SELECT length('${'a'.repeat(70_000)}')`,
+  'DROP VIEW long',
   'ALTER TABLE words ALTER COLUMN word TO word TEXT COLLATE NOCASE',
   'ALTER TABLE words ALTER COLUMN word TO word TEXT',
   "INSERT INTO words VALUES (substr('abc', $N + 1, 1)), (substr('ABC', $N + 1, 1))",
@@ -91,6 +95,8 @@ const settings = [
   'PRAGMA query_only = ON',
   'PRAGMA query_only = OFF',
   'PRAGMA query_only = OFF',
+  'PRAGMA temp.user_version = 1$N',
+  ['PRAGMA writable_schema = ON', 'DELETE FROM sqlite_master WHERE 0', 'PRAGMA writable_schema = OFF'],
   'PRAGMA case_sensitive_like = $N oops',
   'PRAGMA query_only = ON oops',
   ['PRAGMA defer_foreign_keys = ON', 'INSERT INTO uses VALUES (9)', 'DELETE FROM uses WHERE tag = 9 + $N'],
@@ -106,6 +112,8 @@ const settings = [
 /** A member neither caches such a text, nor prepares it by itself. */
 const longComment = `/* ${'-'.repeat(100_000)} */`
 
+const writeThatMayFail = "INSERT INTO prices SELECT json(iif(count(*) % 2, '{', '1')) FROM prices RETURNING cents"
+
 /** Many of these fail after they have changed a row. Synod must refuse those in the second half. */
 const failures = [
   ...writesToTags,
@@ -115,9 +123,11 @@ const failures = [
   'INSERT OR FAIL INTO tags (tag) VALUES ($N + 3), ($N)',
   'INSERT OR ROLLBACK INTO tags (tag) VALUES ($N)',
   'INSERT INTO prices VALUES ($N), ($N), ($N), ($N) RETURNING cents, cents',
+  'UPDATE prices SET cents = $N RETURNING cents',
   `INSERT INTO prices VALUES ${longComment} ($N)`,
   'DELETE FROM prices WHERE cents <> $N',
   "SELECT json(iif(count(*) % 2, '{', '[]')) FROM prices",
+  [writeThatMayFail, 'INSERT INTO prices VALUES ($N)', writeThatMayFail],
   'PRAGMA case_sensitive_like = $N',
   'ALTER TABLE tags ALTER COLUMN tag TO tag TEXT COLLATE NOCASE',
   'ALTER TABLE tags ALTER COLUMN tag TO tag TEXT',
@@ -146,6 +156,7 @@ const virtualTables = [
   'PRAGMA integrity_check(posts)',
   "INSERT INTO g0 VALUES ('word$N')",
   'SELECT optimize(g0) FROM g0 LIMIT 1',
+  ['SELECT optimize(g0) FROM g0 LIMIT 1', storeCounters],
   storeCounters,
 ]
 
@@ -153,7 +164,7 @@ export const themes: Readonly<Record<ThemeName, Theme>> = {
   'temporary objects': { setup: temporaryObjects, templates: usesOfTemporaryObjects },
   definitions: { templates: definitions },
   // Plain SQLite's `total_changes()` would count the imitation of ALTER COLUMN.
-  settings: { templates: settings, isExclusive: true },
+  settings: { setup: ['PRAGMA temp.user_version'], templates: settings, isExclusive: true },
   failures: { templates: failures },
   'virtual tables': { templates: virtualTables },
 }

@@ -6,23 +6,19 @@
 import { andThen, inSequence, type Eventual } from '../../platform/eventual.ts'
 import { chance } from '../../simulator/index.ts'
 import { SqlError, type GroupedWrite, type SqlOutcome } from '../../sqlite/interactive/contract.ts'
-import { fixedLimit } from '../../sqlite/interactive/result-size.ts'
-import { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
 import { maybeChangeCommit, maybeChangeEntry } from './changed-bytes.ts'
-import type { Attempt, Client, Ended, Host, Job, Batch } from './host.ts'
+import type { Attempt, Ended, Host, Job, Batch } from './host.ts'
+import { newClient, newJob } from './jobs.ts'
+import { checkReadOnly } from './read-only.ts'
 import { checkData } from './reads.ts'
 import { observe, runScriptIn, type Observed } from './reference.ts'
 import { isLostObject, isTooLarge } from './refusals.ts'
-import { createsTemporaryObject, firstScript, randomScript, rebuildScript } from './scripts.ts'
-import { sessionStateOf } from './session-reads.ts'
+import { beginSessionRead, sessionStateOf } from './session-reads.ts'
 import type { RandomStatement } from './statements.ts'
 import { resultOf, type Steps } from './steps.ts'
-import { contextOf, type Entry } from './storage-driver.ts'
+import type { Entry } from './storage-driver.ts'
 import { demandEqual, oneIn } from './trial.ts'
-
-/** Two values exceed it. */
-const smallResultBytes = 60
 
 /** Begins a transaction, or continues the open one. */
 export function work(host: Host): void {
@@ -32,7 +28,18 @@ export function work(host: Host): void {
 
   const last = host.attempts.at(-1)
   if (last !== undefined && last.ended === undefined) return advance(host, last)
-  if (member.pages.canBeginChange) begin(host, host.waiting.shift() ?? newJob(host))
+
+  // A client never creates its lost objects again, so it would have little left to do.
+  const isIdle = host.attempts.length + host.waiting.length + member.pending.length === 0
+  const hasLostObjects = (host.client?.session.lostObjects.length ?? 0) > 0
+  if (isIdle && hasLostObjects && oneIn(host.trial, 4)) host.dropClient()
+
+  // A new client may begin with a read, which must then not see what its first transaction does.
+  if (host.client === undefined) {
+    host.client = newClient(host)
+    if (host.prescription === undefined) return beginSessionRead(host)
+  }
+  if (member.pages.canBeginChange) begin(host, host.waiting.shift() ?? newJob(host, host.client))
 }
 
 /** SQLite's reads are not checked, so any changed byte may reach the result of a small write. That is a known limit. */
@@ -40,38 +47,10 @@ export function mayWrite(host: Host): boolean {
   return host.damage !== 'byte'
 }
 
-function newJob(host: Host): Job {
-  const { trial } = host
-  const isNewClient = host.client === undefined
-  host.client ??= newClient(host)
-  const { client } = host
-  const { session } = client
-
-  // A changed value is soon overwritten or found, so a rebuild would rarely meet it by chance.
-  const rebuilds = host.damage === 'value' && oneIn(trial, 3)
-  const setup = isNewClient ? firstScript(trial.plan) : undefined
-  const script = rebuilds ? rebuildScript : (setup ?? randomScript(trial.random, trial.plan, session))
-  client.hasUsedTemporaryObjects ||= createsTemporaryObject(script)
-
-  // The results of a remote client have a limit, and are therefore read in another way. A script returns none.
-  const bytesMax = oneIn(trial, 8) && script.kind !== 'script' ? smallResultBytes : 2 ** 30
-  session.resultLimit = oneIn(trial, 2) ? fixedLimit(bytesMax) : undefined
-
-  const isAutocommit = script.kind !== 'commit' && script.kind !== 'rollback'
-  const context = { session, hasForeignKeys: script.hasForeignKeys, isAutocommit }
-  const otherBatches = (script.otherBatches ?? []).map((statements) => ({ statements, context: contextOf() }))
-  return { client, script, context, otherBatches }
-}
-
-function newClient({ trial }: Host): Client {
-  const reference = trial.reference.connect()
-  const states = [{ index: trial.log.firstIndex, state: sessionStateOf({ reference }) }]
-  return { session: new SqlSession(), reference, states, hasUsedTemporaryObjects: false }
-}
-
 function begin(host: Host, job: Job): void {
   const { plan, random, checks } = host.trial
-  const mayBeSlow = chance(random, plan.shareOnThread)
+  const needsThread = host.nextWriteMs !== undefined || job.client.session.isReadOnly
+  const mayBeSlow = needsThread || chance(random, plan.shareOnThread)
   if (mayBeSlow) checks.count('transactions on a thread')
 
   const change = host.member.begin(mayBeSlow)
@@ -241,6 +220,14 @@ export function send(host: Host): void {
   const stagedParts = log.stagedParts(run)
   if (stagedParts < parts) return log.add(member.partOf(run, stagedParts))
 
+  checkReadOnly(trial, client, attempt.ended)
+
+  // Plain SQLite has no such session, and its statement has had no effect.
+  if (client.session.isReadOnly) {
+    host.attempts.shift()
+    return log.add(run)
+  }
+
   const expected = runScriptIn(client.reference, script)
   for (const batch of script.otherBatches ?? []) expected.push(...trial.reference.runBatch(batch))
 
@@ -260,6 +247,12 @@ export function send(host: Host): void {
   checks.count('transactions of a damaged member that were committed')
   host.note(`commits at index ${log.entries.length}, although it is damaged`)
   log.suspectRuns.add(run)
+}
+
+/** Replicates all that the member has ready, so that its client may be idle. */
+export function drain(host: Host): void {
+  for (let left = host.attempts.length; left > 0; left--) send(host)
+  catchUp(host, Infinity)
 }
 
 /** Applies up to `count` entries of the log. */

@@ -73,6 +73,7 @@ export class VolatileDisk {
 
   private rename(from: string, to: string): void {
     const volume = this.volumes.find(({ path }) => path === dirname(to))
+    volume?.beforeRename?.()
     volume?.countCall()
     volume?.noteListing()
 

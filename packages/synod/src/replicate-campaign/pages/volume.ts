@@ -33,6 +33,7 @@ export class Volume {
   readonly syncs: ((error?: Error) => void)[] = []
   /** The descriptors of the process's open `FileHandle`s. */
   readonly handles: Set<number> = new Set()
+  beforeRename: (() => void) | undefined
   private readonly inode: number
   private readonly files = new Map<number, KnownFile>()
   /** The durable listing, and those that the directory has had since. */
