@@ -1,4 +1,4 @@
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import * as current from '../../packages/synod/src/api/index.ts'
 import { formatVersions, present, type Codec, type Reader } from '../../packages/synod/src/core/index.ts'
 import { defaultMemberOptions } from '../../packages/synod/src/member/base/options.ts'
@@ -25,9 +25,13 @@ const field = 0xf1e1d
 const nextOptions = await importNext<{ defaultMemberOptions: object }>('src/member/base/options.ts')
 const usualSegments = { segmentBytes: defaultMemberOptions.segmentBytes }
 const smallSegments = { segmentBytes: 256 * 1024 }
-Object.assign(defaultMemberOptions, smallSegments)
-Object.assign(nextOptions.defaultMemberOptions, smallSegments)
-afterAll(() => void Object.assign(defaultMemberOptions, usualSegments))
+
+// If its tag is filtered out, this file is still loaded, but no hook runs. Later files share the defaults.
+beforeAll(() => {
+  Object.assign(defaultMemberOptions, smallSegments)
+  Object.assign(nextOptions.defaultMemberOptions, smallSegments)
+  return () => void Object.assign(defaultMemberOptions, usualSegments)
+})
 
 /**
  * Patches an engine's codec in the next release, so that it appends the field to each record and message. Returns a set
