@@ -439,6 +439,23 @@ test('in the slower way, a commit with which SQLite has started the WAL over doe
   expect(() => maker.propose("UPDATE t SET v = 'lost'")).toThrow('restart this member')
 })
 
+test("in the slower way, a query does not see a pending commit that another program's checkpoint has copied", async () => {
+  forbidWritingIndex()
+  const { maker, write } = pairWithWal()
+  write('CREATE TABLE other (v)')
+  maker.idle()
+  await maker.whenReady()
+  write("UPDATE t SET v = 'applied'")
+  maker.propose("INSERT INTO other VALUES ('pending')")
+  copyDirectory(maker)
+
+  const viewer = await startViewer(maker, 'PRAGMA wal_checkpoint(PASSIVE)')
+  onTestFinished(async () => viewer.kill())
+
+  // The member cannot undo that commit, because the checkpoint has overwritten the earlier page.
+  expect(() => maker.select('SELECT v FROM other')).toThrow('does not match its checksum')
+})
+
 describe("after a reader has obstructed the member's checkpoint, another program's checkpoint", () => {
   /** Returns the function that ends the reader, which then runs that checkpoint. */
   async function obstructCheckpoint({ maker, write }: PagePair): Promise<() => Promise<void>> {

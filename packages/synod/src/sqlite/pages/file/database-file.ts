@@ -236,7 +236,12 @@ export class DatabaseFile {
   }
 
   private canShowEarlier(header: IndexHeader): boolean {
-    return this.writesIndex && framesIn(header) >= this.files.shownFramesMin
+    return this.writesIndex && !this.isBehindCheckpoint(header)
+  }
+
+  /** Whether the database file may have later pages than this commit, so that a read there would return those. */
+  isBehindCheckpoint(header: IndexHeader): boolean {
+    return framesIn(header) < this.files.shownFramesMin
   }
 
   /**

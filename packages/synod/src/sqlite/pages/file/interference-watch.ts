@@ -60,22 +60,29 @@ export class InterferenceWatch {
 
     const { writesIndex, header, opened } = this.files
     const { index } = opened
-    const change = writesIndex ? index.changeSince(header) : this.changeOfRebuiltIndex
+    const change = writesIndex ? index.changeSince(header) : this.changeOfUnmarkedIndex
     if (change === 'none') return
     if (change === 'reset') return this.moveToNewWal('another program has reset its index')
 
-    // If a reader has obstructed the last checkpoint, the guard lets other programs copy the frames up to its own.
+    // If a reader has obstructed the last checkpoint, the guard lets other programs copy the frames up to its own. Without
+    // `writesIndex`, they may also have copied later ones, because the loss of the locks goes unnoticed.
     this.interferences++
     index.watchCheckpoints()
     this.files.shownFramesMin = framesIn(index.readHeader())
     this.checkFilesOrReopen()
   }
 
-  /** Without `writesIndex`, another program's rebuild finds all frames, except those that `hideFromRecovery` has cut off. */
-  private get changeOfRebuiltIndex(): IndexChange {
-    const shown = this.files.opened.index.readHeader(this.files.header)
+  /**
+   * Without `writesIndex`, the index has no mark that would show a reset. But another program's rebuild finds all frames,
+   * except those that `hideFromRecovery` has cut off.
+   */
+  private get changeOfUnmarkedIndex(): IndexChange {
+    const { index } = this.files.opened
+    const shown = index.readHeader(this.files.header)
     const lacksFrames = framesIn(shown) < this.files.frames && !this.isCheckpointing
-    return lacksFrames ? 'reset' : 'none'
+    if (lacksFrames) return 'reset'
+
+    return index.hasNewCheckpoint ? 'checkpoint' : 'none'
   }
 
   /** Like `checkIndexOrReopen`, but also notices what has not done harm yet. Call it periodically. */

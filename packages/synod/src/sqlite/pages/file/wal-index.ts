@@ -117,7 +117,7 @@ export class WalIndex {
     writeAt(this.file, new Uint8Array(Int32Array.of(mark).buffer), 4 * stateWord.mark)
   }
 
-  /** Lets `changeSince` notice the checkpoints that follow. */
+  /** Lets `hasNewCheckpoint` notice the checkpoints that follow. */
   watchCheckpoints(): void {
     readAt(this.file, this.state, 0)
     this.watched = this.stateWords.slice()
@@ -138,8 +138,19 @@ export class WalIndex {
     // A checkpoint that empties the WAL gives it another salt.
     if (framesIn(header) > 0 && words[field.salt] !== header[field.salt]) return 'reset'
 
+    return this.hasNewCheckpoint ? 'checkpoint' : 'none'
+  }
+
+  /**
+   * Whether a checkpoint may have begun since `watchCheckpoints`, as of the last `readHeader` or `changeSince`. A rebuild
+   * of the index counts too, because it erases the record of an earlier checkpoint.
+   */
+  get hasNewCheckpoint(): boolean {
+    const { stateWords: words, watched } = this
+    if (watched === undefined) return false
+
     const { copied, attempted } = stateWord
-    return words[copied] === watched[copied] && words[attempted] === watched[attempted] ? 'none' : 'checkpoint'
+    return words[copied] !== watched[copied] || words[attempted] !== watched[attempted]
   }
 
   /** How many frames checkpoints have copied into the database file, as of the last `readHeader` or `changeSince`. */

@@ -39,10 +39,12 @@ export class Readers {
     this.pending = pending
   }
 
-  /** Without `writesIndex`, an earlier commit is out of reach once its connection was closed. */
+  /** Without `writesIndex`, an earlier commit is out of reach once its connection was closed, or a checkpoint has passed it. */
   canSee(header: IndexHeader): boolean {
     const { file } = this
-    return file.canShow(header) || (!file.writesIndex && this.readerAt(header) !== undefined)
+    if (file.canShow(header)) return true
+
+    return !file.writesIndex && !file.isBehindCheckpoint(header) && this.readerAt(header) !== undefined
   }
 
   private readerAt(header: IndexHeader): SqlConnection | undefined {
