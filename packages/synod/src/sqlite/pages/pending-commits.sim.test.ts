@@ -219,6 +219,50 @@ test("a view shows the counters of its client's connection", () => {
   expect(maker.select('SELECT * FROM counters', contextOf(session))).toEqual([[2n, 8n]])
 })
 
+test.each([
+  { undone: 'a DROP that is rolled back', statements: ['SAVEPOINT step', 'DROP TABLE t', 'ROLLBACK TO step'] },
+  {
+    undone: 'a CREATE that is rolled back',
+    statements: ['SAVEPOINT step', 'CREATE TEMP TABLE t (v)', 'ROLLBACK TO step'],
+  },
+  { undone: 'a CREATE that fails', statements: ['CREATE TEMP TABLE t AS SELECT * FROM missing'] },
+])(
+  'a lost temporary table stays lost after $undone, so that no write reaches the table that it has hidden',
+  ({ statements }) => {
+    const { maker, session } = withLostTable()
+    const change = maker.begin()
+    const execute = (sql: string): unknown => maker.enter(() => change.execute(sql, [], contextOf(session)))
+    for (const sql of statements) execute(sql)
+
+    const outcome = execute('DELETE FROM t')
+
+    expect(outcome).toMatchObject({ type: 'failure', message: expect.stringContaining('t is lost') })
+  },
+)
+
+test.each([
+  { done: 'dropped before the savepoint', statements: ['DROP TABLE t', 'SAVEPOINT step', 'ROLLBACK TO step'] },
+  {
+    done: 'created before the inner savepoint',
+    statements: ['SAVEPOINT outside', 'CREATE TEMP TABLE t (v)', 'SAVEPOINT inside', 'ROLLBACK TO inside'],
+  },
+])('a rollback to a savepoint does not lose a table again that was $done', ({ statements }) => {
+  const { maker, session } = withLostTable()
+
+  maker.propose(statements, contextOf(session))
+
+  expect(session.lostObjects).toEqual([])
+})
+
+/** The session has lost a temporary table that has hidden the table `t`. */
+function withLostTable(): { maker: PagePair['maker']; session: SqlSession } {
+  const { maker } = new PagePair()
+  const session = new SqlSession()
+  maker.propose('CREATE TEMP TABLE t (v)', contextOf(session))
+  maker.discard()
+  return { maker, session }
+}
+
 test('a statement fails if it would have fired a lost trigger through another trigger', () => {
   const { maker, write } = new PagePair()
   const session = new SqlSession()

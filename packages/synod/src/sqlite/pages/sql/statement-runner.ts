@@ -45,6 +45,8 @@ export class StatementRunner {
   earlierTemporaryObjects: readonly TemporaryObject[] | undefined
   /** Undoing a statement that has dropped or created one of these makes it lost again. */
   private readonly earlierLostObjects: readonly TemporaryObject[]
+  /** Those that were still lost at the transaction's first SAVEPOINT. */
+  private lostAtSavepoint: readonly TemporaryObject[] | undefined
   /** The session that has begun the transaction. The connection may serve another one by the time of an undo. */
   private readonly session: SqlSession
   private readonly parts: RunnerParts
@@ -65,13 +67,12 @@ export class StatementRunner {
     if (statement.pragma !== undefined) checkPragma(writer, statement.pragma)
     if (asksDataVersion(statement)) return settingOf('data_version', this.parts.dataVersion())
 
-    if (session.lostObjects.length > 0) {
-      checkNamesNoLostObject(session, statement)
+    const { lostObjects } = session
+    if (statement.verb === 'SAVEPOINT') this.lostAtSavepoint ??= lostObjects
 
-      // SQLite would drop the table of the same name that the temporary one has hidden.
-      const isDropped = forgetLostTarget(session, statement) && statement.verb === 'DROP'
-      this.hasDroppedLostObject ||= isDropped
-      if (isDropped) return noResult
+    if (lostObjects.length > 0) {
+      checkNamesNoLostObject(session, statement)
+      if (forgetLostTarget(session, statement)) return this.dropOrCreateLost(statement, values, lostObjects)
     }
 
     const isGuarded =
@@ -85,6 +86,29 @@ export class StatementRunner {
 
     if (statement.columnChange === undefined) return this.runInSqlite(statement, values, session.resultLimit)
     return alterColumn(statement.columnChange, { writer, extensions: this.parts.extensions, run: this.runStep })
+  }
+
+  /** The statement's object is among `lostObjects`, and stays lost if the statement fails. */
+  private dropOrCreateLost(
+    statement: Statement,
+    values: SqlArguments,
+    lostObjects: readonly TemporaryObject[],
+  ): Eventual<SqlResult> {
+    const { session } = this.writer
+
+    // SQLite would drop the table of the same name that the temporary one has hidden.
+    if (statement.verb === 'DROP') {
+      this.hasDroppedLostObject = true
+      return noResult
+    }
+
+    return orElse(
+      () => this.runInSqlite(statement, values, session.resultLimit),
+      (error) => {
+        addLostObjects(session, lostObjects)
+        throw error
+      },
+    )
   }
 
   /** Runs one of the statements that make up an ALTER COLUMN, or that precede a DROP TABLE. No caller gets its rows. */
@@ -111,8 +135,18 @@ export class StatementRunner {
 
       if (statement.pragma !== undefined) this.notePragma(statement, statement.pragma)
       this.noteEffects(statement)
+      if (statement.verb === 'ROLLBACK') this.noteRollbackToSavepoint()
       return result
     })
+  }
+
+  /** With nested savepoints, this may count an object as lost although its DROP stays. The client then drops it again. */
+  private noteRollbackToSavepoint(): void {
+    const { session } = this.writer
+    const existing = new Set(session.temporaryObjects.map(({ name }) => name))
+    const lostAgain = (this.lostAtSavepoint ?? []).filter(({ name }) => !existing.has(name))
+
+    addLostObjects(session, lostAgain)
   }
 
   private readonly checkEffects = ({ writtenTables, optimizes }: Effects): void => {
