@@ -7,14 +7,21 @@ import { readdirSync } from 'node:fs'
 import { choose } from '../../core/index.ts'
 import { pick, within } from '../../simulator/index.ts'
 import { databaseName } from '../../sqlite/database-name.ts'
+import { frameBytes, frameHeaderBytes } from '../../sqlite/pages/file/frame-writer.ts'
+import { addToChecksum } from '../../sqlite/pages/file/wal-index.ts'
 import type { Host } from './host.ts'
 import type { Entry } from './storage-driver.ts'
 import { oneIn } from './trial.ts'
 
 const walName = `${databaseName}-wal`
-const commitsPerChange = 40
-const runsPerChange = 100
+/** Where a frame's header has its checksum. */
+const checksumOffset = 16
+const commitsPerChange = 30
+const runsPerChange = 70
+/** A run begins with its flags, the size of the database and its checksum. */
+const runHeaderBytes = 9
 const recentWalBytes = 64 * 1024
+const longValueBytes = 3000
 /** Only the long values in the table `t` contain these. */
 const runsOfLetters = ['x', 'y', 'z'].map((letter) => letter.repeat(64))
 
@@ -28,11 +35,34 @@ export function maybeChangeCommit(host: Host, start: number): void {
   if (!oneIn(trial, isLarge ? 3 : commitsPerChange)) return
 
   const bytes = host.volume.read(walName)
-  const position = usedByteFrom(bytes, within(trial.random, start, bytes.length - 1))
-  changeByte(host, walName, bytes, position)
+  const isWriteLost = bytes.length - start >= 2 * frameBytes && oneIn(trial, 3)
+
+  if (isWriteLost) replaceLastFrame(host, bytes)
+  else changeByte(host, walName, bytes, usedByteFrom(bytes, within(trial.random, start, bytes.length - 1)))
 
   host.damage = 'byte'
   trial.checks.count('bytes that changed in a commit before it was proposed')
+}
+
+/**
+ * If the disk loses a write, the WAL may keep the frame of a transaction that was rolled back. Its page differs, but its
+ * checksum can be valid.
+ */
+function replaceLastFrame(host: Host, wal: Buffer): void {
+  const start = wal.length - frameBytes
+  const frame = Buffer.from(Uint8Array.from(wal.subarray(start)).buffer)
+  frame.writeUInt8(frame.readUInt8(frameBytes - 1) ^ 2, frameBytes - 1)
+
+  // A frame's checksum continues that of the one before. It covers the first two words of its header, and its page.
+  const earlier = start - frameBytes + checksumOffset
+  const sum = Int32Array.of(wal.readInt32BE(earlier), wal.readInt32BE(earlier + 4))
+  const words = new Int32Array(frame.buffer)
+  addToChecksum(sum, words, 0, 2)
+  addToChecksum(sum, words, frameHeaderBytes / 4, words.length)
+  sum.forEach((word, at) => frame.writeInt32BE(word, checksumOffset + 4 * at))
+
+  host.volume.writerOf(walName)(frame, start)
+  host.noteFault('has an earlier frame in place of the last one of its commit')
 }
 
 /** Sometimes returns another member's run with a byte that has changed in this member's memory. */
@@ -42,7 +72,7 @@ export function maybeChangeEntry(host: Host, entry: Entry): Entry | undefined {
   if (!host.mayMeet('changed bytes') || !oneIn(trial, runsPerChange)) return undefined
 
   const bytes = Buffer.from(entry.pages.bytes)
-  const position = choose(trial.random, bytes.length)
+  const position = choose(trial.random, pick(trial.random, [runHeaderBytes, bytes.length]))
   bytes.writeUInt8(bytes.readUInt8(position) ^ 2, position)
 
   host.noteFault(`has a changed byte in the run at index ${member.index + 1}, at ${position}`)
@@ -77,6 +107,23 @@ export function changeValue(host: Host): void {
   for (let left = pick(host.trial.random, [1, 2, 6]); left > 0; left--) changeLetter(host)
 }
 
+/** Changes a letter in each long value of one file. The other file may still have intact copies of its pages. */
+export function changeAllValues(host: Host): void {
+  if (!host.mayMeet('changed bytes')) return
+
+  const name = host.walBytes > 0 ? pick(host.trial.random, [databaseName, databaseName, walName]) : databaseName
+  const bytes = host.volume.read(name)
+  const write = host.volume.writerOf(name)
+
+  for (const run of runsOfLetters) {
+    for (let start = bytes.indexOf(run); start >= 0; start = bytes.indexOf(run, start + longValueBytes)) {
+      write(Uint8Array.of(bytes.readUInt8(start) ^ 2), start + 32)
+      host.damage = 'value'
+    }
+  }
+  if (host.damage === 'value') host.noteFault(`has a changed letter in each long value of ${name}`)
+}
+
 function changeLetter(host: Host): void {
   const { random, checks } = host.trial
   const name = host.walBytes > 0 ? pick(random, [databaseName, walName, walName]) : databaseName
@@ -100,6 +147,6 @@ function usedByteFrom(bytes: Buffer, start: number): number {
 }
 
 function changeByte(host: Host, name: string, bytes: Buffer, position: number): void {
-  host.volume.writeByte(name, position, bytes.readUInt8(position) ^ 2)
+  host.volume.writerOf(name)(Uint8Array.of(bytes.readUInt8(position) ^ 2), position)
   host.noteFault(`has a changed byte in ${name}, at ${position}`)
 }

@@ -5,7 +5,6 @@ import type { LibsqlStorage } from '../../libsql/storage.ts'
 import { silent } from '../../replicate/options.ts'
 import type { SqlContext, SqlOutcome } from '../../sqlite/interactive/contract.ts'
 import type { SqlSession } from '../../sqlite/interactive/session.ts'
-import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import { isLocalError } from '../../sqlite/node-sqlite.ts'
 import type { PageChange } from '../../sqlite/pages/page-change.ts'
 import { reopenedFailure } from '../../sqlite/pages/sql/failures.ts'
@@ -13,6 +12,7 @@ import { simulatedThreads, type SimulatedThread, type StatementTiming } from '..
 import { WatchedPaths } from '../watched-paths.ts'
 import type { Accident } from './plan.ts'
 import type { Observed, State } from './reference.ts'
+import { isDiskFull } from './refusals.ts'
 import { createsTemporaryObject, type Script } from './scripts.ts'
 import type { RandomStatement } from './statements.ts'
 import type { Steps } from './steps.ts'
@@ -78,7 +78,7 @@ export type Damage = 'value' | 'byte' | 'wal' | 'file' | 'undo'
 /** What an episode wants of a member's next job. */
 export interface Prescription {
   readonly script: Script
-  /** If it is set, the job runs on a thread, and its first write takes this long. */
+  /** If it is set, the job runs on a thread, and its last statement takes this long. */
   readonly milliseconds?: number
 }
 
@@ -128,8 +128,10 @@ export class Host {
   olderCopy: Buffer | undefined
   snapshot: OutgoingSnapshot | undefined
   prescription: Prescription | undefined
-  /** The duration of the next write on a thread, if it is prescribed. */
-  nextWriteMs: number | undefined
+  /** A statement whose duration on a thread is prescribed, until it begins. */
+  slowWrite: { readonly sql: string; readonly milliseconds: number } | undefined
+  /** The last change that was undone before its job had ended. That job does not know yet. */
+  givenUpChange: PageChange | undefined
   private readonly threads: SimulatedThread[] = []
 
   constructor(name: string, trial: PagesTrial, volume: Volume) {
@@ -154,15 +156,16 @@ export class Host {
     })
 
     const warn = (message: string): void => this.warned(message)
-    return openStorage(this.volume.path, { ...silent, warn, error: warn }, { ...plan.limits, startThread, paths })
+    const options = { ...plan.limits, startThread, paths, sharesTrial: true }
+    return openStorage(this.volume.path, { ...silent, warn, error: warn }, options)
   }
 
   /** A few statements take so long that the member copies its database to get rid of them. */
   private drawTiming(sql: string): StatementTiming {
-    const { trial, nextWriteMs } = this
-    if (nextWriteMs !== undefined && !isReadOnly(sql)) {
-      this.nextWriteMs = undefined
-      return { milliseconds: nextWriteMs, runsFirst: oneIn(trial, 3) }
+    const { trial, slowWrite } = this
+    if (slowWrite?.sql === sql) {
+      this.slowWrite = undefined
+      return { milliseconds: slowWrite.milliseconds, runsFirst: oneIn(trial, 3) }
     }
 
     // The other kinds of run would spend most of their steps waiting.
@@ -176,6 +179,7 @@ export class Host {
       this.hasCopiedDatabase = true
       this.trial.checks.count('copies that left a statement behind')
     }
+    if (message.includes('cannot take them again')) this.trial.checks.count('moves to a new WAL that had to wait')
     this.note(`warns: ${message}`)
 
     // Such a repair succeeds, and would hide its cause.
@@ -231,6 +235,7 @@ export class Host {
   /** Whether a statement has failed with an error that an accident of this member explains. */
   isDueToAccident(outcome: SqlOutcome): boolean {
     if (outcome.type !== 'failure') return false
+    if (isDiskFull(outcome)) return this.volume.isFull
     if (this.damage === undefined) return this.hasLostLocks && outcome.message === reopenedFailure.message
 
     return isLocalError(Object.assign(new Error(outcome.message), { errcode: outcome.code }))
@@ -243,6 +248,7 @@ export class Host {
     const attempts = this.attempts.splice(0)
     if (attempts.length > 0) this.trial.checks.count('transactions that were undone')
 
+    this.givenUpChange = attempts.find(({ ended }) => ended === undefined)?.change ?? this.givenUpChange
     this.waiting.unshift(...attempts.map(({ job }) => job))
 
     // A temporary object whose creation was undone counts as lost, but plain SQLite has never had it.
@@ -253,7 +259,7 @@ export class Host {
     if (attempts.some(({ change }) => !change.isRepeatable)) this.failWaitingJobs()
   }
 
-  private failWaitingJobs(): void {
+  failWaitingJobs(): void {
     const first = this.waiting.splice(0).find(({ client }) => client === this.client)
     first?.client.session.rewind(first.context)
   }
@@ -292,14 +298,19 @@ export class Host {
     this.member.crash()
     this.releaseFiles()
     this.volume.endProcess()
+    this.forgetStorage()
+  }
 
+  /** Called when the storage is closed, with all its clients. */
+  forgetStorage(): void {
     this.attempts = []
     this.dropClient()
     this.reads.clear()
     this.backgroundError = undefined
     this.hasLostLocks = false
     this.hasCopiedDatabase = false
-    this.nextWriteMs = undefined
+    this.slowWrite = undefined
+    this.givenUpChange = undefined
     this.isPreparing = false
   }
 }

@@ -3,13 +3,21 @@
  *
  * @module
  */
+import { present } from '../../core/index.ts'
 import { pick } from '../../simulator/index.ts'
 import { fixedLimit, ResultRefused, type ResultLimit } from '../../sqlite/interactive/result-size.ts'
 import { SqlSession } from '../../sqlite/interactive/session.ts'
 import { busyCode } from '../../sqlite/pages/file/other-connections.ts'
 import type { Client, Host, Job } from './host.ts'
 import { readOnlyScript } from './read-only.ts'
-import { createsTemporaryObject, firstScript, randomScript, rebuildScript, scriptOf } from './scripts.ts'
+import {
+  createsTemporaryObject,
+  firstScript,
+  migrationScript,
+  randomScript,
+  rebuildScript,
+  scriptOf,
+} from './scripts.ts'
 import { sessionStateOf } from './session-reads.ts'
 import { contextOf } from './storage-driver.ts'
 import { oneIn, type PagesTrial } from './trial.ts'
@@ -17,27 +25,32 @@ import { oneIn, type PagesTrial } from './trial.ts'
 /** Two values exceed it. */
 const smallResultBytes = 60
 const jobsPerReadOnlyOne = 30
+const jobsPerMigration = 60
 const jobsPerOtherClientsOne = 8
 
 export function newJob(host: Host, client: Client): Job {
   const { trial, prescription } = host
   const { session } = client
   if (prescription === undefined && oneIn(trial, jobsPerReadOnlyOne)) return newReadOnlyJob(host)
+  if (prescription === undefined && oneIn(trial, jobsPerMigration)) return newMigration(host)
   if (prescription === undefined && oneIn(trial, jobsPerOtherClientsOne)) return newJobOfOtherClient(host)
 
   host.prescription = undefined
-  host.nextWriteMs = prescription?.milliseconds
 
   // A changed value is soon overwritten or found, so a rebuild would rarely meet it by chance.
-  const rebuilds = host.damage === 'value' && oneIn(trial, 2)
+  const rebuilds = host.damage === 'value' && prescription === undefined && oneIn(trial, 2)
   const given = prescription?.script ?? (client.hasJobs ? undefined : firstScript(trial.plan))
   const script = rebuilds ? rebuildScript : (given ?? randomScript(trial.random, trial.plan, session))
+
+  const { milliseconds } = prescription ?? {}
+  const { sql } = present(script.statements.at(-1), 'a script has a statement')
+  host.slowWrite = milliseconds === undefined ? undefined : { sql, milliseconds }
 
   client.hasJobs = true
   client.hasUsedTemporaryObjects ||= createsTemporaryObject(script)
 
   // The results of a remote client have a limit, and are therefore read in another way. A script returns none.
-  const returnsWrittenRows = script.statements.some(({ sql }) => sql.includes('RETURNING'))
+  const returnsWrittenRows = script.statements.some((statement) => statement.sql.includes('RETURNING'))
   const isSmall = oneIn(trial, returnsWrittenRows ? 2 : 16) && script.kind !== 'script'
   const ampleLimit = oneIn(trial, 2) ? fixedLimit(2 ** 30) : undefined
   session.resultLimit = isSmall ? smallLimit(trial) : ampleLimit
@@ -75,6 +88,14 @@ function newReadOnlyJob(host: Host): Job {
 
   const context = contextOf(client.session, true)
   return { client, script: readOnlyScript(host.trial.random), context, otherBatches: [] }
+}
+
+/** As at the URL, its client must be kept from a rebuild that deletes other tables' rows. */
+function newMigration(host: Host): Job {
+  const client = newClient(host)
+  client.session.rebuildGuard = 'always'
+
+  return { client, script: migrationScript(host.trial.random), context: contextOf(client.session), otherBatches: [] }
 }
 
 export function newClient({ trial }: Host): Client {

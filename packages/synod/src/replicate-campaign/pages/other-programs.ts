@@ -3,20 +3,18 @@
  *
  * @module
  */
-import { closeSync, copyFileSync, existsSync, openSync, readdirSync, readFileSync } from 'node:fs'
+import { copyFileSync, existsSync, readFileSync } from 'node:fs'
 import { renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { isError } from '../../core/index.ts'
 import { pick } from '../../simulator/index.ts'
 import { databaseName } from '../../sqlite/database-name.ts'
 import { isCorruption, nodeSqlite, withDatabase } from '../../sqlite/node-sqlite.ts'
 import { removeWal } from '../../sqlite/pages/file/open-database.ts'
 import type { Host } from './host.ts'
+import { overwriteIndex } from './hidden-writes.ts'
+import { loseLocks, releaseLocksOn } from './locks.ts'
 import { checkData, continueRead, invalidateSharedReader } from './reads.ts'
 import { oneIn } from './trial.ts'
-
-/** Where Linux describes each descriptor of this process, with its locks. */
-const descriptorsFolder = '/proc/self/fdinfo'
 
 /** Begins a read transaction, or ends it. In the slower way, a member relies on closing all connections of its process. */
 export function toggleOutsideReader(host: Host): void {
@@ -58,7 +56,10 @@ export function runOutsideCheckpoint(host: Host): void {
 function checkpoint(path: string, mode: string): number {
   return withDatabase(path, (db) => {
     // The member runs on this thread, so waiting for its locks would not help.
-    db.exec('PRAGMA busy_timeout = 0; PRAGMA synchronous = OFF')
+    db.exec('PRAGMA busy_timeout = 0')
+
+    // A commit that is about to be undone may have broken the schema.
+    db.exec('PRAGMA writable_schema = ON; PRAGMA synchronous = OFF')
     return Number(db.prepare(`PRAGMA wal_checkpoint(${mode})`).get()?.['checkpointed'])
   })
 }
@@ -81,68 +82,61 @@ export function lookAfterCrash(host: Host): void {
   if (!plan.writesIndex && host.hasLostPower) host.damage = 'undo'
 }
 
-/** A process loses its locks on a file when it closes any descriptor of it, as after copying it. This damages nothing. */
-export function loseLocks(host: Host): void {
-  if (!host.mayMeet('lost WALs')) return
-
-  host.closeOutsideReader()
-  host.hasLostLocks = true
-  host.noteFault('has lost all locks')
-  host.trial.checks.count('lost locks')
-  for (const suffix of ['', '-shm']) releaseLocksOn(host.member.path + suffix)
-}
-
-/** A member that has had time to notice the loss of its locks must hold one again. */
-export function checkLocks({ member, trial, name, isBusy }: Host): void {
-  if (!trial.plan.writesIndex || isBusy || member.pages.isRunning || !existsSync(descriptorsFolder)) return
-
-  trial.clock.advance(1000)
-  member.files.verify?.()
-
-  const isLocked = hasLockOn(member.path)
-  trial.checks.demand('a member regains its locks', isLocked, () => `${name} has no lock on its database`)
-}
-
-function hasLockOn(path: string): boolean {
-  const lockLine = new RegExp(`^lock:.*:${statSync(path).ino} `, 'm')
-
-  return readdirSync(descriptorsFolder).some((descriptor) => {
-    try {
-      return lockLine.test(readFileSync(join(descriptorsFolder, descriptor), 'latin1'))
-    } catch (error) {
-      // Another thread has closed it meanwhile.
-      if (isError(error) && 'code' in error && error.code === 'ENOENT') return false
-      throw error
-    }
-  })
-}
-
-function releaseLocksOn(path: string): void {
-  closeSync(openSync(path, 'r'))
-}
-
 /**
  * After a member has lost its locks, the next program that reads the database believes that it is alone. SQLite keeps
  * track of the connections within one process, so such a program has to be imitated.
  */
 export function loseWal(host: Host): void {
-  const { path } = host.member
-  const { random, checks } = host.trial
   if (!host.mayMeet('lost WALs')) return
 
   // A busy member has just looked at its locks, and does not look again before its next query.
   const isQuerying = oneIn(host.trial, 2)
   if (isQuerying) checkData(host)
 
-  const accident = pick(random, [deleteWalInUse, readAlone, readAloneAndDeleteWal])
-  if (accident === deleteWalInUse) host.abandonOutsideReader()
+  meetProgram(host, [deleteWalInUse, readAlone, checkpointAlone, readAloneAndDeleteWal])
+  if (isQuerying) checkData(host)
+}
+
+/** Like `loseWal`, but the program stays connected. The files then keep their names, and only the index shows it. */
+export function loseWalUnderProgram(host: Host): void {
+  if (host.mayMeet('lost WALs')) meetProgram(host, [readAlone, checkpointAlone])
+}
+
+function meetProgram(host: Host, programs: readonly ((host: Host, path: string) => void)[]): void {
+  const program = pick(host.trial.random, programs)
+  if (program === deleteWalInUse) host.abandonOutsideReader()
   host.closeOutsideReader()
 
-  accident(host, path)
+  program(host, host.member.path)
   host.damage = 'wal'
-  checks.count('lost WALs')
+  host.trial.checks.count('lost WALs')
+}
 
-  if (isQuerying) checkData(host)
+/**
+ * A program that is closing believes that it is alone if the member has lost its locks. Its checkpoint then does not
+ * exclude the member's own. This connects such a program, and returns a function that lets it write outdated pages.
+ */
+export function beginLateCheckpoint(host: Host): () => void {
+  const { member, volume, trial } = host
+  const program = new (nodeSqlite().DatabaseSync)(member.path, { readOnly: true })
+  program.exec('PRAGMA schema_version')
+
+  const pages = volume.read(databaseName)
+  const writeDatabase = volume.writerOf(databaseName)
+
+  loseLocks(host)
+  host.outsideReader = program
+
+  return () => {
+    // While the WAL has frames, those hide the pages. A restart has ended the program.
+    const isTooLate = host.outsideReader === program && host.walBytes === 0
+    if (host.outsideReader === program) host.abandonOutsideReader()
+    if (!isTooLate) return
+
+    host.noteFault("has another program's checkpoint end after its own")
+    trial.checks.count('checkpoints of another program that ended late')
+    writeDatabase(pages, 0)
+  }
 }
 
 /** Moves an older copy of the database file into its place, as someone might do to restore it. */
@@ -187,6 +181,11 @@ function readAlone(host: Host): void {
   openAlone(host, 'PRAGMA schema_version')
 }
 
+function checkpointAlone(host: Host): void {
+  host.noteFault('has lost all locks, and another program runs a checkpoint and stays connected')
+  openAlone(host, 'PRAGMA schema_version; PRAGMA wal_checkpoint')
+}
+
 function readAloneAndDeleteWal(host: Host, path: string): void {
   host.noteFault('has lost all locks, and another program runs a checkpoint and deletes the WAL')
   openAlone(host, 'PRAGMA schema_version; PRAGMA wal_checkpoint')
@@ -213,7 +212,7 @@ function openAlone({ member, trial }: Host, sql: string): void {
     // The index keeps its length. A shorter one could end the whole simulation with SIGBUS.
     const index = Buffer.alloc(statSync(`${member.path}-shm`).size)
     readFileSync(`${copyPath}-shm`).copy(index)
-    writeFileSync(`${member.path}-shm`, index, { flag: 'r+' })
+    overwriteIndex(member.path, index)
   })
   rmSync(copyPath)
 }

@@ -55,6 +55,8 @@ const mebibyte = 2 ** 20
 /** What a run is mainly about. */
 interface Subject {
   readonly kind: PagesPlan['kind']
+  /** The number of steps, chosen to take about two seconds of CPU time. */
+  readonly steps: number
   readonly hasLargeTransactions?: true
   readonly isSlowerWay?: true
   readonly theme?: ThemeName
@@ -63,19 +65,21 @@ interface Subject {
 
 /** The subjects take turns, so that even a short campaign has all of them. */
 const subjects: readonly Subject[] = [
-  { kind: 'random' },
-  { kind: 'busy', theme: 'temporary objects' },
-  { kind: 'episodes', accident: 'changed bytes' },
-  { kind: 'busy', theme: 'settings' },
-  { kind: 'episodes', accident: 'lost WALs' },
-  { kind: 'busy', theme: 'definitions' },
-  { kind: 'episodes', accident: 'outside checkpoints' },
-  { kind: 'busy', theme: 'virtual tables' },
-  { kind: 'episodes', hasLargeTransactions: true },
-  { kind: 'busy', theme: 'temporary objects' },
-  { kind: 'episodes' },
-  { kind: 'busy', theme: 'failures' },
-  { kind: 'episodes', accident: 'outside checkpoints', hasLargeTransactions: true, isSlowerWay: true },
+  { kind: 'random', steps: 1200 },
+  { kind: 'busy', steps: 3000, theme: 'temporary objects' },
+  { kind: 'episodes', steps: 450, accident: 'changed bytes' },
+  { kind: 'busy', steps: 3000, theme: 'settings' },
+  { kind: 'episodes', steps: 800, accident: 'lost WALs' },
+  { kind: 'busy', steps: 3000, theme: 'definitions' },
+  { kind: 'episodes', steps: 550, accident: 'outside checkpoints' },
+  { kind: 'busy', steps: 3000, theme: 'virtual tables' },
+  { kind: 'episodes', steps: 250, hasLargeTransactions: true },
+  { kind: 'busy', steps: 3000, theme: 'temporary objects' },
+  { kind: 'episodes', steps: 1800 },
+  { kind: 'busy', steps: 3000, theme: 'failures' },
+  { kind: 'episodes', steps: 300, accident: 'outside checkpoints', hasLargeTransactions: true, isSlowerWay: true },
+  { kind: 'episodes', steps: 3000, theme: 'temporary objects' },
+  { kind: 'episodes', steps: 280, accident: 'lost WALs', isSlowerWay: true },
 ]
 
 export function pagesPlanOf(seed: number): PagesPlan {
@@ -84,9 +88,10 @@ export function pagesPlanOf(seed: number): PagesPlan {
   const { kind } = subject
   const isBusy = kind === 'busy'
 
-  const prefersIndex = subject.isSlowerWay !== true && chance(stream, kind === 'random' ? 0.6 : 0.9)
+  const indexChance = { random: 0.6, busy: 0.9, episodes: 1 }[kind]
+  const prefersIndex = subject.isSlowerWay !== true && chance(stream, indexChance)
   const writesIndex = prefersIndex && process.platform === 'linux'
-  const shareOnThread = pick(stream, kind === 'episodes' ? [0.05, 0.2] : [0, 0.2, 0.7])
+  const shareOnThread = pick(stream, { episodes: [0.05, 0.2], busy: [0.1, 0.25, 0.5], random: [0, 0.2, 0.7] }[kind])
   const theme = subject.theme ?? (kind === 'random' && chance(stream, 0.3) ? pick(stream, themeNames) : undefined)
 
   const accidentChance = kind === 'random' || subject.hasLargeTransactions ? 0.6 : 0
@@ -119,15 +124,10 @@ export function pagesPlanOf(seed: number): PagesPlan {
   }
 }
 
-/** Each run takes one or two seconds of CPU time. */
-function stepsOf({ kind, accident, hasLargeTransactions }: Subject, writesIndex: boolean): number {
-  if (kind === 'busy') return 3000
-  if (kind === 'random') return 1200
-
-  // In the slower way, no step waits for a thread, and each commit opens all connections again.
-  const usualSteps = accident === 'changed bytes' ? 450 : 900
-  const steps = hasLargeTransactions && writesIndex ? 250 : usualSteps
-  return writesIndex ? steps : Math.ceil(steps / 3)
+/** In the slower way, no step waits for a thread, and each commit opens all connections again. */
+function stepsOf({ kind, steps, isSlowerWay }: Subject, writesIndex: boolean): number {
+  const isSlowerThanUsual = kind === 'episodes' && !writesIndex && isSlowerWay !== true
+  return isSlowerThanUsual ? Math.ceil(steps / 3) : steps
 }
 
 const kindTexts = { random: '', busy: ', mostly of transactions', episodes: ' in episodes' }

@@ -5,15 +5,14 @@ import { oneIn } from './trial.ts'
 
 /**
  * A real thread does not wait until its member has ended a step. So a simulated one may finish in the middle of that,
- * just before the member runs SQL of its own or renames a file. Returns a function that ends this.
+ * just before the member runs SQL of its own or renames or removes a file. Returns a function that ends this.
  */
 export function preemptMembers(hosts: readonly Host[]): () => void {
-  // Renames are rare, and decide which files a thread's connection has when it closes.
-  for (const host of hosts) host.volume.beforeRename = () => host.hurryThreads()
+  // Names change rarely, and decide which files a thread's connection has when it closes.
+  for (const host of hosts) host.volume.beforeNameChange = () => host.hurryThreads()
 
   const { prototype } = nodeSqlite().DatabaseSync
-  // oxlint-disable-next-line typescript/unbound-method -- It is called with its connection below.
-  const { exec } = prototype
+  const exec = Reflect.get(prototype, 'exec')
 
   return replace(prototype, {
     exec(this: typeof prototype, sql: string): void {

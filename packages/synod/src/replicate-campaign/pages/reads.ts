@@ -12,7 +12,7 @@ import { SqlSession } from '../../sqlite/interactive/session.ts'
 import type { PagesGuarantee } from './guarantees.ts'
 import { isLostObject, isTooLarge } from './refusals.ts'
 import type { Host } from './host.ts'
-import { observe, type Observed, type State } from './reference.ts'
+import { longValuesQuery, observe, type Observed, type State } from './reference.ts'
 import { resultOf, type Steps } from './steps.ts'
 import { contextOf } from './storage-driver.ts'
 import { demandEqual, oneIn } from './trial.ts'
@@ -101,7 +101,11 @@ export function beginSlowQuery(host: Host): void {
   const { member, trial } = host
   if (host.reads.size >= readsMax) return
 
-  const query = pick(trial.random, trial.log.stateAt(member.index))
+  // Episodes change only the long values.
+  const state = trial.log.stateAt(member.index)
+  const ofLongValues = state.find(({ sql }) => sql === longValuesQuery && trial.plan.kind === 'episodes')
+  const query = ofLongValues ?? pick(trial.random, state)
+
   const view = member.storage.state.viewIfSlow?.([{ sql: query.sql, values: [] }], contextOf())
   if (view === undefined) return
 

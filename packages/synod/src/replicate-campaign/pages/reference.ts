@@ -28,6 +28,8 @@ const generalQueries = [
   'SELECT type, name, tbl_name, sql FROM sqlite_master',
   'PRAGMA user_version',
   'PRAGMA application_id',
+  // It counts as short.
+  'SELECT * FROM counters WHERE rowid = (SELECT max(rowid) FROM counters)',
   // It counts as slow.
   'SELECT max(v) FROM "twin"',
   // Only a client's own connection knows this setting.
@@ -37,11 +39,13 @@ const generalQueries = [
 /** It makes a value that is too large for a trial, so on a view it moves to a thread. */
 const largeValueQuery = `SELECT '${'m'.repeat(2 ** 16)}' || rowid > '' AS isPresent FROM t LIMIT 1`
 
+const shortValueQuery = 'SELECT substr(v, 1, 5) FROM t WHERE rowid = 1'
+
 const tablesQuery = `SELECT name, wr FROM pragma_table_list
   WHERE schema = 'main' AND type IN ('table', 'virtual') AND name <> 'sqlite_schema' ORDER BY name`
 
 /** A value in `t` is long, but repeats one letter from its fifth byte on. So a short summary covers all of its bytes. */
-const longValuesQuery =
+export const longValuesQuery: string =
   "SELECT group_concat(rowid || ' ' || substr(b, 1, 5) || length(b) || (substr(b, 5, length(b) - 5) = substr(b, 6))) " +
   'FROM (SELECT rowid, CAST(v AS BLOB) AS b FROM t)'
 
@@ -83,6 +87,15 @@ export class Reference {
     })
   }
 
+  /** Whether the statement's bytecode, with that of its defaults and triggers, has the modifier `localtime`. */
+  usesTimeZone(sql: string): boolean {
+    return withDatabase(this.path, (db) => {
+      const table = /INTO (\w+)/.exec(sql)?.[1] ?? ''
+      const exists = selectIn(db, `PRAGMA table_info(${table})`).length > 0
+      return exists && selectIn(db, `EXPLAIN ${sql}`).flat().includes('localtime')
+    })
+  }
+
   get state(): State {
     const version = selectIn(this.reader, 'PRAGMA data_version')[0]?.[0]
     if (this.newest === undefined || this.newest.version !== version) this.newest = { version, state: this.readState() }
@@ -97,7 +110,7 @@ export class Reference {
       const columns = lacksRowid === 1n ? '*' : 'rowid, *'
       return name === 't' ? longValuesQuery : `SELECT ${columns} FROM ${identifier(String(name))} ORDER BY 1`
     })
-    if (tableQueries.includes(longValuesQuery)) tableQueries.push(largeValueQuery)
+    if (tableQueries.includes(longValuesQuery)) tableQueries.push(largeValueQuery, shortValueQuery)
 
     return [...generalQueries, ...tableQueries].map((sql) => executeIn(reader, { sql, values: [] }))
   }

@@ -6,6 +6,7 @@
 import { choose, isError, messageOf } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import { syncDirectory } from '../../runtime/index.ts'
+import { pick } from '../../simulator/index.ts'
 import { databaseName } from '../../sqlite/database-name.ts'
 import { Violation } from '../guarantees.ts'
 import type { Host } from './host.ts'
@@ -32,13 +33,28 @@ export function sync(host: Host): void {
 export function act(host: Host, action: (host: Host) => void): void {
   try {
     if (host.backgroundError !== undefined) throw host.backgroundError
-    action(host)
+    if (!host.volume.hasDeadProcess) action(host)
   } catch (error) {
-    demandDamage(host, error)
-    host.trial.checks.count('damaged members that stopped')
-    host.note(`stops: ${messageOf(error)}`)
-    restart(host)
+    // Nobody sees what a dead process does.
+    if (!host.volume.hasDeadProcess) return stopFor(host, error)
   }
+  if (!host.volume.hasDeadProcess) return
+
+  host.noteFault('crashes at a sync or a rename')
+  host.trial.checks.count('crashes within other work')
+  restart(host)
+}
+
+function stopFor(host: Host, error: unknown): void {
+  demandDamage(host, error)
+  host.trial.checks.count('damaged members that stopped')
+  host.note(`stops: ${messageOf(error)}`)
+  restart(host)
+}
+
+/** Lets the process die at one of its next syncs or renames, as in the middle of a move to other files. */
+export function scheduleDeath({ volume, trial }: Host): void {
+  volume.callsLeft = pick(trial.random, [0, 0, 1, 2])
 }
 
 /** Throws unless damage to the member's own files explains why it cannot go on. */
@@ -64,14 +80,13 @@ export function survives(host: Host, work: () => void, diesOneIn = 3): boolean {
   try {
     work()
   } catch (error) {
-    const hasDied = volume.callsLeft < 0
-    if (!hasDied) {
+    if (!volume.hasDeadProcess) {
       volume.callsLeft = Infinity
       throw error
     }
   }
 
-  const isAlive = volume.callsLeft >= 0
+  const isAlive = !volume.hasDeadProcess
   volume.callsLeft = Infinity
   if (!isAlive) trial.checks.count('crashes within a start, a stop, a switch or an installation')
   return isAlive
@@ -84,6 +99,23 @@ export function stop(host: Host): void {
   if (oneIn(host.trial, 2)) host.releaseFiles()
   survives(host, () => host.member.stop())
   restart(host)
+}
+
+/** The process lives on, so the syncs and the statements of the old storage end while the new one runs. */
+export function reopen(host: Host): void {
+  if (host.damage !== undefined) return stop(host)
+
+  host.noteFault('is closed, and opened again by its process')
+  host.trial.checks.count('storages that their process opened again')
+  host.closings++
+  host.releaseFiles()
+
+  host.member.stop()
+  if (host.volume.hasDeadProcess) return
+
+  host.forgetStorage()
+  host.member.start()
+  noteStart(host)
 }
 
 export function crash(host: Host): void {

@@ -14,7 +14,9 @@ import { startMembers } from './first-state.ts'
 import type { PagesCoverageGoal, PagesGuarantee } from './guarantees.ts'
 import { hideWritesToIndex } from './hidden-writes.ts'
 import { Host } from './host.ts'
+import { showOutsideLocks } from './locks.ts'
 import { Log } from './log.ts'
+import { imitateQueryProcesses } from './operator-queries.ts'
 import type { PagesPlan } from './plan.ts'
 import { preemptMembers } from './preemption.ts'
 import { Reference } from './reference.ts'
@@ -40,13 +42,15 @@ export async function runPagesPlan(
   const trial = await openTrial(plan, scratch, resources)
   const hosts = openHosts(trial, resources)
   resources.defer(preemptMembers(hosts))
+  resources.defer(showOutsideLocks(hosts))
+  resources.defer(imitateQueryProcesses(hosts))
 
   let failure: Failure | undefined
   try {
     startMembers(trial, hosts)
 
     const world = new World(trial, hosts)
-    for (let step = 0; step < plan.steps; step++) {
+    for (let step = 0; step < plan.steps || world.isInEpisode; step++) {
       await world.step()
       beat?.()
     }

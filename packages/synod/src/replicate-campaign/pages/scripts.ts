@@ -80,6 +80,48 @@ export const rebuildScript: Script = scriptOf('commit', [
   'ALTER TABLE new_t RENAME TO t',
 ])
 
+/** A large table is rebuilt with few of its rows, but with each in which an accident has changed a letter. */
+export const shrinkingScript: Script = scriptOf('commit', [
+  'CREATE TABLE new_t AS SELECT * FROM t WHERE rowid < 5 OR substr(v, 5, length(v) - 5) <> substr(v, 6)',
+  'DROP TABLE t',
+  'ALTER TABLE new_t RENAME TO t',
+])
+
+/** Drops a parent table beside one with the same columns. Synod must refuse that only if the other is a copy. */
+export function migrationScript(random: RandomState): Script {
+  const { parent, other, values } = pick(random, [
+    { parent: 'copied', other: 'copied_new', values: "(1, 'converted')" },
+    { parent: 'copied', other: 'successor', values: "(1, 'first')" },
+    { parent: 'parents', other: 'similar', values: "(1, 'other')" },
+    { parent: 'parents', other: 'similar', values: "(1, 'first'), (2, 'second')" },
+  ])
+
+  return scriptOf('rollback', [
+    `CREATE TABLE ${parent} (id INTEGER PRIMARY KEY, name)`,
+    `CREATE TABLE children (parent REFERENCES ${parent} ON DELETE ${pick(random, ['CASCADE', 'SET NULL'])})`,
+    `CREATE TABLE ${other} (id INTEGER PRIMARY KEY, name)`,
+    `INSERT INTO ${parent} VALUES (1, 'first')`,
+    'INSERT INTO children VALUES (1)',
+    `INSERT INTO ${other} VALUES ${values}`,
+    `DROP TABLE ${parent}`,
+    'SELECT * FROM children',
+  ])
+}
+
+/** Returns a transaction that uses a client's temporary objects, and ends with a write that changes its last rowid. */
+export function scriptOfTemporaryObjects(random: RandomState): Script {
+  const first = pick<Template>(random, [
+    ['SAVEPOINT step', 'DROP TABLE twin', 'ROLLBACK TO step'],
+    'DROP TABLE twin',
+    'DROP TABLE notes',
+    "INSERT INTO owners (name) VALUES ('with a trigger')",
+    'SELECT * FROM twin_and_counters',
+    'INSERT INTO notes (note) VALUES (1)',
+    storeCounters,
+  ])
+  return scriptOf('commit', [...textsOf(random, first), "INSERT INTO words VALUES ('last')"])
+}
+
 /** Returns a write to the table `t`, whose values an accident may have changed. */
 export function scriptOfLongValues(random: RandomState): Script {
   if (choose(random, 8) === 0) return rebuildScript
@@ -124,12 +166,21 @@ export function randomScript(random: RandomState, plan: PagesPlan, session: SqlS
     objects.some(({ name }) => /^CREATE (?:TEMP \w+ |TABLE main\.)(\w+)/.exec(sql)?.[1] === name)
 
   for (;;) {
-    const script = anyScript(random, plan)
+    const script = withArguments(random, anyScript(random, plan))
     if (script.statements.some(createsAgain)) continue
 
     const isShared = script.kind === 'group' && session.isPlain && choose(random, 2) === 0
     return isShared ? { ...script, otherBatches: [randomBatch(random), randomBatch(random)] } : script
   }
+}
+
+/** The same text then fails or succeeds, depending on its argument. */
+function withArguments(random: RandomState, script: Script): Script {
+  const withArgument = (statement: RandomStatement): RandomStatement => {
+    const lacksArgument = statement.sql.includes('?') && statement.values.length === 0
+    return lacksArgument ? { ...statement, values: [pick(random, ['{', '1', 2n])] } : statement
+  }
+  return { ...script, statements: script.statements.map(withArgument) }
 }
 
 function randomBatch(random: RandomState): RandomStatement[] {
@@ -179,7 +230,7 @@ function isWrite(template: Template): boolean {
 }
 
 function mayBeInScript(template: Template): boolean {
-  if (typeof template !== 'string' || template === 'VACUUM') return false
+  if (typeof template !== 'string' || template === 'VACUUM' || template.startsWith('PRAGMA defer')) return false
 
   // A script's statements share a commit, at which a full-text table writes its index, and so sets `changes()`.
   return !/^(INSERT INTO|DELETE FROM) (posts|g0)\b/.test(template)

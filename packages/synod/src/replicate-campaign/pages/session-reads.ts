@@ -6,7 +6,7 @@
  */
 import { present } from '../../core/index.ts'
 import { pick } from '../../simulator/index.ts'
-import type { SqlContext } from '../../sqlite/interactive/contract.ts'
+import type { SqlContext, SqlOutcome } from '../../sqlite/interactive/contract.ts'
 import type { Client, Ended, Host } from './host.ts'
 import { checkOutcome, queryNow, readIn, readsMax } from './reads.ts'
 import { executeIn, type Observed, type State } from './reference.ts'
@@ -45,8 +45,13 @@ export function checkSession(host: Host): void {
   const isCurrent = isIdle && member.index >= trial.log.lastRunIndex
   const certain = isCurrent ? idleQueries.map((sql) => executeIn(client.reference, { sql, values: [] })) : []
 
+  // A query that waits among transactions runs inside the draft. Without pending commits, it sees the same there.
+  const isDraftEmpty = member.pending.length + host.attempts.length === 0 && !member.hasLostDraft
+  const isInDraft = isDraftEmpty && member.pages.canBeginChange && oneIn(trial, 3)
+
   for (const expected of [...(appliedStateOf(host, client) ?? []), ...certain]) {
-    const outcome = queryNow(host, expected.sql, queryContext(host, client))
+    const query = (): SqlOutcome | undefined => queryNow(host, expected.sql, queryContext(host, client))
+    const outcome = isInDraft && !member.hasLostDraft ? member.enter(query) : query()
 
     // As a transaction, the query would run behind its client's later writes.
     const mayWait = member.pages.isRunning || !counterQueries.includes(expected.sql)
@@ -62,6 +67,24 @@ export function checkSession(host: Host): void {
   }
 
   if (isIdle) checkDataVersion(host, client)
+}
+
+/** Any query ends `defer_foreign_keys`. In plain SQLite, one follows each transaction, so the client needs one too. */
+export function endDeferral(host: Host, { session }: Client): void {
+  const { member } = host
+  if (!session.state.settings.has('defer_foreign_keys')) return
+
+  // A query whose result is refused has no effect.
+  session.resultLimit = undefined
+
+  const sql = 'PRAGMA defer_foreign_keys'
+  const query = (text: string): SqlOutcome | undefined => member.enter(() => queryNow(host, text, contextOf(session)))
+  query('SELECT count(*) FROM prices')
+  const outcome = query(sql)
+
+  const expected = { sql, columns: ['defer_foreign_keys'], rows: [[0n]] }
+  if (outcome !== undefined)
+    checkOutcome(host, 'a session keeps its settings and counters', { index: member.index, outcome, expected })
 }
 
 /** `PRAGMA data_version` must change if another client has committed, and otherwise stay as it is. */

@@ -4,7 +4,7 @@
  * @module
  */
 
-/** One statement, or several that run in a row inside a transaction. `$N` stands for a small number. */
+/** One statement, or several that run in a row inside a transaction. `$N` stands for a small number, and `?` gets a random argument. */
 export type Template = string | readonly string[]
 
 interface Theme {
@@ -50,11 +50,15 @@ const usesOfTemporaryObjects = [
   'INSERT INTO notes (note) VALUES ($N)',
   'INSERT INTO notes (note) VALUES ($N)',
   'INSERT INTO links (parent) VALUES (-1 - $N)',
+  'INSERT INTO links (parent) VALUES (-1 - $N)',
+  'PRAGMA case_sensitive_like = $N',
   'INSERT INTO counters SELECT count(*), max(note) FROM notes',
   storeCounters,
   "INSERT INTO owners (name) VALUES ('name$N')",
   "UPDATE twin SET v = substr(v, 1, 4) || '$N'",
   "UPDATE twin SET v = substr(v, 1, 4) || '$N'",
+  'SELECT * FROM twin_and_counters',
+  'SELECT * FROM twin_and_counters',
   'DROP TABLE notes',
   'DROP TABLE twin',
   ['DROP TABLE twin', storeCounters, storeCounters],
@@ -65,6 +69,9 @@ const usesOfTemporaryObjects = [
 const definitions = [
   'CREATE TABLE s$N (a DEFAULT $N, b)',
   'CREATE TABLE s$N (b, a DEFAULT $N)',
+  "CREATE TABLE s$N (b, a DEFAULT (length(date(0, 'localtime'))))",
+  "CREATE TRIGGER local_$N AFTER INSERT ON s$N BEGIN SELECT date(0, 'localtime'); END",
+  'DROP TABLE s$N',
   'DROP TABLE s$N',
   'INSERT INTO s$N (b) VALUES ($N)',
   'INSERT INTO s$N (b) VALUES ($N)',
@@ -99,6 +106,8 @@ const settings = [
   ['PRAGMA writable_schema = ON', 'DELETE FROM sqlite_master WHERE 0', 'PRAGMA writable_schema = OFF'],
   'PRAGMA case_sensitive_like = $N oops',
   'PRAGMA query_only = ON oops',
+  'PRAGMA defer_foreign_keys = ON',
+  'PRAGMA defer_foreign_keys = ON',
   ['PRAGMA defer_foreign_keys = ON', 'INSERT INTO uses VALUES (9)', 'DELETE FROM uses WHERE tag = 9 + $N'],
   "INSERT INTO counters SELECT 'a' LIKE 'A', query_only FROM pragma_query_only",
   'SELECT tags.tag, changes(), last_insert_rowid() FROM tags',
@@ -106,12 +115,14 @@ const settings = [
   'SELECT * FROM own_counters',
   'SELECT total_changes()',
   'SELECT total_changes()',
+  ['SELECT total_changes()', storeCounters],
   'INSERT INTO tags (id) VALUES (7 + $N), (7)',
 ]
 
 /** A member neither caches such a text, nor prepares it by itself. */
 const longComment = `/* ${'-'.repeat(100_000)} */`
 
+const writeOfArgument = 'INSERT INTO prices VALUES (json(?)) RETURNING cents'
 const writeThatMayFail = "INSERT INTO prices SELECT json(iif(count(*) % 2, '{', '1')) FROM prices RETURNING cents"
 
 /** Many of these fail after they have changed a row. Synod must refuse those in the second half. */
@@ -128,6 +139,11 @@ const failures = [
   'DELETE FROM prices WHERE cents <> $N',
   "SELECT json(iif(count(*) % 2, '{', '[]')) FROM prices",
   [writeThatMayFail, 'INSERT INTO prices VALUES ($N)', writeThatMayFail],
+  writeOfArgument,
+  [writeOfArgument, writeOfArgument, writeOfArgument],
+  ['SELECT json(?)', 'SELECT json(?)', 'SELECT json(?)'],
+  'SELECT * FROM prices LIMIT ?',
+  'DELETE FROM tags WHERE id = ?',
   'PRAGMA case_sensitive_like = $N',
   'ALTER TABLE tags ALTER COLUMN tag TO tag TEXT COLLATE NOCASE',
   'ALTER TABLE tags ALTER COLUMN tag TO tag TEXT',

@@ -13,8 +13,8 @@ import { newClient, newJob } from './jobs.ts'
 import { checkReadOnly } from './read-only.ts'
 import { checkData } from './reads.ts'
 import { observe, runScriptIn, type Observed } from './reference.ts'
-import { isLostObject, isTooLarge } from './refusals.ts'
-import { beginSessionRead, sessionStateOf } from './session-reads.ts'
+import { isDiskFull, isLostObject, isTooLarge } from './refusals.ts'
+import { beginSessionRead, endDeferral, sessionStateOf } from './session-reads.ts'
 import type { RandomStatement } from './statements.ts'
 import { resultOf, type Steps } from './steps.ts'
 import type { Entry } from './storage-driver.ts'
@@ -49,7 +49,7 @@ export function mayWrite(host: Host): boolean {
 
 function begin(host: Host, job: Job): void {
   const { plan, random, checks } = host.trial
-  const needsThread = host.nextWriteMs !== undefined || job.client.session.isReadOnly
+  const needsThread = host.slowWrite !== undefined || job.client.session.isReadOnly
   const mayBeSlow = needsThread || chance(random, plan.shareOnThread)
   if (mayBeSlow) checks.count('transactions on a thread')
 
@@ -65,6 +65,8 @@ function advance(host: Host, attempt: Attempt): void {
 
   if (step.value === undefined) giveUpClient(host)
   else attempt.ended = step.value
+
+  if (attempt.ended !== undefined) endDeferral(host, attempt.job.client)
 }
 
 /** Returns undefined if the transaction cannot have the results of plain SQLite. */
@@ -98,6 +100,7 @@ type Results = Omit<Ended, 'run'>
 /** Plain SQLite neither loses temporary objects, nor has accidents. */
 function isExcused(host: Host, outcome: SqlOutcome): boolean {
   if (isLostObject(outcome)) host.trial.checks.count('statements that needed a lost temporary object')
+  if (isDiskFull(outcome)) host.trial.checks.count('transactions that a full disk refused')
   return isLostObject(outcome) || host.isDueToAccident(outcome)
 }
 
@@ -174,11 +177,18 @@ function* runEach(host: Host, { script, context }: Job, change: PageChange): Ste
     if (endsTransaction) return { ...results, isRolledBack: true }
 
     if (trial.plan.hasSmallCache) shrinkCache(change)
+    if (oneIn(trial, 2)) resumeGivenUpJob(host)
 
     // Other things may happen while an interactive transaction is open.
     if (!context.isAutocommit && oneIn(trial, 8)) yield
   }
   return { ...results, isRolledBack: script.kind === 'rollback' }
+}
+
+/** Such a job may try to commit at any later time, when its connection may be in another transaction. */
+function resumeGivenUpJob(host: Host): void {
+  void Promise.allSettled([host.givenUpChange?.flush()])
+  host.givenUpChange = undefined
 }
 
 /** The setting lasts for as long as the connection does. */
@@ -190,6 +200,12 @@ function shrinkCache({ writer }: PageChange): void {
 export function giveUpClient(host: Host): void {
   discardDraft(host)
   host.dropClient()
+}
+
+/** The client's calls fail, as after a timeout, and it goes on without them. */
+export function failCalls(host: Host): void {
+  discardDraft(host)
+  host.failWaitingJobs()
 }
 
 /** As when the member has lost track of its runs. Those in the log are then applied like another member's. */

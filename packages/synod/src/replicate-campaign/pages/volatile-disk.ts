@@ -4,7 +4,10 @@ import { assert } from '../../core/index.ts'
 import { replace } from './replace.ts'
 import { Volume } from './volume.ts'
 
-const { renameSync } = fs
+const { renameSync, rmSync } = fs
+
+/** What `statfs` reports for a volume of 1 TiB that is full. */
+const fullVolume = { blocks: 2 ** 28, bsize: 4096, bavail: 0 }
 
 type SyncCallback = (error: Error | null) => void
 
@@ -18,11 +21,16 @@ export class VolatileDisk {
 
     const blockingCalls = {
       fdatasync: (descriptor: number, done: SyncCallback) => this.syncLater(descriptor, done),
+      close: (descriptor: number, done?: SyncCallback) => {
+        fs.closeSync(descriptor)
+        done?.(null)
+      },
       fdatasyncSync: syncNow,
       fsyncSync: syncNow,
       renameSync: (from: string, to: string) => this.rename(from, to),
+      rmSync: (path: string, options?: fs.RmOptions) => this.remove(path, options),
       // A volume without blocks has no limit. The real one's free space must not affect a run.
-      statfsSync: () => ({ blocks: 0 }),
+      statfsSync: (path: string) => (this.volumeWith(path)?.isFull === true ? fullVolume : { blocks: 0 }),
     }
     // The real ones would end at a time that no seed controls.
     const promisedCalls = {
@@ -48,6 +56,10 @@ export class VolatileDisk {
     return this.volumes.find((volume) => volume.has(inode))
   }
 
+  private volumeWith(file: string): Volume | undefined {
+    return this.volumes.find(({ path }) => path === dirname(file))
+  }
+
   private syncNow(descriptor: number): void {
     const { ino } = fs.fstatSync(descriptor)
     const volume = this.volumeOf(ino)
@@ -71,9 +83,14 @@ export class VolatileDisk {
     })
   }
 
+  private remove(path: string, options: fs.RmOptions | undefined): void {
+    this.volumeWith(path)?.beforeNameChange?.()
+    rmSync(path, options)
+  }
+
   private rename(from: string, to: string): void {
-    const volume = this.volumes.find(({ path }) => path === dirname(to))
-    volume?.beforeRename?.()
+    const volume = this.volumeWith(to)
+    volume?.beforeNameChange?.()
     volume?.countCall()
     volume?.noteListing()
 

@@ -33,7 +33,10 @@ export class Volume {
   readonly syncs: ((error?: Error) => void)[] = []
   /** The descriptors of the process's open `FileHandle`s. */
   readonly handles: Set<number> = new Set()
-  beforeRename: (() => void) | undefined
+  /** Whether it reports that it has no free space. Writes still succeed. */
+  isFull = false
+  /** Called before a file is renamed or removed. */
+  beforeNameChange: (() => void) | undefined
   private readonly inode: number
   private readonly files = new Map<number, KnownFile>()
   /** The durable listing, and those that the directory has had since. */
@@ -72,13 +75,19 @@ export class Volume {
     return contentOf(this.descriptorOf(name))
   }
 
-  /** Like `read`, it keeps SQLite's locks. */
-  writeByte(name: string, position: number, value: number): void {
-    fs.writeSync(this.descriptorOf(name), Uint8Array.of(value), 0, 1, position)
+  /** Returns a function that writes to this very file, even if another has its name by then. It keeps SQLite's locks. */
+  writerOf(name: string): (bytes: Uint8Array, position: number) => void {
+    const descriptor = this.descriptorOf(name)
+    return (bytes, position) => void fs.writeSync(descriptor, bytes, 0, bytes.length, position)
   }
 
   private descriptorOf(name: string): number {
     return present(this.noteListing().get(name), 'the directory has this file').descriptor
+  }
+
+  /** Whether the process has died at a sync or a rename. Its code goes on, but none of those succeeds anymore. */
+  get hasDeadProcess(): boolean {
+    return this.callsLeft < 0
   }
 
   countCall(): void {

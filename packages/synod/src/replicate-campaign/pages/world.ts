@@ -4,9 +4,12 @@ import { pick } from '../../simulator/index.ts'
 import { changeAnyByte, changeValue } from './changed-bytes.ts'
 import { playEpisode } from './episodes.ts'
 import type { Host } from './host.ts'
-import { loseLocks, loseWal, replaceDatabase, runOutsideCheckpoint, toggleOutsideReader } from './other-programs.ts'
+import { loseLocks } from './locks.ts'
+import { beginOperatorQuery } from './operator-queries.ts'
+import { loseWal, replaceDatabase, runOutsideCheckpoint, toggleOutsideReader } from './other-programs.ts'
+import { checkPortability } from './portability.ts'
 import { beginReadTransaction, beginSlowQuery, checkData, continueRead } from './reads.ts'
-import { act, crash, stop, sync } from './restarts.ts'
+import { act, crash, reopen, stop, sync } from './restarts.ts'
 import { beginSessionRead, checkSession } from './session-reads.ts'
 import { readSnapshot, receiveSnapshot } from './snapshots.ts'
 import type { Steps } from './steps.ts'
@@ -44,6 +47,7 @@ function interrupt(host: Host): void {
 function readWhileIdle(host: Host): void {
   drain(host)
   checkSession(host)
+  checkPortability(host)
   for (let left = host.reads.size; left > 0; left--) continueRead(host)
 }
 
@@ -98,6 +102,7 @@ export class World {
       [12 * load, 'maker', beginSessionRead],
       [12, 'any', beginReadTransaction],
       [8, 'any', beginSlowQuery],
+      [4, 'maker', beginOperatorQuery],
       [120, 'any', continueRead],
       [40 * load, 'maker', continueRead],
 
@@ -108,6 +113,7 @@ export class World {
       [14, 'any', (host) => readSnapshot(host, this.hosts)],
 
       [1, 'any', stop],
+      [1, 'any', reopen],
       [plan.kind === 'busy' ? 2 : 5, 'any', crash],
       [8 * outsiders, 'any', toggleOutsideReader],
       [16 * outsiders, 'maker', toggleOutsideReader],
@@ -119,6 +125,10 @@ export class World {
       [2, 'any', changeAnyByte],
       [4, 'maker', changeValue],
     ]
+  }
+
+  get isInEpisode(): boolean {
+    return this.episode !== undefined
   }
 
   async step(): Promise<void> {

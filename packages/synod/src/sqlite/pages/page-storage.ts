@@ -51,6 +51,8 @@ export interface StatementOptions {
   readonly checkpointFrames?: number | undefined
   readonly undoLogBytes?: number | undefined
   readonly sparePages?: number | undefined
+  /** Set by a simulation of durable storages. It starts hundreds, for which one trial of the file system is enough. */
+  readonly sharesTrial?: boolean | undefined
 }
 
 export interface PageStorageOptions extends StatementOptions {
@@ -107,7 +109,8 @@ export class PageStorage {
     const { path, isDurable, isNew = false, log, statementTimeLimit = Infinity, readTimeLimit = Infinity } = options
     const { bookmark, sums, isVerified } = recover(path)
 
-    const obstacle = isDurable ? obstacleToWritingIndex(dirname(path)) : obstacleInSimulation(dirname(path))
+    const hasOwnTrial = isDurable && options.sharesTrial !== true
+    const obstacle = hasOwnTrial ? obstacleToWritingIndex(dirname(path)) : obstacleInSimulation(dirname(path))
     if (obstacle !== undefined)
       log?.info(
         `applying other members' writes in a slower way, and running all statements without threads, because ${obstacle}`,
