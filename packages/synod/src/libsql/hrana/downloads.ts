@@ -4,10 +4,10 @@
  * @module
  */
 import type { ServerResponse } from 'node:http'
-import { setImmediate } from 'node:timers/promises'
 import { withResolvers } from '../../platform/index.ts'
 import type { Budget } from './budget.ts'
 import { smallBodyBytes, type Exchange } from './exchange.ts'
+import type { UrlHost } from './host.ts'
 import { costPerEncodedByte, type Limits } from './limits.ts'
 
 interface Download {
@@ -24,13 +24,15 @@ const pieceBytes = 2 ** 18
 export class Downloads {
   private readonly budget: Budget
   private readonly limits: Limits
+  private readonly host: UrlHost
   /** The oldest is first. */
   private readonly unsent = new Set<Download>()
   private unsentBytes = 0
 
-  constructor(budget: Budget, limits: Limits) {
+  constructor(budget: Budget, limits: Limits, host: UrlHost) {
     this.budget = budget
     this.limits = limits
+    this.host = host
   }
 
   send({ response, ended }: Exchange, status: number, type: string, body: Uint8Array): void {
@@ -67,7 +69,7 @@ export class Downloads {
 
     await promise
     socket.off('close', forget)
-    await setImmediate()
+    await this.host.nextTick()
   }
 
   /** Messages that wait for the budget never get this far. Those of the lock's holder and of other owners may. */

@@ -1,6 +1,10 @@
 import { Downloads } from './downloads.ts'
+import type { UrlHost } from './host.ts'
 import type { Quota } from './quota.ts'
 import { Uploads } from './uploads.ts'
+
+/** How often `review` should be called. */
+export const reviewMs = 250
 
 /** The HTTP requests of the callers with one kind of token. */
 export class Traffic {
@@ -9,10 +13,10 @@ export class Traffic {
   readonly downloads: Downloads
   runningRequests = 0
 
-  constructor(quota: Quota) {
+  constructor(quota: Quota, host: UrlHost) {
     this.quota = quota
     this.uploads = new Uploads(quota.limits)
-    this.downloads = new Downloads(quota.budget, quota.limits)
+    this.downloads = new Downloads(quota.budget, quota.limits, host)
   }
 
   /** Time is counted in calls, so that a pause of this process does not make its clients look stalled. */

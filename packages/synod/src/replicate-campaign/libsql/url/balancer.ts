@@ -143,7 +143,7 @@ export class Balancer {
   }
 
   /** Returns undefined if the member is down. */
-  private serverOf(member: string): SimulatedServer | undefined {
+  serverOf(member: string): SimulatedServer | undefined {
     const replica = replicaOf(this.trial.replicas.replica(member))
     const server = this.servers.get(replica) ?? this.startServer(member)
     this.servers.set(replica, server)

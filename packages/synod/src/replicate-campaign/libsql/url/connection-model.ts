@@ -91,7 +91,8 @@ export class ConnectionModel {
   private checkResult(statement: Statement, result: Result): void {
     const { meaning, effects, omitsRows = false } = statement
     const { columns, rows, changes, rowid, statistics } = result
-    this.demand(ownResult, (rowid !== null) === (meaning.type === 'append'), 'exactly an INSERT has a rowid')
+    const hasRightRowid = meaning.type === 'append' ? rowid !== null : rowid === (effects?.rowid ?? null)
+    this.demand(ownResult, hasRightRowid, 'exactly an INSERT has its rowid')
 
     const changed = isWrite(statement) ? effects?.changes : '0'
     const isCounted = changed !== undefined && meaning.type !== 'setting'

@@ -11,6 +11,7 @@ export const urlGuarantees = [
   'a read-only token writes nothing',
   'an invalid message gets a status from 400 to 499',
   'a rebuild at the URL deletes no rows of other tables',
+  'a dump is exact, or does not end normally',
   "the URL's memory is free once its clients have gone",
   'every message ends after the faults',
   'without faults, no statement at the URL fails',
@@ -25,6 +26,7 @@ export const urlCoverageGoals = [
   'URL: commits that were acknowledged',
   'URL: commits that were rejected',
   'URL: crashes between running and responding',
+  'URL: dumps that were loaded',
   'URL: futile statements that were refused',
   'URL: interrupted scripts',
   'URL: messages',
@@ -37,5 +39,6 @@ export const urlCoverageGoals = [
   'URL: statements behind a failed beginning or end',
   'URL: statements of a lost stream',
   'URL: temporary tables that were read',
+  'URL: writes of version 1',
   'URL: writes that a savepoint undid',
 ] as const

@@ -22,6 +22,7 @@ export function invalidVariantOf(request: HttpRequest, { hasTokens }: UrlPlan, r
   const headers = chooseFrom<HttpRequest['headers']>(random, hasTokens ? wrongTokens : strangers)
   const baton = Buffer.from(JSON.stringify(chooseFrom(random, damagedBatons))).toString('base64url')
 
+  if (random.choose(12) === 0) return { ...request, method: 'OPTIONS', headers: { origin: 'https://other.example' } }
   if (random.choose(3) === 0) return { ...request, headers: { ...request.headers, ...headers } }
 
   return chooseFrom(random, [

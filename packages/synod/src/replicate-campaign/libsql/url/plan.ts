@@ -12,6 +12,10 @@ export interface UrlPlan {
   readonly crowd: Population
   /** Whether one more caller uses the members' embedded clients. It also changes the schema. */
   readonly hasEmbeddedCaller: boolean
+  /** Whether one more client downloads dumps. */
+  readonly hasDumps: boolean
+  /** Whether two more clients write with the protocol's version 1. */
+  readonly hasFirstVersion: boolean
   /** These replace the default limits throughout. They may delay a message, but must not make it fail. */
   readonly pacingLimits: Partial<Limits>
   /** These replace the default limits during the faults. */
@@ -114,6 +118,8 @@ export function urlPlanOf(seed: number): UrlPlan | undefined {
     mishaps: drawWeights(stream, usualMishaps),
     hasDeferredKey: chance(stream, 0.5),
     copyName: pick(stream, ['new_posts', 'articles']),
+    hasDumps: chance(stream, 0.5),
+    hasFirstVersion: chance(stream, 0.75),
   }
 }
 

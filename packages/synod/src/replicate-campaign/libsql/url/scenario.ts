@@ -13,6 +13,8 @@ import { Balancer } from './balancer.ts'
 import { Bursts } from './bursts.ts'
 import { StreamClient, type ClientParts, type Habits } from './client.ts'
 import { Commits } from './commits.ts'
+import { createSamples, downloadDump } from './dumps.ts'
+import { writeInFirstVersion } from './first-version.ts'
 import type { UrlPlan } from './plan.ts'
 import { createUrlTables } from './statements.ts'
 
@@ -35,7 +37,7 @@ async function play(trial: LibsqlTrial, plan: UrlPlan, fail: (error: unknown) =>
     return { trial, plan, commits, balancer: new Balancer({ trial, plan, hasFaults, fail }) }
   }
 
-  await createTables(trial, createUrlTables(plan))
+  await createTables(trial, [...createUrlTables(plan), ...(plan.hasDumps ? createSamples : [])])
   await underLoad(partsFor({ hasFaults: true }), async () => playFaults(trial))
 
   // Under short limits, even a healthy cluster gives up on calls.
@@ -92,6 +94,9 @@ async function underLoad(parts: ClientParts, work: () => Promise<void>): Promise
     ...startClients(plan.clients.count, { mixes: plan.clients.mixes }),
     ...startClients(plan.crowd.count, { mixes: plan.crowd.mixes, nextBurst: async () => bursts.next() }),
     plan.hasEmbeddedCaller && keepRunning(callEmbedded, 200),
+    plan.hasDumps && keepRunning(async () => downloadDump(parts), 400),
+    plan.hasFirstVersion && keepRunning(async () => writeInFirstVersion(parts), 100),
+    plan.hasFirstVersion && keepRunning(async () => writeInFirstVersion(parts), 100),
   ])
   balancer.close()
 }

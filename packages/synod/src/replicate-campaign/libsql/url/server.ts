@@ -1,16 +1,21 @@
 import { Malformed, overlay, Rejected, type Logger } from '../../../core/index.ts'
 import { Gate } from '../../../libsql/gate.ts'
 import { HttpError, Tokens, type Access } from '../../../libsql/hrana/access.ts'
+import { applyCors } from '../../../libsql/hrana/cors.ts'
+import { sendDump } from '../../../libsql/hrana/dump/send-dump.ts'
+import type { Exchange } from '../../../libsql/hrana/exchange.ts'
 import { Forwarder } from '../../../libsql/hrana/forwarding.ts'
 import type { UrlHost } from '../../../libsql/hrana/host.ts'
 import type { Limits } from '../../../libsql/hrana/limits.ts'
 import type { Quota } from '../../../libsql/hrana/quota.ts'
 import type { Endpoint } from '../../../libsql/hrana/requests.ts'
 import { leave, Streams, type Answer, type Caller } from '../../../libsql/hrana/streams.ts'
+import { reviewMs, Traffic } from '../../../libsql/hrana/traffic.ts'
 import { withResolvers } from '../../../platform/index.ts'
 import type { MemberHost } from '../../../replicate/base/member-host.ts'
 import { replicaOf } from '../../../replicate/replicated.ts'
 import type { LibsqlTrial } from '../trial.ts'
+import { SimulatedDownload, type ReadPiece } from './download.ts'
 import type { UrlPlan } from './plan.ts'
 import type { SimulatedSocket } from './tunnel.ts'
 
@@ -20,7 +25,12 @@ export const tokens: Readonly<Record<Access, string>> = {
   migrate: 'the-migration-token',
 }
 
+/** The web pages that may use the URL. */
+const corsOrigins = ['https://shop.example']
+
 export interface HttpRequest {
+  /** Default: POST. */
+  readonly method?: 'OPTIONS'
   readonly endpoint: Endpoint
   readonly headers: Readonly<Record<string, string>>
   readonly body: Uint8Array
@@ -30,6 +40,12 @@ export interface HttpResponse {
   readonly status: number
   readonly body: string
   /** Whether the member that the request has reached has local reads. */
+  readonly readsLocally: boolean
+}
+
+interface Dump {
+  /** Undefined unless the response has ended normally. */
+  readonly text: string | undefined
   readonly readsLocally: boolean
 }
 
@@ -54,6 +70,9 @@ export class SimulatedServer {
   private readonly tokens: Tokens
   private readonly streams: Streams
   private readonly forwarder: Forwarder
+  private readonly traffic: Traffic
+  private readonly stopReviews: () => void
+  private readonly downloads = new Set<SimulatedDownload>()
   private readonly sockets: SimulatedSocket[] = []
   /** The callers of the requests in progress that have not come through a tunnel. Each function breaks the connection. */
   private readonly connections = new Map<Caller, () => void>()
@@ -81,11 +100,17 @@ export class SimulatedServer {
     const streams = overlay(this.streams, { answer: this.run.bind(this) })
     this.forwarder = new Forwarder({ ...shared, streams })
     this.forwarder.start(async (to) => this.track(parts.openTunnel(to)))
+
+    this.traffic = new Traffic(this.streams.quotas.write, host)
+    this.stopReviews = host.repeat(reviewMs, () => this.traffic.review(reviewMs))
   }
 
   /** Resolves with undefined if the connection breaks. The client closes it when `departure` resolves. */
   async serve(request: HttpRequest, departure: Promise<void> | undefined): Promise<HttpResponse | undefined> {
     try {
+      applyCors({ request, response: { setHeader: ignore } } as unknown as Exchange, corsOrigins)
+      if (request.method === 'OPTIONS') return this.response(200, '')
+
       const access = this.tokens.accessOf(request.headers)
       const caller = {
         isReadOnly: access === 'read',
@@ -100,6 +125,22 @@ export class SimulatedServer {
       if (error instanceof Malformed) return this.response(400, error.message)
       throw error
     }
+  }
+
+  async dump(readPiece: ReadPiece): Promise<Dump> {
+    const { fail } = this.parts
+    const download = new SimulatedDownload(readPiece, fail)
+    this.downloads.add(download)
+
+    // A stopped member's timers never fire, so its dump may never return.
+    const { exchange } = download
+    sendDump(exchange, this.gate, this.traffic, failingLogger(fail)).catch((error: unknown) =>
+      error instanceof HttpError ? download.destroy() : fail(error),
+    )
+    await exchange.ended
+
+    this.downloads.delete(download)
+    return { text: download.isComplete ? download.text : undefined, readsLocally: this.readsLocally }
   }
 
   private response(status: number, body: string): HttpResponse {
@@ -179,7 +220,9 @@ export class SimulatedServer {
 
     this.gate.shut(new Rejected('this member is closing', { code: 'stopping' }))
     this.streams.close()
+    this.stopReviews()
     for (const socket of this.sockets) socket.reset()
+    for (const download of this.downloads) download.destroy()
 
     for (const [caller, breakConnection] of this.connections) {
       breakConnection()

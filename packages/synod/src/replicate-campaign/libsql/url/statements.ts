@@ -83,6 +83,8 @@ export function createUrlTables({ hasDeferredKey, copyName }: UrlPlan): string[]
     'CREATE TABLE IF NOT EXISTS own (id INTEGER PRIMARY KEY, temporary)',
     "INSERT OR IGNORE INTO own VALUES (1, 'none')",
 
+    'CREATE TABLE IF NOT EXISTS large_ids (id INTEGER PRIMARY KEY)',
+
     'CREATE TABLE IF NOT EXISTS posts (id INTEGER PRIMARY KEY)',
     'CREATE TABLE IF NOT EXISTS comments (id INTEGER PRIMARY KEY REFERENCES posts ON DELETE CASCADE)',
     `CREATE TABLE IF NOT EXISTS ${copyName} (id INTEGER PRIMARY KEY)`,
@@ -153,7 +155,19 @@ export function appendInScript(id: string): Statement {
   return { sql, meaning: { type: 'append', id }, effects: { changes: '1', rowid: undefined } }
 }
 
+/** A double cannot hold these rowids. */
+function replaceRow(random: Chooser): Statement {
+  const rowid = String(chooseFrom(random, [2n ** 53n + 1n, 2n ** 63n - 1n, 1n - 2n ** 63n]))
+  return {
+    sql: `REPLACE INTO large_ids VALUES (${rowid})`,
+    meaning: { type: 'update' },
+    effects: { changes: '1', rowid },
+  }
+}
+
 export function update(random: Chooser): Statement {
+  if (random.choose(6) === 0) return replaceRow(random)
+
   const count = random.choose(guardedRows + 1)
   const rows = count <= 1 ? `id = ${count}` : `id IN (${numbersUpTo(count).join(', ')})`
   const returning = random.choose(4) === 0 ? ' RETURNING id' : ''
