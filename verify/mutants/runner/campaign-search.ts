@@ -1,5 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import type { Expectation, Mutation } from './mutant.ts'
@@ -129,8 +132,16 @@ const controlSeconds = 300
 
 const program = fileURLToPath(new URL('campaign-process.ts', import.meta.url))
 
-/** The processes of the jobs in progress. */
-const children = new Set<ChildProcess>()
+/** The processes of the jobs in progress, each with its temporary directory. One that is killed leaves its files there. */
+const children = new Map<ChildProcess, string>()
+
+function cleanUpAfter(child: ChildProcess): void {
+  const scratch = children.get(child)
+  children.delete(child)
+
+  // A process that was just killed may still add a file.
+  if (scratch !== undefined) rmSync(scratch, { recursive: true, force: true, maxRetries: 3 })
+}
 
 /**
  * Makes a signal that ends this process also end its jobs. A job may loop, and would then run until its CPU limit
@@ -139,7 +150,11 @@ const children = new Set<ChildProcess>()
 export function endJobsAtSignals(): void {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.once(signal, () => {
-      for (const child of children) child.kill('SIGKILL')
+      for (const child of children.keys()) {
+        child.kill('SIGKILL')
+        cleanUpAfter(child)
+      }
+
       // This listener has been removed, so the signal now has its usual effect.
       process.kill(process.pid, signal)
     })
@@ -149,9 +164,12 @@ export function endJobsAtSignals(): void {
 /** The kernel enforces the limit, so that it also ends a mutant that loops. */
 export async function runInProcess(job: CampaignJob, cpuSeconds: number): Promise<readonly SeedResult[]> {
   const limited = `ulimit -c 0 && ulimit -S -t ${Math.ceil(cpuSeconds)} && exec "$@"`
-  const child = spawn('sh', ['-c', limited, 'sh', process.execPath, '-C', '@synod/source', program])
-  children.add(child)
-  child.once('exit', () => children.delete(child))
+  const scratch = mkdtempSync(join(tmpdir(), 'synod-search-'))
+  const env = { ...process.env, TMPDIR: scratch }
+
+  const child = spawn('sh', ['-c', limited, 'sh', process.execPath, '-C', '@synod/source', program], { env })
+  children.set(child, scratch)
+  child.once('exit', () => cleanUpAfter(child))
 
   child.stdin.end(JSON.stringify(job))
   const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])

@@ -89,7 +89,7 @@ test('a read that overtakes a write whose attempt seems lost sees no later write
     await on('b').execute('DELETE FROM items WHERE id = 0')
     await replicas.sleep(2000)
 
-    // Both runs are applied, but member b is told that they have timed out. Its queue then stands still.
+    // Both runs are applied, but member b is told that they have timed out. Its queue then stalls.
     const send = local.sendAccepted.bind(local)
     const nextJob = vi.spyOn(scheduler, 'next')
     const sending = vi.spyOn(local, 'sendAccepted').mockImplementation((operation, recipient) => {
