@@ -154,7 +154,8 @@ export class Statements {
 
   /** A result that exists is always sent, because its statement may have written. It is the later ones that fail. */
   private checkRoom(): void {
-    if (this.isFull)
+    // A refusal may say that an earlier copy of the message has run, which this error would deny.
+    if (this.isFull && this.stream.refusal === undefined)
       throw new LibsqlError(resultTooLarge(this.stream.quota.limits.responseBytes).message, 'SQLITE_TOOBIG')
   }
 

@@ -6,6 +6,7 @@ import {
   send,
   servedAlone,
   servedCluster,
+  servedWithLimits,
   unlessBlocked,
 } from '../../../test/fixtures/libsql/url.ts'
 
@@ -86,6 +87,18 @@ test.for([[[insert, 'COMMIT']], [['ROLLBACK', insert]], [['COMMIT']]] as const)(
     expect(await column(embedded, all)).toEqual([1])
   },
 )
+
+test('a repeated request has an unknown outcome even if its errors fill the response', async () => {
+  const stream = new RawStream(await servedWithLimits({ responseBytes: 1000 }))
+  const statements = ['COMMIT', ...Array.from({ length: 9 }, () => insert)]
+  await stream.run('BEGIN')
+  const copy = Object.assign(new RawStream(stream.url), { baton: stream.baton })
+  await stream.run(...statements)
+
+  const outcomes = await copy.run(...statements)
+
+  expect(outcomes).toEqual(statements.map(() => 'SYNOD_OUTCOME_UNKNOWN'))
+})
 
 test.for([
   ['a RELEASE', [execute('SAVEPOINT a')], execute('RELEASE a')],
