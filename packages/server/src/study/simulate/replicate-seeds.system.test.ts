@@ -26,7 +26,7 @@ test('synod simulate replicate repeats the run of a seed in the source, and prin
 
 test('synod simulate libsql repeats the run of a seed in the source, and reports what it has covered', async () => {
   // This seed is quick, because it makes only one transition.
-  const seed = 234
+  const seed = 230
   const { duration, checks } = await runLibsqlPlan(libsqlPlanOf(seed))
 
   const { code, stdout } = await run(['simulate', 'libsql', '--seed', String(seed), '--json'])

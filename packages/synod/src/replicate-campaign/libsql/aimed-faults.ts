@@ -9,24 +9,29 @@ interface Target extends Pick<Trial, 'noteFault'> {
   readonly replicas: AnyReplicas
 }
 
+/** With `lock grants`, each member that gets the write lock is struck, and no other moment counts. */
+type Moments = 'all' | 'lock grants'
+
 /** Long enough, at times, for the leader to take the lock and for the others to discard the log. */
 const faultMsMax = 1000
 
 /**
- * Cuts links while a transaction is open, or as a call begins. Random faults rarely hit those moments, but only then are
+ * Cuts links as a call begins, gets the write lock, or has a transaction open. Random faults rarely hit those moments, but only then are
  * commits lost after later transactions have seen them, or applied without their member's knowledge.
  */
 export class AimedFaults {
   isEnabled = false
   private readonly trial: Target
+  private moments: Moments = 'all'
   private active: Promise<void> | undefined
 
   constructor(trial: Target) {
     this.trial = trial
   }
 
-  begin(): void {
+  begin(moments: Moments = 'all'): void {
     this.isEnabled = true
+    this.moments = moments
   }
 
   /** Resolves when the last fault has ended. */
@@ -37,6 +42,15 @@ export class AimedFaults {
 
   /** Call this at such a moment on this member. One call in `callsPerFault` starts a fault, and returns true. */
   mayStrike(holder: string, callsPerFault: number = this.trial.plan.sleepsPerFault): boolean {
+    return this.moments === 'all' && this.strikeAtRandom(holder, callsPerFault)
+  }
+
+  /** Call this as soon as a member sees that it has got the write lock. It then runs all its waiting calls in doubt. */
+  lockGranted(holder: string): void {
+    this.strikeAtRandom(holder, this.moments === 'lock grants' ? 1 : this.trial.plan.sleepsPerFault)
+  }
+
+  private strikeAtRandom(holder: string, callsPerFault: number): boolean {
     const isPossible = this.isEnabled && this.active === undefined
     if (!isPossible || this.trial.replicas.choose(callsPerFault) !== 0) return false
 

@@ -91,6 +91,12 @@ export async function expectError(call: Promise<unknown>, ...codes: string[]): P
   throw new Error(`a statement has succeeded, although it must fail with ${codes.join(' or ')}`)
 }
 
+/** For a call that is awaited only later. An error that comes before that must fail the run, and not end the process. */
+export function awaitedLater<Result>(call: Promise<Result>): Promise<Result> {
+  call.catch(() => undefined)
+  return call
+}
+
 export function chooseFrom<Item>(caller: Pick<Caller, 'choose'>, items: readonly Item[]): Item {
   return present(items[caller.choose(items.length)], 'there is something to choose from')
 }

@@ -6,7 +6,7 @@
  */
 import { messageOf, present } from '../../core/index.ts'
 import type { InStatement } from '../../libsql/client/client-interface.ts'
-import { failureOf, recordCall, type Caller, type EmbeddedCaller, type Program } from './caller.ts'
+import { awaitedLater, failureOf, recordCall, type Caller, type EmbeddedCaller, type Program } from './caller.ts'
 import type { Call } from './history.ts'
 import { appendAtOnce, incrementCounter, observationsOf, selectCounter } from './ledger.ts'
 import { shortWrite } from './lone-calls.ts'
@@ -32,16 +32,17 @@ export async function useCounters(shared: EmbeddedCaller, id: string): Promise<v
   await shared.borrowClient(async (client) => {
     const caller = { ...shared, client }
     const isCaseSensitive = caller.choose(2) === 0
-    const setting = succeeds(client.execute(`PRAGMA case_sensitive_like = ${isCaseSensitive}`))
+    const setting = awaitedLater(succeeds(client.execute(`PRAGMA case_sensitive_like = ${isCaseSensitive}`)))
     if (caller.choose(2) === 0) await setting
 
     // Another client's write may begin a group, which these writes must not join.
     const otherWrites: Promise<Call>[] = []
-    if (caller.choose(2) === 0) otherWrites.push(recordCall(shared, { id: `${id} other`, kind: 'write' }, shortWrite))
+    if (caller.choose(2) === 0)
+      otherWrites.push(awaitedLater(recordCall(shared, { id: `${id} other`, kind: 'write' }, shortWrite)))
 
     const probing: Promise<Probe>[] = []
     for (let left = 2 + caller.choose(4); left > 0; left--) {
-      probing.push(probe(caller, `${id} write ${probing.length}`, [selectConnection]))
+      probing.push(awaitedLater(probe(caller, `${id} write ${probing.length}`, [selectConnection])))
       if (caller.choose(2) === 0) await Promise.all(probing)
 
       // A link may be cut here.

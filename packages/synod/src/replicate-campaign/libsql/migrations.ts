@@ -28,6 +28,8 @@ const incidentSteps = [0, 0, 0, 1, 2, 3]
 /** It is well above the 30 seconds after which the leader takes the lock from a member that is out of reach. */
 const longTimeLimit = 90_000
 const shortTimeLimit = 2000
+/** About the time that a setup takes. */
+const throwMsMax = 150
 /** A statement, its replay on the other members, and an election must fit into the time limit. */
 const slowStatementMsMax = longTimeLimit / 2 - 5000
 
@@ -92,11 +94,12 @@ async function deployWithIncidents(trial: LibsqlTrial, setups: Setups): Promise<
 }
 
 function drawDeployment({ plan, replicas }: LibsqlTrial, members: readonly string[]): Deployment {
-  const incident = chooseFrom(replicas, [pauseMember, cutOff, cutOff, takeLock, takeLock, takeLock, crash, idle, idle])
+  const incidents = [pauseMember, cutOff, cutOff, takeLock, takeLock, takeLock, crash, idle, idle]
+  const throws = replicas.choose(5) === 0
+  const incident = throws ? undefined : chooseFrom(replicas, incidents)
 
   // Without other writes, only its ending keeps a setup from writing.
-  const throws = replicas.choose(5) === 0
-  const isQuiet = replicas.choose(incident === idle || throws ? 2 : 8) === 0
+  const isQuiet = throws ? replicas.choose(4) > 0 : replicas.choose(incident === idle ? 2 : 8) === 0
   const hasLongLimit = plan.focus !== 'setups' && incident !== idle && replicas.choose(3) === 0
 
   return {
@@ -105,7 +108,7 @@ function drawDeployment({ plan, replicas }: LibsqlTrial, members: readonly strin
     timeLimit: hasLongLimit ? longTimeLimit : shortTimeLimit,
     mix: isQuiet ? mixes.reads : mixes['beside setups'],
     ignoresConflicts: replicas.choose(2) === 0,
-    overruns: !hasLongLimit && replicas.choose(4) === 0,
+    overruns: !hasLongLimit && !throws && replicas.choose(4) === 0,
     throws,
   }
 }
@@ -190,7 +193,7 @@ class Setups {
     if (!this.isThrowDue) return
     this.isThrowDue = false
 
-    await pause(this.trial, 60)
+    await pause(this.trial, throwMsMax)
     this.trial.noteFault(member, 'has a setup that throws beside its migrator')
     throw new Rejected('another part of the setup has failed', { code: 'stopping' })
   }

@@ -7,13 +7,22 @@ import { chooseFrom, recordCall, type Caller, type Program } from './caller.ts'
 import type { Call } from './history.ts'
 import { batch, failingShortBatch, recordRead, shortBatch, shortWrite } from './lone-calls.ts'
 import { write, writeWithLongResult } from './lone-calls.ts'
-import { failWithoutLooking, increment, inTransaction, rollBack, writeBlindly } from './transactions.ts'
+import {
+  failWithoutLooking,
+  increment,
+  inTransaction,
+  rollBack,
+  writeBlindly,
+  writeWithoutWaiting,
+} from './transactions.ts'
 
 /** A read has no program. */
 interface Step {
   readonly kind: string
   readonly program?: Program
   readonly isTransaction?: boolean
+  /** Whether it never commits, and so says nothing about the order of the others. */
+  readonly isUndone?: boolean
 }
 
 /** About the time that a commit takes. */
@@ -24,7 +33,9 @@ const failingTransaction: Step = {
   kind: 'failing transaction',
   program: inTransaction(failWithoutLooking),
   isTransaction: true,
+  isUndone: true,
 }
+const hastyTransaction: Step = { kind: 'hasty', program: inTransaction(writeWithoutWaiting), isTransaction: true }
 
 /** A member forwards its writes only while all that wait are of these kinds. */
 const shortSteps: readonly Step[] = [
@@ -36,7 +47,7 @@ const shortSteps: readonly Step[] = [
   { kind: 'write', program: shortWrite },
   { kind: 'batch', program: shortBatch },
   { kind: 'write', program: writeWithLongResult },
-  { kind: 'failing batch', program: failingShortBatch },
+  { kind: 'failing batch', program: failingShortBatch, isUndone: true },
 ]
 
 /** These need the write lock, and each runs on top of the earlier ones while those are still in flight. */
@@ -45,7 +56,8 @@ const longSteps: readonly Step[] = [
   { kind: 'batch', program: batch },
   { kind: 'increment', program: inTransaction(increment), isTransaction: true },
   { kind: 'blind', program: inTransaction(writeBlindly), isTransaction: true },
-  { kind: 'rollback', program: inTransaction(rollBack), isTransaction: true },
+  { kind: 'rollback', program: inTransaction(rollBack), isTransaction: true, isUndone: true },
+  hastyTransaction,
   failingTransaction,
 ]
 
@@ -58,6 +70,11 @@ export async function pipelineLongCalls(caller: Caller, id: string): Promise<voi
   await pipeline(caller, id, [...longSteps, failingTransaction, failingTransaction, failingTransaction])
 }
 
+/** A read that waits for a quorum is slower than a transaction whose member still has the write lock. */
+export async function pipelineReadsAndTransactions(caller: Caller, id: string): Promise<void> {
+  await pipeline(caller, id, [read, read, hastyTransaction])
+}
+
 export async function pipelineAnyCalls(caller: Caller, id: string): Promise<void> {
   await pipeline(caller, id, [...shortSteps, ...longSteps])
 }
@@ -67,7 +84,8 @@ async function pipeline(caller: Caller, id: string, choices: readonly Step[]): P
     ...chooseFrom(caller, choices),
     id: `${id} call ${position}`,
   }))
-  const writes = (some: typeof steps): typeof steps => some.filter(({ program }) => program !== undefined)
+  const writes = (some: typeof steps): typeof steps =>
+    some.filter(({ program, isUndone }) => program !== undefined && isUndone !== true)
   const calls: Promise<Call>[] = []
 
   const pausesRarely = caller.choose(3) === 0

@@ -31,8 +31,9 @@ export interface LibsqlPlan {
    * - `random`: also the simulator's faults. Far fewer transactions run then.
    * - `lone`: the same, but without interactive transactions.
    * - `failovers`: nothing. Instead, the leader crashes many times during those checks.
+   * - `none`: nothing. Only the messages of callers at the URL meet mishaps.
    */
-  readonly faults: 'aimed' | 'random' | 'lone' | 'failovers'
+  readonly faults: 'aimed' | 'random' | 'lone' | 'failovers' | 'none'
   /** On average, one in this many sleeps inside transactions is followed by a cut link. */
   readonly sleepsPerFault: number
   /** Whether members keep their log as in production. Otherwise they replace it with snapshots all the time. */
@@ -66,6 +67,7 @@ const faultTexts: Readonly<Record<LibsqlPlan['faults'], string>> = {
   random: 'random faults',
   lone: 'random faults without interactive transactions',
   failovers: 'one failover after another',
+  none: 'no faults in the cluster',
 }
 
 const storageTexts: Readonly<Record<LibsqlPlan['storage'], string>> = {
@@ -89,16 +91,19 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
   const allowance = pick(stream, ['all ample', 'all ample', 'ample timeouts', 'short timeouts'] as const)
 
   // The URL needs pages, and its scenario has no other phases.
-  return {
+  const urlPlan: LibsqlPlan = {
     ...plan,
     url,
-    limits: drawLimits(stream, allowance),
+    limits: drawLimits(stream, url.isClusterHealthy ? 'all ample' : allowance),
     faults: chance(stream, 0.25) ? 'random' : 'aimed',
     storage: 'pages',
     archive: undefined,
     hasMigrations: false,
     hasLargeTransactions: false,
   }
+
+  // Snapshots would take much of the time, and would excuse the loss of temporary objects.
+  return url.isClusterHealthy ? { ...urlPlan, members: 3, faults: 'none', keepsLog: true } : urlPlan
 }
 
 /** A read may see later writes once a call of its member has failed, or a snapshot arrives. So these plans make both rare. */

@@ -4,6 +4,7 @@ import { changeLeader } from '../operator.ts'
 import { outlastTimeouts } from '../outages.ts'
 import { areAmple } from '../timeouts.ts'
 import { ignoreFailure, pause } from '../trial.ts'
+import type { Weights } from '../weights.ts'
 import { chooseFrom, failureOf, recordCall } from './caller.ts'
 import { checkHistory } from './history.ts'
 import { writeLargeTransactions } from './large-transactions.ts'
@@ -27,7 +28,7 @@ export async function playLibsqlScenario(trial: LibsqlTrial): Promise<void> {
   await createTables(trial)
   if (plan.faults !== 'failovers') await loadWithFaults(trial)
   await checkRecovery(trial)
-  await callAlone(trial)
+  await callAlone(trial, { pipeline: 3, 'short pipeline': 1 })
 
   if (areAmple(plan.limits.timeouts)) {
     if (plan.hasLargeTransactions) await checkLargeTransactions(trial)
@@ -61,10 +62,10 @@ export async function createTables(trial: LibsqlTrial, more: readonly string[] =
 }
 
 /** Under load, most calls wait for the lock. Those of a lone caller follow each other into the log at once. */
-async function callAlone(trial: LibsqlTrial): Promise<void> {
+export async function callAlone(trial: LibsqlTrial, weights: Weights): Promise<void> {
   const { replicas } = trial
   const member = chooseFrom(replicas, replicas.members)
-  const mix = mixOf({ pipeline: 3, 'short pipeline': 1 })
+  const mix = mixOf(weights)
 
   for (let left = loneActivities; left > 0; left--) await callOnce(trial.callerOf(member), trial.newId(member), mix)
 }

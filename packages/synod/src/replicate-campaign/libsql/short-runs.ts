@@ -12,7 +12,7 @@ import { append } from './ledger.ts'
 import { recordRead, shortWrite, write } from './lone-calls.ts'
 import { playInterruptedSetups } from './migrations.ts'
 import type { Focus } from './plan.ts'
-import { createTables, finalStates } from './scenario.ts'
+import { callAlone, createTables, finalStates } from './scenario.ts'
 import type { LibsqlTrial } from './trial.ts'
 import { mixOf } from './workload.ts'
 
@@ -26,7 +26,7 @@ const roundMsMax = 1000
 
 const lostAttemptRounds = 14
 /** In each round, a fault may begin for this long. */
-const strikingMs = 60
+const strikingMs = { atAllMoments: 60, atLockGrants: 200 }
 const recoveryMsMax = 200
 
 const scenarios: Readonly<Record<Focus, (trial: LibsqlTrial) => Promise<unknown>>> = {
@@ -48,8 +48,9 @@ async function playLostAttempts(trial: LibsqlTrial): Promise<void> {
 
   await trial.underLoad(mixOf(plan.load.weights), async () => {
     for (let round = 0; round < lostAttemptRounds; round++) {
-      aimedFaults.begin()
-      await replicas.sleep(strikingMs)
+      const awaitsLock = replicas.choose(3) > 0
+      aimedFaults.begin(awaitsLock ? 'lock grants' : 'all')
+      await replicas.sleep(awaitsLock ? strikingMs.atLockGrants : strikingMs.atAllMoments)
       await aimedFaults.end()
 
       await pause(trial, recoveryMsMax)
@@ -63,6 +64,7 @@ async function playLostAttempts(trial: LibsqlTrial): Promise<void> {
  * wait behind transactions, where few rules about their order apply.
  */
 async function playPipelines(trial: LibsqlTrial): Promise<void> {
+  await callAlone(trial, { 'pipeline of reads and transactions': 3, pipeline: 1 })
   await trial.underLoad(mixOf({ 'short write': 1 }), async () => readBehindLoneWrites(trial))
   await trial.underLoad(mixOf(trial.plan.load.weights), async () => playFaults(trial))
 }

@@ -4,9 +4,17 @@
  * @module
  */
 import { present } from '../../core/index.ts'
-import { chooseFrom, expectError, recordCall, type Attempt, type Caller, type Program } from './caller.ts'
+import { awaitedLater, chooseFrom, expectError, recordCall, type Attempt, type Caller, type Program } from './caller.ts'
 import type { Call, Outcome } from './history.ts'
-import { appendAfter, appendBlindly, observationsOf, schemaChanges, selectMatches, selectState } from './ledger.ts'
+import {
+  appendAfter,
+  appendAtOnce,
+  appendBlindly,
+  observationsOf,
+  schemaChanges,
+  selectMatches,
+  selectState,
+} from './ledger.ts'
 import { rollBackWithState, scanCounter, selectCounter, statementsOf, type Action, type Observation } from './ledger.ts'
 import { confirmError, recordRead } from './lone-calls.ts'
 
@@ -67,6 +75,15 @@ export async function writeBlindly(transaction: Statements, { caller, id, after 
   await pause(caller)
 
   await transaction.commit()
+  return 'committed'
+}
+
+/** Asks for its commit before its statement has run. */
+export async function writeWithoutWaiting(transaction: Statements, { id, after }: Attempt): Promise<Outcome> {
+  const writing = awaitedLater(transaction.execute({ sql: appendAtOnce, args: [id, 'append'] }))
+  await transaction.commit()
+
+  after.push(...observationsOf(await writing))
   return 'committed'
 }
 

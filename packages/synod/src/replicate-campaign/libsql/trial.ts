@@ -151,6 +151,8 @@ export class LibsqlTrial {
     const replica = replicaOf(handle)
     const exceptions = new OrderExceptions(replica, () => this.ticks)
 
+    onLockGrant(replica, () => this.aimedFaults.lockGranted(member))
+
     const replicaNamed = (other: string): Replica => replicaOf(replicas.replica(other))
     const source = countingWrites(exceptions.watching(gate ?? transactions), { checks, replica, replicaNamed })
 
@@ -256,4 +258,14 @@ export class LibsqlTrial {
     const details = (): string => `still in progress: ${[...pending].join(', ')}`
     this.checks.demand('every call ends after the faults', pending.size === 0, details)
   }
+}
+
+function onLockGrant({ signals, machine, local }: Replica, listener: () => void): void {
+  let wasHolder = false
+
+  signals.applied.on(() => {
+    const isHolder = machine.state.writeLock.holder?.member === local.self
+    if (isHolder && !wasHolder) listener()
+    wasHolder = isHolder
+  })
 }

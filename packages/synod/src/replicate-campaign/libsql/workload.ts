@@ -5,7 +5,7 @@ import { useCounters, useTemporaryTable } from './connection-state.ts'
 import type { Call } from './history.ts'
 import { batch, failingBatch, failingWrite, migrate, recordRead, write } from './lone-calls.ts'
 import { batchWithUnsafeInteger, failingShortBatch, shortBatch, shortWrite, writeWithLongResult } from './lone-calls.ts'
-import { pipelineAnyCalls, pipelineLongCalls, pipelineShortCalls } from './pipeline.ts'
+import { pipelineAnyCalls, pipelineLongCalls, pipelineReadsAndTransactions, pipelineShortCalls } from './pipeline.ts'
 import * as sqlControl from './sql-control.ts'
 import * as transactions from './transactions.ts'
 import { inTransaction, recordReadTransaction } from './transactions.ts'
@@ -112,6 +112,7 @@ const activities = {
   'short pipeline': pipelineShortCalls,
   'short pipeline on its own client': onOwnClient(pipelineShortCalls),
   'long pipeline': pipelineLongCalls,
+  'pipeline of reads and transactions': pipelineReadsAndTransactions,
   pipeline: pipelineAnyCalls,
   counters: useCounters,
   'temporary table': useTemporaryTable,

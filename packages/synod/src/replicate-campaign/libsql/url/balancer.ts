@@ -40,6 +40,8 @@ export interface Burst {
 /** Everything between the clients and the members' databases: a balancer, the network, and each member's URL. */
 export class Balancer {
   readonly hasFaults: boolean
+  /** The number of requests that it has got. */
+  received = 0
   private readonly trial: LibsqlTrial
   private readonly plan: UrlPlan
   private readonly limits: Limits
@@ -72,6 +74,7 @@ export class Balancer {
     { isRepeatable, endsTransaction = false, burst }: Delivery,
   ): Promise<HttpResponse | undefined> {
     const { replicas } = this.trial
+    this.received++
     if (this.meets('lost request')) return undefined
 
     const isLate = this.meets('delay')
@@ -118,15 +121,15 @@ export class Balancer {
 
       const departure = this.meets('departure') ? replicas.sleep(replicas.choose(15)) : undefined
       const server = chooseFrom(replicas, running)
-      if (this.meets('slow download')) this.downloadSlowly(server)
+      if (this.meets('slow download')) void this.downloadSlowly(server)
       return server.serve(request, departure)
     })
   }
 
   /** Another client reads a large response slowly, so the results of the next messages find no room. */
-  private downloadSlowly(server: SimulatedServer): void {
+  async downloadSlowly(server: SimulatedServer): Promise<void> {
     const release = server.fillBudget()
-    void this.inBackground(async () => pause(this.trial, downloadMsMax).then(release))
+    await this.inBackground(async () => pause(this.trial, downloadMsMax).then(release))
   }
 
   /** Nobody need await the result. */

@@ -33,6 +33,8 @@ const longPauseMsMax = 1600
 const extraMessagesMax = 4
 const messagesPerInvalidOne = 25
 const transcriptLineMax = 4000
+/** The weight of rebuilds in the mix of a client with the migration token. */
+const rebuildsOfMigrator = 30
 
 /** The client of one stream. */
 export class StreamClient {
@@ -55,7 +57,6 @@ export class StreamClient {
     const { trial, plan, commits } = parts
     this.parts = parts
     this.habits = habits
-    this.mix = chooseFrom(trial.replicas, habits.mixes)
     this.name = trial.newId('stream')
     this.isCareless = trial.replicas.choose(2) === 0
 
@@ -63,6 +64,9 @@ export class StreamClient {
     this.access = hasSpecialToken ? chooseFrom<Access>(trial.replicas, ['read', 'migrate']) : 'write'
 
     const isMigrator = this.access === 'migrate'
+    const mix = chooseFrom(trial.replicas, habits.mixes)
+    this.mix = isMigrator ? { ...mix, requests: { ...mix.requests, rebuild: rebuildsOfMigrator } } : mix
+
     this.model = new StreamModel({
       stream: this.name,
       isMigrator,

@@ -1,4 +1,5 @@
 import { present } from '../../../core/index.ts'
+import { weightedNames, type Weights } from '../../weights.ts'
 import { chooseFrom } from '../caller.ts'
 import type { Mix, RequestKind, StatementKind } from './plan.ts'
 import * as sql from './statements.ts'
@@ -20,6 +21,15 @@ export interface Situation {
 
 type OrdinaryKind = Exclude<StatementKind, 'begin' | 'savepoint'>
 
+/** These begin a transaction of their own. */
+const beginningKinds = new Set<RequestKind>([
+  'beginning',
+  'atomic batch',
+  'irregular transaction',
+  'failing transaction',
+  'rebuild',
+])
+
 const isInTransaction: Condition = { type: 'not', cond: { type: 'is_autocommit' } }
 
 /** Composes one random message. It would make sense to SQLite if all its statements that can succeed did so. */
@@ -30,7 +40,7 @@ export class Composer {
   private readonly requests: Request[] = []
   private readonly savepoints: (string | undefined)[]
   private readonly stored: Map<number, Statement>
-  /** Set once only the response can tell whether a transaction is open. */
+  /** Set once the client needs the response before it can go on. */
   private isComplete = false
 
   constructor(random: Chooser, mix: Mix, situation: Situation) {
@@ -45,11 +55,18 @@ export class Composer {
   compose({ isLast }: { isLast: boolean }): Message {
     const { random, requests } = this
 
+    if (this.mix.storesControls && this.stored.size === 0) {
+      this.store(sql.begin(random))
+      this.store(sql.commit(random))
+    }
+
     const count = chooseFrom(random, [1, 1, 1, 2, 3, 5])
     for (let left = count; left > 0 && !this.isComplete; left--) this.addRequest(weighted(random, this.mix.requests))
 
     // A write's own result does not show what it has left in its connection.
     if (!this.isComplete && random.choose(5) === 0) requests.push({ type: 'execute', statement: sql.selectCounters })
+
+    if (isLast && !this.isComplete && this.savepoints.length > 0 && random.choose(2) === 0) this.addEnding()
 
     const mayClose = this.savepoints.length === 0 || random.choose(8) === 0
     if (isLast && mayClose) requests.push({ type: 'close' })
@@ -61,8 +78,7 @@ export class Composer {
   private addRequest(kind: RequestKind): void {
     const { random, requests } = this
 
-    const beginsTransaction = kind === 'atomic batch' || kind === 'irregular transaction' || kind === 'rebuild'
-    if (beginsTransaction && this.savepoints.length > 0) return this.addRequest('statement')
+    if (beginningKinds.has(kind) && this.savepoints.length > 0) return this.addEnding()
 
     switch (kind) {
       case 'statement':
@@ -78,6 +94,10 @@ export class Composer {
         })
       case 'irregular transaction':
         return void requests.push({ type: 'batch', steps: this.irregularSteps() })
+      case 'beginning':
+        return this.addBeginning()
+      case 'failing transaction':
+        return this.addFailingTransaction()
       case 'rebuild':
         return this.addRebuild()
       case 'script':
@@ -173,6 +193,7 @@ export class Composer {
     const creators: Record<OrdinaryKind, () => Statement> = {
       'short append': () => sql.shortAppend(random, situation.newWriteId()),
       'slow append': () => sql.slowAppend(situation.newWriteId()),
+      'large append': () => sql.largeAppend(random, situation.newWriteId()),
       read: () => sql.read(random),
       failure: () => sql.failure(random, situation.newNumber()),
       update: () => sql.update(random),
@@ -220,10 +241,16 @@ export class Composer {
     ]
     const statement = usesIt ? ordinary : chooseFrom(random, controls)
 
-    const id = this.situation.newNumber()
-    stored.set(id, statement)
-    requests.push({ type: 'store_sql', id, statement })
+    const id = this.store(statement)
     if (usesIt) requests.push({ type: 'execute', statement: { ...statement, storedAs: id } })
+  }
+
+  /** Returns the text's number. */
+  private store(statement: Statement): number {
+    const id = this.situation.newNumber()
+    this.stored.set(id, statement)
+    this.requests.push({ type: 'store_sql', id, statement })
+    return id
   }
 
   // Batches
@@ -293,6 +320,56 @@ export class Composer {
     steps[at] = { statement, condition: { type: 'and', conds } }
   }
 
+  // Transactions that span messages
+
+  /** The client awaits the result of its first write, as an interactive transaction does. */
+  private addBeginning(): void {
+    this.addStatements([this.begin(), this.ordinary('short append')].map((statement) => this.byNumber(statement)))
+    this.isComplete = true
+  }
+
+  /** A write may come before the end of the transaction, and another behind it. */
+  private addEnding(): void {
+    const someWrites = (): Statement[] => (this.random.choose(2) === 0 ? [this.ordinary('short append')] : [])
+    const statements = [...someWrites(), this.end(), ...someWrites()]
+    this.addStatements(statements.map((statement) => this.byNumber(statement)))
+  }
+
+  /** Adds them as one batch without conditions, or as one request each. */
+  private addStatements(statements: readonly Statement[]): void {
+    const { random, requests } = this
+
+    if (random.choose(2) === 0) requests.push({ type: 'batch', steps: statements.map((statement) => ({ statement })) })
+    else for (const statement of statements) requests.push({ type: 'execute', statement })
+  }
+
+  // Transactions that fail
+
+  /** The transaction fails before its beginning, in its middle or at its commit. The client has already sent a write behind it. */
+  private addFailingTransaction(): void {
+    const { random, requests, situation } = this
+
+    if (situation.hasDeferredKey && random.choose(3) === 0) this.addFailingCommit()
+    else requests.push({ type: 'sequence', script: this.failingScript() })
+
+    requests.push({ type: 'execute', statement: this.ordinary('short append') })
+  }
+
+  private addFailingCommit(): void {
+    const { random } = this
+    this.addStatements([sql.begin(random), this.ordinary('short append'), sql.deferredViolation, sql.commit(random)])
+  }
+
+  private failingScript(): Statement[] {
+    const { random } = this
+    const before = random.choose(2) === 0 ? [] : [this.scriptStatement()]
+    const inside = [this.scriptStatement()]
+    chooseFrom(random, [before, inside]).push(sql.duplicateRow)
+
+    const script = [...before, this.begin(), ...inside]
+    return random.choose(2) === 0 ? script : [...script, this.end()]
+  }
+
   // Scripts
 
   /** It has at most one transaction, which it may begin, end, or both. One statement before that end may fail. */
@@ -302,7 +379,8 @@ export class Composer {
     const begins = !wasOpen && random.choose(3) > 0
 
     const script = begins && random.choose(3) > 0 ? [] : this.several(() => this.scriptStatement())
-    if (!wasOpen && random.choose(4) === 0) script.splice(random.choose(script.length + 1), 0, sql.largeQueryInScript)
+    if (!wasOpen && random.choose(2) === 0)
+      script.splice(random.choose(script.length + 1), 0, sql.queryInScript(random))
     if (begins) script.push(this.begin(), ...this.several(() => this.scriptStatement()).slice(random.choose(2)))
 
     const fails = random.choose(6) === 0
@@ -324,13 +402,6 @@ export class Composer {
   }
 }
 
-function weighted<Kind extends string>(random: Chooser, weights: Readonly<Record<Kind, number>>): Kind {
-  const entries = Object.entries<number>(weights)
-  let left = random.choose(entries.reduce((sum, [, weight]) => sum + weight, 0))
-
-  const [kind] = present(
-    entries.find(([, weight]) => (left -= weight) < 0),
-    'some weight is positive',
-  )
-  return kind as Kind
+function weighted<Kind extends string>(random: Chooser, weights: Weights<Kind>): Kind {
+  return chooseFrom(random, weightedNames(weights))
 }

@@ -112,7 +112,8 @@ export class ConnectionModel {
 
   /** Returns the facts that a result reports. */
   private checkFacts({ columns, rows: [row = []] }: Result): Facts {
-    const reported = columns.map((fact, at) => [fact as Fact, String(row[at])] as const)
+    const factColumns = columns.filter((column) => column !== 'padding')
+    const reported = factColumns.map((fact, at) => [fact as Fact, String(row[at])] as const)
 
     for (const [fact, value] of reported) {
       const isForeign = fact === 'temporary' && value !== 'none' && value !== this.parts.stream

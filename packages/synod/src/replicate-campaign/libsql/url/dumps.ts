@@ -1,6 +1,6 @@
 /**
- * A client of `GET /dump`. It reads slowly, while others write. Plain SQLite then loads the dump, which must have one
- * state of the ledger, and the exact values of the other tables.
+ * A client of `GET /dump`. It reads slowly, while others write. Plain SQLite then loads the dump, whose tables must
+ * come from one state, and have their exact values.
  *
  * @module
  */
@@ -9,9 +9,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { messageOf } from '../../../core/index.ts'
 import { withDatabase } from '../../../sqlite/node-sqlite.ts'
 import { pause } from '../../trial.ts'
-import { chooseFrom } from '../caller.ts'
+import { chooseFrom, failureOf } from '../caller.ts'
 import { observationsOf, selectState, type Observation } from '../ledger.ts'
-import { callOnce, mixOf } from '../workload.ts'
 import type { ClientParts } from './client.ts'
 import type { ReadPiece } from './download.ts'
 
@@ -35,8 +34,11 @@ const awkwardValues = [
 const numbers = `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ${sampleRows})`
 const cases = awkwardValues.map((value, at) => `WHEN ${at} THEN ${value}`).join(' ')
 
+/** One transaction increments both, so they are equal in every state. All other objects lie between them in a dump. */
+const twins = ['a_twin', 'z_twin'] as const
+
 /** Nobody changes these objects. The key of `samples` has both directions, and its first page ends among equal values of its first part. */
-export const createSamples: readonly string[] = [
+const createSamples: readonly string[] = [
   'CREATE VIRTUAL TABLE IF NOT EXISTS sample_texts USING fts5(body)',
   "REPLACE INTO sample_texts (rowid, body) VALUES (7, 'some words')",
   'CREATE TABLE IF NOT EXISTS sample_numbers (id INTEGER PRIMARY KEY AUTOINCREMENT, double AS (2 * id))',
@@ -48,6 +50,11 @@ export const createSamples: readonly string[] = [
   'CREATE TABLE IF NOT EXISTS samples (a, b, value, PRIMARY KEY (a DESC, b)) WITHOUT ROWID',
   `${numbers} INSERT OR IGNORE INTO samples SELECT n / 7, n, CASE n % 40 ${cases} ELSE n END FROM numbers`,
 ]
+
+const createTwin = (name: string): string => `CREATE TABLE IF NOT EXISTS ${name} AS SELECT 0 AS value`
+
+/** May be run more than once. */
+export const createDumpTables: readonly string[] = [createTwin(twins[0]), ...createSamples, createTwin(twins[1])]
 
 const sampleQueries = [
   "SELECT type, name, sql FROM sqlite_master WHERE name GLOB 'sample*' ORDER BY name",
@@ -92,7 +99,9 @@ export async function downloadDump(parts: ClientParts): Promise<void> {
 
 function readerOf({ trial, plan, balancer }: ClientParts, member: string): ReadPiece {
   const { replicas, aimedFaults } = trial
-  const increment = mixOf({ 'short batch': 1 })
+  const increments = twins.map((name) => `UPDATE ${name} SET value = value + 1`)
+  const incrementTwins = async (): Promise<unknown> =>
+    trial.callerOf(member).client.batch(increments, 'write').catch(failureOf)
 
   return async () => {
     const meetsMishap = balancer.hasFaults && replicas.choose(piecesPerDeparture) === 0
@@ -104,8 +113,7 @@ function readerOf({ trial, plan, balancer }: ClientParts, member: string): ReadP
     // A member that is cut off falls behind, and a snapshot then ends the dump's read transaction.
     if (aimedFaults.mayStrike(member, piecesPerFault)) await replicas.sleep(stallMs)
 
-    // This write changes two tables, of which the dump may have read only one.
-    if (replicas.choose(piecesPerWrite) === 0) await callOnce(trial.callerOf(member), trial.newId(member), increment)
+    if (replicas.choose(piecesPerWrite) === 0) await incrementTwins()
     else await pause(trial, readingMsMax)
     return 'continue'
   }
@@ -123,6 +131,9 @@ function problemOfLoading(db: DatabaseSync, dump: string): string | undefined {
     db.enableDefensive(false)
     db.exec(dump)
     if (db.isTransaction) return 'it has no COMMIT'
+
+    const [first, last] = twins.map((name) => db.prepare(`SELECT value FROM ${name}`).get())
+    if (!isDeepStrictEqual(first, last)) return 'its tables come from different states'
 
     // The dump has written its virtual tables directly into the schema.
     db.exec('PRAGMA writable_schema = RESET')

@@ -13,13 +13,16 @@ import { Balancer } from './balancer.ts'
 import { Bursts } from './bursts.ts'
 import { StreamClient, type ClientParts, type Habits } from './client.ts'
 import { Commits } from './commits.ts'
-import { createSamples, downloadDump } from './dumps.ts'
+import { createDumpTables, downloadDump } from './dumps.ts'
 import { writeInFirstVersion } from './first-version.ts'
 import type { UrlPlan } from './plan.ts'
 import { createUrlTables } from './statements.ts'
 
 const faultRounds = 3
 const healthyMs = 2000
+/** On a healthy cluster, each phase lasts for this many messages, or at most for that long. */
+const messagesPerPhase = { withFaults: 100, withoutFaults: 70 }
+const phaseMsMax = 10_000
 /** How long the messages in progress may take once the load has ended. Each client may have to wait for all others. */
 const lastMessagesMsMax = 60_000
 
@@ -37,8 +40,8 @@ async function play(trial: LibsqlTrial, plan: UrlPlan, fail: (error: unknown) =>
     return { trial, plan, commits, balancer: new Balancer({ trial, plan, hasFaults, fail }) }
   }
 
-  await createTables(trial, [...createUrlTables(plan), ...(plan.hasDumps ? createSamples : [])])
-  await underLoad(partsFor({ hasFaults: true }), async () => playFaults(trial))
+  await createTables(trial, [...createUrlTables(plan), ...(plan.hasDumps ? createDumpTables : [])])
+  await underLoad(partsFor({ hasFaults: true }), plan.isClusterHealthy ? untilEnoughMessages : playFaults)
 
   // Under short limits, even a healthy cluster gives up on calls.
   const { timeouts, timeLimits } = trial.plan.limits
@@ -46,7 +49,7 @@ async function play(trial: LibsqlTrial, plan: UrlPlan, fail: (error: unknown) =>
     // The members that were restarted last must catch up, and the leader must remove the tickets of their predecessors.
     await replicas.heal()
     await replicas.sleep(2 * ampleTimeLimit)
-    await underLoad(partsFor({ hasFaults: false }), async () => replicas.sleep(healthyMs))
+    await underLoad(partsFor({ hasFaults: false }), plan.isClusterHealthy ? untilEnoughMessages : waitBriefly)
   }
 
   const states = await finalStates(trial)
@@ -55,7 +58,7 @@ async function play(trial: LibsqlTrial, plan: UrlPlan, fail: (error: unknown) =>
 }
 
 /** Runs the plan's callers for as long as `work` runs. Resolves once all their messages have ended. */
-async function underLoad(parts: ClientParts, work: () => Promise<void>): Promise<void> {
+async function underLoad(parts: ClientParts, work: (parts: ClientParts) => Promise<void>): Promise<void> {
   const { trial, plan, balancer } = parts
   const { replicas, checks } = trial
   const load = new AbortController()
@@ -79,8 +82,14 @@ async function underLoad(parts: ClientParts, work: () => Promise<void>): Promise
     await callOnce(trial.callerOf(member), trial.newId(member), embeddedMix)
   }
 
+  const downloadFrom = async (member: string): Promise<void> => {
+    const server = balancer.serverOf(member)
+    if (server !== undefined) await balancer.downloadSlowly(server)
+  }
+  const downloaders = plan.isMemoryScarce ? replicas.members : []
+
   const workAndStop = async (): Promise<void> => {
-    await work()
+    await work(parts)
     load.abort()
 
     const isIdle = (): boolean => running === 0 && balancer.isIdle
@@ -93,6 +102,7 @@ async function underLoad(parts: ClientParts, work: () => Promise<void>): Promise
     workAndStop(),
     ...startClients(plan.clients.count, { mixes: plan.clients.mixes }),
     ...startClients(plan.crowd.count, { mixes: plan.crowd.mixes, nextBurst: async () => bursts.next() }),
+    ...downloaders.map(async (member) => keepRunning(async () => downloadFrom(member), 60)),
     plan.hasEmbeddedCaller && keepRunning(callEmbedded, 200),
     plan.hasDumps && keepRunning(async () => downloadDump(parts), 400),
     plan.hasFirstVersion && keepRunning(async () => writeInFirstVersion(parts), 100),
@@ -101,8 +111,21 @@ async function underLoad(parts: ClientParts, work: () => Promise<void>): Promise
   balancer.close()
 }
 
+async function waitBriefly({ trial }: ClientParts): Promise<void> {
+  await trial.replicas.sleep(healthyMs)
+}
+
+/** A count instead of a time, because one abandoned transaction makes all clients wait for its time limit. */
+async function untilEnoughMessages({ trial, balancer }: ClientParts): Promise<void> {
+  const { replicas } = trial
+  const deadline = replicas.now + phaseMsMax
+  const messages = balancer.hasFaults ? messagesPerPhase.withFaults : messagesPerPhase.withoutFaults
+
+  while (balancer.received < messages && replicas.now < deadline) await replicas.sleep(50)
+}
+
 /** The balancer adds the crashes. */
-async function playFaults(trial: LibsqlTrial): Promise<void> {
+async function playFaults({ trial }: ClientParts): Promise<void> {
   const { replicas, aimedFaults } = trial
   const { timeouts } = trial.plan.limits
   const operation = new AbortController()

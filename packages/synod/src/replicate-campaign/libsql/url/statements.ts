@@ -133,15 +133,27 @@ export function savepoint(type: 'savepoint' | 'release' | 'rollback to', name: s
 
 // Writes
 
-/** Exceeds the smallest limit on a response, and needs more than a small message's memory. */
-const padding = 'zeroblob(1500) AS padding'
+/** Returns a column that exceeds the smallest limit on a response, and may need more than a small message's memory. */
+function padding(random: Chooser): string {
+  return `zeroblob(${chooseFrom(random, [1500, 8000, 40_000])}) AS padding`
+}
+
 const appendQuietly = appendAtOnce.replace(/\s+RETURNING.*/, '')
 
 /** A member may forward this write to the leader. */
 export function shortAppend(random: Chooser, id: string): Statement {
-  const usual = chooseFrom(random, [appendAtOnce, appendQuietly])
-  const sql = random.choose(5) === 0 ? `${appendAtOnce}, ${padding}` : usual
+  const sql = chooseFrom(random, [appendAtOnce, appendQuietly])
   return { ...appendInScript(id), sql, args: [id, 'append'], omitsRows: random.choose(10) === 0 }
+}
+
+/** Like `shortAppend`, with a large result. */
+export function largeAppend(random: Chooser, id: string): Statement {
+  return { ...shortAppend(random, id), sql: `${appendAtOnce}, ${padding(random)}` }
+}
+
+/** Such a statement reaches no limit by itself. */
+export function isSmallWrite({ meaning, sql }: Statement): boolean {
+  return (meaning.type === 'append' || meaning.type === 'update') && !sql.endsWith('AS padding')
 }
 
 /** It runs on a thread, if the member has one. */
@@ -230,8 +242,14 @@ export function failure(random: Chooser, unique: number): Statement {
 
 // Queries
 
-/** A script drops its rows, but they still take memory. */
-export const largeQueryInScript: Statement = { sql: 'SELECT zeroblob(5000)', meaning: { type: 'values', rows: [] } }
+const withNumbers = (count: string): string =>
+  `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ${count})`
+
+/** A script drops its rows, but they still take memory. Many short blobs take more than their message has reserved. */
+export function queryInScript(random: Chooser): Statement {
+  const count = chooseFrom(random, ['25', '100', '100', '500'])
+  return { sql: `${withNumbers(count)} SELECT x'' FROM numbers`, meaning: { type: 'values', rows: [] } }
+}
 
 export function read(random: Chooser): Statement {
   const selectLast = 'SELECT place, mark FROM ledger WHERE place = (SELECT max(place) FROM ledger)'
@@ -287,8 +305,7 @@ function manyRows(random: Chooser): Statement {
   const count = random.choose(20) === 0 ? 3000 : chooseFrom(random, [2, 20, 100])
   const text = `${random.choose(1000)} `.repeat(40)
 
-  const sql =
-    'WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ?) SELECT n, ? FROM numbers'
+  const sql = `${withNumbers('?')} SELECT n, ? FROM numbers`
   const rows = numbersUpTo(count).map((number) => [BigInt(number), text])
   return { sql, meaning: { type: 'values', rows }, args: [BigInt(count), text] }
 }
@@ -360,6 +377,7 @@ export function useTemporaryTable(random: Chooser, stream: string): Statement {
   const drop = change('DROP TABLE IF EXISTS temp.own', 'none')
   const select = reporting('SELECT temporary FROM own')
   const touch = { ...reporting('UPDATE own SET id = 1 WHERE id = 1 RETURNING temporary'), effects: { changes: '1' } }
+  const touchAndPad = { ...touch, sql: `${touch.sql}, ${padding(random)}` }
   const copy = reportingInWrite('temporary', '(SELECT temporary FROM own WHERE id = 1)')
-  return chooseFrom(random, [create, create, drop, select, select, touch, copy])
+  return chooseFrom(random, [create, create, create, drop, select, select, touch, touchAndPad, touchAndPad, copy])
 }

@@ -3,7 +3,8 @@ import type { LibsqlChecks } from '../history.ts'
 import { observationsOf, type Observation } from '../ledger.ts'
 import type { Access, Commits } from './commits.ts'
 import { ConnectionModel, type ConnectionParts } from './connection-model.ts'
-import { deferredViolation, initialFacts, isWrite, unusualValue, type Meaning, type Statement } from './statements.ts'
+import { deferredViolation, initialFacts, isSmallWrite, isWrite, unusualValue } from './statements.ts'
+import type { Meaning, Statement } from './statements.ts'
 import { statementsOf, type Condition, type Failure, type Message, type Outcome } from './wire.ts'
 import type { Reply, Request, Response, Result, Step } from './wire.ts'
 
@@ -97,11 +98,19 @@ export class StreamModel {
     if (sending.isReadOnly) this.connection.forgetCounters()
 
     this.parts.demand(ownError, replies.length === requests.length, 'each request has one reply')
+    this.checkSmallWrite(requests[0], replies[0])
     for (const [at, request] of requests.entries()) this.followRequest(request, replies[at] ?? unknown)
 
     if (isFutile) this.checkFutile()
     this.parts.demand(batonIsRight, (baton === null) === (requests.at(-1)?.type === 'close'), 'only `close` closes')
     if (baton !== null) this.endMessage(baton, replies)
+  }
+
+  /** A message's first write must not get the error of a larger one, with which it may have shared a commit. */
+  private checkSmallWrite(request: Request | undefined, reply: Reply | undefined): void {
+    const isSmall = request?.type === 'execute' && isSmallWrite(request.statement) && this.transaction === undefined
+    const isTooBig = reply?.type === 'error' && reply.code === 'SQLITE_TOOBIG'
+    this.parts.demand(ownError, !isSmall || !isTooBig, 'a small write has reached a limit')
   }
 
   private checkFutile(): void {
@@ -240,7 +249,11 @@ export class StreamModel {
     const mayHaveRun = reply.code !== 'SQLITE_BUSY' && !isOwnFailure
     for (const statement of script.slice(completed)) this.followFailure(statement, mayHaveRun)
 
-    this.mustFail = isLeftOpen || mustStillFail || (hasFailedInTransaction && (isOwnFailure || beginsAt === 0))
+    // If an earlier error had the same code, this may be either that one or the script's own.
+    const mayGoOn = !isOwnFailure && failingAt > beginsAt
+
+    this.mustFail =
+      (isLeftOpen && !mayGoOn) || mustStillFail || (hasFailedInTransaction && (isOwnFailure || beginsAt === 0))
     this.isUnsure = true
     this.isInDoubt = reply.code === unknown.code
     if (isInterrupted) this.lastingCodes.add('SQLITE_BUSY')
@@ -288,6 +301,7 @@ export class StreamModel {
 
     this.isInDoubt = code === unknown.code
     if (!isMissing) this.followFailure(statement, this.isInDoubt)
+    if (this.mustFail) this.lastingCodes.add(code)
   }
 
   private followFailure(statement: Statement, mayHaveRun: boolean): void {
@@ -307,7 +321,8 @@ export class StreamModel {
       this.parts.commits.noteUnknown(this.transaction.accesses)
 
     if (ending !== undefined) {
-      this.mustFail = wasOpen && !this.mustFail
+      // If the transaction may already have failed, this statement may just have ended what was left of it.
+      this.mustFail = wasOpen && !this.isUnsure
       this.isUnsure = true
       this.end()
     } else if (!wasOpen && this.transaction !== undefined) {
