@@ -40,6 +40,8 @@ export interface Job {
   readonly context: SqlContext
   /** The script's `otherBatches`, each with the context of its own client. */
   readonly otherBatches: readonly Batch[]
+  /** Whether its last attempt that was undone had committed. */
+  hasUndoneCommit?: boolean
 }
 
 export interface Batch {
@@ -99,6 +101,8 @@ export class Host {
   waiting: Job[] = []
   /** The attempts whose runs are not in the log, oldest first. */
   attempts: Attempt[] = []
+  /** The attempts whose runs are in the log, but not applied here, oldest first. */
+  readonly sent: { readonly index: number; readonly change: PageChange }[] = []
   /** The reads on views that have not ended. */
   readonly reads: Set<Steps> = new Set()
   /** The index of the last sync that has completed. */
@@ -241,6 +245,14 @@ export class Host {
     return isLocalError(Object.assign(new Error(outcome.message), { errcode: outcome.code }))
   }
 
+  /** Tells the sessions which of their attempts are applied, as a job does when it gets its outcome. */
+  confirmApplied(): void {
+    const applied = this.sent.filter(({ index }) => index <= this.member.index)
+    this.sent.splice(0, applied.length)
+
+    for (const { change } of applied) change.whenApplied?.()
+  }
+
   /** Called when the draft is gone. */
   repeatAttempts(): void {
     if (this.client !== undefined) this.client.mayMistakeOwnCommit = true
@@ -249,6 +261,7 @@ export class Host {
     if (attempts.length > 0) this.trial.checks.count('transactions that were undone')
 
     this.givenUpChange = attempts.find(({ ended }) => ended === undefined)?.change ?? this.givenUpChange
+    for (const { job, ended } of attempts) job.hasUndoneCommit = ended?.isRolledBack === false
     this.waiting.unshift(...attempts.map(({ job }) => job))
 
     // A temporary object whose creation was undone counts as lost, but plain SQLite has never had it.

@@ -176,8 +176,12 @@ function appliedStateOf({ member }: Host, { states }: Client): State | undefined
 }
 
 /** As the real client does, it names the first transaction that the query must not see. */
-function queryContext({ attempts, waiting }: Host, { session }: Client): SqlContext {
+function queryContext({ attempts, waiting, trial }: Host, { session }: Client): SqlContext {
   const jobs = [...attempts.map(({ job }) => job), ...waiting]
-  const transaction = jobs.find(({ client }) => client.session === session)?.context
-  return { ...contextOf(session), next: transaction === undefined ? {} : { transaction } }
+  const first = jobs.find(({ client }) => client.session === session)
+
+  // A query that overtakes a write was called after it, and so cannot name it.
+  const overtakes = attempts.length === 0 && first?.hasUndoneCommit === true && oneIn(trial, 2)
+
+  return { ...contextOf(session), next: first === undefined || overtakes ? {} : { transaction: first.context } }
 }

@@ -86,6 +86,7 @@ function install(host: Host, { sender, index, chunks }: Snapshot): void {
   checks.count('snapshots that were installed')
   host.durableIndex = index
   host.isPreparing = false
+  host.confirmApplied()
   host.repeatAttempts()
 
   // The new files are intact, but a query may already have its result from the old ones.

@@ -252,6 +252,7 @@ export function send(host: Host): void {
 
   host.attempts.shift()
   log.add(run)
+  host.sent.push({ index: log.entries.length, change: attempt.change })
   client.states.push({ index: log.entries.length, ended: attempt.ended, state: sessionStateOf(client) })
   if (run.pages === undefined) return
 
@@ -290,6 +291,7 @@ export function catchUp(host: Host, count: number): void {
     const changed = maybeChangeEntry(host, entry)
     if (changed !== undefined) return applyChanged(host, changed)
     member.apply([entry])
+    host.confirmApplied()
 
     // A later transaction could overwrite what a damaged member has sent, before a random query looks at it.
     if (trial.log.suspectRuns.has(entry)) checkData(host)

@@ -86,6 +86,9 @@ export class PageDraft implements Draft {
     if (!this.isOpen) return
     this.isOpen = false
 
+    for (const { change } of this.runs) noteUndoneInSessions(change)
+    noteUndoneInSessions(this.current)
+
     const running = this.current?.stop()
     if (running === undefined) this.undo()
     else this.undoAfter(running)
@@ -106,4 +109,8 @@ export class PageDraft implements Draft {
       while (this.runs.length > 0) this.runs.shift()?.change?.noteUndone()
     })
   }
+}
+
+function noteUndoneInSessions(change: PageChange | undefined): void {
+  for (const [session, context] of change?.contexts ?? []) session.noteUndone(context)
 }

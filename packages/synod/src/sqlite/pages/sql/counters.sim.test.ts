@@ -125,6 +125,32 @@ test("a query that is repeated does not get the counters that its client's next 
   expect(rows).toEqual([[0n, 0n, 0n]])
 })
 
+test('a query does not see the counters of a commit that was undone, and waits to be repeated', () => {
+  const { maker } = new PagePair()
+  const session = sessionWith(2n, 5n)
+  maker.propose('INSERT INTO t VALUES (1)', contextOf(session))
+  maker.propose('INSERT INTO t VALUES (2)', contextOf(session))
+
+  maker.discard()
+
+  expect(maker.select(selectCounters, contextOf(session))).toEqual([[77n, 2n, 5n]])
+})
+
+test.each(['before', 'after'])('a query sees the counters of an undone commit that is applied %s the undo', (when) => {
+  const { maker } = new PagePair()
+  const session = sessionWith(2n, 5n)
+  const change = maker.begin()
+  rowsOf(maker.enter(() => change.execute('INSERT INTO t VALUES (1)', [], contextOf(session))))
+  maker.finish(change)
+  maker.propose('INSERT INTO t VALUES (2)', contextOf(session))
+
+  if (when === 'after') maker.discard()
+  change.whenApplied?.()
+  if (when === 'before') maker.discard()
+
+  expect(maker.select(selectCounters, contextOf(session))).toEqual([[1n, 1n, 6n]])
+})
+
 test('the counters of a pending commit reach neither a query nor a read transaction', () => {
   const { maker } = new PagePair()
   const session = sessionWith(2n, 5n)
