@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Replica } from '../../replicate/replica.ts'
 import { replicaOf } from '../../replicate/replicated.ts'
 import { changeLeader } from '../operator.ts'
 import { pause } from '../trial.ts'
@@ -103,14 +104,16 @@ async function readBehindLoneWrites(trial: LibsqlTrial): Promise<void> {
 
 /** Until a member sees that the ticket of a slow write is gone, its reads overtake its writes. */
 async function untilSlowWritesAreOver({ replicas }: LibsqlTrial): Promise<void> {
-  const seesTimeLimit = (member: string): boolean => {
-    const { holder } = replicaOf(replicas.replica(member)).machine.state.writeLock
-    return holder !== undefined && holder.limit > 0
-  }
+  const members = replicas.members.map((name) => replicaOf(replicas.replica(name)))
+  const newestIndex = Math.max(...members.map(({ local }) => local.applied))
+
+  // A member that lags behind has yet to see that ticket.
+  const maySeeTimeLimit = ({ local, machine }: Replica): boolean =>
+    local.applied < newestIndex || (machine.state.writeLock.holder?.limit ?? 0) > 0
 
   const deadline = replicas.now + settling.maxMs
   do await replicas.sleep(settling.usualMs)
-  while (replicas.members.some(seesTimeLimit) && replicas.now < deadline)
+  while (members.some(maySeeTimeLimit) && replicas.now < deadline)
 }
 
 async function playFaults(trial: LibsqlTrial): Promise<void> {
