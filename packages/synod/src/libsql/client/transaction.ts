@@ -110,8 +110,12 @@ export class LibsqlTransaction implements Transaction {
     if (this.#isEnded) throw transactionClosedError()
     this.#isEnded = true
 
-    await (ending === 'commit' ? this.#open.commit() : this.#open.rollback())
-    return emptyResult
+    try {
+      await (ending === 'commit' ? this.#open.commit() : this.#open.rollback())
+      return emptyResult
+    } finally {
+      this.#context.hasOutcome = true
+    }
   }
 
   /**

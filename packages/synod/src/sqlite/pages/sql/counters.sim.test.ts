@@ -136,6 +136,18 @@ test('a query does not see the counters of a commit that was undone, and waits t
   expect(maker.select(selectCounters, contextOf(session))).toEqual([[77n, 2n, 5n]])
 })
 
+test('after an undone commit has failed, a query sees the counters from which the next write continues', () => {
+  const { maker } = new PagePair()
+  const session = sessionWith(2n, 5n)
+  const context = contextOf(session)
+  maker.propose('INSERT INTO t VALUES (1)', context)
+
+  maker.discard()
+  context.hasOutcome = true
+
+  expect(maker.select(selectCounters, contextOf(session))).toEqual([[1n, 1n, 6n]])
+})
+
 test.each(['before', 'after'])('a query sees the counters of an undone commit that is applied %s the undo', (when) => {
   const { maker } = new PagePair()
   const session = sessionWith(2n, 5n)
