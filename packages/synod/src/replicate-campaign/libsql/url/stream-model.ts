@@ -64,7 +64,7 @@ export class StreamModel {
   private mustFail = false
   /** After such a failure, only the baton says whether a transaction remains. */
   private isUnsure = false
-  /** The last error says that the outcome is unknown, so a step may have run although it is reported as skipped. */
+  /** An error since the last success says that the outcome is unknown, so a step that is reported as skipped may have run. */
   private isInDoubt = false
   /** Whether a statement has succeeded that would have failed on a lost stream. */
   private hasProvedAlive = false
@@ -255,7 +255,7 @@ export class StreamModel {
     this.mustFail =
       (isLeftOpen && !mayGoOn) || mustStillFail || (hasFailedInTransaction && (isOwnFailure || beginsAt === 0))
     this.isUnsure = true
-    this.isInDoubt = reply.code === unknown.code
+    this.isInDoubt ||= reply.code === unknown.code
     if (isInterrupted) this.lastingCodes.add('SQLITE_BUSY')
   }
 
@@ -299,8 +299,9 @@ export class StreamModel {
     if (meaning.type === 'failure' && meaning.aborts === true) this.lastingCodes.add(code)
     if (meaning.type === 'commit' && code === 'SQLITE_BUSY') this.parts.checks.count('URL: commits that were rejected')
 
-    this.isInDoubt = code === unknown.code
-    if (!isMissing) this.followFailure(statement, this.isInDoubt)
+    const mayHaveRun = code === unknown.code
+    this.isInDoubt ||= mayHaveRun
+    if (!isMissing) this.followFailure(statement, mayHaveRun)
     if (this.mustFail) this.lastingCodes.add(code)
   }
 
