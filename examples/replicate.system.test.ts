@@ -6,6 +6,9 @@ import { bundledLibraryFlags } from '../scripts/bundled-library.ts'
 import { Subprocess } from '../scripts/subprocess.ts'
 import { freePorts } from '../verify/free-ports.ts'
 
+// @module-tag slow
+// Its quicker twin is http-service.system.test.ts.
+
 // Runs each `replicate` example as three processes, kills some, and checks what its header comment promises.
 
 const flags = await bundledLibraryFlags()

@@ -8,7 +8,7 @@ import { accepts, checkRoundTrip } from './target.ts'
 import { targets } from './targets.ts'
 import { protocolTargets } from './targets/protocols.ts'
 
-// Goal: the fuzzer covers every protocol, notices a bug, and can replay an input. `.ci/run` does the fuzzing itself.
+// Goal: the fuzzer covers every protocol, notices a bug, and can replay an input. `.ci/run fuzz` does the fuzzing.
 // A target is a decoder with a generator of inputs. `new Draw(seed, index)` is the random source for one input.
 
 /** Runs the command in this process, which has already loaded the targets. */

@@ -5,6 +5,9 @@ import { describe, expect, test } from 'vitest'
 import { bundledCommand } from '../../scripts/build/fresh-bundle.ts'
 import { Subprocess } from '../../scripts/subprocess.ts'
 
+// @module-tag slow
+// Its quicker twin is model-checker.system.test.ts.
+
 // Goal: the links and commands in docs/learn/consensus.md and README.zh-CN.md work. Each idea on those pages has a
 // heading and three lines, with labels in the page's language:
 //

@@ -6,6 +6,9 @@ import { Machines } from './machines.ts'
 import { runPage } from './run-page.ts'
 import { stepsOf } from './steps.ts'
 
+// @module-tag slow
+// Its quicker twin is readme.system.test.ts.
+
 // Goal: the commands in the manual work. Method: follow each page as a reader would, on imitated hosts (`Machines`).
 
 // The performance page's commands are benchmarks, which take too long.

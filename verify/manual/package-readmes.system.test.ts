@@ -4,6 +4,9 @@ import { Machines } from './machines.ts'
 import { runPage } from './run-page.ts'
 import { stepsOf } from './steps.ts'
 
+// @module-tag slow
+// Its quicker twin is readme.system.test.ts.
+
 // Goal: the README of each published package begins with a program that runs as it stands. Method: follow the README as
 // a reader would, with only the ports changed.
 

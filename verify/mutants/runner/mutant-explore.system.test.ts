@@ -3,6 +3,9 @@ import { describe, expect, test } from 'vitest'
 import { readExploredMutants } from './explored-mutants.ts'
 import { readEntries, readMutants } from './mutant.ts'
 
+// @module-tag slow
+// Its quicker twin is mutants.system.test.ts.
+
 // A mutant is a deliberate bug in one source file (its `module`), with the `test` that must catch it.
 //
 // Goal: explorer.json says for every mutant of an engine whether the model checker finds it too. Method: compare that

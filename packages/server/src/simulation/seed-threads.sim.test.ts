@@ -1,6 +1,9 @@
 import { describe, expect, test, vi } from 'vitest'
 import { simulateCluster } from './simulate-cluster.ts'
 
+// @module-tag slow
+// Its quicker twin is seeds.sim.test.ts.
+
 // If the scenario is given as the URL of a module, `simulateCluster` runs its seeds in worker threads.
 
 /** The options for a simulation without a cluster and without random faults. */

@@ -6,6 +6,9 @@ import { temporaryFolder } from '../fixtures/processes.ts'
 import { RealCluster } from '../fixtures/real-cluster.ts'
 import { RealNode } from '../fixtures/real-node.ts'
 
+// @module-tag slow
+// Its quicker twin is clients.system.test.ts.
+
 // Goal: every etcdctl command works. Method: the installed program, against three members. Its own help lists the
 // commands. `cli.run(line, pattern, stdin)` throws unless the command succeeds with matching output, and `runUntil`
 // stops a command once its output matches. The exact responses are compared with etcd's in ../conformance.

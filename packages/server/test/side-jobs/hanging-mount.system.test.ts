@@ -15,6 +15,9 @@ import {
   stop,
 } from '../fixtures/side-jobs/single-member.ts'
 
+// @module-tag slow
+// Its quicker twin is unusable-files.system.test.ts.
+
 // A side job (logs, the audit log, backups, certificate reloads) never keeps a member from starting, serving or
 // stopping, even if system calls on its files hang.
 //

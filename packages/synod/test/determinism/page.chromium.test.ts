@@ -9,6 +9,9 @@ import { chromiumOptions } from '../../../../scripts/programs.ts'
 import { explored, type Explored } from './explorer-worker.ts'
 import { tracedRuns, type TracedRun } from './runs.ts'
 
+// @module-tag slow
+// Its quicker twin is determinism.sim.test.ts.
+
 // Goal: the portable modules load in a browser, and give the same results as on Node.js. Method: bundle them, run them
 // in Chromium, and compare with the same modules in this process.
 

@@ -5,6 +5,9 @@ import { explorableChandraToueg } from '../../src/lab/chandra-toueg/chandra-toue
 import { explorablePaxos } from '../../src/lab/paxos/paxos-model.ts'
 import { explorableRaft } from '../../src/lab/raft/explorable-raft.ts'
 
+// @module-tag slow
+// Its quicker twin is state-counts.sim.test.ts.
+
 // The model checker visits every state of a protocol. If the events x and y are independent, then "x, y" and "y, x"
 // lead to the same state. _Sleep sets_ are a technique to try only one of those orders.
 //

@@ -13,6 +13,9 @@ import { openLesson, openRun } from '../../test/fixtures/session/student.ts'
 import { chapters, lessons, readLesson } from './course.ts'
 import type { Shown } from './reading.ts'
 
+// @module-tag slow
+// Its quicker twin is lessons-rules.vite.test.ts.
+
 // Plays each lesson (a JSON file in `scenarios/`) without a browser, so that a change to a protocol cannot silently
 // make its texts untrue. Each step lists the facts that it expects, and the parts of the picture that it highlights.
 // A lesson ends with a _challenge_, in which the student makes moves, such as crashing a member, to reach a goal.

@@ -8,6 +8,9 @@ import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
 import { pageTranslator } from '../../../test/fixtures/study/page-translator.ts'
 import { synodVersion } from '../../base/version.ts'
 
+// @module-tag slow
+// Its quicker twin is console.system.test.ts.
+
 // Goal: the console works for an operator with a dead member, a developer who edits a value, and a restricted reader,
 // on desktop and phone, by pointer and keyboard. Method: a real member's page in a real browser, under its content
 // security policy.

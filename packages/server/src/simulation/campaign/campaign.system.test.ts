@@ -10,6 +10,9 @@ import { planOf } from './plan.ts'
 import type { Outage, Plan } from './plan.ts'
 import { campaignSetup } from './scenario.ts'
 
+// @module-tag slow
+// Its quicker twin is acknowledged-change.sim.test.ts.
+
 // `synod simulate server` runs clients against a simulated cluster, and checks its guarantees. A plan says what one
 // seed does, and these tests choose their plans. A broken guarantee becomes the run's `failure`. The tests also look at
 // the run's counts, which show that the relevant checks were made.

@@ -4,6 +4,9 @@ import { simulateCheck } from '../../../test/fixtures/simulation/campaign-runs.t
 import { memberNames } from '../member-configs.ts'
 import { checkOverload, type Overload } from './overload.ts'
 
+// @module-tag slow
+// Its quicker twin is test/connect/overload.sim.test.ts.
+
 // Goal: at twice the capacity, with retries, most of the capacity goes to writes that succeed, and a patient client is
 // not refused.
 // Method: run `checkOverload`, a check of `synod simulate server`, in a simulated cluster with one bottleneck. It

@@ -9,6 +9,9 @@ import type { Failure } from './exercise.ts'
 import { paxos } from './paxos/stages.ts'
 import { raft } from './raft/stages.ts'
 
+// @module-tag slow
+// Its quicker twin is command.system.test.ts.
+
 // `synod exercise` lets a student implement Raft or Paxos in numbered stages, and checks the student's solution. Each
 // stage has two kinds of checks: _scripts_, which play a fixed scenario, and _random runs_ in the simulator.
 //

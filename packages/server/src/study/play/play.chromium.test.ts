@@ -17,6 +17,9 @@ import { raft } from '../exercise/raft/stages.ts'
 import { writeArtefactFile } from '../simulate/files/artefact-file.ts'
 import { findProtocol, protocolNamed } from '../simulate/protocols.ts'
 
+// @module-tag slow
+// Its quicker twin is site.system.test.ts.
+
 // Opens the page that `synod play` serves in a real browser, under its content security policy. The URL's fragment
 // selects what the page shows:
 //

@@ -16,6 +16,9 @@ import {
   sendingAhead,
 } from '../../../test/fixtures/log-engine/model-checks.ts'
 
+// @module-tag slow
+// Its quicker twin is test/explorer/state-counts.sim.test.ts.
+
 // Goal: within small bounds, no order of events violates a Multi-Paxos property, and an injected bug yields a shortest
 // counterexample. Method: model-check the production class, and then variants that each omit one rule.
 

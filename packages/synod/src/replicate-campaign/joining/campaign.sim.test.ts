@@ -3,6 +3,9 @@ import type { JoiningCoverageGoal } from './guarantees.ts'
 import { ampleCallTimeout, type JoiningPlan } from './plan.ts'
 import { runJoiningPlan } from './run.ts'
 
+// @module-tag slow
+// Its quicker twin is replicate/joining/joining.system.test.ts.
+
 // Goal: `join: 'auto'` keeps its guarantees while disks are wiped and duplicates start.
 // Method: run the campaign of `synod simulate joining`. These plans have a single incident, and most have no random
 // faults, so that they reach their situation even if a change of the product shifts the timing.

@@ -8,6 +8,9 @@ import { dominantWeight } from './load.ts'
 import { libsqlPlanOf, type LibsqlPlan } from './plan.ts'
 import { runLibsqlPlan } from './run.ts'
 
+// @module-tag slow
+// Its quicker twin is url/campaign.sim.test.ts.
+
 // Goal: transactions are strictly serializable through faults, and succeed without them.
 // Method: run the campaign of `synod simulate libsql`, from seeds that change with every commit.
 

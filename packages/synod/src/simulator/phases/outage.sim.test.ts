@@ -6,6 +6,9 @@ import { raftSubject } from '../../lab/raft/index.ts'
 import { drawPlan, lastingFaultTypes, simulate } from '../index.ts'
 import type { LastingFault, SimulatedNode, Subject } from '../index.ts'
 
+// @module-tag slow
+// Its quicker twin is outage-plans.sim.test.ts.
+
 // Checks that a healthy majority makes progress whatever state the minority is in, and that the minority reports its
 // state. The only faults are those of the _outage_, a final phase of a run in which a minority gets faults that do not
 // go away. A `deaf` member receives nothing, a `mute` one sends nothing, and a `partial` one reaches only one healthy

@@ -8,6 +8,9 @@ import { surveyLineage } from '../../../src/replicate/archive/restore/survey.ts'
 import { openStore } from '../../../src/replicate/archive/stores/open-store.ts'
 import { clusterOf, open, runScript } from '../../fixtures/libsql/members.ts'
 
+// @module-tag slow
+// Its quicker twin is replicate-campaign/libsql/transitions/campaign.sim.test.ts.
+
 // Goal: a cluster that has lost all its disks comes back from S3, with every write up to some point and none after it.
 // Method: three processes number their own inserts. They are killed while they write, and their members
 // restart without their data.

@@ -6,6 +6,9 @@ import type { ChainEngineName } from './engine-names.ts'
 import { freePorts } from '../../../../test/fixtures/ports.ts'
 import { synod, temporaryFolder } from '../../../../test/fixtures/processes.ts'
 
+// @module-tag slow
+// Its quicker twin is session.test.ts.
+
 // Goal: `chain dev` behaves as docs/learn/blockchains.md describes, with real disks and connections. Method: commands
 // on standard input, with a short block interval. The nodes are a to d, and alice starts with 10. `wait N` waits for N
 // blocks, and a line such as `#3 a` announces a block. `running.said` waits until the output matches.

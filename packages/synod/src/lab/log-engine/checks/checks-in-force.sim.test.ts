@@ -6,6 +6,9 @@ import { raftSubject } from '../../raft/index.ts'
 import { checkNames } from './store-checks.ts'
 import type { StoreSettings } from '../tested-engine.ts'
 
+// @module-tag slow
+// Its quicker twin is lab/raft/raft-subject.sim.test.ts.
+
 // Goal: no check of the simulator is silently off. A check is "in force" in a run once it has had something to verify.
 // Method: draw short random plans (the settings and faults of a run), and run them until each check has been in force.
 // Some checks need a special plan, such as one with admin operations. To save time, other plans are skipped until those
