@@ -104,9 +104,10 @@ test('a listener does not resume a session without the key', async () => {
 test('a listener does not resume the session of a retired secret, even if it could read the ticket', async () => {
   const ticketKeys = Buffer.alloc(48, 1)
   const retired = { identity: 'retired', psk: Buffer.alloc(32, 2) }
-  const formerServer = createServer(
-    { ticketKeys, ciphers: 'TLS_AES_128_GCM_SHA256', pskCallback: () => retired.psk },
-    (socket) => socket.end('former'),
+  // A ticket is offered as an identity too, and must not get the key.
+  const pskCallback = (_: TLSSocket, identity: string) => (identity === retired.identity ? retired.psk : null)
+  const formerServer = createServer({ ticketKeys, ciphers: 'TLS_AES_128_GCM_SHA256', pskCallback }, (socket) =>
+    socket.end('former'),
   )
   const formerPort = await listen(formerServer)
   const { session } = await dial(formerPort, { pskCallback: () => retired })
