@@ -63,6 +63,24 @@ test("a query that is repeated does not get the counters of its client's next wr
   })
 })
 
+test("a query that is repeated does not get the counters of its client's next write, which is rolled back", async () => {
+  await withClients({}, async (cluster) => {
+    const { on } = cluster
+    await on('b').execute(insert('Ant'))
+
+    // As above. The script leaves no commit behind, but has changed the counters.
+    const other = new LibsqlClient(cluster.transactionsOf('b'), { close: async () => undefined })
+    const [, , read] = await Promise.all([
+      on('a').execute(insert('Bee')),
+      other.execute(insert('Dog')),
+      on('b').execute('SELECT total_changes()'),
+      on('b').executeMultiple("BEGIN; INSERT INTO items (name) VALUES ('Cat'); ROLLBACK"),
+    ])
+
+    expect(firstColumn(read)).toEqual([1])
+  })
+})
+
 test("a query that overtakes a write does not get the setting of its client's next call", async () => {
   await withClients({}, async ({ on }) => {
     await on('b').execute(insert('Ant'))

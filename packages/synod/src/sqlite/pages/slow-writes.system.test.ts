@@ -138,9 +138,11 @@ test("a transaction that is undone late does not change its client's last rowid 
   const { maker } = pairWithRow()
   const session = new SqlSession()
   const lastRowid = (): unknown => maker.select('SELECT last_insert_rowid()', contextOf(session))
-  const { ended } = maker.beginSlow(`INSERT INTO t VALUES (${gate.sql})`, contextOf(session))
+  const write = contextOf(session)
+  const { ended } = maker.beginSlow(`INSERT INTO t VALUES (${gate.sql})`, write)
   await gate.reached()
   maker.discard()
+  write.hasOutcome = true
   const beforeUndo = lastRowid()
 
   gate.open()
