@@ -29,6 +29,22 @@ test('every kind of call names the page when the member is closed', () =>
     await expect(client.queries.all()).rejects.toThrow(namesPageOnce)
   }))
 
+test('every operation on the cluster names the page when the member is closed', () =>
+  withLedger(noMembers, async () => {
+    const { member } = await startMemberAndClient()
+
+    await member.close()
+
+    await expect(member.addMember('b', 'localhost:7001')).rejects.toThrow(namesPageOnce)
+    await expect(member.promoteMember('a')).rejects.toThrow(namesPageOnce)
+    await expect(member.removeMember('a')).rejects.toThrow(namesPageOnce)
+    await expect(member.transferLeadership()).rejects.toThrow(namesPageOnce)
+    await expect(member.failedTimers()).rejects.toThrow(namesPageOnce)
+    await expect(member.retryTimers(['timer'])).rejects.toThrow(namesPageOnce)
+    await expect(member.dropTimers(['timer'])).rejects.toThrow(namesPageOnce)
+    await expect(member.finalizeUpgrade()).rejects.toThrow(namesPageOnce)
+  }))
+
 test("a command's own error keeps its message", () =>
   withLedger(noMembers, async () => {
     const { member, client } = await startMemberAndClient()

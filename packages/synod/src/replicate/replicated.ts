@@ -1,11 +1,17 @@
-import { isError, membersOf, Rejected } from '../core/index.ts'
-import type { Halt, MembershipChange, NodeId } from '../core/index.ts'
+import type { Halt } from '../core/index.ts'
 import { handlersOf, type AnswerOf, type MachineApi, type ReadContext } from '../machine/index.ts'
-import { addressIn, readContact } from '../member/index.ts'
 import { abortable, abortedBefore } from './base/abort.ts'
-import { namingErrorPage } from './base/manual.ts'
+import { namingErrorPage, withCallErrorPage } from './base/manual.ts'
 import { changeTimers, failedTimers, type FailedTimer } from './operations/failed-timers.ts'
 import { transferLeadership } from './operations/leadership-transfer.ts'
+import {
+  addMember,
+  changeMember,
+  listMembers,
+  type AddMemberOptions,
+  type MemberDetails,
+  type PeerSettings,
+} from './operations/membership.ts'
 import { backUpReplica, type WriteBackup } from './backup/live-backup.ts'
 import {
   checkCall,
@@ -17,7 +23,6 @@ import {
 import type { ClusterEvent, ReplicatedEvent } from './base/event-types.ts'
 import { Calls, type CallTarget, type Commands, type Queries } from './calls/calls.ts'
 import { metricsText, type ProcessFigures } from './monitoring/metrics.ts'
-import { checkName, joiningMember, nameOf, type JoiningMember } from './base/names.ts'
 import type { Replica } from './replica.ts'
 import { Selections } from './calls/selections.ts'
 import type { HostCounters, ReplicatedMetrics } from './monitoring/replicated-metrics.ts'
@@ -26,44 +31,15 @@ import type { Emitted, SubscribeOptions } from './streams/subscriptions.ts'
 /** How long `close` waits for a successor and for requests in flight. */
 const graceMs = 3000
 
-/** Options for `Replicated.addMember`. */
-export interface AddMemberOptions {
-  /** The new member's Ed25519 public key in PEM format. Required with `pbft`, and not allowed with other engines. */
-  readonly publicKey?: string
-  /**
-   * Set this to false for a non-voting member. It applies every command and serves all calls, but never leads and does
-   * not count toward a quorum. A cluster can have 16 of them. Default: true.
-   */
-  readonly votes?: boolean
-}
-
-/** Describes one member of the cluster. */
-export interface MemberDetails {
-  /** The member's key in the `members` option, or the name given to `addMember`. */
-  readonly name: string
-  /** The member's address, as `host:port`. */
-  readonly address: string
-  /** False for a non-voting member, and for a new voter that is still catching up. */
-  readonly votes: boolean
-  /** Whether it is the leader, as far as this member knows. */
-  readonly leads: boolean
-}
-
 /** What the handle needs from the process or the simulation that has started its member. */
-interface ReplicatedParts {
+interface ReplicatedParts extends PeerSettings {
   readonly counters: () => HostCounters
   /** What only a real process can measure for `prometheusMetrics`, such as file sizes. Undefined in a simulation. */
   readonly figures?: ProcessFigures
   /** Transfers leadership, waits up to `graceMs` for requests in flight, saves the state, and stops the member. */
   readonly stop: (graceMs: number) => Promise<void>
-  /** `https` if the members use TLS. */
-  readonly scheme: 'http' | 'https'
-  /** Whether the member has no port for peers. */
-  readonly isLone?: boolean
   /** Undefined in a simulation. */
   readonly writeBackup?: WriteBackup
-  /** Under PBFT, describes a new member from its public key. Throws a `TypeError` if the key is unusable. */
-  readonly withKey?: ((name: string, url: string, publicKey: string | undefined) => JoiningMember) | undefined
 }
 
 /** Gives the other parts of Synod the replica behind a user's handle. */
@@ -226,13 +202,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
 
   /** The members of the cluster, according to the latest committed membership that this member knows. */
   get members(): readonly MemberDetails[] {
-    const { committedMembership, leader } = this.replica.member.status
-    const { voters, contacts } = committedMembership
-    return membersOf(committedMembership).map((id) => {
-      const [url = ''] = readContact(contacts[id]).peerUrls
-      const address = url.replace(/^https?:\/\//, '')
-      return { name: nameOf(id, committedMembership), address, votes: voters.includes(id), leads: id === leader }
-    })
+    return listMembers(this.replica)
   }
 
   /** Whether this member is the leader, as far as it knows. */
@@ -248,29 +218,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * `join: true`, and list all members in its `members` option. With `pbft`, a quorum of the members must make the same
    * call. Throws `Rejected` or `Unknown`, as `propose` does.
    */
-  async addMember(name: string, address: string, { publicKey, votes = true }: AddMemberOptions = {}): Promise<void> {
-    const { scheme, withKey } = this.parts
-    checkName(name)
-    if (typeof votes !== 'boolean') throw new TypeError('votes must be true or false')
-
-    if (this.parts.isLone === true)
-      throw new Rejected(
-        'this member was started without `members`, so no peer can reach it: restart it with `node` and `members`',
-        { code: 'fixed-members' },
-      )
-
-    const url = `${scheme}://${address}`
-    if (addressIn(url) === undefined) throw new Rejected(`${address} is not host:port`, { code: 'malformed' })
-
-    const known = this.members.find((member) => member.name === name || member.address === address)
-    if (known !== undefined)
-      throw new Rejected(`member ${known.name} at ${known.address} already exists`, { code: 'exists' })
-
-    if (withKey === undefined && publicKey !== undefined)
-      throw new TypeError('publicKey: only the pbft engine uses signing keys')
-
-    const joining = withKey?.(name, url, publicKey) ?? joiningMember(name, url, this.replica.parts.host.random())
-    await this.change({ type: votes ? 'addVoter' : 'addLearner', ...joining })
+  async addMember(name: string, address: string, options: AddMemberOptions = {}): Promise<void> {
+    await namingErrorPage(addMember(this.replica, this.parts, name, address, options))
   }
 
   /**
@@ -278,7 +227,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * With `pbft`, a quorum of the members must make the same call.
    */
   async promoteMember(name: string): Promise<void> {
-    await this.change({ type: 'promote', id: this.idOf(name) })
+    await namingErrorPage(changeMember(this.replica, 'promote', name))
   }
 
   /**
@@ -286,7 +235,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * `pbft`, a quorum of the members must make the same call. Throws `Rejected` or `Unknown`, as `propose` does.
    */
   async removeMember(name: string): Promise<void> {
-    await this.change({ type: 'remove', id: this.idOf(name) })
+    await namingErrorPage(changeMember(this.replica, 'remove', name))
   }
 
   /**
@@ -295,9 +244,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * `Unknown` if it has not succeeded after five election timeouts.
    */
   async transferLeadership(name?: string): Promise<void> {
-    const successor = name === undefined ? undefined : this.idOf(name)
-    const failure = await transferLeadership(this.replica, successor)
-    if (failure !== undefined) throw failure
+    await namingErrorPage(transferLeadership(this.replica, name))
   }
 
   /**
@@ -308,7 +255,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   async finalizeUpgrade(): Promise<void> {
     const { levelRaiser, local, parts } = this.replica
     const failure = await levelRaiser.finalize(local.now() + parts.timeout)
-    if (failure !== undefined) throw failure
+    if (failure !== undefined) throw withCallErrorPage(failure)
   }
 
   /**
@@ -316,7 +263,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * 1,000 of each. The read is linearizable. Throws `Rejected` if it times out.
    */
   async failedTimers(): Promise<FailedTimer[]> {
-    return failedTimers(this.replica)
+    return namingErrorPage(failedTimers(this.replica))
   }
 
   /**
@@ -324,7 +271,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * commands. Throws `Rejected` or `Unknown`, as `propose` does.
    */
   async retryTimers(names: readonly string[]): Promise<string[]> {
-    return changeTimers(this.replica, 'retryTimers', names)
+    return namingErrorPage(changeTimers(this.replica, 'retryTimers', names))
   }
 
   /**
@@ -332,25 +279,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * `Unknown`, as `propose` does.
    */
   async dropTimers(names: readonly string[]): Promise<string[]> {
-    return changeTimers(this.replica, 'dropTimers', names)
-  }
-
-  private idOf(name: string): NodeId {
-    const { committedMembership } = this.replica.member.status
-    const id = membersOf(committedMembership).find((member) => nameOf(member, committedMembership) === name)
-    if (id === undefined) throw new Rejected(`member ${name} does not exist`, { code: 'unknown-member' })
-    return id
-  }
-
-  private async change(change: MembershipChange): Promise<void> {
-    const outcome = await this.replica.local.change([change])
-    // The engines name a member by its ID, which callers never see.
-    if (outcome instanceof Rejected)
-      throw new Rejected(
-        outcome.message.replaceAll(change.id, nameOf(change.id, this.replica.member.status.membership)),
-        outcome.detail,
-      )
-    if (isError(outcome)) throw outcome
+    return namingErrorPage(changeTimers(this.replica, 'dropTimers', names))
   }
 
   /**

@@ -10,6 +10,7 @@
  */
 import { isError, Rejected, type SnapshotSource } from '../../core/index.ts'
 import { abortable } from '../base/abort.ts'
+import { withCallErrorPage } from '../base/manual.ts'
 import type { Replica } from '../replica.ts'
 
 /**
@@ -45,7 +46,7 @@ export async function backUpReplica(
 
     // Begin the snapshot within a linearizable read. If the read succeeds, `taken` is the callback's result.
     const read = await abortable(reads.linearizable(beginUnlessAborted), signal)
-    if (isError(read)) throw signal?.aborted === true ? signal.reason : read
+    if (isError(read)) throw signal?.aborted === true ? signal.reason : withCallErrorPage(read)
 
     const snapshot = read.taken
     // The callback begins no snapshot if the backup was aborted.
@@ -81,7 +82,7 @@ async function awaitComparison(replica: Replica, commands: number, signal: Abort
 
   // The wait has ended without a comparison. That is acceptable only if it has merely timed out.
   signal?.throwIfAborted()
-  if (local.refusal !== undefined) throw local.refusal
-  if (state.isDoubted) throw new Rejected(transitions.obstacle ?? state.name, { code: 'no-leader' })
+  if (local.refusal !== undefined) throw withCallErrorPage(local.refusal)
+  if (state.isDoubted) throw withCallErrorPage(new Rejected(transitions.obstacle ?? state.name, { code: 'no-leader' }))
   parts.log.warn('the backup contains recent commands whose results the members have not compared yet')
 }

@@ -31,8 +31,8 @@ export function withManualPage(message: string, page: string = libraryManual.hal
 const foreignCodes: ReadonlySet<string> = new Set(['thrown', 'invalid', 'rpc'])
 
 /**
- * Returns the error that the program gets for a failed command or query. It is a copy, because a stopped member fails
- * all calls with the same object, including those of `synod/libsql`, which have another page.
+ * Returns the error that the program gets for a failed call. It is a copy, because a stopped member fails all calls
+ * with the same object, including those of `synod/libsql`, which have another page.
  */
 export function withCallErrorPage(error: unknown): unknown {
   if (!isFailure(error) || foreignCodes.has(error.detail.code)) return error

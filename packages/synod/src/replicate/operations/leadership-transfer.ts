@@ -3,48 +3,49 @@
  *
  * @module
  */
-import { Rejected, Unknown, type Failure, type NodeId } from '../../core/index.ts'
+import { Rejected, Unknown, type NodeId } from '../../core/index.ts'
 import { conditions, isHealthy } from '../../member/index.ts'
 import type { MachineMember } from '../base/local-member.ts'
 import { nameOf } from '../base/names.ts'
 import type { Replica } from '../replica.ts'
+import { idOf } from './membership.ts'
 
 /** How many election timeouts a transfer may take. The engine gives up after one, and an election may follow. */
 const electionTimeoutsMax = 5
 
 /**
- * Transfers leadership, by default to any voter, and waits until the successor leads. Returns undefined on success,
- * `Rejected` if no transfer has begun, and `Unknown` if one may still succeed.
+ * Transfers leadership, by default to any voter, and waits until the successor leads. Throws `Rejected` if no
+ * transfer has begun, and `Unknown` if one may still succeed.
  */
-export async function transferLeadership(
-  { local, member }: Replica,
-  to: NodeId | undefined,
-): Promise<Failure | undefined> {
+export async function transferLeadership(replica: Replica, name: string | undefined): Promise<void> {
+  const { local, member } = replica
+  const to = name === undefined ? undefined : idOf(replica, name)
+
   const isDone = (): boolean => {
     const { leader } = local.status
     return to === undefined ? leader !== undefined && leader !== local.self : leader === to
   }
   const { refusal } = local
-  if (refusal !== undefined) return refusal
-  if (isDone()) return undefined
+  if (refusal !== undefined) throw refusal
+  if (isDone()) return
 
   const { leading, leader, membership } = local.status
   if (!leading) {
     const advice = leader === undefined ? 'no leader is known' : `call this on member ${nameOf(leader, membership)}`
-    return new Rejected(`only the leader can transfer leadership: ${advice}`, { code: 'no-leader' })
+    throw new Rejected(`only the leader can transfer leadership: ${advice}`, { code: 'no-leader' })
   }
   if (to !== undefined && !membership.voters.includes(to))
-    return new Rejected(`member ${nameOf(to, membership)} does not vote, so it cannot lead`, { code: 'no-voters' })
+    throw new Rejected(`member ${nameOf(to, membership)} does not vote, so it cannot lead`, { code: 'no-voters' })
 
   // If the member stops meanwhile, the result is a failure instead of a boolean. The wait below then ends at once.
   const hasBegun = await local.call<boolean>((settle) => settle(member.transfer(to)))
-  if (hasBegun === false) return new Rejected(whyNoSuccessor(member, to), { code: 'no-voters' })
+  if (hasBegun === false) throw new Rejected(whyNoSuccessor(member, to), { code: 'no-voters' })
 
   const hasSucceeded = await local.waitFor(isDone, local.now() + electionTimeoutsMax * local.electionTimeout)
-  if (hasSucceeded) return undefined
+  if (hasSucceeded) return
 
   const whyStopped = local.refusal?.message
-  return whyStopped === undefined
+  throw whyStopped === undefined
     ? new Unknown('the successor has not taken over in time', { code: 'timeout' })
     : new Unknown(whyStopped, { code: 'stopping' })
 }

@@ -10,6 +10,16 @@ import { counterInDatabase } from '../../fixtures/replicate/stored-counters.ts'
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`. Its default machine, `counter`, adds each command to a total, and rejects negative ones.
 
+test("a closed member's backup names the manual's page on errors", async () => {
+  const cluster = await LocalCluster.create()
+  const a = await cluster.start(cluster.options('a', 'a'))
+  await a.close()
+
+  const backup = a.backup(join(cluster.root, 'backup'))
+
+  await expect(backup).rejects.toThrow('(docs/replicate/errors.md#codes)')
+})
+
 test('a backup that fails leaves the previous file and the member intact', async () => {
   const cluster = await LocalCluster.create()
   const file = join(cluster.root, 'backup')

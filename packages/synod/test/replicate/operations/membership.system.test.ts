@@ -18,17 +18,17 @@ test('leadership moves to the named voter, and a transfer to one that is down fa
     const tryTransfer = async (caller: string, to: string): Promise<unknown> =>
       replicas.replica(caller).transferLeadership(to).catch(String)
 
-    expect(await tryTransfer(next, last)).toBe(
+    expect(await tryTransfer(next, last)).toContain(
       `Rejected: only the leader can transfer leadership: call this on member ${leader}`,
     )
-    expect(await tryTransfer(leader, 'z')).toBe('Rejected: member z does not exist')
+    expect(await tryTransfer(leader, 'z')).toContain('Rejected: member z does not exist')
 
     await replicas.replica(leader).transferLeadership(next)
     expect(replicas.replica(next).leads).toBe(true)
 
     // The first transfer times out. By then, the leader knows that the member is down, and refuses the second at once.
     replicas.crash(last)
-    expect(await tryTransfer(next, last)).toBe('Unknown: the successor has not taken over in time')
+    expect(await tryTransfer(next, last)).toContain('Unknown: the successor has not taken over in time')
     expect(await tryTransfer(next, last)).toContain(
       `Rejected: member ${last} cannot take over, because it is unreachable`,
     )
