@@ -85,6 +85,16 @@ describe.each([
     expect(readdirSync(directory)).toEqual(['backup'])
   })
 
+  test('to the path of a SQLite database fails, and leaves the database', async () => {
+    const file = join(temporaryDirectory(), 'shop.db')
+    const database = 'SQLite format 3\0 and its pages'
+    writeFileSync(file, database)
+
+    await expect(save(file, intactState)).rejects.toThrow('it would replace a SQLite database')
+
+    expect(readFileSync(file, 'utf8')).toBe(database)
+  })
+
   test('intact replaces the previous file', async () => {
     const file = join(temporaryDirectory(), 'backup')
     writeFileSync(file, 'previous')

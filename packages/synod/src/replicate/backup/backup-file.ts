@@ -99,6 +99,10 @@ async function replaceFile(file: string, write: (scratch: string) => Promise<voi
   if (memberFileName.test(basename(file)) && (await exists(join(dirname(file), 'identity'))))
     throw new Error(`cannot write the backup ${file}: it would replace a member's own file. Choose another path`)
 
+  // In `backup shop.db`, the user may have meant the database to back up.
+  if (await isSqliteFile(file))
+    throw new Error(`cannot write the backup ${file}: it would replace a SQLite database. Choose another path`)
+
   const scratch = await mkdtemp(`${file}.partial-`).catch((error: NodeJS.ErrnoException) => {
     const why = error.code === 'ENOENT' ? `the directory ${dirname(file)} does not exist` : error.message
     throw new Error(`cannot write the backup ${file}: ${why}`, { cause: error })
@@ -218,9 +222,18 @@ export async function readHead(file: string, read: typeof readBackup | typeof re
 
 /** Returns advice if the file is a SQLite database instead of a backup. */
 async function hintIfSqlite(file: string): Promise<string | undefined> {
-  const magic = 'SQLite format 3'
-  const start = await readAsText(createReadStream(file, { end: magic.length - 1 }))
-  if (start !== magic) return undefined
+  if (!(await isSqliteFile(file))) return undefined
 
   return 'it is a SQLite database, so import it instead, with `synod replicate import` (docs/replicate/data.md#import-a-database)'
+}
+
+/** A file that is missing or unreadable gives false. */
+async function isSqliteFile(file: string): Promise<boolean> {
+  // Reading a pipe or a device could block.
+  const [stats] = await Promise.allSettled([stat(file)])
+  if (stats.status === 'rejected' || !stats.value.isFile()) return false
+
+  const magic = 'SQLite format 3'
+  const [start] = await Promise.allSettled([readAsText(createReadStream(file, { end: magic.length - 1 }))])
+  return start.status === 'fulfilled' && start.value === magic
 }

@@ -1,4 +1,4 @@
-import { existsSync, realpathSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../../core/index.ts'
@@ -41,7 +41,7 @@ export async function backupFromDatabase(options: DatabaseBackupOptions, file: s
   await writeBackup(file, async (scratchDirectory) => {
     const copy = join(scratchDirectory, 'copy.sqlite')
     try {
-      checkPaths(database, file)
+      if (!existsSync(database)) throw new Error('the file does not exist')
       refuseMembersDatabase(database)
 
       // The import adds and drops tables, so it works on a copy.
@@ -53,13 +53,6 @@ export async function backupFromDatabase(options: DatabaseBackupOptions, file: s
       throw new Error(`cannot import ${database}: ${messageOf(cause)}`, { cause })
     }
   })
-}
-
-function checkPaths(database: string, backup: string): void {
-  if (!existsSync(database)) throw new Error('the file does not exist')
-
-  const isSameFile = existsSync(backup) && realpathSync(backup) === realpathSync(database)
-  if (isSameFile) throw new Error('the backup would replace it. Choose another path')
 }
 
 /** Validates the copy, and adds Synod's own tables to it. Returns how many migrations have been applied to it. */
