@@ -179,6 +179,21 @@ test('an interrupted import is repeated, but files that no import has written ar
   expect(existsSync(join(data, '.import'))).toBe(false)
 })
 
+test('after an interrupted import, no start without a source serves an empty database', async () => {
+  const data = folder()
+  mkdirSync(join(data, '.import'), { recursive: true })
+  const refusal = { code: 'directory', message: expect.stringContaining('was interrupted: repeat it') }
+
+  const client = open({ data })
+  await expect(client.member).rejects.toMatchObject(refusal)
+  client.reconnect()
+  await expect(client.member).rejects.toMatchObject(refusal)
+  await client.close()
+
+  const repeated = open({ url: `file:${createFile(application)}`, data })
+  expect(await column(repeated, 'SELECT v FROM t')).toEqual(['tea'])
+})
+
 test('a member that has lost its identity file is not imported over', async () => {
   const data = folder()
   const client = open({ url: `file:${createFile(application)}`, data })

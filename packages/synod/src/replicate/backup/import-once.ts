@@ -9,7 +9,7 @@
 import { existsSync } from 'node:fs'
 import { readdir, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { createDirectory, hasMember, lockDirectory, syncDirectory } from '../../runtime/index.ts'
+import { createDirectory, hasMember, lockDirectory, StartFailed, syncDirectory } from '../../runtime/index.ts'
 import type { StartWaits } from '../../runtime/start-waits.ts'
 import type { FoundingMark } from '../joining/founding-mark.ts'
 import type { ReplicateOptions } from '../options.ts'
@@ -30,12 +30,21 @@ export interface ImportSource {
 /** Matches the names that `writeRestoredMember` creates before the identity. */
 const restoredFile = /^(?:restored|trial|snapshot-\d+-\d+|journal-\d+|peers|.+-aside)$/
 
-/** Removes what an interrupted import has left in a directory, which is then either empty or a whole member. */
-export async function discardUnfinishedImport(data: string, waits: StartWaits): Promise<void> {
+/**
+ * Removes what an interrupted import has left in a directory, which is then either empty or a whole member. If it would
+ * be empty, and the start has no source from which to fill it again, this throws and keeps the mark.
+ */
+export async function discardUnfinishedImport(data: string, hasSource: boolean, waits: StartWaits): Promise<void> {
   if (!existsSync(scratchIn(data))) return
 
   const lock = await lockDirectory(data, waits)
   try {
+    if (!hasSource && !belongsToMember(data))
+      throw new StartFailed(
+        `an import or a restore into ${data} was interrupted: repeat it, or move the directory away to start without it`,
+        { code: 'directory', directory: data },
+      )
+
     await discardScratch(data)
   } finally {
     lock.release()

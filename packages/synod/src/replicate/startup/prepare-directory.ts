@@ -32,8 +32,8 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
     return undefined
   }
 
-  const mayImport = settings.beforeFounding !== undefined || archive !== undefined
-  if (mayImport) await discardUnfinishedImport(data, waits)
+  const canRestore = settings.beforeFounding !== undefined || Boolean(archive?.restore)
+  await discardUnfinishedImport(data, canRestore, waits)
 
   const hadMember = hasMember(data)
   if (hadMember) reportIgnoredRestore(archive, `${data} already has data`, waits.log)
@@ -60,7 +60,6 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
 
   // A lone member has no port, so it can neither ask a peer nor be dialed by one.
   if (join === 'auto' && !isLone(options)) {
-    const canRestore = settings.beforeFounding !== undefined || Boolean(archive?.restore)
     const newcomer = { node, engine, urls, canRestore }
     const decision = await waitInLobby({ newcomer, directory: data, listen, tls, waits, beforeFounding })
 
