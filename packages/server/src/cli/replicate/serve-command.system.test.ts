@@ -159,6 +159,15 @@ test.for([
   expect(stderr).not.toContain(token.slice(0, 8))
 })
 
+test('a file in the place of the data directory is refused with the flag that imports it', async () => {
+  const directory = newFolder()
+  writeFileSync(join(directory, 'shop.db'), '')
+
+  const { code, stderr } = await run(['replicate', 'serve', '--data', 'shop.db'], { directory })
+
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/shop\.db is a file, .* --import/)])
+})
+
 test('an empty member with an archive names the flag that restores it, and that flag works', async () => {
   const directory = newFolder()
   const [address = ''] = await freeAddresses(1)

@@ -4,11 +4,12 @@
  *
  * @module
  */
+import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { isPlainObject } from 'synod/internal/core'
 import type { Config } from 'synod/internal/libsql/serve'
-import { UsageError } from '../../base/exit.ts'
+import { CommandError, UsageError } from '../../base/exit.ts'
 import { defaultDataDirVariable, serveSecretVariables } from '../../config/environment.ts'
 import { environmentName, isYes, parseTime } from '../../config/options.ts'
 import { parseSecrets, readSecretFile } from './admin-secrets.ts'
@@ -26,7 +27,7 @@ export type ServeConfig = Config & { readonly http: NonNullable<Config['http']> 
 
 type Options = Readonly<Record<string, unknown>>
 
-/** Throws a `UsageError`. */
+/** Throws a `CommandError`, which is a `UsageError` unless the data directory is unusable. */
 export async function configOf(
   flags: ServeFlags,
   isFromVariable: IsFromVariable,
@@ -53,6 +54,7 @@ export async function configOf(
 
   const origins = { settings, file }
   checkComplete(options, origins)
+  refuseFileAsDirectory(options['data'])
 
   // A value that is not an object is left for `createClient` to refuse.
   const { http = {} } = options
@@ -86,6 +88,15 @@ function checkComplete(options: Options, origins: Origins): void {
     if (given !== undefined && missing !== undefined)
       throw new UsageError(`${nameOf(given.option, origins)} needs ${nameOf(missing, origins)}`)
   }
+}
+
+/** SQLite's own programs take the database's file at this place. */
+function refuseFileAsDirectory(data: unknown): void {
+  const isFile = typeof data === 'string' && existsSync(data) && statSync(data).isFile()
+  if (isFile)
+    throw new CommandError(
+      `${data} is a file, but --data takes a directory, such as ./data: pass a SQLite database to --import`,
+    )
 }
 
 function refuseVisibleSecrets(flags: ServeFlags): void {

@@ -48,7 +48,7 @@ export function keepMsOf(keep: string | number = '7d'): number {
 }
 
 const aDuration: Rule = {
-  expected: "a duration of at least one second, such as '7d', '12h' or '30m', or a number of milliseconds",
+  expected: "a duration of at least one second, such as '7d', '12h' or '30m'",
   accepts: (value) => (typeof value === 'string' || typeof value === 'number') && keepMsOf(value) >= keepMsMin,
 }
 

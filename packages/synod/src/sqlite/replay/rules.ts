@@ -16,7 +16,7 @@ import { hasStandIn, isSchemaView } from './schema-views.ts'
 
 const attachReason =
   'ATTACH and DETACH are not supported, because only one database is replicated: keep all tables in this database, or ' +
-  'create a second client'
+  'give the other one its own cluster'
 const controlReason = 'this statement cannot run inside a batch or a transaction: use `commit()` or `rollback()`'
 
 /** The statements that never run, by their first word. */

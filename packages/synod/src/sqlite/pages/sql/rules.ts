@@ -10,7 +10,7 @@ import type { Statement } from './statement.ts'
 
 const attachReason =
   'ATTACH and DETACH are not supported, because only one database is replicated: keep all tables in this database, or ' +
-  'create a second client'
+  'give the other one its own cluster'
 const vacuumIntoReason = 'VACUUM INTO is not supported, because SQL may not write other files: use `backup` for a copy'
 const controlReason = 'this statement cannot run inside a batch or a transaction: use `commit()` or `rollback()`'
 const refusedFunctions = new Map([
