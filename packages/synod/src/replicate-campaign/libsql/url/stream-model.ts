@@ -1,3 +1,4 @@
+import { present } from '../../../core/index.ts'
 import { decodeBaton } from '../../../libsql/hrana/baton.ts'
 import type { LibsqlChecks } from '../history.ts'
 import { observationsOf, type Observation } from '../ledger.ts'
@@ -221,6 +222,12 @@ export class StreamModel {
     // All of a script's statements are checked before the first one runs.
     if (reply.code === 'SQLITE_READONLY') return this.checkError(reply, false)
 
+    const misplacedAt = this.indexOfMisplaced(script, reply)
+    if (misplacedAt !== -1) {
+      for (const statement of script.slice(0, misplacedAt)) this.succeeded(statement, { type: 'done' })
+      return this.failed(present(script[misplacedAt], 'the statement exists'), reply)
+    }
+
     const failingAt = script.findIndex(
       ({ meaning }) => meaning.type === 'failure' && this.connection.isExpected(meaning, reply),
     )
@@ -257,6 +264,19 @@ export class StreamModel {
     this.isUnsure = true
     this.isInDoubt ||= reply.code === unknown.code
     if (isInterrupted) this.lastingCodes.add('SQLITE_BUSY')
+  }
+
+  /**
+   * If an earlier request of the message has failed, a script may find a transaction where its client expected none, or
+   * the reverse. Returns the index of the statement at which it has stopped for that reason, or -1.
+   */
+  private indexOfMisplaced(script: readonly Statement[], { code }: Failure): number {
+    if (code !== 'SQLITE_ERROR' || this.lastingCodes.has(code)) return -1
+
+    // Only the first of these finds the transaction as it was before the script.
+    const at = script.findIndex(({ meaning }) => ['begin', 'commit', 'rollback', 'release'].includes(meaning.type))
+    const control = script[at]
+    return control === undefined || this.isValid(control.meaning) ? -1 : at
   }
 
   // Statements
