@@ -29,7 +29,7 @@ const statements = [
 
 // The client's own code describes the write, so that the golden bytes also record the JSON inside a bundle.
 const context = { session, hasForeignKeys: true, isAutocommit: false }
-const portable = portableOf([{ statements, context, intMode: 'bigint', caller: { hasGone: false } }])
+const portable = portableOf([{ statements, context, intMode: 'bigint', permit: {} }])
 const description = JSON.stringify(portable.describe(() => 0, false))
 
 const slowDelete = '[true,false,[[0,["0","0","0"],[]]],[[0,true,"number",[["DELETE FROM t WHERE v = 1",[]]]]]]'

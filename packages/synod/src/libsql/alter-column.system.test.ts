@@ -4,7 +4,7 @@ import { column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import type { Client } from './client/client-interface.ts'
 
-// Goal: `ALTER COLUMN … TO` has the results of libSQL, and never damages a table. Method: run it on both, and compare.
+// Goal: `ALTER COLUMN … TO` leaves libSQL's schema, and rows that fit it. Method: run it on both, and compare.
 
 const schema = `
   CREATE TABLE parent (id INTEGER PRIMARY KEY);
@@ -39,8 +39,8 @@ test('accepted changes leave the same schema and rows as in libSQL', async () =>
   const synod = await withSchema(open({ data: folder() }))
   const file = await openFile()
   const changes = [
-    '`t` ALTER COLUMN "a" TO "a" text NOT NULL',
-    "t ALTER COLUMN a TO a INT DEFAULT 'y'",
+    '`t` ALTER COLUMN "a" TO "a" text COLLATE NOCASE',
+    "t ALTER COLUMN a TO a CLOB DEFAULT 'y'",
     'main.T ALTER COLUMN "b c" TO "b c" REFERENCES parent (id) ON DELETE CASCADE',
     't ALTER COLUMN u TO u TEXT NOT NULL UNIQUE',
     "t ALTER COLUMN g TO g AS (a || 'y')",
@@ -89,7 +89,6 @@ test('what libSQL refuses is refused, and changes nothing', async () => {
 
 test.each([
   ['t ALTER COLUMN id TO id INT PRIMARY KEY', 'PRIMARY KEY constraint cannot be altered'],
-  ['keyed ALTER COLUMN k TO k TEXT PRIMARY KEY COLLATE NOCASE', 'PRIMARY KEY constraint cannot be altered'],
   ["t ALTER COLUMN g TO g AS (a || 'x') STORED", 'GENERATED constraint cannot be altered'],
   ['t ALTER COLUMN a TO a COLLATE missing', 'no such collation sequence'],
 ])('a change that would make the table unusable is refused: %s', async (change, message) => {
@@ -114,7 +113,7 @@ test('a new collation rebuilds the index, and is refused if that makes two keys 
   expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
 })
 
-test('a new default reaches the indexes on an added column, and on the values that are computed from it', async () => {
+test('rows that are older than their column keep its earlier default, also in its indexes', async () => {
   const client = open({ data: folder() })
   await client.executeMultiple(`
     CREATE TABLE t (a); INSERT INTO t VALUES (1); ALTER TABLE t ADD b DEFAULT 1; ALTER TABLE t ADD g AS (b + 1);
@@ -123,16 +122,88 @@ test('a new default reaches the indexes on an added column, and on the values th
 
   await client.execute('ALTER TABLE t ALTER COLUMN b TO b DEFAULT 2')
 
+  await client.execute('INSERT INTO t (a) VALUES (2)')
+  expect(await column(client, 'SELECT b FROM t ORDER BY a')).toEqual([1, 2])
   expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
+})
+
+test.for(['', 'WITHOUT ROWID'])(
+  'a new type converts the values, so that lookups and keys find them %s',
+  async (form) => {
+    const client = open({ data: folder() })
+    await client.executeMultiple(`
+    CREATE TABLE t (code TEXT PRIMARY KEY, price REAL UNIQUE, label AS (typeof(code)) STORED) ${form};
+    CREATE INDEX by_price ON t (price, code); INSERT INTO t VALUES ('10', 1.0), ('7', 2.5), ('none', NULL)`)
+
+    await client.execute('ALTER TABLE t ALTER COLUMN code TO code INT PRIMARY KEY')
+    await client.execute('ALTER TABLE t ALTER COLUMN price TO price TEXT UNIQUE')
+
+    const rows = await column(client, 'SELECT json_array(code, price, label) FROM t ORDER BY code')
+    expect(rows).toEqual(['[7,"2.5","integer"]', '[10,"1.0","integer"]', '["none",null,"text"]'])
+    expect(await column(client, "SELECT code FROM t WHERE price = '1.0'")).toEqual([10])
+    await expect(client.execute('INSERT INTO t VALUES (7, 3)')).rejects.toThrow('UNIQUE constraint failed: t.code')
+    expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
+  },
+)
+
+test.for([
+  ['t ALTER COLUMN a TO a TEXT NOT NULL', 'NOT NULL constraint failed: t.a'],
+  ["t ALTER COLUMN a TO a TEXT NOT NULL ON CONFLICT REPLACE DEFAULT ''", 'NOT NULL constraint failed: t.a'],
+  ['t ALTER COLUMN a TO a TEXT NOT NULL ON CONFLICT IGNORE', 'NOT NULL constraint failed: t.a'],
+  ["t ALTER COLUMN a TO a CHECK (t.a <> 'q')", 'CHECK constraint failed'],
+  ['t ALTER COLUMN a TO a REFERENCES parent', 'FOREIGN KEY constraint failed'],
+  ['t ALTER COLUMN a TO a REFERENCES parent DEFERRABLE INITIALLY DEFERRED', 'FOREIGN KEY constraint failed'],
+  ['keyed ALTER COLUMN k TO k INT PRIMARY KEY', 'UNIQUE constraint failed: keyed.k'],
+  ['typed ALTER COLUMN a TO a BLOB', 'cannot store INT value in BLOB column typed.a'],
+] as const)('a row that does not fit refuses the change: %s', async ([change, message]) => {
+  const client = await withSchema(open({ data: folder() }))
+  await client.executeMultiple("INSERT INTO keyed VALUES ('7', 1), ('07', 2); INSERT INTO typed VALUES (1)")
+  const before = await contentsOf(client)
+
+  await expect(client.execute(`ALTER TABLE ${change}`)).rejects.toThrow(message)
+
+  expect(await contentsOf(client)).toEqual(before)
+})
+
+test('a change of a key is refused if rows would lose their parent', async () => {
+  const client = open({ data: folder() })
+  await client.executeMultiple(`
+    CREATE TABLE users (name TEXT PRIMARY KEY COLLATE NOCASE); CREATE TABLE posts (author REFERENCES users);
+    INSERT INTO users VALUES ('ada'); INSERT INTO posts VALUES ('ADA')`)
+
+  const changing = client.execute('ALTER TABLE users ALTER COLUMN name TO name TEXT PRIMARY KEY')
+
+  await expect(changing).rejects.toThrow('a row of posts would refer to a row that users lacks')
+})
+
+test('the conversion keeps rowids and counters, and runs no trigger and no action', async () => {
+  const client = open({ data: folder() })
+  await client.executeMultiple(`
+    CREATE TABLE t (code TEXT UNIQUE, rowid); CREATE TABLE log (id INTEGER PRIMARY KEY AUTOINCREMENT, event);
+    CREATE TABLE child (code REFERENCES t (code) ON DELETE CASCADE ON UPDATE SET NULL);
+    INSERT INTO t (oid, code) VALUES (5, '7'), (9, '8'); INSERT INTO child VALUES ('7');
+    CREATE TRIGGER t AFTER INSERT ON t BEGIN INSERT INTO log (event) VALUES ('inserted'); END;
+    CREATE TRIGGER updated AFTER UPDATE ON t BEGIN INSERT INTO log (event) VALUES ('updated'); END;
+    INSERT INTO log VALUES (40, ''), (41, ''), (42, ''); DELETE FROM log`)
+  const counters = 'SELECT json_array(last_insert_rowid(), changes(), total_changes())'
+  const countersBefore = await column(client, counters)
+
+  await client.execute('ALTER TABLE t ALTER COLUMN code TO code INTEGER UNIQUE')
+  await client.execute('ALTER TABLE log ALTER COLUMN event TO event TEXT')
+
+  expect(await column(client, counters)).toEqual(countersBefore)
+  expect(await column(client, 'SELECT t.oid FROM t JOIN child USING (code)')).toEqual([5])
+  await client.execute('INSERT INTO t (code) VALUES (1)')
+  expect(await column(client, 'SELECT json_array(id, event) FROM log')).toEqual(['[43,"inserted"]'])
 })
 
 test('a change is rolled back with its batch, and leaves the schema table protected', async () => {
   const client = await withSchema(open({ data: folder() }))
   const before = await contentsOf(client)
 
-  const failing = client.batch(['ALTER TABLE t ALTER COLUMN z TO z NOT NULL', 'INSERT INTO t (id) VALUES (4)'])
+  const failing = client.batch(['ALTER TABLE t ALTER COLUMN u TO u UNIQUE NOT NULL', 'INSERT INTO t (id) VALUES (4)'])
 
-  await expect(failing).rejects.toThrow('NOT NULL constraint failed: t.z')
+  await expect(failing).rejects.toThrow('NOT NULL constraint failed: t.u')
   expect(await contentsOf(client)).toEqual(before)
   await expect(client.execute('DELETE FROM sqlite_master')).rejects.toThrow('may not be modified')
 })

@@ -70,7 +70,7 @@ test('a script that never calls close exits, but not before its calls have ended
     { data, transactionTimeLimit: 500 },
     `const client = createClient(config)
      await client.execute('${createTable}')
-     await client.transaction()
+     await createClient(config).transaction()
      void client.execute('INSERT INTO t VALUES (1)').then(() => console.log('written'))`,
   )
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Rejected, Unknown } from '../core/index.ts'
 import { silent } from '../runtime/guarded-logger.ts'
 import { SqlError } from '../sqlite/interactive/contract.ts'
-import { clientErrorOf, interruptedScriptError } from './client/errors.ts'
+import { clientErrorOf, errorAfterCommit } from './client/errors.ts'
 import { lostCommit, lostTransaction, statementErrorFrom } from './hrana/errors.ts'
 
 // The errors that only replication causes name the page that says whether a call may be repeated. SQLite's do not.
@@ -25,7 +25,7 @@ test.each([
 })
 
 test('an interrupted script names the page once, at its end', () => {
-  const { message } = interruptedScriptError(noQuorum, 2)
+  const { message } = errorAfterCommit(noQuorum, 2) as Error
 
   expect(message).toBe(
     `SQLITE_INTERRUPT: the script was interrupted after statement 2, and its commits remain: no quorum ${embeddedPage}`,

@@ -1,5 +1,5 @@
 import type { Eventual } from '../platform/eventual.ts'
-import type { OpenTransaction, WriteOptions } from '../replicate/transactions/transaction-source.ts'
+import type { WriteTransaction, WriteOptions } from '../replicate/transactions/transaction-source.ts'
 import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
 import type { SqlSource } from './source.ts'
 
@@ -39,7 +39,7 @@ export class Gate implements SqlSource {
     return this.pass((source) => source.write(work, options))
   }
 
-  begin(origin: Error): Promise<OpenTransaction<SqlChange>> {
+  begin(origin: Error): Promise<WriteTransaction<SqlChange>> {
     return this.pass((source) => source.begin(origin))
   }
 

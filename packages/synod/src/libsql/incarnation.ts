@@ -10,6 +10,7 @@ import { Transactions } from '../replicate/transactions/transactions.ts'
 import { guardedLogger } from '../runtime/index.ts'
 import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
 import { LibsqlClient } from './client/client.ts'
+import { missingCommitError } from './client/errors.ts'
 import { guestWrites } from './client/portable-writes.ts'
 import type { IntMode } from './client/client-interface.ts'
 import type { ClientSettings, OptionTexts, Settings } from './config.ts'
@@ -324,6 +325,7 @@ export class Incarnation implements Claimant {
 
     try {
       await this.setupClients.run(substituteFor, setup, argument)
+      if (argument.hasUnfinishedBegin) throw missingCommitError()
     } finally {
       for (const client of [argument, ...substitutes.values()]) client.releaseConnection()
     }

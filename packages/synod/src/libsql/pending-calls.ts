@@ -1,5 +1,5 @@
 import { longestDelay } from '../platform/index.ts'
-import type { OpenTransaction } from '../replicate/transactions/transaction-source.ts'
+import type { WriteTransaction } from '../replicate/transactions/transaction-source.ts'
 import type { SqlChange } from '../sqlite/interactive/contract.ts'
 import type { SqlSource } from './source.ts'
 
@@ -37,7 +37,7 @@ export class PendingCalls {
     }
   }
 
-  private trackTransaction(transaction: OpenTransaction<SqlChange>): OpenTransaction<SqlChange> {
+  private trackTransaction(transaction: WriteTransaction<SqlChange>): WriteTransaction<SqlChange> {
     return {
       get isOpen() {
         return transaction.isOpen
@@ -46,6 +46,7 @@ export class PendingCalls {
       commit: () => this.track(transaction.commit()),
       rollback: () => this.track(transaction.rollback()),
       abandon: () => transaction.abandon(),
+      whenAborted: (listener) => transaction.whenAborted(listener),
     }
   }
 

@@ -5,7 +5,7 @@
  */
 import { andThen, type Eventual } from '../platform/eventual.ts'
 import { messageOf, Unknown, type Logger } from '../core/index.ts'
-import type { OpenTransaction } from '../replicate/transactions/transaction-source.ts'
+import type { WriteTransaction } from '../replicate/transactions/transaction-source.ts'
 import type { Transactions } from '../replicate/transactions/transactions.ts'
 import type { SqlValue } from '../sqlite/database.ts'
 import type { SqlChange, SqlContext, SqlState } from '../sqlite/interactive/contract.ts'
@@ -70,7 +70,7 @@ class CommitWatch {
     await Promise.allSettled(this.pendingCommits)
   }
 
-  private observeTransaction(transaction: OpenTransaction<SqlChange>): OpenTransaction<SqlChange> {
+  private observeTransaction(transaction: WriteTransaction<SqlChange>): WriteTransaction<SqlChange> {
     const effect = { hasChanges: false }
 
     return {
@@ -81,6 +81,7 @@ class CommitWatch {
       commit: () => this.observeCommit(transaction.commit(), effect),
       rollback: () => transaction.rollback(),
       abandon: () => transaction.abandon(),
+      whenAborted: (listener) => transaction.whenAborted(listener),
     }
   }
 

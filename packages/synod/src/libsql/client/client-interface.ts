@@ -83,7 +83,7 @@ export interface Client {
   transaction(mode?: TransactionMode): Promise<Transaction>
   /**
    * Runs statements that are separated by semicolons, until one fails. The earlier ones stay committed. A transaction
-   * that the script leaves open is rolled back.
+   * that the script leaves open is rolled back, and the call then fails if that transaction has a write.
    */
   executeMultiple(sql: string): Promise<void>
   /** Always fails, as on a local file. Members replicate by themselves. */

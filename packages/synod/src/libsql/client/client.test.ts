@@ -3,6 +3,8 @@ import { describe, expect, expectTypeOf, test } from 'vitest'
 import { RecordingSource } from '../../../test/fixtures/libsql/recording-source.ts'
 import { importSecondCopy } from '../../../test/fixtures/second-copy.ts'
 import { Rejected, type RejectedDetail, Unknown } from '../../core/index.ts'
+import { SqlError } from '../../sqlite/interactive/contract.ts'
+import { reopenedFailure } from '../../sqlite/pages/sql/failures.ts'
 import type { Client } from './client-interface.ts'
 import { LibsqlClient } from './client.ts'
 import type * as Errors from './errors.ts'
@@ -173,9 +175,14 @@ describe('errors of the cluster', () => {
     await expect(client.execute('SELECT 1')).rejects.toBe(error)
   })
 
-  test('a script that is rejected after a commit is not reported as busy', async () => {
+  test.for([
+    ['a rejection', rejected('no-leader')],
+    ['a database that was reopened', new SqlError(reopenedFailure)],
+    ['a full disk', new SqlError({ ...reopenedFailure, code: 13 })],
+    ['a member that has stopped', Object.assign(new Error('this member has stopped'), { code: 'disk' })],
+  ] as const)('a script that is rejected after a commit does not deny that commit: %s', async ([, error]) => {
     const { source, client } = setUp()
-    source.errors.set(1, rejected('no-leader'))
+    source.errors.set(1, error)
 
     const call = client.executeMultiple('INSERT 1; INSERT 2; BEGIN; INSERT 3; COMMIT; INSERT 4')
 
@@ -310,11 +317,12 @@ describe('transactions that SQL begins', () => {
   })
 })
 
-test('a transaction that a script leaves open is undone', async () => {
+test('a transaction that a script leaves open is undone, and fails', async () => {
   const { source, client } = setUp()
 
-  await client.executeMultiple('BEGIN; INSERT 1')
+  const codes = await codesOf(client.executeMultiple('BEGIN; INSERT 1'))
 
+  expect(codes).toEqual(['SQLITE_MISUSE'])
   expect(source.calls).toEqual(['write: INSERT 1: undone'])
 })
 

@@ -96,6 +96,11 @@ export class LibsqlClient implements Client {
     return this.#close()
   }
 
+  /** Whether a `BEGIN` has begun a transaction that may write, and no statement has ended it. */
+  get hasUnfinishedBegin(): boolean {
+    return this.#connection.holdsWriteLock
+  }
+
   /** For a client that nobody closes, but that is not expected to make further calls. It still takes them. */
   releaseConnection(): void {
     this.#connection.release()

@@ -1,5 +1,6 @@
 import { recognizeInAllCopies } from '../../core/copies.ts'
 import { Rejected, Unknown } from '../../core/errors.ts'
+import { messageOf } from '../../core/index.ts'
 import { isError, isInstance } from '../../core/realms.ts'
 import { callErrorPages, withManualPage } from '../../replicate/base/manual.ts'
 import { SqlError, type SqlFailure } from '../../sqlite/interactive/contract.ts'
@@ -87,7 +88,7 @@ export function statementErrorOf({ message, code }: SqlFailure): LibsqlError {
 }
 
 /** Whether the member has refused a write. A transaction that outgrows a log entry throws a `RangeError`. */
-export function isRejection(error: unknown): error is Rejected | RangeError {
+function isRejection(error: unknown): error is Rejected | RangeError {
   return error instanceof Rejected || (isInstance(error, RangeError) && Reflect.get(error, 'code') === 'too-large')
 }
 
@@ -104,14 +105,45 @@ function rejectionErrorOf(rejection: Rejected | RangeError, page: string): Libsq
   return sqliteErrorOf(message, resultCodes.busy, rejection)
 }
 
-/** The error of a script that was rejected after a part of it was committed, so that SQLITE_BUSY would be wrong. */
-export function interruptedScriptError(rejection: Rejected | RangeError, completed: number): LibsqlError {
-  const reason = rejectionErrorOf(rejection, callErrorPages.embedded).message.replace(/^\w+: /, '')
-  const message = `the script was interrupted after statement ${completed}, and its commits remain: ${reason}`
-  return sqliteErrorOf(message, resultCodes.interrupt, rejection)
+/**
+ * Whether the error's code would tell the program that nothing of its call was applied. SQLite's other errors only
+ * concern one statement, as they do on a local file.
+ */
+export function deniesEffects(error: unknown): boolean {
+  if (isRejection(error)) return true
+
+  const reported = clientErrorOf(error)
+  const code: unknown = isError(reported) ? Reflect.get(reported, 'code') : undefined
+  return typeof code === 'string' && codesOfNoEffect.has(code)
 }
 
-function sqliteErrorOf(message: string, code: number, cause: Error): LibsqlError {
+const codesOfNoEffect = new Set([
+  'SQLITE_BUSY',
+  'SQLITE_FULL',
+  'CLIENT_CLOSED',
+  'SYNOD_SETUP_FAILED',
+  'corrupt',
+  'disk',
+])
+
+/** Returns the error of a script that has failed after its first `completed` statements, of which some are committed. */
+export function errorAfterCommit(error: unknown, completed: number): unknown {
+  if (!isError(error) || !deniesEffects(error)) return error
+
+  const reason = messageOf(clientErrorOf(error)).replace(/^[A-Z_]+: /, '')
+  const message = `the script was interrupted after statement ${completed}, and its commits remain: ${reason}`
+  return sqliteErrorOf(message, resultCodes.interrupt, error)
+}
+
+/** The error of a call that has written in a transaction, and has left that open as its connection ended. */
+export function missingCommitError(): LibsqlError {
+  const message =
+    "the transaction's writes were rolled back, because the call has ended without a COMMIT: add one, or a ROLLBACK " +
+    'for a dry run. Any writes before the transaction remain'
+  return sqliteErrorOf(message, resultCodes.misuse, undefined)
+}
+
+function sqliteErrorOf(message: string, code: number, cause: Error | undefined): LibsqlError {
   return new LibsqlError(message, primaryNameOf(code), extendedNameOf(code), code, cause)
 }
 

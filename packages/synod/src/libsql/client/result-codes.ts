@@ -19,7 +19,7 @@ const variantNames: Readonly<Record<string, readonly string[]>> = {
   ),
 }
 
-export const resultCodes = { error: 1, busy: 5, readOnly: 8, interrupt: 9, tooBig: 18 } as const
+export const resultCodes = { error: 1, busy: 5, readOnly: 8, interrupt: 9, tooBig: 18, misuse: 21 } as const
 
 /** Returns a name such as `SQLITE_CONSTRAINT`. */
 export function primaryNameOf(code: number): string {

@@ -18,7 +18,7 @@ export interface ScriptPart {
   /**
    * - `autocommit`: ordinary statements outside a transaction. If one fails, the earlier ones remain.
    * - `commit`, `rollback`: a transaction, by the way it ends.
-   * - `unfinished`: a transaction that the script does not end. It is rolled back.
+   * - `unfinished`: a transaction that the script does not end. It is rolled back, and fails if it writes.
    * - `alone`: one statement for the connection itself, or one that cannot run in a transaction.
    */
   readonly type: 'autocommit' | 'commit' | 'rollback' | 'unfinished' | 'alone'

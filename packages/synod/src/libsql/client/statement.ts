@@ -1,3 +1,4 @@
+import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import { isInstance } from '../../core/realms.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
 import type { SqlArguments } from '../../sqlite/interactive/contract.ts'
@@ -83,4 +84,9 @@ function booleanOf(value: boolean, intMode: IntMode): SqlValue {
   const digit = value ? 1 : 0
   if (intMode === 'bigint') return BigInt(digit)
   return intMode === 'string' ? String(digit) : digit
+}
+
+/** Whether the statement may change data, the schema or a setting. */
+export function isWrite({ sql, control }: Statement): boolean {
+  return control === undefined && !isReadOnly(sql)
 }

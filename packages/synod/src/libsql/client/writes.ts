@@ -9,7 +9,6 @@ import { isPortable, isSlow, writeKindOf, type WriteKind } from '../../replicate
 import { SqlError, type GroupedWrite, type SqlChange, type SqlContext } from '../../sqlite/interactive/contract.ts'
 import type { SqlOutcome, SqlState } from '../../sqlite/interactive/contract.ts'
 import type { IntMode } from './client-interface.ts'
-import { clientClosedError } from './errors.ts'
 import { integerOutOfRange, outcomeOf, untilFailure } from './outcomes.ts'
 import { isRepresentable } from './result-set.ts'
 import type { Statement } from './statement.ts'
@@ -19,7 +18,13 @@ export interface SqlWrite {
   readonly statements: readonly Statement[]
   readonly context: SqlContext
   readonly intMode: IntMode
-  readonly caller: { readonly hasGone: boolean }
+  readonly permit: WritePermit
+}
+
+/** Shared by the writes of one connection, so that it can withdraw those that have not run yet. */
+export interface WritePermit {
+  /** Once this is set, none of these writes starts, and each fails with it. */
+  refusal?: Error
 }
 
 /** Thrown to undo a write that is alone. The last outcome is its failure. */
@@ -32,9 +37,9 @@ export class FailedWrite extends Error {
   }
 }
 
-/** A write whose caller has gone does not start. It cannot throw instead, because its group must go on. */
-export function wantedStatementsOf({ statements, caller }: SqlWrite): readonly Statement[] {
-  return caller.hasGone ? [] : statements
+/** A write that is withdrawn does not start. It cannot throw instead, because its group must go on. */
+export function wantedStatementsOf({ statements, permit }: SqlWrite): readonly Statement[] {
+  return permit.refusal === undefined ? statements : []
 }
 
 /** Returns the outcomes up to the first failure. */
@@ -74,9 +79,13 @@ export function assessGroup(state: SqlState, writes: readonly SqlWrite[]): Write
   return writeKindOf({ isSlow: kinds.some(isSlow), isPortable: kinds.every(isPortable) })
 }
 
+export function checkPermit({ refusal }: WritePermit): void {
+  if (refusal !== undefined) throw refusal
+}
+
 /** Returns a write's outcomes, or throws if it has failed without a statement that is to blame. */
-export function confirmed({ statements }: SqlWrite, outcomes: SqlOutcome[]): SqlOutcome[] {
-  if (outcomes.length === 0 && statements.length > 0) throw clientClosedError()
+export function confirmed({ statements, permit }: SqlWrite, outcomes: SqlOutcome[]): SqlOutcome[] {
+  if (outcomes.length === 0 && statements.length > 0) throw present(permit.refusal, 'the write was withdrawn')
 
   const ofCommit = outcomes[statements.length]
   if (ofCommit?.type === 'failure') throw new SqlError(ofCommit)

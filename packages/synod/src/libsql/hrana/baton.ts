@@ -15,8 +15,6 @@ import { int64In, objectIn, textIn, type JsonObject } from './json-fields.ts'
 export interface StreamState {
   readonly session: SessionState
   readonly hasForeignKeys: boolean
-  /** Whether the client itself has turned foreign keys on, and so wants their actions even for a DROP TABLE. */
-  readonly hasAskedForForeignKeys: boolean
   readonly isInTransaction: boolean
   /** Whether a RELEASE or a stored text may end the transaction, which a request alone would not show. */
   readonly mayEndUnseen: boolean
@@ -39,7 +37,6 @@ export interface Baton extends StreamState {
 export const firstBaton: Baton = {
   session: initialSessionState,
   hasForeignKeys: true,
-  hasAskedForForeignKeys: false,
   isInTransaction: false,
   mayEndUnseen: false,
   hasFailed: false,
@@ -70,7 +67,6 @@ export function encodeBaton({ session, place, ...flags }: Baton): string {
     counters: counters.some((counter) => counter !== 0n) ? counters.join(' ') : undefined,
     settings: session.settings.size > 0 ? Object.fromEntries(settingValuesOf(session.settings)) : undefined,
     noForeignKeys: !flags.hasForeignKeys || undefined,
-    askedForForeignKeys: flags.hasAskedForForeignKeys || undefined,
     inTransaction: flags.isInTransaction || undefined,
     mayEndUnseen: flags.mayEndUnseen || undefined,
     failed: flags.hasFailed || undefined,
@@ -132,7 +128,6 @@ function batonIn(text: string): Baton {
   return {
     session: { settings: settingsIn(fields), ...countersIn(fields) },
     hasForeignKeys: fields['noForeignKeys'] !== true,
-    hasAskedForForeignKeys: fields['askedForForeignKeys'] === true,
     isInTransaction: fields['inTransaction'] === true,
     mayEndUnseen: fields['mayEndUnseen'] === true,
     hasFailed: fields['failed'] === true,

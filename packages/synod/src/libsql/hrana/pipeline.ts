@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { missingCommitError } from '../client/errors.ts'
 import { runBatch } from './batch.ts'
 import type { UrlHost } from './host.ts'
 import type { StreamRequest } from './requests.ts'
@@ -14,7 +15,8 @@ export async function runRequests(
   statements: Statements,
   host: UrlHost,
 ): Promise<Reply[]> {
-  const replies: Reply[] = []
+  const { stream } = statements
+  let replies: Reply[] = []
 
   for (const request of requests) {
     if (statements.endsSlice()) await host.nextTick()
@@ -25,9 +27,13 @@ export async function runRequests(
     } catch (error) {
       replies.push(statements.failureOf(error))
     }
+
+    // Clients ignore the reply to their `close`, so it is the writes that must fail.
+    if (stream.isClosed && !stream.uncommitted.isEmpty)
+      replies = stream.uncommitted.failIn(replies, () => statements.failureOf(missingCommitError()))
   }
 
-  statements.stream.endMessage()
+  stream.endMessage()
   return replies
 }
 
@@ -44,7 +50,7 @@ async function replyTo(request: StreamRequest, statements: Statements): Promise<
       return { type, steps: await runBatch(request.steps, statements) }
     case 'sequence':
       await statements.runScript(stream.textOf(request.sql))
-      return { type }
+      return stream.uncommitted.noteAnswer({ type })
     case 'describe':
       return { type, description: await statements.describe(stream.textOf(request.sql)) }
     case 'store_sql':

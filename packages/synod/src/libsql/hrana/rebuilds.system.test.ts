@@ -38,25 +38,9 @@ async function taggedPosts({ embedded }: Served): Promise<unknown[]> {
 
 describe('the DROP TABLE of a rebuild with foreign keys on is refused', () => {
   test.for([
-    ['a marked name', `${copy} DROP TABLE IF EXISTS main."POSTS"`],
-    [
-      'a marked name, and other rows and columns',
-      `CREATE TABLE _tool_tmp_posts AS SELECT id, upper(title) AS heading FROM posts WHERE id = 1; ${drop}`,
-    ],
-    [
-      'any name, and converted values',
-      `CREATE TABLE other (ID INTEGER PRIMARY KEY, title TEXT NOT NULL, views INTEGER, added);
-       INSERT INTO other SELECT id, ifnull(title, ''), views, 0 FROM posts; ${drop}`,
-    ],
-    ['a marked name with a number', `CREATE TABLE posts_new_3fa9c2 AS SELECT id FROM posts; ${drop}`],
-    ['a temporary copy', `CREATE TEMP TABLE saved AS SELECT * FROM posts; ${drop}`],
-    ['a backup table', `CREATE TABLE saved AS SELECT * FROM posts; VACUUM; ${drop}`],
-    [
-      'a rename at the start',
-      `ALTER TABLE posts RENAME TO posts_old; CREATE TABLE posts (id INTEGER PRIMARY KEY);
-       INSERT INTO posts SELECT id FROM posts_old; DROP TABLE posts_old`,
-    ],
-    ['pragmas that its transaction ignores', `BEGIN; PRAGMA foreign_keys = ON; ${copy} ${drop}; COMMIT`],
+    ['a copy', `${copy} ${drop}`],
+    ['a pragma that its transaction ignores', `BEGIN; PRAGMA foreign_keys = OFF; ${copy} ${drop}; COMMIT`],
+    ['foreign keys that the client has asked for', `PRAGMA foreign_keys = ON; ${drop}`],
   ] as const)('with %s', async ([, script]) => {
     const served = await servedWith(blog)
 
@@ -66,24 +50,11 @@ describe('the DROP TABLE of a rebuild with foreign keys on is refused', () => {
     expect(await taggedPosts(served)).toEqual([1, 2])
   })
 
-  test.for(['SET NULL', 'SET DEFAULT'])('if it would run %s', async (action) => {
-    const { url } = await servedWith(blog.replace('CASCADE', action) + copy)
-
-    expect(await new RawStream(url, token).run(drop)).toEqual([refused])
-  })
-
-  test('if the copy itself refers to the table', async () => {
-    const { url } = await servedWith(`CREATE TABLE posts (id PRIMARY KEY, parent); INSERT INTO posts VALUES (1, 1);
-      CREATE TABLE new_posts (id PRIMARY KEY, parent REFERENCES posts ON DELETE CASCADE); ${fillCopy}`)
-
-    expect(await new RawStream(url, token).run(drop)).toEqual([refused])
-  })
-
   test('with unusual names and keys, beside a virtual table and a broken view, and changes no counter', async () => {
     const { url } = await servedWith(`CREATE TABLE "a "" b" ("x y", z, PRIMARY KEY ("x y", z)) WITHOUT ROWID;
       CREATE TABLE own ("x'", z, FOREIGN KEY ("x'", z) REFERENCES "a "" b" ON DELETE CASCADE);
       CREATE VIRTUAL TABLE words USING fts5(z); CREATE VIEW broken AS SELECT * FROM missing;
-      INSERT INTO "a "" b" VALUES (1, 2); INSERT INTO own VALUES (1, 2); CREATE TABLE "[" AS SELECT * FROM "a "" b"`)
+      INSERT INTO "a "" b" VALUES (1, 2); INSERT INTO own VALUES (1, 2)`)
     const stream = new RawStream(url, token)
     await stream.run('INSERT INTO t (rowid) VALUES (7), (8)')
 
@@ -125,68 +96,6 @@ describe('the DROP TABLE of a rebuild with foreign keys on is refused', () => {
   })
 })
 
-describe('a table is dropped', () => {
-  const like = (name: string, rows: string): string =>
-    `CREATE TABLE ${name} (id INTEGER PRIMARY KEY, title TEXT, views TEXT); INSERT INTO ${name} VALUES ${rows};`
-  const sameRows = "(1, 'a', '10'), (2, NULL, '20')"
-
-  test.for([
-    ['without a copy', blog],
-    ['beside a similar table', blog + like('pages', "(1, 'b', '10'), (2, NULL, '20')")],
-    ['beside a similar table with a longer name', blog + like('posts_templates', "(1, 'b', '10')")],
-    ['beside a table whose name only contains a marker', blog + like('posts_backup_codes', "(1, 'b', '10')")],
-    ['beside a table with more rows', blog + like('pages', `${sameRows}, (3, 'c', '30')`)],
-    ['beside an older table with the same rows', like('pages', sameRows) + blog],
-    ['beside a table that shares only the IDs', `${blog} CREATE TABLE likes AS SELECT id FROM posts`],
-    ['beside a marked name with other columns', `${blog} CREATE TABLE new_posts AS SELECT id AS unread FROM posts`],
-    ['beside an empty table', `${blog} ${createCopy}`],
-    ['if it is empty', `${blog} ${copy} PRAGMA foreign_keys = OFF; DELETE FROM posts`],
-    ['if no row refers to it', `${blog} ${copy} UPDATE tags SET post = NULL`],
-    [
-      'if only its own rows refer to it',
-      `CREATE TABLE posts (id PRIMARY KEY, title, views REFERENCES posts ON DELETE CASCADE);
-       INSERT INTO posts VALUES (1, 'a', 1); ${copy}`,
-    ],
-  ] as const)('%s', async ([, script]) => {
-    const { url } = await servedWith(script)
-
-    expect(await new RawStream(url, token).run(drop, 'SELECT * FROM posts')).toEqual(['ok', 'SQLITE_ERROR'])
-  })
-
-  test('if it is a temporary one of the same name, and so is a trigger', async () => {
-    const { url } = await servedWith(`${blog} ${copy} CREATE TRIGGER posts AFTER INSERT ON t BEGIN SELECT 1; END`)
-    const hide = 'CREATE TEMP TABLE posts (id)'
-
-    const outcomes = await new RawStream(url, token).run(
-      'DROP TRIGGER posts',
-      hide,
-      drop,
-      hide,
-      'DROP TABLE temp.posts',
-    )
-
-    expect(outcomes).toEqual(['ok', 'ok', 'ok', 'ok', 'ok'])
-  })
-
-  test('by the embedded client', async () => {
-    const served = await servedWith(blog + copy)
-
-    await served.embedded.execute(drop)
-
-    expect(await taggedPosts(served)).toEqual([])
-  })
-
-  test('by a stream that has turned foreign keys on itself, but not by the next stream', async () => {
-    const served = await servedWith(blog + copy)
-    const asking = new RawStream(served.url, token)
-    await asking.run('PRAGMA foreign_keys = ON')
-
-    expect(await new RawStream(served.url, token).run(drop)).toEqual([refused])
-    expect(await asking.run(drop)).toEqual(['ok'])
-    expect(await taggedPosts(served)).toEqual([])
-  })
-})
-
 describe('the migration token', () => {
   test('rebuilds a table twice with a connection for each statement, behind a round robin', async () => {
     const members = await servedCluster({}, tokens)
@@ -207,14 +116,6 @@ describe('the migration token', () => {
 
     expect(await pooled.run('PRAGMA foreign_keys', drop)).toEqual(['1', refused])
     expect(await pooled.run('PRAGMA foreign_keys = OFF', drop, 'SELECT count(*) FROM tags')).toEqual(['ok', 'ok', '2'])
-  })
-
-  test('is not advised to a script that has it, and has turned foreign keys on', async () => {
-    const { url } = await servedWith(blog + copy)
-
-    const dropping = remote(url, migrationToken).executeMultiple(`PRAGMA foreign_keys = ON; ${drop}`)
-
-    await expect(dropping).rejects.toThrow('To keep those rows, remove the `PRAGMA foreign_keys = ON`')
   })
 
   test("changes no setting of a stream that another token has begun, and gives that token's streams nothing", async () => {

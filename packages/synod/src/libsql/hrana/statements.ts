@@ -59,7 +59,8 @@ export class Statements {
 
       const elapsedMs = this.stopwatch()
       const result = await this.executeWithRoom(statement)
-      return await this.encode(result, statement.sql, sent.wantsRows, elapsedMs())
+      const encoded = await this.encode(result, statement.sql, sent.wantsRows, elapsedMs())
+      return this.stream.uncommitted.noteAnswer(encoded)
     } catch (error) {
       return this.failureOf(error)
     }
@@ -182,6 +183,8 @@ export class Statements {
   }
 
   failureOf(error: unknown): Failure {
+    this.stream.uncommitted.forget()
+
     const { errors, log, failures } = this.parts
     const { message, code } = statementErrorFrom(error, errors, log)
     failures.set(code, (failures.get(code) ?? 0) + 1)

@@ -4,10 +4,10 @@ import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
 import { tryStatementOf } from '../../sqlite/pages/sql/statement.ts'
 import { Connection } from '../client/connection.ts'
 import { beginsTransaction } from '../client/control.ts'
-import { interruptedScriptError, isRejection, LibsqlError } from '../client/errors.ts'
+import { errorAfterCommit, LibsqlError } from '../client/errors.ts'
 import { emptyResult } from '../client/outcomes.ts'
 import { partAt } from '../client/script.ts'
-import { statementWithoutValues, type Statement } from '../client/statement.ts'
+import { isWrite, statementWithoutValues, type Statement } from '../client/statement.ts'
 import type { SqlSource } from '../source.ts'
 import { firstBaton, fitsIntoBaton, type StreamState } from './baton.ts'
 import { lostCommit, lostTransaction } from './errors.ts'
@@ -15,6 +15,7 @@ import type { Quota } from './quota.ts'
 import type { SqlReference } from './requests.ts'
 import { StoredSql } from './stored-sql.ts'
 import { TransactionSize } from './transaction-size.ts'
+import { UncommittedWrites } from './uncommitted-writes.ts'
 
 /** A transaction that does not exist in the database, but whose statements must not run outside it either. */
 interface DeadTransaction {
@@ -35,6 +36,7 @@ export class Stream {
   readonly session: SqlSession
   readonly quota: Quota
   readonly storedSql: StoredSql
+  readonly uncommitted: UncommittedWrites = new UncommittedWrites()
   /** Whether the message that has opened it on this member had the migration token. */
   readonly isForMigration: boolean
   isClosed = false
@@ -51,10 +53,6 @@ export class Stream {
     // A read-only session has changed nothing, whatever its baton says. So the member need not rewrite its queries.
     const { settings } = state.session
     session.state = session.isReadOnly ? { ...initialSessionState, settings } : state.session
-    session.rebuildGuard = state.hasAskedForForeignKeys ? 'off' : 'until-asked'
-
-    // A migration ends by turning foreign keys on. In a pool, the next one may turn them off on another connection.
-    if (isForMigration) session.rebuildGuard = 'always'
 
     const beginsWithoutForeignKeys = isForMigration && state === firstBaton
     const hasForeignKeys = state.hasForeignKeys && !beginsWithoutForeignKeys
@@ -95,20 +93,13 @@ export class Stream {
     const { isInTransaction, hasFailed } = this
     const mayEndUnseen = isInTransaction && (this.hasBegunWithSavepoint || this.storedSql.mayEndTransaction)
     const { hasForeignKeys } = this.connection
-    const hasAskedForForeignKeys = this.session.rebuildGuard === 'off'
-    return {
-      session: this.session.state,
-      hasForeignKeys,
-      hasAskedForForeignKeys,
-      isInTransaction,
-      mayEndUnseen,
-      hasFailed,
-    }
+    return { session: this.session.state, hasForeignKeys, isInTransaction, mayEndUnseen, hasFailed }
   }
 
   /** Called when all requests of one message have run. */
   endMessage(): void {
     this.refusal = undefined
+    this.uncommitted.forget()
     if (this.deadTransaction?.endsWithMessage === true) this.deadTransaction = undefined
   }
 
@@ -125,8 +116,8 @@ export class Stream {
     if (this.deadTransaction !== undefined) throw this.deadTransaction.statementError
   }
 
-  private checkAllowed({ sql, control }: Statement): void {
-    if (this.session.isReadOnly && control === undefined && !isReadOnly(sql))
+  private checkAllowed(statement: Statement): void {
+    if (this.session.isReadOnly && isWrite(statement))
       throw new LibsqlError('this token may only read', 'SQLITE_READONLY')
   }
 
@@ -148,7 +139,10 @@ export class Stream {
     if (begins) this.hasBegunWithSavepoint = control.type === 'savepoint'
 
     try {
-      return resultOf(await this.call(() => this.submit(statement)))
+      const result = resultOf(await this.call(() => this.submit(statement)))
+      if (!this.isInTransaction) this.uncommitted.forget()
+      else if (isWrite(statement)) this.uncommitted.noteWrite()
+      return result
     } catch (error) {
       this.hasFailed = true
 
@@ -212,7 +206,7 @@ export class Stream {
       const missesBegin = this.canExecuteTogether([]) && startOfUnfinished(script, completed) < script.length
       if (missesBegin) this.failRestOfTransaction(error)
 
-      throw mayHaveCommitted && isRejection(error) ? interruptedScriptError(error, completed) : error
+      throw mayHaveCommitted ? errorAfterCommit(error, completed) : error
     }
   }
 

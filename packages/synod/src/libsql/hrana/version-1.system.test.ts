@@ -43,7 +43,12 @@ test('a batch reports each step, and leaves no transaction open', async () => {
   const { status, result } = await post(url, 'batch', steps)
 
   expect(status).toBe(200)
-  expect(result.step_errors).toEqual([null, { code: 'SQLITE_ERROR', message: 'no such column: missing' }, null, null])
+  expect(result.step_errors).toMatchObject([
+    null,
+    { code: 'SQLITE_ERROR', message: 'no such column: missing' },
+    null,
+    { code: 'SQLITE_MISUSE' },
+  ])
   await embedded.execute('INSERT INTO t VALUES (3)')
   expect(await column(embedded, 'SELECT v FROM t')).toEqual([1, 3])
 })

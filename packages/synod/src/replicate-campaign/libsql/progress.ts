@@ -74,9 +74,18 @@ export async function checkLargeTransactions(trial: LibsqlTrial): Promise<void> 
 }
 
 function demandSuccess({ checks }: LibsqlTrial, guarantee: LibsqlGuarantee, calls: readonly Call[]): void {
+  const isRisky = ({ kind }: Call): boolean => riskyKinds.includes(kind)
+
   // A snapshot replaces the state that a read transaction sees, and simulated members need little lag to get one.
-  const mayBeRejected = ({ kind, error = '' }: Call): boolean =>
-    riskyKinds.includes(kind) || (kind === 'read-only' && error.includes('received a snapshot'))
+  const hasLostView = ({ kind, error = '' }: Call): boolean =>
+    kind === 'read-only' && error.includes('received a snapshot')
+
+  // A transaction that reaches its time limit takes the waiting writes of its client with it.
+  const isWithdrawn = ({ client, ended, error = '' }: Call): boolean =>
+    error.includes('a transaction of the same client') &&
+    calls.some((other) => other.client === client && isRisky(other) && other.began <= ended)
+
+  const mayBeRejected = (call: Call): boolean => isRisky(call) || hasLostView(call) || isWithdrawn(call)
   const hasFailed = (call: Call): boolean =>
     call.outcome === 'unknown' || (call.outcome === 'rejected' && !mayBeRejected(call))
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { isError, present } from '../../core/index.ts'
-import { chooseFrom, recordCall, type Caller, type Program, type WholeClient } from './caller.ts'
+import { chooseFrom, expectError, recordCall, type Caller, type Program, type WholeClient } from './caller.ts'
 import type { Outcome } from './history.ts'
 import { append, appendInScript, failWithState, incrementCounter, observationsOf, selectState } from './ledger.ts'
 import { confirmError, write } from './lone-calls.ts'
@@ -31,7 +31,8 @@ export async function sendScript(caller: SoleCaller, id: string): Promise<void> 
   const commits: Program = async () => send(appendInScript(id, 'increment'), commit).then(() => 'committed')
   const fails: Program = async ({ before }) => confirmError(send(failWithState, commit), before)
   const rollsBack: Program = async () => send(appendInScript(id, 'discard'), 'ROLLBACK').then(() => 'abandoned')
-  const doesNotEnd: Program = async () => send(appendInScript(id, 'discard')).then(() => 'abandoned')
+  const doesNotEnd: Program = async () =>
+    expectError(send(appendInScript(id, 'discard')), 'SQLITE_MISUSE').then(() => 'abandoned')
 
   const program = chooseFrom(caller, [commits, commits, commits, fails, rollsBack, doesNotEnd])
   await recordCall(caller, { id, kind: 'script' }, program)

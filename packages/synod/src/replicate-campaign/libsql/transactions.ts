@@ -4,6 +4,7 @@
  * @module
  */
 import { present } from '../../core/index.ts'
+import type { Transaction } from '../../libsql/client/client-interface.ts'
 import { awaitedLater, chooseFrom, expectError, recordCall, type Attempt, type Caller, type Program } from './caller.ts'
 import type { Call, Outcome } from './history.ts'
 import {
@@ -19,10 +20,10 @@ import { rollBackWithState, scanCounter, selectCounter, statementsOf, type Actio
 import { confirmError, recordRead } from './lone-calls.ts'
 
 /** What a program needs of its transaction. */
-export type Statements = Pick<Awaited<ReturnType<Caller['client']['transaction']>>, 'execute' | 'commit' | 'rollback'>
+export type Statements = Pick<Transaction, 'execute' | 'commit' | 'rollback'>
 
 /** The statements of a transaction, including the one that ends it. */
-type Body = (transaction: Statements, attempt: Attempt) => Promise<Outcome>
+type Body = (transaction: Transaction, attempt: Attempt) => Promise<Outcome>
 
 const duplicateRow = 'INTO counter VALUES (1, 0)'
 

@@ -7,6 +7,7 @@ import { batch, failingBatch, failingWrite, migrate, recordRead, write } from '.
 import { batchWithUnsafeInteger, failingShortBatch, shortBatch, shortWrite, writeWithLongResult } from './lone-calls.ts'
 import { pipelineAnyCalls, pipelineLongCalls, pipelineReadsAndTransactions, pipelineShortCalls } from './pipeline.ts'
 import * as sqlControl from './sql-control.ts'
+import { writeBesideOwnTransaction } from './stray-write.ts'
 import * as transactions from './transactions.ts'
 import { inTransaction, recordReadTransaction } from './transactions.ts'
 
@@ -17,7 +18,7 @@ type Activity<Who> = (caller: Who, id: string) => Promise<unknown>
 export type Mix<Who = Caller> = readonly Activity<Who>[]
 
 /** These kinds of call may be rejected by their own fault: they reach the time limit, or write after a stale read. */
-export const riskyKinds: readonly string[] = ['slow', 'forget', 'write in a read transaction']
+export const riskyKinds: readonly string[] = ['slow', 'forget', 'stray write', 'write in a read transaction']
 
 /** Long enough for other members to commit meanwhile. */
 const readTransactionMsMax = 150
@@ -114,6 +115,7 @@ const activities = {
   'long pipeline': pipelineLongCalls,
   'pipeline of reads and transactions': pipelineReadsAndTransactions,
   pipeline: pipelineAnyCalls,
+  'stray write': writeBesideOwnTransaction,
   counters: useCounters,
   'temporary table': useTemporaryTable,
   'BEGIN as SQL': onOwnClient(sqlControl.beginAsSql),
@@ -167,6 +169,7 @@ export const usualWeights: Readonly<Record<MixName, Weights>> = {
     'long result': 1,
     'failing transaction': 4,
     pipeline: 16,
+    'stray write': 1,
     counters: 2,
     'temporary table': 3,
     'BEGIN as SQL': 6,

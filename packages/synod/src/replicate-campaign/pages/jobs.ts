@@ -90,11 +90,8 @@ function newReadOnlyJob(host: Host): Job {
   return { client, script: readOnlyScript(host.trial.random), context, otherBatches: [] }
 }
 
-/** As at the URL, its client must be kept from a rebuild that deletes other tables' rows. */
 function newMigration(host: Host): Job {
   const client = newClient(host)
-  client.session.rebuildGuard = 'always'
-
   return { client, script: migrationScript(host.trial.random), context: contextOf(client.session), otherBatches: [] }
 }
 

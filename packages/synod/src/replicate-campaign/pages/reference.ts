@@ -204,12 +204,19 @@ function hasBrokenSchema(db: DatabaseSync): boolean {
 function alterColumnIn(db: DatabaseSync, sql: string): void {
   const [, table, column, definition] = /^ALTER TABLE (\w+) ALTER COLUMN (\w+) TO (.*)/.exec(sql) ?? []
   const version = Number(selectIn(db, 'PRAGMA schema_version')[0]?.[0])
+  const changes = Number(selectIn(db, 'SELECT changes()')[0]?.[0])
   const newSql = `substr(sql, 1, instr(sql, '${column} TEXT') - 1) || '${definition})'`
+
+  // The edit sets `changes()`, which the real statement does not. These rows set it back, and are not kept.
+  const restoreChanges = `SAVEPOINT counting;
+    WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT 1 FROM numbers LIMIT ${changes})
+    REPLACE INTO temp.sqlite_master (rowid) SELECT last_insert_rowid() FROM numbers;
+    ROLLBACK TO counting; RELEASE counting`
 
   db.exec('SAVEPOINT altering')
   try {
     db.exec(`PRAGMA writable_schema = ON;
-      UPDATE sqlite_master SET sql = ${newSql} WHERE name = '${table}';
+      UPDATE sqlite_master SET sql = ${newSql} WHERE name = '${table}'; ${restoreChanges};
       PRAGMA schema_version = ${version + 1}; PRAGMA writable_schema = RESET; REINDEX ${table}`)
   } catch (error) {
     db.exec('ROLLBACK TO altering')

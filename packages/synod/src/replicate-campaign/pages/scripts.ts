@@ -87,22 +87,18 @@ export const shrinkingScript: Script = scriptOf('commit', [
   'ALTER TABLE new_t RENAME TO t',
 ])
 
-/** Drops a parent table beside one with the same columns. Synod must refuse that only if the other is a copy. */
+/** Drops a parent table. Synod must refuse that only if a row refers to it. */
 export function migrationScript(random: RandomState): Script {
-  const { parent, other, values } = pick(random, [
-    { parent: 'copied', other: 'copied_new', values: "(1, 'converted')" },
-    { parent: 'copied', other: 'successor', values: "(1, 'first')" },
-    { parent: 'parents', other: 'similar', values: "(1, 'other')" },
-    { parent: 'parents', other: 'similar', values: "(1, 'first'), (2, 'second')" },
+  const { parent, reference } = pick(random, [
+    { parent: 'referenced', reference: '1' },
+    { parent: 'parents', reference: 'NULL' },
   ])
 
   return scriptOf('rollback', [
     `CREATE TABLE ${parent} (id INTEGER PRIMARY KEY, name)`,
     `CREATE TABLE children (parent REFERENCES ${parent} ON DELETE ${pick(random, ['CASCADE', 'SET NULL'])})`,
-    `CREATE TABLE ${other} (id INTEGER PRIMARY KEY, name)`,
     `INSERT INTO ${parent} VALUES (1, 'first')`,
-    'INSERT INTO children VALUES (1)',
-    `INSERT INTO ${other} VALUES ${values}`,
+    `INSERT INTO children VALUES (${reference})`,
     `DROP TABLE ${parent}`,
     'SELECT * FROM children',
   ])

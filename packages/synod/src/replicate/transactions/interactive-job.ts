@@ -1,9 +1,9 @@
 import { andThen, type Eventual } from '../../platform/eventual.ts'
-import { present, Queue, Rejected } from '../../core/index.ts'
+import { present, Queue, Rejected, type Failure } from '../../core/index.ts'
 import type { OpenChange, RunOperation, Speculation } from '../../machine/index.ts'
 import { withResolvers, type Resolvers } from '../../platform/with-resolvers.ts'
 import { settleEventually, TransactionJob, type JobParts, type Settlement } from './job.ts'
-import type { OpenTransaction } from './transaction-source.ts'
+import type { WriteTransaction } from './transaction-source.ts'
 import { Transcript } from './transcript.ts'
 
 export interface InteractiveParts extends JobParts {
@@ -23,12 +23,12 @@ interface PendingStep<Change> {
  * A transaction whose program sees each result at once. Those results are provisional: the transaction commits only on
  * a state on which every step gives the same result.
  */
-export class InteractiveJob<Change> extends TransactionJob implements OpenTransaction<Change> {
+export class InteractiveJob<Change> extends TransactionJob implements WriteTransaction<Change> {
   /** Has the stack of the call that began the transaction. */
   readonly origin: Error
   readonly needsLock = true
   private readonly interactiveParts: InteractiveParts
-  private readonly beginning: Resolvers<OpenTransaction<Change>> = withResolvers()
+  private readonly beginning: Resolvers<WriteTransaction<Change>> = withResolvers()
   private readonly pending = new Queue<PendingStep<Change>>()
   private readonly transcript = new Transcript<Change>()
   /** How the program has asked to end the transaction, and the promise that it has got. */
@@ -38,6 +38,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   private aborted: { readonly reason: unknown } | undefined
   /** Whether the program has caused the abort, or has been told of it. */
   private isAbortSeen = false
+  private abortListener: (() => void) | undefined
   private current: OpenChange | undefined
   /** The last change in which the transcript's results were right. */
   private verified: OpenChange | undefined
@@ -49,7 +50,7 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   }
 
   /** Resolves when the transaction has its turn. */
-  get begun(): Promise<OpenTransaction<Change>> {
+  get begun(): Promise<WriteTransaction<Change>> {
     return this.beginning.promise
   }
 
@@ -85,9 +86,14 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   abandon(): void {
     if (!this.isOpen) return
 
+    this.abortListener = undefined
     this.abort(new Rejected('the transaction was rolled back', { code: 'aborted' }))
     this.isAbortSeen = true
     this.interactiveParts.wake()
+  }
+
+  whenAborted(listener: () => void): void {
+    this.abortListener = listener
   }
 
   private checkOpen(): void {
@@ -197,6 +203,12 @@ export class InteractiveJob<Change> extends TransactionJob implements OpenTransa
   override abort(reason: Rejected): void {
     this.rejectCalls(reason)
     this.fail(reason)
+  }
+
+  override fail(reason: Failure): void {
+    const isUnexpected = this.phase !== 'ended' && this.isInteractive
+    super.fail(reason)
+    if (isUnexpected) this.abortListener?.()
   }
 
   private rejectCalls(reason: unknown): void {

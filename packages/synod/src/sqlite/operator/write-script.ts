@@ -8,8 +8,6 @@ import { dryRunCode, type WriteRequest, type WriteResult } from '../../replicate
 import type { SqlValue } from '../database.ts'
 import { ownContext, SqlError, type SqlArguments, type SqlChange, type SqlResult } from '../interactive/contract.ts'
 import { kindOf, verbOf } from '../interactive/statement-kind.ts'
-import { checkNoHarmfulRebuild } from '../pages/sql/rebuild-guard.ts'
-import { statementOf } from '../pages/sql/statement.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
 import { planOf, pragmaOf, withPlace, type ScriptPlan, type ScriptStatement } from './script-plan.ts'
 import { checkStatement } from './write-checks.ts'
@@ -58,16 +56,8 @@ export function runScriptIn(change: SqlChange, request: WriteRequest, hasPages: 
       return outcome
     })
 
-  const guardsRebuilds = hasPages && plan.keysOff === undefined
-  const execute = (sql: string): Eventual<SqlResult> => {
-    if (!guardsRebuilds || verbOf(scanTokens(sql)) !== 'DROP') return resultOf(sql)
-
-    const checking = checkNoHarmfulRebuild(statementOf(sql), { rebuildGuard: 'script', temporaryObjects: [] }, resultOf)
-    return andThen(checking, () => resultOf(sql))
-  }
-
   const target: ScriptTarget = {
-    execute: (sql) => andThen(execute(sql), ({ changes }) => changes),
+    execute: (sql) => andThen(resultOf(sql), ({ changes }) => changes),
     finish: () => andThen(change.flush?.(), () => change.finish()),
   }
   const selectRow: SelectRow = (sql, values) => andThen(resultOf(sql, values), ({ rows }) => rows[0])

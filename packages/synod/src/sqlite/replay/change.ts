@@ -1,4 +1,5 @@
 import { assert, present } from '../../core/index.ts'
+import { immediately } from '../../platform/eventual.ts'
 import type { ChangeInputs, RulesInForce } from '../../machine/index.ts'
 import { refuse } from '../commands/base-connection.ts'
 import type { SqlValue } from '../database.ts'
@@ -11,7 +12,9 @@ import {
   type SqlContext,
   type SqlFailure,
   type SqlOutcome,
+  type SqlResult,
 } from '../interactive/contract.ts'
+import { checkDrop } from '../interactive/drop-guard.ts'
 import type { ReplayConnection, Statement } from './replay-connection.ts'
 import { slotValuesOf } from '../interactive/parameters.ts'
 import { integerOf, isOn, settingOf } from '../interactive/pragmas.ts'
@@ -175,7 +178,7 @@ export class Change implements SqlChange {
     for (const sql of schemaReload) this.execute(sql, [])
   }
 
-  private read(statement: Statement, given: SqlArguments): SqlOutcome {
+  private read(statement: Statement, given: SqlArguments): SqlResult {
     const { connection } = this
     const restoreChangeCount = statement.kind === 'explain' ? connection.saveChangeCount() : undefined
     const result = runQuery(connection, statement, given, new SeededInputs(this.inputs, true))
@@ -196,6 +199,9 @@ export class Change implements SqlChange {
     const { kind, verb, savepoint = '' } = statement
 
     if (kind === 'write' || kind === 'schema') {
+      if (maker !== undefined && verb === 'DROP' && this.hasForeignKeys)
+        immediately(checkDrop(statement.sql, [], (sql, given) => this.read(connection.parse(sql), given)))
+
       connection.prepareWrite(statement, this.hasForeignKeys)
       if (maker !== undefined)
         refuse(

@@ -121,12 +121,12 @@ describe('with foreign keys off', () => {
 })
 
 describe('with foreign keys on', () => {
-  test('the pragma is ignored inside a transaction, and DROP TABLE runs the actions', () => {
+  test('the pragma is ignored inside a transaction, so a rebuild is refused', () => {
     const pair = family('ON DELETE CASCADE')
 
-    pair.run('PRAGMA foreign_keys = OFF', ...rebuild)
+    expect(() => pair.run('PRAGMA foreign_keys = OFF', ...rebuild)).toThrow('would delete or change rows of child')
 
-    expect(pair.select('SELECT * FROM child')).toEqual([])
+    expect(pair.select('SELECT * FROM child')).toEqual([[1n]])
   })
 
   test('a violation that ROLLBACK TO brings back fails the transaction, although the pragma is off again', () => {

@@ -84,7 +84,7 @@ export class ConnectionModel {
     if (commitsViolation) this.demandPossible('foreign_keys', '0')
 
     if (meaning.type !== 'rebuild') return
-    const mayDrop = this.mayBe('foreign_keys', '0') || (this.mayBe('asked', '1') && !this.parts.isMigrator)
+    const mayDrop = this.mayBe('foreign_keys', '0')
     this.demand('a rebuild at the URL deletes no rows of other tables', mayDrop, 'the DROP TABLE has succeeded')
   }
 
@@ -160,8 +160,7 @@ export class ConnectionModel {
     if (meaning.type === 'deferred violation') return mayViolateKey
     if (meaning.type === 'commit') return mayViolateKey && this.hasDeferredViolation
 
-    const mayBeGuarded = this.mayBe('foreign_keys', '1') && (this.parts.isMigrator || this.mayBe('asked', '0'))
-    return meaning.type === 'rebuild' && code === 'SQLITE_MISUSE' && mayBeGuarded
+    return meaning.type === 'rebuild' && code === 'SQLITE_MISUSE' && this.mayBe('foreign_keys', '1')
   }
 
   isExpected({ codes, quotes = '' }: ExpectedFailure, { sentCode, message }: Failure): boolean {

@@ -2,6 +2,7 @@
 export const urlGuarantees = [
   'a write at the URL is applied only if it may have been committed',
   'a transaction at the URL is applied as a whole',
+  'a message that closes its stream acknowledges no uncommitted write',
   'no statement runs behind the failed beginning or end of a transaction',
   'a baton says whether its stream is in a transaction',
   'only a stream that needs memory has an owner',

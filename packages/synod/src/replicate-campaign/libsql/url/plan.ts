@@ -33,8 +33,6 @@ export interface UrlPlan {
   readonly mishaps: Readonly<Record<Mishap, number>>
   /** Whether the schema has a deferred foreign key. It keeps the writes of a group from sharing a SQLite transaction. */
   readonly hasDeferredKey: boolean
-  /** The copy of the table that clients rebuild. Its name may reveal that it is one, or only its rows. */
-  readonly copyName: string
 }
 
 export interface Population {
@@ -171,7 +169,6 @@ function drawPlan(stream: RandomState, { isClusterHealthy }: Pick<UrlPlan, 'isCl
     streamsPerSpecialToken: pick(stream, [2, 5, 10]),
     mishaps: drawMishaps(stream),
     hasDeferredKey: chance(stream, hasCrowd ? 0.4 : 0.75),
-    copyName: pick(stream, ['new_posts', 'articles']),
     hasDumps: chance(stream, 0.5),
     hasFirstVersion: !isClusterHealthy && chance(stream, 0.75),
   }

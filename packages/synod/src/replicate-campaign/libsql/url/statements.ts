@@ -13,9 +13,9 @@ type Setting = 'foreign_keys' | 'ignore_check_constraints' | 'recursive_triggers
 
 /**
  * A part of a connection's state. A statement that reports one gives its column this name. `temporary` names the stream
- * whose temporary table the connection has. `asked` says whether the client has itself turned foreign keys on.
+ * whose temporary table the connection has.
  */
-export type Fact = 'rowid' | 'changes' | 'total_changes' | 'temporary' | 'asked' | Setting
+export type Fact = 'rowid' | 'changes' | 'total_changes' | 'temporary' | Setting
 
 /** In place of a value, undefined means that the client cannot know it. */
 export type Facts = { [Name in Fact]?: string | undefined }
@@ -37,7 +37,7 @@ export type Meaning =
   | { readonly type: 'violation'; readonly setting: Setting; readonly value: string }
   /** It violates a foreign key that is checked only by the commit. */
   | { readonly type: 'deferred violation' }
-  /** It drops a table that has a copy, and to which other rows refer. */
+  /** It drops a table to which other rows refer. */
   | { readonly type: 'rebuild' }
   | ExpectedFailure
 
@@ -69,7 +69,7 @@ export type Chooser = Pick<Caller, 'choose'>
 const guardedRows = 5
 
 /** The tables besides the ledger. May be run more than once. */
-export function createUrlTables({ hasDeferredKey, copyName }: UrlPlan): string[] {
+export function createUrlTables({ hasDeferredKey }: UrlPlan): string[] {
   const deferral = hasDeferredKey ? 'DEFERRABLE INITIALLY DEFERRED' : 'NOT DEFERRABLE'
 
   return [
@@ -87,8 +87,7 @@ export function createUrlTables({ hasDeferredKey, copyName }: UrlPlan): string[]
 
     'CREATE TABLE IF NOT EXISTS posts (id INTEGER PRIMARY KEY)',
     'CREATE TABLE IF NOT EXISTS comments (id INTEGER PRIMARY KEY REFERENCES posts ON DELETE CASCADE)',
-    `CREATE TABLE IF NOT EXISTS ${copyName} (id INTEGER PRIMARY KEY)`,
-    ...['posts', 'comments', copyName].map((table) => `INSERT OR IGNORE INTO ${table} VALUES (1)`),
+    ...['posts', 'comments'].map((table) => `INSERT OR IGNORE INTO ${table} VALUES (1)`),
   ]
 }
 
@@ -101,7 +100,6 @@ export const initialFacts: Facts = {
   changes: '0',
   total_changes: '0',
   temporary: 'none',
-  asked: '0',
   foreign_keys: '1',
   ignore_check_constraints: '0',
   recursive_triggers: '0',
@@ -343,7 +341,7 @@ export function changeSetting(random: Chooser, name: Setting = chooseFrom(random
   const isOn = isDefault === (initialFacts[name] === '1')
 
   const text = isOn ? chooseFrom(random, ['ON', '1', name === 'recursive_triggers' ? unusualValue : 'yes']) : 'OFF'
-  const effects = { [name]: isOn ? '1' : '0', ...(name === 'foreign_keys' && isOn && { asked: '1' }) }
+  const effects = { [name]: isOn ? '1' : '0' }
   return { sql: `PRAGMA ${name} = ${text}`, meaning: { type: 'setting' }, effects }
 }
 

@@ -71,6 +71,8 @@ export class StreamModel {
   private hasProvedAlive = false
   /** Whether the response has a result so far. The member cannot give back the memory for that while it waits for more. */
   private hasResult = false
+  /** What the response says of the open transaction's writes since the last error, if the message has any. */
+  private uncommitted: 'acknowledged' | 'refused' | undefined
 
   constructor(parts: ModelParts) {
     this.parts = parts
@@ -96,6 +98,7 @@ export class StreamModel {
     this.sending = isFutile ? { ...sending, faultCodes: [...sending.faultCodes, 'SQLITE_MISUSE'] } : sending
     this.hasProvedAlive = false
     this.hasResult = false
+    this.uncommitted = undefined
     if (sending.isReadOnly) this.connection.forgetCounters()
 
     this.parts.demand(ownError, replies.length === requests.length, 'each request has one reply')
@@ -103,6 +106,7 @@ export class StreamModel {
     for (const [at, request] of requests.entries()) this.followRequest(request, replies[at] ?? unknown)
 
     if (isFutile) this.checkFutile()
+    this.checkUncommitted(requests.at(-1)?.type === 'close')
     this.parts.demand(batonIsRight, (baton === null) === (requests.at(-1)?.type === 'close'), 'only `close` closes')
     if (baton !== null) this.endMessage(baton, replies)
   }
@@ -112,6 +116,18 @@ export class StreamModel {
     const isSmall = request?.type === 'execute' && isSmallWrite(request.statement) && this.transaction === undefined
     const isTooBig = reply?.type === 'error' && reply.code === 'SQLITE_TOOBIG'
     this.parts.demand(ownError, !isSmall || !isTooBig, 'a small write has reached a limit')
+  }
+
+  private checkUncommitted(isClosed: boolean): void {
+    const { uncommitted } = this
+    if (uncommitted === undefined) return
+
+    const isRight = uncommitted === (isClosed ? 'refused' : 'acknowledged')
+    this.parts.demand(
+      'a message that closes its stream acknowledges no uncommitted write',
+      isRight,
+      `it is ${uncommitted}`,
+    )
   }
 
   private checkFutile(): void {
@@ -147,6 +163,7 @@ export class StreamModel {
 
   private followRequest(request: Request, reply: Reply): void {
     this.mayNeedMemory ||= request.type === 'store_sql' || statementsOf(request).some(needsMemory)
+    if (isMissingCommit(reply) && request.type !== 'batch') return this.followUncommitted(request)
 
     switch (request.type) {
       case 'execute':
@@ -170,6 +187,14 @@ export class StreamModel {
       case 'close':
         return this.checkError(reply, false)
     }
+  }
+
+  /** These statements have succeeded, and have got their error only when the stream was closed. */
+  private followUncommitted(request: Request): void {
+    for (const statement of statementsOf(request)) this.succeeded(statement, { type: 'done' })
+
+    this.parts.demand(ownError, this.transaction !== undefined, 'a committed write is reported as rolled back')
+    this.uncommitted = 'refused'
   }
 
   private followBatch(steps: readonly Step[], reply: Reply): void {
@@ -242,6 +267,7 @@ export class StreamModel {
 
     const completed = isOwnFailure ? failingAt : 0
     for (const statement of script.slice(0, completed)) this.succeeded(statement, { type: 'done' })
+    this.uncommitted = undefined
     this.lastingCodes.add(reply.code)
 
     // A transaction that is to outlast the script goes on after an ordinary error.
@@ -306,6 +332,9 @@ export class StreamModel {
     else if (meaning.type === 'append') this.add({ type: 'write', id: meaning.id, isAcknowledged: true, seen }, true)
     else if (this.control(meaning) === 'commit') this.commit()
     else if (meaning.type === 'rollback') this.end()
+
+    if (this.transaction === undefined) this.uncommitted = undefined
+    else if (isWrite(statement)) this.uncommitted = 'acknowledged'
   }
 
   private failed(statement: Statement, failure: Failure): void {
@@ -357,6 +386,7 @@ export class StreamModel {
     const { demand, checks } = this.parts
     const { code, message } = reply
     this.connection.checkStyle(reply)
+    this.uncommitted = undefined
 
     if (/transaction (was lost|is gone)|were lost/.test(message)) checks.count('URL: statements of a lost stream')
     if (code === 'SQLITE_TOOBIG') checks.count('URL: results that were too large')
@@ -445,6 +475,10 @@ export class StreamModel {
   }
 }
 
+function isMissingCommit(reply: Reply | undefined): boolean {
+  return reply?.type === 'error' && reply.code === 'SQLITE_MISUSE' && reply.message.includes('without a COMMIT')
+}
+
 function isFaultCode(code: string): boolean {
   return code === 'SQLITE_BUSY' || code === unknown.code || code === 'SQLITE_INTERRUPT'
 }
@@ -469,7 +503,7 @@ function isFutileMessage({ requests }: Message, isMigrator: boolean): boolean {
 
 function isOnlyForLaterStatements({ meaning, effects = {} }: Statement): boolean {
   if (meaning.type !== 'setting') return meaning.type === 'begin' || meaning.type === 'savepoint'
-  return Object.entries(effects).some(([name, value]) => name !== 'asked' && Reflect.get(initialFacts, name) !== value)
+  return Object.entries(effects).some(([name, value]) => Reflect.get(initialFacts, name) !== value)
 }
 
 /** Returns what a result shows of the ledger. The rowid of an entry is its place. */
@@ -485,6 +519,10 @@ function holds(condition: Condition, earlier: readonly Outcome[], isInTransactio
 
   if (condition.type === 'is_autocommit') return !isInTransaction
   if (condition.type === 'not') return !partHolds(condition.cond)
-  if ('step' in condition) return earlier[condition.step]?.type === (condition.type === 'ok' ? 'result' : 'error')
+  if ('step' in condition) {
+    const outcome = earlier[condition.step]
+    const hasSucceeded = outcome?.type === 'result' || isMissingCommit(outcome)
+    return outcome !== undefined && hasSucceeded === (condition.type === 'ok')
+  }
   return condition.type === 'and' ? condition.conds.every(partHolds) : condition.conds.some(partHolds)
 }

@@ -1,20 +1,28 @@
 /**
- * Applies a `ColumnChange`, by editing the schema table as https://sqlite.org/lang_altertable.html#otheralter describes.
+ * Applies a `ColumnChange`. It copies the rows into a new table with the changed definition, so that SQLite converts and
+ * checks them as in any INSERT. Then the two tables exchange their definitions and their storage, by an edit of the schema
+ * table. Unlike a rebuild, that keeps the indexes, triggers and views, and runs no trigger and no foreign key's action.
  *
  * @module
  */
+import { isError } from '../../../core/index.ts'
 import { andThen, inSequence, orElse, type Eventual } from '../../../platform/eventual.ts'
 import type { Extensions } from '../../extensions.ts'
 import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
-import { foldCase, scanTokens } from '../../statements/sql-tokens.ts'
-import { changedTable, type ColumnChange } from './column-change.ts'
+import { foldCase } from '../../statements/sql-tokens.ts'
+import { identifier } from '../../tables.ts'
+import { changedTable, withTableName, type ColumnChange } from './column-change.ts'
 import type { Writer } from './writer.ts'
+
+/** Runs a statement as if it were the user's, so that it may be slow, and its effects are noted. */
+type Run = (sql: string, values?: SqlArguments) => Eventual<SqlResult>
+
+type Step = () => Eventual<unknown>
 
 interface AlterParts {
   readonly writer: Writer
   readonly extensions: Extensions
-  /** Runs a statement as if it were the user's, so that it may be slow, and its effects are noted. */
-  readonly run: (sql: string, values?: SqlArguments) => Eventual<SqlResult>
+  readonly run: Run
 }
 
 interface Table {
@@ -23,51 +31,99 @@ interface Table {
   readonly createSql: string
 }
 
-/**
- * Lists the indexes of table ?1 in schema ?2 that may depend on column ?3: on its collation, or on its default in rows
- * that are older than the column. An expression has the `cid` -2, and a generated column is `hidden`.
- */
-const affectedIndexesSql = `
-  SELECT list.name FROM pragma_index_list(?1, ?2) AS list
-  WHERE list.partial OR EXISTS (
-    SELECT 1 FROM pragma_index_xinfo(list.name, ?2) AS part LEFT JOIN pragma_table_xinfo(?1, ?2) AS info USING (cid)
-    WHERE part.key AND (part.cid = -2 OR info.hidden OR info.name = ?3 COLLATE NOCASE))`
+/** The name of the new table. It exists only during the statement. */
+const copyName = 'synod_alter_column'
+
+/** SQLITE_CONSTRAINT_FOREIGNKEY */
+const foreignKeyCode = 787
 
 /** Changes nothing if it throws. */
 export function alterColumn(change: ColumnChange, { writer, extensions, run }: AlterParts): Eventual<SqlResult> {
   const { db } = writer
-  const { schema, name, createSql } = findTable(writer, change)
-  const changed = changedTable(createSql, change, extensions)
+  const table = findTable(writer, change)
+  const { schema, name } = table
+  const { createSql: changedSql, copiedColumns } = changedTable(table.createSql, change, extensions)
 
-  const rebuildIndexes = (): Eventual<unknown> =>
-    andThen(run(affectedIndexesSql, [name, schema, change.column]), ({ rows }) =>
-      inSequence(rows, ([index]) => run(`REINDEX ${schema}."${String(index).replaceAll('"', '""')}"`)),
-    )
+  const original = `${schema}.${identifier(name)}`
+  const copy = `${schema}.${copyName}`
+  const createCopy = withTableName(changedSql, name, copyName)
+  const columns = copiedColumns.map(identifier).join(', ')
+  const restoreCounters = writer.rememberCounters()
 
-  const steps: (() => Eventual<unknown>)[] = [
-    () => db.exec('PRAGMA writable_schema = ON'),
-    () => run(`UPDATE ${schema}.sqlite_master SET sql = ? WHERE type = 'table' AND name = ?`, [changed, name]),
-    () => db.exec(`PRAGMA ${schema}.schema_version = ${writer.pragma(`${schema}.schema_version`) + 1n}`),
-    () => writer.reloadSchema(),
-    () => rebuildIndexes(),
+  const steps: Step[] = [
+    () => run(schema === 'temp' ? createCopy.replace('CREATE', 'CREATE TEMP') : createCopy),
+    // A conflict clause in the definition would otherwise skip or replace the rows that do not fit.
+    () => run(`INSERT OR ABORT INTO ${copy} (${columns}) SELECT ${columns} FROM ${original}`),
+    () => exchangeWithCopy(table, changedSql, writer, run),
+    () => run(`REINDEX ${original}`),
+    () => run(`DROP TABLE ${copy}`),
+    () => (writer.hasForeignKeys ? checkChildren(table, change.column, run) : undefined),
+    restoreCounters,
   ]
-
-  // SQLite creates the table `sqlite_sequence` only together with a table that needs it.
-  if (hasWord(change.definition, 'AUTOINCREMENT')) {
-    const helper = `${schema}.synod_alter_column`
-    steps.push(() => db.exec(`CREATE TABLE ${helper} (id INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE ${helper}`))
-  }
 
   const undo = (error: unknown): never => {
     // Some errors roll back the whole transaction.
     if (db.isOpen && db.isTransaction) db.exec('ROLLBACK TO alter_column; RELEASE alter_column')
-    if (db.isOpen) writer.reloadSchema()
+    if (db.isOpen) {
+      writer.reloadSchema()
+      restoreCounters()
+    }
+
+    if (isError(error)) error.message = error.message.replaceAll(copyName, () => name)
     throw error
   }
 
-  const edit = (): Eventual<unknown> => orElse(() => inSequence(steps, (step) => step()), undo)
-  const editing = andThen(run('SAVEPOINT alter_column'), edit)
-  return andThen(editing, () => run('RELEASE alter_column'))
+  // Outside a transaction, the RELEASE commits, and fails if a deferred foreign key is violated.
+  const edit = (): Eventual<SqlResult> => andThen(runAll(steps), () => run('RELEASE alter_column'))
+  return andThen(run('SAVEPOINT alter_column'), () => orElse(edit, undo))
+}
+
+/** Gives the table the new definition and the copy's rows. The copy gets the old ones, so that it can be dropped. */
+function exchangeWithCopy(table: Table, changedSql: string, writer: Writer, run: Run): Eventual<unknown> {
+  const { schema, name, createSql } = table
+  const objects = `${schema}.sqlite_master`
+
+  // The index of a constraint has no SQL. It is named after its table, and has the same number in both tables.
+  const exchangeRootPages = `
+    WITH trees AS MATERIALIZED (
+      SELECT name, tbl_name, rootpage,
+        iif(type = 'table', '', substr(name, length('sqlite_autoindex_' || tbl_name) + 1)) AS suffix
+      FROM ${objects} WHERE tbl_name IN (?1, ?2) AND (type = 'table' OR type = 'index' AND sql IS NULL))
+    UPDATE ${objects} AS edited SET rootpage = other.rootpage
+    FROM trees AS own JOIN trees AS other ON other.suffix = own.suffix AND other.tbl_name <> own.tbl_name
+    WHERE edited.name = own.name AND edited.type <> 'trigger'`
+  const define = `UPDATE ${objects} SET sql = ? WHERE type = 'table' AND name = ?`
+
+  return runAll([
+    () => writer.db.exec('PRAGMA writable_schema = ON'),
+    () => run(exchangeRootPages, [name, copyName]),
+    () => run(define, [changedSql, name]),
+    () => run(define, [withTableName(createSql, name, copyName), copyName]),
+    () => writer.db.exec(`PRAGMA ${schema}.schema_version = ${writer.pragma(`${schema}.schema_version`) + 1n}`),
+    () => writer.reloadSchema(),
+  ])
+}
+
+function runAll(steps: readonly Step[]): Eventual<unknown> {
+  return inSequence(steps, (step) => step())
+}
+
+/** With another type or collation, a key may no longer match the rows that refer to it. */
+function checkChildren({ schema, name }: Table, column: string, run: Run): Eventual<void> {
+  const orphans = `
+    WITH keys AS MATERIALIZED (
+      SELECT child.name, part.id
+      FROM ${schema}.sqlite_master AS child, pragma_foreign_key_list(child.name, ?1) AS part
+      WHERE child.type = 'table' AND child.rootpage > 0 AND part."table" = ?2 COLLATE NOCASE
+        AND coalesce(part."to", (SELECT name FROM pragma_table_info(?2, ?1) WHERE pk = part.seq + 1)) = ?3 COLLATE NOCASE)
+    SELECT keys.name FROM keys, pragma_foreign_key_check(keys.name, ?1) AS orphan WHERE orphan.fkid = keys.id LIMIT 1`
+
+  return andThen(run(orphans, [schema, name, column]), ({ rows: [row] }) => {
+    if (row === undefined) return
+
+    const message = `FOREIGN KEY constraint failed: a row of ${String(row[0])} would refer to a row that ${name} lacks`
+    throw Object.assign(new Error(message), { errcode: foreignKeyCode })
+  })
 }
 
 /** As in any statement, a temporary table hides another of the same name. */
@@ -87,8 +143,4 @@ function findTable({ db }: Writer, { schema: given, table }: ColumnChange): Tabl
     return { schema, name, createSql }
   }
   throw new Error(`no such table: ${given === undefined ? table : `${given}.${table}`}`)
-}
-
-function hasWord(sql: string, keyword: string): boolean {
-  return [...scanTokens(sql)].some(({ word }) => word === keyword)
 }

@@ -1,6 +1,6 @@
 /**
  * Understands libSQL's `ALTER TABLE table ALTER COLUMN name TO definition`, which SQLite lacks. It replaces the column's
- * definition in the text of the table's `CREATE TABLE`, and neither checks nor converts the rows.
+ * definition in the text of the table's `CREATE TABLE`.
  *
  * @module
  */
@@ -9,6 +9,8 @@ import { messageOf } from '../../../core/index.ts'
 import { openWithExtensions, type Extensions } from '../../extensions.ts'
 import { prepareOne } from '../../interactive/one-statement.ts'
 import { firstTokensOf, foldCase, outerTokensOf, scanTokens, type Token } from '../../statements/sql-tokens.ts'
+import { identifier } from '../../tables.ts'
+import { withEdits } from './text-edits.ts'
 
 export interface ColumnChange {
   /** In lower case. Undefined if the table's name is not qualified. */
@@ -70,11 +72,15 @@ function lengthOfItem(tokens: readonly Token[]): number {
   return tokens.length
 }
 
-/**
- * Returns a table's `CREATE TABLE` with the column's new definition. Throws if SQLite would not accept that text, or if
- * it would misread the stored rows with it.
- */
-export function changedTable(createSql: string, change: ColumnChange, extensions: Extensions): string {
+interface ChangedTable {
+  /** The table's `CREATE TABLE` with the column's new definition. */
+  readonly createSql: string
+  /** The columns that an INSERT must set to reproduce a row. The rowid is one of them, if it has a name. */
+  readonly copiedColumns: readonly string[]
+}
+
+/** Throws if SQLite would not accept the new definition, or if that changes the table's keys or generated columns. */
+export function changedTable(createSql: string, change: ColumnChange, extensions: Extensions): ChangedTable {
   const before = layoutOf(createSql, extensions)
   const position = before.columns.indexOf(foldCase(change.column))
   if (position < 0) throw new Error(`no such column: "${change.column}"`)
@@ -87,7 +93,22 @@ export function changedTable(createSql: string, change: ColumnChange, extensions
   } catch (cause) {
     throw new Error(`error in adding ${change.definition} to ${change.table}: ${messageOf(cause)}`, { cause })
   }
-  return changed
+  return { createSql: changed, copiedColumns: before.copiedColumns }
+}
+
+/**
+ * Replaces a table's name in its stored `CREATE TABLE`, and in the columns that a CHECK qualifies with it. Its foreign
+ * keys stay as they are.
+ */
+export function withTableName(createSql: string, name: string, newName: string): string {
+  const tokens = [...scanTokens(createSql)]
+
+  // SQLite always stores the head as `CREATE TABLE name`.
+  const isOwnName = (token: Token, at: number): boolean =>
+    at === 2 || (foldCase(token.name) === foldCase(name) && tokens[at + 1]?.word === '.')
+
+  const edits = tokens.filter(isOwnName).map(({ start, end }) => ({ start, end, text: identifier(newName) }))
+  return withEdits(createSql, edits)
 }
 
 /** Finds an item in the list of a `CREATE TABLE`, in which the columns come first. */
@@ -104,6 +125,7 @@ function spanOfItem(createSql: string, position: number): { readonly start: numb
 interface Layout {
   /** The names, in lower case. */
   readonly columns: readonly string[]
+  readonly copiedColumns: ChangedTable['copiedColumns']
   readonly storage: Readonly<Record<'PRIMARY KEY' | 'UNIQUE' | 'GENERATED', string>>
 }
 
@@ -129,15 +151,21 @@ function describeOnlyTable(db: DatabaseSync): Layout {
   const table = String(db.prepare('SELECT name FROM sqlite_master').get()?.['name'])
   const columns = db.prepare('SELECT name, pk, hidden FROM pragma_table_xinfo(?)').all(table)
 
-  // The indexes are rebuilt, so their collations may change. A table without rowid is its own index, and is not rebuilt.
+  // The indexes are rebuilt, so their collations may change.
   const indexedColumns = db.prepare(`
-    SELECT list.name, info.cid, info.desc, iif(tables.wr AND origin = 'pk' AND info.key, upper(info.coll), NULL)
-    FROM pragma_table_list(:table) AS tables, pragma_index_list(:table) AS list, pragma_index_xinfo(list.name) AS info
-    WHERE origin = :origin`)
+    SELECT list.name, info.cid, info.desc
+    FROM pragma_index_list(:table) AS list, pragma_index_xinfo(list.name) AS info WHERE origin = :origin`)
   const indexesOf = (origin: string): unknown[] => indexedColumns.all({ table, origin })
 
+  const names = columns.map(({ name }) => foldCase(String(name)))
+  const ordinaryNames = columns.filter(({ hidden }) => hidden === 0).map(({ name }) => String(name))
+
+  const hasRowid = db.prepare('SELECT wr FROM pragma_table_list(?)').get(table)?.['wr'] === 0
+  const rowidName = hasRowid ? ['rowid', '_rowid_', 'oid'].find((name) => !names.includes(name)) : undefined
+
   return {
-    columns: columns.map(({ name }) => foldCase(String(name))),
+    columns: names,
+    copiedColumns: rowidName === undefined ? ordinaryNames : [rowidName, ...ordinaryNames],
     storage: {
       'PRIMARY KEY': JSON.stringify([columns.map(({ pk }) => pk), indexesOf('pk')]),
       UNIQUE: JSON.stringify(indexesOf('u')),

@@ -91,7 +91,7 @@ describe('much text', () => {
     const { state } = new PagePair().maker.storage
     const queries = batchOf(Array.from({ length: 2000 }, (_, at) => `SELECT ${at} FROM scratch`))
     const withTable = contextOf()
-    withTable.session.temporaryObjects = [{ name: 'scratch', table: undefined }]
+    withTable.session.temporaryObjects = [{ type: 'table', name: 'scratch', table: undefined }]
 
     const view = state.viewIfSlow?.(queries, contextOf())
     view?.close()

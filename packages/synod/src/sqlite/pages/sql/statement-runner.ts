@@ -2,6 +2,7 @@ import { andThen, orElse, type Eventual } from '../../../platform/eventual.ts'
 import type { ChangeInputs } from '../../../machine/index.ts'
 import type { Extensions } from '../../extensions.ts'
 import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
+import { checkDrop } from '../../interactive/drop-guard.ts'
 import { integerOf, noResult, settingOf } from '../../interactive/pragmas.ts'
 import type { ResultLimit } from '../../interactive/result-size.ts'
 import type { SqlSession, TemporaryObject } from '../../interactive/session.ts'
@@ -9,7 +10,6 @@ import { connectionSettings, hasEffect, type Pragma } from '../../interactive/st
 import { alterColumn } from './alter-column.ts'
 import { asksDataVersion } from './data-versions.ts'
 import { readOnlyError } from './failures.ts'
-import { checkNoHarmfulRebuild } from './rebuild-guard.ts'
 import type { Effects } from './sql-connection.ts'
 import { statementOf, type Statement } from './statement.ts'
 import {
@@ -75,10 +75,8 @@ export class StatementRunner {
       if (forgetLostTarget(session, statement)) return this.dropOrCreateLost(statement, values, lostObjects)
     }
 
-    const isGuarded =
-      statement.verb === 'DROP' && session.rebuildGuard !== 'off' && writer.pragma('foreign_keys') === 1n
-    if (isGuarded) {
-      return andThen(checkNoHarmfulRebuild(statement, session, this.runStep), () => {
+    if (statement.verb === 'DROP' && writer.pragma('foreign_keys') === 1n) {
+      return andThen(checkDrop(statement.sql, session.temporaryObjects, this.runStep), () => {
         this.parts.checkNotStopped()
         return this.runInSqlite(statement, values, session.resultLimit)
       })
