@@ -24,7 +24,7 @@ export async function openConfirmedState(member: LocalMember, signal: AbortSigna
       signal.removeEventListener('abort', abort)
       // The member calls this from its main loop, where an exception would halt it.
       try {
-        resolve(new StoreDatabase(member.store))
+        resolve(new StoreDatabase(member.store, member.snapshotOrigin))
       } catch (error) {
         reject(error)
       }

@@ -1,13 +1,14 @@
 import { faultModels } from 'synod/internal/assembly/names'
 import type { EngineName } from 'synod/internal/assembly/names'
 import type { FaultModel } from 'synod/internal/core'
-import { membersOf, Rejected, Writer } from 'synod/internal/core'
+import { generationOf, membersOf, Rejected, Writer } from 'synod/internal/core'
 import type { Failure, Membership } from 'synod/internal/core'
 import { defaultOperationBytes, readContact } from 'synod/internal/member'
 import { encodeOperation } from 'synod/internal/store'
 import type { Operation, Store, StoreContext } from 'synod/internal/store'
 import type { OpenedMember } from './opened-member.ts'
 import type { Member } from '../proto/message-types.ts'
+import type { Origin } from '../snapshots/origin.ts'
 import { features, membersWithout } from './cluster/features.ts'
 import { checkAndRaiseLevel } from './proposal-checks.ts'
 
@@ -59,6 +60,13 @@ export class LocalMember {
    */
   get isRolledBack(): boolean {
     return !this.machine.hasCaughtUp && this.faultModel.isByzantine && this.replica.status.repairing
+  }
+
+  /** What a snapshot file of this member's store says about where it comes from. */
+  get snapshotOrigin(): Origin {
+    // PBFT has no recoveries from a reverted majority, and uses that part of its term to count changes of its members.
+    const generation = this.faultModel.isByzantine ? 0 : generationOf(this.replica.status.term)
+    return { cluster: this.identity.cluster, generation: String(generation) }
   }
 
   /**

@@ -28,6 +28,11 @@ const digestBytes = 32
  */
 const smallestPage = 512
 
+/** Whether a file of this size is a saved snapshot, as opposed to the database of an etcd member. */
+export function endsWithChecksum(size: number): boolean {
+  return size % smallestPage === digestBytes
+}
+
 /**
  * Verifies a file written by Synod's or etcd's `snapshot save`, and builds a store from it. The file is an etcd
  * database (see etcd-rows.ts), followed by its SHA-256. Throws `SnapshotUnusable`.
@@ -63,7 +68,7 @@ function open(path: string): BboltFile {
  */
 async function checkedDigest({ path, end }: BboltFile, skipHashCheck: boolean): Promise<string> {
   const { size } = statSync(path)
-  const hasDigest = size % smallestPage === digestBytes
+  const hasDigest = endsWithChecksum(size)
   if (!hasDigest && !skipHashCheck) {
     throw new SnapshotUnusable(
       `${path} does not end with a checksum: it is truncated, or is a copy of an etcd member's database. ` +

@@ -131,7 +131,7 @@ export class StateReader {
  * Reads from the bucket `meta` the revision of the last compaction, and whether the program that wrote the file is one
  * that keeps the deletions of that revision. etcd and Synod each leave a row by which they are recognized as such.
  */
-function readCompaction(file: BboltFile): { readonly compacted: number; readonly keepsDeletions: boolean } {
+export function readCompaction(file: BboltFile): { readonly compacted: number; readonly keepsDeletions: boolean } {
   const compactionNames: readonly string[] = Object.values(compactionRows)
   const deletionsKeptNames: readonly string[] = Object.values(deletionsKeptRows)
 

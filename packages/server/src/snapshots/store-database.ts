@@ -13,6 +13,7 @@ import {
   revisionKey,
   storageVersionRow,
 } from './etcd-rows.ts'
+import { originRows, type Origin } from './origin.ts'
 import { PlaceRuns } from './place-runs.ts'
 import { StoredChange } from './stored-change.ts'
 
@@ -34,6 +35,8 @@ const pagesPerStep = 64
 export class StoreDatabase implements SnapshotSource {
   readonly revision: number
   private readonly store: Store
+  /** Undefined for a file that is only a step of a restore. */
+  private readonly origin: Origin | undefined
   /** The revision of the last compaction, or 0. */
   private readonly compacted: number
   /** Whether the store still has all changes of the compacted revision, so that a watch can start there. */
@@ -59,8 +62,9 @@ export class StoreDatabase implements SnapshotSource {
   /** A cursor over the revision log, up to `revision`. While it is open, the store frees no changes. */
   private readonly log: ReturnType<Store['log']['read']>
 
-  constructor(store: Store) {
+  constructor(store: Store, origin?: Origin) {
     this.store = store
+    this.origin = origin
     this.revision = store.revision
     this.compacted = store.compacted
     this.hasCompactedRevision = store.hasCompactedRevision
@@ -147,6 +151,7 @@ export class StoreDatabase implements SnapshotSource {
     if (isCompacted) yield* [compactionRow(compactionRows.finished), compactionRow(compactionRows.scheduled)]
     // This row names the etcd version whose format the file has.
     yield storageVersionRow
+    if (this.origin !== undefined) yield* originRows(this.origin)
     // This row tells a reader that the file has the deletions of the compacted revision.
     if (isCompacted && this.hasCompactedRevision) yield compactionRow(deletionsKeptRows.synod)
   }

@@ -47,6 +47,11 @@ async function recoverSurvivor(cluster: RealCluster): Promise<void> {
   const savedOld = await runCommandInProcess(['snapshot', 'save', file, '--data-dir', oldDirectory])
   expect(savedOld.stdout).toMatch(/Recovered 3 keys at revision 4/)
 
+  // The new cluster's snapshots do not replace the old one's.
+  await survivor.stop()
+  const savedNew = await runCommandInProcess(['snapshot', 'save', file, '--data-dir', directory])
+  expect(savedNew.stderr).toContain('it would replace a snapshot of another cluster')
+
   // The survivor can restart both with the flag and without it.
   for (const extraFlags of [forceFlag, {}]) {
     await survivor.stop()

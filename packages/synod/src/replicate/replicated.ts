@@ -284,8 +284,9 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
 
   /**
    * Writes a backup that contains every command that completed before the call, while commands continue. Call it on any
-   * member. The file is replaced only once the new backup is complete and durable. Restore it with `restoreFromBackup`.
-   * A process writes one backup at a time, and a destination that hangs does not block the member.
+   * member. It replaces only an earlier backup of the same history, once the new one is complete and durable. Restore it
+   * with `restoreFromBackup`. A process writes one backup at a time, and a destination that hangs does not block the
+   * member.
    *
    * Throws `Rejected` if no quorum responds, the signal's reason if it is aborted, and otherwise the error that ended
    * the backup. None of these stops the member, unless the backup finds the member's own files damaged.

@@ -50,9 +50,9 @@ const backupSettings: readonly Setting[] = [
 ]
 
 const backupHelp = `
-The backup has every command that was acknowledged before it began. The file is
-replaced only once the backup is verified. Restore it with \`import\`, or for
-replicate(), with restoreFromBackup().
+The backup has every command that was acknowledged before it began. Once it is
+verified, it replaces an earlier backup of the same history, but no other file.
+Restore it with \`import\`, or for replicate(), with restoreFromBackup().
 
 --data needs no quorum, and is for \`serve\` and synod/libsql. Writes that never
 reached that member are missing. Of several such backups, restore the one with

@@ -52,7 +52,7 @@ test('a backup is saved to a file, from which a new cluster is restored', async 
 
   // Paths that cannot be written are refused. The path "a" is the member's data directory.
   expect(await cluster.run('backup', cluster.path('no/backup'))).toMatchObject(failure(1, 'does not exist'))
-  expect(await cluster.run('backup', cluster.path('a'))).toMatchObject(failure(1, 'is a directory'))
+  expect(await cluster.run('backup', cluster.path('a'))).toMatchObject(failure(1, 'would replace a directory'))
 
   // After a backup, the member has removed the temporary copy in its data directory.
   const file = cluster.path('backup')

@@ -1,4 +1,4 @@
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
+import { existsSync, renameSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { lockDirectory, StartFailed, syncDirectory, type DirectoryLock } from 'synod/internal/runtime'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
@@ -10,6 +10,7 @@ import type { SalvagedData } from '../../snapshots/salvage-directory.ts'
 import { writeSnapshot } from '../../snapshots/write-snapshot.ts'
 import { printJson, printLine, printWarning } from '../../terminal/output.ts'
 import { Interruption } from '../../terminal/interruption.ts'
+import { checkDestination, checkReplaceable } from './destination.ts'
 import { downloadSnapshot } from './snapshot-download.ts'
 import type { Download, DownloadOptions } from './snapshot-download.ts'
 
@@ -83,7 +84,7 @@ async function writeSalvagedData(
   directory: string,
   skipDamaged: boolean,
 ): Promise<SalvagedData & { readonly bytes: number }> {
-  const { protocol } = await memberOnDisk(directory)
+  const { protocol, cluster } = await memberOnDisk(directory)
   const lock = await lockIfWritable(directory)
   const salvaged = await salvageDirectory(directory, protocol).finally(() => lock?.release())
 
@@ -95,7 +96,7 @@ async function writeSalvagedData(
   }
 
   try {
-    const bytes = writeSnapshot(salvaged.machine.store, file)
+    const bytes = writeSnapshot(salvaged.machine.store, file, { cluster })
     return { ...salvaged, bytes }
   } catch (error) {
     throw new CommandError(`${file} cannot be written: ${messageOf(error)}`)
@@ -125,17 +126,17 @@ async function lockIfWritable(directory: string): Promise<DirectoryLock | undefi
 
 /**
  * Lets `write` create a complete and durable temporary file, and only then renames that file to `file`. So a failure
- * never destroys a good snapshot that already has the name.
+ * never destroys a good snapshot that already has the name. Only an earlier snapshot of the same history is replaced.
  */
 async function writeAtomically<Result>(file: string, write: (partFile: string) => Promise<Result>): Promise<Result> {
   const directory = dirname(file)
   if (!existsSync(directory)) throw new CommandError(`${file} cannot be written: there is no directory ${directory}`)
-  if (statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
-    throw new CommandError(`${file} is a directory: give the name of the snapshot file`)
+  checkDestination(file)
 
   const partFile = `${file}.part`
   try {
     const result = await write(partFile)
+    checkReplaceable(file, partFile)
     renameSync(partFile, file)
     syncDirectory(directory)
     return result

@@ -96,6 +96,7 @@ every write that was acknowledged before the command started.
 
 The file has etcd's database format, so etcdctl snapshot status and etcdutl
 snapshot restore can read it too. It is named <file>.part until it is complete.
+It then replaces an earlier snapshot of the same history, but no other file.
 
 Examples:
   synod snapshot save backup.db --endpoints 10.0.0.1:2379

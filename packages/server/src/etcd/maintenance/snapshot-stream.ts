@@ -94,7 +94,7 @@ export class SnapshotStream implements StreamHandler {
     const refused = etcd.access.checkRight(call, 'root')
     if (refused !== undefined) return this.fail(refused)
 
-    this.database = new StoreDatabase(etcd.member.store)
+    this.database = new StoreDatabase(etcd.member.store, etcd.member.snapshotOrigin)
     this.schedule()
   }
 

@@ -16,8 +16,10 @@ const pagesKeptMax = 256
  * It checks the head, Synod's own pages, and the tables of collections. The other kinds of storage are skipped. A SQLite
  * database checks its pages while it is copied. An immutable state or a custom storage could only be checked by loading
  * a second copy with the user's code.
+ *
+ * `onHead` is told the snapshot's head.
  */
-export function snapshotCheck(): SnapshotSink {
+export function snapshotCheck(onHead: (head: Head) => void): SnapshotSink {
   let system = emptySystemState()
   let pagesLoaded = 0
 
@@ -26,7 +28,11 @@ export function snapshotCheck(): SnapshotSink {
     pagesLoaded++
     if (pagesLoaded % pagesKeptMax === 0) system = emptySystemState()
   }
-  return new MachineSink(storageCheck, checkPage)
+  const checkStorage = (head: Head): SnapshotSink => {
+    onHead(head)
+    return storageCheck(head)
+  }
+  return new MachineSink(checkStorage, checkPage)
 }
 
 function emptySystemState(): SystemState {

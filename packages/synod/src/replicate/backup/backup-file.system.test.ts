@@ -1,14 +1,16 @@
-import { createReadStream, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createReadStream, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { statSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { dirname, join } from 'node:path'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { commandWith, entryAt, standaloneMachine } from '../../../test/fixtures/replicate/standalone-machine.ts'
 import { bytesOf } from '../../../test/fixtures/replicate/table-storage.ts'
 import type { SnapshotSource } from '../../core/index.ts'
 import { collections, newestLevel, table, type CommandContext, type Operation } from '../../machine/index.ts'
 import { saveBackup, writeBackup, writeUnverified } from './backup-file.ts'
 
-// Goal: a backup that a restore would refuse neither succeeds nor replaces the previous file.
+// Goal: a backup that a restore would refuse neither succeeds nor replaces the previous file, and an intact
+// one replaces only an earlier backup.
 // Method: edit the state before it is written, as damage in a member's memory would. The file's own checksum is right.
 
 type Edit = (state: string) => string
@@ -70,6 +72,24 @@ const damages: [string, Edit, string][] = [
   ['an invalid page of timers', (state) => state.replace('"timer 2999"', '\ntimer 2999"'), 'cannot read the page'],
 ]
 
+type Create = (file: string) => Promise<void>
+
+/** Creates a backup whose head has another number of commands, of the same length. */
+function backupWith(commands: string): Create {
+  return async (file) => write(file, intactState.replace('"commands":1', commands))
+}
+
+async function truncatedBackup(file: string): Promise<void> {
+  await write(file, intactState)
+  truncateSync(file, statSync(file).size - 1)
+}
+
+const obstacles: [string, Create, string][] = [
+  ['a SQLite database', async (file) => writeFileSync(file, 'SQLite format 3\0 and its pages'), 'cannot be read'],
+  ['a damaged backup', truncatedBackup, 'cannot be read as a backup'],
+  ['a later backup', backupWith('"commands":2'), 'a later backup, with 2 commands instead of 1'],
+]
+
 describe.each([
   ['written', write],
   ['received', receive],
@@ -77,35 +97,63 @@ describe.each([
   test.each(damages)('with %s fails, and leaves the previous file', async (_damage, edit, message) => {
     const directory = temporaryDirectory()
     const file = join(directory, 'backup')
-    writeFileSync(file, 'previous')
+    await write(file, intactState)
+    const previous = readFileSync(file)
 
     await expect(save(file, edit(intactState))).rejects.toThrow(message)
 
-    expect(readFileSync(file, 'utf8')).toBe('previous')
+    expect(readFileSync(file).equals(previous)).toBe(true)
     expect(readdirSync(directory)).toEqual(['backup'])
   })
 
-  test('to the path of a SQLite database fails, and leaves the database', async () => {
-    const file = join(temporaryDirectory(), 'shop.db')
-    const database = 'SQLite format 3\0 and its pages'
-    writeFileSync(file, database)
+  test.each(obstacles)('does not replace %s', async (_obstacle, create, message) => {
+    const file = join(temporaryDirectory(), 'backup')
+    await create(file)
+    const previous = readFileSync(file)
 
-    await expect(save(file, intactState)).rejects.toThrow('it would replace a SQLite database')
+    await expect(save(file, intactState)).rejects.toThrow(message)
 
-    expect(readFileSync(file, 'utf8')).toBe(database)
+    expect(readFileSync(file).equals(previous)).toBe(true)
+    expect(readdirSync(dirname(file))).toEqual(['backup'])
   })
 
-  test('intact replaces the previous file', async () => {
+  test.each<[string, Create]>([
+    ['an earlier backup', backupWith('"commands":0')],
+    ['a backup of the same state', async (file) => write(file, intactState)],
+    ['an empty file', async (file) => writeFileSync(file, '')],
+  ])('replaces %s', async (_previous, create) => {
     const file = join(temporaryDirectory(), 'backup')
-    writeFileSync(file, 'previous')
+    await create(file)
+    const previous = statSync(file).ino
 
     await save(file, intactState)
 
-    expect(readFileSync(file).length).toBeGreaterThan(intactState.length)
+    expect(statSync(file).ino).not.toBe(previous)
   })
 })
 
-test('a backup from a member of a later release is saved', async () => {
+test('a file that is not a backup is refused before the state is read', async () => {
+  const file = join(temporaryDirectory(), 'secret')
+  writeFileSync(file, 'a secret')
+  const open = vi.fn<() => Promise<SnapshotSource>>(async () => sourceOf(intactState))
+
+  await expect(writeBackup(file, open)).rejects.toThrow('Move it away, or choose another path')
+
+  expect(open).not.toHaveBeenCalled()
+})
+
+test('a file that takes the place of the earlier backup meanwhile is not replaced', async () => {
+  const file = join(temporaryDirectory(), 'backup')
+  await write(file, intactState)
+  const writeSecret = async (): Promise<void> => writeFileSync(file, 'a secret')
+
+  const backup = writeBackup(file, async () => sourceOf(intactState), undefined, writeSecret)
+
+  await expect(backup).rejects.toThrow('cannot be read as a backup')
+  expect(readFileSync(file, 'utf8')).toBe('a secret')
+})
+
+test('a backup from a member of a later release is saved, but replaces no other', async () => {
   const directory = temporaryDirectory()
   const laterState = intactState.replace(`"level":${newestLevel}`, `"level":${newestLevel + 1}`)
 
@@ -113,4 +161,7 @@ test('a backup from a member of a later release is saved', async () => {
 
   expect(laterState).not.toBe(intactState)
   expect(readdirSync(directory)).toEqual(['backup'])
+
+  await write(join(directory, 'other'), intactState)
+  await expect(receive(join(directory, 'other'), laterState)).rejects.toThrow('only a later release')
 })

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { createReadStream, lstatSync } from 'node:fs'
+import { createReadStream } from 'node:fs'
 import { mkdtemp, open as openFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { text as readAsText } from 'node:stream/consumers'
@@ -15,6 +15,7 @@ import { MachineSink, snapshotCheck, StorageFailure, type Head } from '../../mac
 import { readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
 import { nativeChecksum, nativeDigest, ReadOnlyDisk, syncDirectoryAsync } from '../../runtime/index.ts'
 import { reportingErrors } from '../base/reporting-errors.ts'
+import { Destination } from './destination.ts'
 
 /**
  * The header of a snapshot file says which log entry the snapshot was taken at. A backup belongs to no log, so it has
@@ -30,8 +31,9 @@ const memberFileName =
   /^(?:identity|peers|openings|watermarks|removed|outcomes|diverged|damaged|state\.sqlite(?:-wal|-shm)?|journal-\d{10}|snapshot-\d+-\d+)$/
 
 /**
- * Writes a backup to `file`. An existing file is replaced only once the new backup is durable, and has been read
- * back and verified. All file access is asynchronous, so that a hanging mount does not block the process.
+ * Writes a backup to `file`. It replaces only an earlier backup of the same history, and only once the new backup is
+ * durable, and has been read back and verified. All file access is asynchronous, so that a hanging mount does not block
+ * the process.
  *
  * @param open Returns the state to back up. It may put temporary files in `scratch`, a directory that is removed later.
  * @param approve Called after the backup is written, but before it replaces `file`. If it throws, the backup is
@@ -43,24 +45,32 @@ export async function writeBackup(
   signal?: AbortSignal,
   approve?: () => Promise<void>,
 ): Promise<void> {
-  await replaceFile(file, async (scratch) => {
+  await replaceBackup(file, async (scratch) => {
     await writeAndClose(await open(scratch), scratch, signal)
-    await verifyPartial(scratch, file)
+    const head = await verifyPartial(scratch, file)
     signal?.throwIfAborted()
     await approve?.()
+    return head
   })
 }
 
-/** Like `writeBackup`, for a state that must be preserved even if it is damaged. */
+/** Like `writeBackup`, for a state that must be preserved even if it is damaged. It replaces any file. */
 export async function writeUnverified(file: string, open: () => SnapshotSource): Promise<void> {
   await replaceFile(file, async (scratch) => writeAndClose(open(), scratch, undefined))
 }
 
-/** Reads the file `partialName` in `scratch`, and throws if a restore would refuse it. It is meant to become `file`. */
-async function verifyPartial(scratch: string, file: string): Promise<void> {
+/**
+ * Reads the file `partialName` in `scratch`, and throws if a restore would refuse it. It is meant to become `file`.
+ * Returns its head, or undefined if a later release has written it.
+ */
+async function verifyPartial(scratch: string, file: string): Promise<Head | undefined> {
   const explain = (error: unknown): string =>
     `cannot write the backup ${file}, because it could not be restored: ${messageOf(error)}. Back up another member`
-  const check = reportingErrors(snapshotCheck(), explain)
+  let head: Head | undefined
+  const check = reportingErrors(
+    snapshotCheck((parsed) => (head = parsed)),
+    explain,
+  )
 
   await readBackup(join(scratch, partialName), (bytes) => check.write(bytes))
   try {
@@ -70,24 +80,31 @@ async function verifyPartial(scratch: string, file: string): Promise<void> {
     const isFromLaterRelease = isError(error) && error.cause instanceof StorageFailure
     if (!isFromLaterRelease) throw error
   }
+  return head
 }
 
-/**
- * Saves a finished backup whose bytes arrive from another machine. An existing file is replaced only once the bytes
- * have been verified. Returns the size of the file.
- */
+/** Like `writeBackup`, for a finished backup whose bytes arrive from another machine. Returns the size of the file. */
 export async function saveBackup(file: string, bytes: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<number> {
-  const existing = lstatSync(file, { throwIfNoEntry: false })
-  if (existing?.isFile() === false)
-    throw new Error(`${file} is ${existing.isDirectory() ? 'a directory' : 'not a regular file'}: choose another path`)
-
-  await replaceFile(file, async (scratch) => {
+  await replaceBackup(file, async (scratch) => {
     const partialFile = join(scratch, partialName)
     await writeFile(partialFile, bytes, { mode: 0o600, flush: true })
-    await verifyPartial(scratch, file)
+    const head = await verifyPartial(scratch, file)
     signal.throwIfAborted()
+    return head
   })
   return (await stat(file)).size
+}
+
+/** Like `replaceFile`, but replaces only an earlier backup of the same history. `write` returns the new one's head. */
+async function replaceBackup(file: string, write: (scratch: string) => Promise<Head | undefined>): Promise<void> {
+  const destination = new Destination(file, readHead)
+
+  await replaceFile(file, async (scratch) => {
+    // Refuse a file that is not a backup before the work begins.
+    await destination.existingBackup()
+    const head = await write(scratch)
+    await destination.checkReplaceableBy(head)
+  })
 }
 
 /**
@@ -98,10 +115,6 @@ async function replaceFile(file: string, write: (scratch: string) => Promise<voi
   // A member's data directory is recognized by its file named `identity`.
   if (memberFileName.test(basename(file)) && (await exists(join(dirname(file), 'identity'))))
     throw new Error(`cannot write the backup ${file}: it would replace a member's own file. Choose another path`)
-
-  // In `backup shop.db`, the user may have meant the database to back up.
-  if (await isSqliteFile(file))
-    throw new Error(`cannot write the backup ${file}: it would replace a SQLite database. Choose another path`)
 
   const scratch = await mkdtemp(`${file}.partial-`).catch((error: NodeJS.ErrnoException) => {
     const why = error.code === 'ENOENT' ? `the directory ${dirname(file)} does not exist` : error.message
@@ -222,18 +235,9 @@ export async function readHead(file: string, read: typeof readBackup | typeof re
 
 /** Returns advice if the file is a SQLite database instead of a backup. */
 async function hintIfSqlite(file: string): Promise<string | undefined> {
-  if (!(await isSqliteFile(file))) return undefined
+  const magic = 'SQLite format 3'
+  const start = await readAsText(createReadStream(file, { end: magic.length - 1 }))
+  if (start !== magic) return undefined
 
   return 'it is a SQLite database, so import it instead, with `synod replicate import` (docs/replicate/data.md#import-a-database)'
-}
-
-/** A file that is missing or unreadable gives false. */
-async function isSqliteFile(file: string): Promise<boolean> {
-  // Reading a pipe or a device could block.
-  const [stats] = await Promise.allSettled([stat(file)])
-  if (stats.status === 'rejected' || !stats.value.isFile()) return false
-
-  const magic = 'SQLite format 3'
-  const [start] = await Promise.allSettled([readAsText(createReadStream(file, { end: magic.length - 1 }))])
-  return start.status === 'fulfilled' && start.value === magic
 }

@@ -12,7 +12,7 @@ import type { DirectoryBackupOptions } from './recover.ts'
  * Writes a backup from the directory of a stopped member, for disaster recovery after a quorum is lost for good. It
  * replays the member's whole log, and changes none of its data. Commands that never reached this member are missing.
  *
- * Like `Replicated.backup`, it replaces `file` only once the new backup is complete. A machine with its own files, such
+ * Like `Replicated.backup`, it replaces only an earlier backup of the same history. A machine with its own files, such
  * as a database, needs space for a copy of them beside `file`. Throws `StartFailed` if the member is running.
  */
 export async function backupFromDirectory<State, Command, Result, Piece = unknown, Effect = never>(

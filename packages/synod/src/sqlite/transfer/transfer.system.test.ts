@@ -104,7 +104,7 @@ test('an export is a plain database with the same rows, indexes and sequences, a
   const machine = { migrations: [script] }
 
   // The import refuses to write the backup over its source.
-  await expect(backupFromDatabase({ database, machine }, database)).rejects.toThrow('would replace a SQLite')
+  await expect(backupFromDatabase({ database, machine }, database)).rejects.toThrow('would replace a file')
 
   await backupFromDatabase({ database, machine }, backup)
   await exportDatabase(backup, plain)
