@@ -112,7 +112,8 @@ export async function assertServerDataOpens(
 
   if (lacks.includes('backups')) return
   const member = `--name a --data-dir restored --initial-cluster a=http://127.0.0.1:${port + 1}`
-  project.run(...synod(current, `snapshot restore backup.db ${member}`))
+  // The reads include old revisions, so the restore must keep them.
+  project.run(...synod(current, `snapshot restore backup.db --bump-revision 0 ${member}`))
   const start = synod(current, `start ${member} --listen-client-urls http://127.0.0.1:${port}`)
   await project.whileRunning(start, 'serves clients', async () => assertServes(1))
 }

@@ -52,7 +52,7 @@ export const etcdFileTargets: Targets = {
     input: (draw) => damaged(draw, draw.of(databases)),
     run: (db, draw) =>
       withFiles({ db }, async (folder) => {
-        const options = { skipHashCheck: true, bumpRevision: draw.of([0, 1000]), markCompacted: draw.chance(0.2) }
+        const options = { skipHashCheck: true, bumpRevision: draw.of([0, 1000]) }
         try {
           await readSnapshot(join(folder, 'db'), options)
           return true

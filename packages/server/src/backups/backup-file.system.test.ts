@@ -26,7 +26,7 @@ test('a large backup can be restored, and verification notices a changed byte', 
   expect(node.etcd.member.store.log.pinned).toBe(false)
   await verifyBackup(path, saved, signal)
 
-  const { machine } = await readSnapshot(path, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })
+  const { machine } = await readSnapshot(path, { skipHashCheck: false, bumpRevision: 0 })
   // An empty store has revision 1, and each of the three keys has added one.
   expect(machine.store.revision).toBe(4)
   expect(machine.store.tree.count).toBe(3)

@@ -22,7 +22,13 @@ import { tlsSettings } from './tls/tls-settings.ts'
 // TLS, are declared in the files with those checks. `groups`, near the end, puts all tables together.
 
 /** Parses the value of `--bump-revision`. */
-export const parseRevisionBump: (text: string) => number = integerIn(1, 1_000_000_000_000)
+export const parseRevisionBump: (text: string) => number = integerIn(0, 1_000_000_000_000)
+
+/**
+ * What a restore or a forced start adds to the revision, so that the revisions of the lost writes are not used again.
+ * It is a constant, because all members that are restored from one file must get the same state.
+ */
+export const defaultRevisionBump = 1_000_000_000
 
 const defaultSnapshotCount = 100_000
 
@@ -120,8 +126,7 @@ const clusterSettings = settingTable([
     flag: '--bump-revision',
     argument: 'count',
     parse: parseRevisionBump,
-    description:
-      'With --force-new-cluster: increase the revision by this amount, and mark older revisions as compacted. Choose more than the number of writes that this member may have missed',
+    description: `With --force-new-cluster: increase the revision by this amount, and mark older revisions as compacted. 0 keeps the revisions and their history (default: ${defaultRevisionBump})`,
   },
   {
     flag: '--accept-reverted-majority',

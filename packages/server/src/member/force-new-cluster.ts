@@ -8,6 +8,7 @@ import { isForCmd, quoted } from '../base/shell.ts'
 import { CommandError, messageOf } from '../base/exit.ts'
 import { restoredCluster } from '../base/identity.ts'
 import type { ServerConfig } from '../config/server-config.ts'
+import { defaultRevisionBump } from '../config/start-settings.ts'
 import { initialMemberIdentity } from './member-identity.ts'
 import { readSnapshot } from '../snapshots/read-snapshot.ts'
 import { restoreDirectory } from '../snapshots/restore-directory.ts'
@@ -121,7 +122,7 @@ async function salvageOwnData(config: ServerConfig): Promise<SalvagedData> {
 
 /** Writes the new cluster's files to a subdirectory, which is renamed when complete. `replaceFiles` installs them. */
 async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void> {
-  const { directory, engine, bumpRevision = 0 } = config
+  const { directory, engine, bumpRevision = defaultRevisionBump } = config
   const data = await salvageOwnData(config)
 
   // The new cluster has only this member. Its ID is partly random, so that the old members reject its messages.
@@ -136,11 +137,7 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
     // Write the data to a backup file, and restore it from there. A backup leaves out what belongs only to the old
     // cluster: its alarms, and the record of which leader may expire leases.
     writeSnapshot(data.machine.store, backup)
-    const { machine } = await readSnapshot(backup, {
-      skipHashCheck: false,
-      bumpRevision,
-      markCompacted: bumpRevision > 0,
-    })
+    const { machine } = await readSnapshot(backup, { skipHashCheck: false, bumpRevision })
     await restoreDirectory({ directory: incomplete, engine, cluster, self, membership: alone, state: machine })
 
     writeFileSync(join(incomplete, markerName), String(bumpRevision), { mode: 0o600, flush: true })

@@ -20,8 +20,8 @@ export interface Backup {
 }
 
 /**
- * Builds the state that `synod snapshot restore --bump-revision BUMP --mark-compacted` would make from a backup of the
- * store. It has the store's current keys, leases and users, but no history: its revision is `bump` higher than the
+ * Builds the state that `synod snapshot restore --bump-revision BUMP` would make from a backup of the store.
+ * It has the store's current keys, leases and users, but no history: its revision is `bump` higher than the
  * store's, and all earlier revisions count as compacted.
  */
 export function backupOf(store: Store, bump: number): Backup {

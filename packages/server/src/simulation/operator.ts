@@ -3,6 +3,7 @@ import type { MembershipChange, RandomState } from 'synod/internal/core'
 import { writeContact } from 'synod/internal/member'
 import { hexadecimal } from '../base/identity.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
+import { defaultRevisionBump } from '../config/start-settings.ts'
 import { backupOf } from './backup.ts'
 import type { MemberProgram } from './member-program.ts'
 import type { Machine, Site } from './os/machine.ts'
@@ -17,8 +18,6 @@ export type Procedure = Generator<undefined, void>
 export const pollMs = 50
 /** The interval between two attempts of a request. */
 const retryMs = 500
-/** The `--bump-revision` that the manual recommends. */
-const revisionBump = 1_000_000_000
 
 /**
  * Does what a cluster's human operator does: compactions, replacements and restores. It calls the leader's object
@@ -123,7 +122,7 @@ export class Operator {
   backUp(machine: Machine): () => void {
     const { timeline, history, machines } = this.site
     const { store } = present(this.programOf(machine).member, 'the member has data')
-    const backup = backupOf(store, revisionBump)
+    const backup = backupOf(store, defaultRevisionBump)
     const { revision } = store
 
     this.isBusy = true

@@ -28,7 +28,7 @@ test('the replayed WAL gives the same history as the snapshot that etcd saved', 
   const member = join(etcdDirectory(database, wal), 'member')
   const imported = await readEtcdFiles({ database: join(member, 'snap/db'), wal: join(member, 'wal') })
   const file = join(folderWith({ db: recorded('3.7-saved.db') }), 'db')
-  const saved = await readSnapshot(file, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })
+  const saved = await readSnapshot(file, { skipHashCheck: false, bumpRevision: 0 })
 
   // `replayed` counts the writes that were only in the WAL. That it equals the revision is a coincidence.
   expect(imported).toMatchObject({ replayed: 12, machine: { store: { revision: 12, compacted: 5 } } })

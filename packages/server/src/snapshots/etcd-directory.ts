@@ -89,7 +89,7 @@ export async function readEtcdFiles({ database, wal }: EtcdFiles): Promise<EtcdD
   }
 
   // The database has the format of a saved snapshot, except that no checksum follows it. Its revisions stay unchanged.
-  const { machine } = await readSnapshot(database, { skipHashCheck: true, bumpRevision: 0, markCompacted: false })
+  const { machine } = await readSnapshot(database, { skipHashCheck: true, bumpRevision: 0 })
   const { applied: lastAppliedIndex, hasAlarm, members } = readBookkeeping(database)
 
   // Apply the WAL's entries after that index. `replay` throws `NotReplayable` if it cannot tell what etcd has done with

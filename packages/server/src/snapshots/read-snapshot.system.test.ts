@@ -77,7 +77,7 @@ describe('a file saved by etcd', () => {
   test('can start at a later revision, and reads of older revisions then fail', async () => {
     const bumpedRevision = savedRevision + 1000
 
-    const found = await restoreFrom(savedByEtcd, { bumpRevision: 1000, markCompacted: true })
+    const found = await restoreFrom(savedByEtcd, { bumpRevision: 1000 })
 
     expect(found.machine.store.revision).toBe(bumpedRevision)
     expect(found.machine.store.compacted).toBe(bumpedRevision)

@@ -10,10 +10,11 @@ import { StateWriter } from './state-writer.ts'
 
 /** How an import changes the store's newest revision. */
 export interface RevisionOptions {
-  /** The amount to add to the newest revision. */
+  /**
+   * The amount to add to the newest revision. Unless it is 0, the result is also marked as compacted, so that watches
+   * from before the restore fail instead of resuming.
+   */
   readonly bumpRevision: number
-  /** Marks the newest revision as compacted, so that watches from before the restore fail instead of resuming. */
-  readonly markCompacted: boolean
 }
 
 /**
@@ -106,7 +107,8 @@ export class StateReader {
         `the newest revision of ${this.file.path} would exceed 2^53 - 1. Use a smaller --bump-revision`,
       )
     }
-    if (this.options.markCompacted) return { revision, compacted: revision, hasCompactedRevision: false, changeCount }
+    if (this.options.bumpRevision > 0)
+      return { revision, compacted: revision, hasCompactedRevision: false, changeCount }
 
     // `keepsDeletions` may be wrong, because etcd before 3.5.16 drops the deletions of the compacted revision anyway.
     // So it is believed only if the file still has a change from that revision.

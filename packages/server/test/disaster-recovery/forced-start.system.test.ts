@@ -39,6 +39,16 @@ test('--force-new-cluster takes effect only once if it is left in the settings',
   expect(await recoveriesAfterStart(forceFlag)).toBe(2)
 })
 
+test('a forced start does not use revisions again', async () => {
+  const cluster = await stoppedClusterWithThreeKeys('raft', { size: 1 })
+  const survivor = cluster.member(1)
+
+  await survivor.start({ ...survivor.flags, ...forceFlag })
+
+  await expectKeyCount(cluster, { member: 1, keys: 3 })
+  expect(await cluster.ask(1, 'KV/Range', countAllKeys)).toMatchObject({ header: { revision: '1000000004' } })
+})
+
 test('a forced start applies --bump-revision once, and a later start refuses a different amount', async () => {
   const cluster = await stoppedClusterWithThreeKeys('raft', { size: 1 })
   const survivor = cluster.member(1)

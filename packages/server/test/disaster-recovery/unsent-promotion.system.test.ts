@@ -89,7 +89,7 @@ test('the server is recovered from the voter that lists the learner as a voter',
   ])
   expect(saved.stdout).toContain('Recovered 1 key')
 
-  await survivor.start({ ...survivor.flags, ...forceFlag })
+  await survivor.start({ ...survivor.flags, ...forceFlag, bumpRevision: 0 })
   await createKey(cluster, { member: cluster.members.indexOf(survivor) + 1, name: 'recovered' })
 
   // The other hosts join with empty directories, one at a time.
@@ -105,7 +105,7 @@ test('the server is recovered from the voter that lists the learner as a voter',
   }
 
   for (const member of members) await expectKeyCount(cluster, { member: cluster.members.indexOf(member) + 1, keys: 3 })
-  // Without `bump-revision`, the history is kept too.
+  // With `bump-revision: 0`, the history is kept too.
   expect(await synod('get early --rev 2', members)).toContain('early')
 })
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
-import { addSettings, integerIn } from '../../config/options.ts'
+import { addSettings } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
-import { startSettings } from '../../config/start-settings.ts'
+import { defaultRevisionBump, parseRevisionBump, startSettings } from '../../config/start-settings.ts'
 import { addCommand } from '../../terminal/add-command.ts'
 import type { Done } from '../../terminal/add-command.ts'
 import { clientSettings } from '../client-settings.ts'
@@ -39,8 +39,8 @@ const restoreSettings: readonly Setting[] = [
     argument: 'amount',
     description:
       'Increase the revision by this amount, and mark older revisions as compacted. 0 keeps the revisions and their history',
-    fallback: 1_000_000_000,
-    parse: integerIn(0, 1_000_000_000_000),
+    fallback: defaultRevisionBump,
+    parse: parseRevisionBump,
     environment: false,
   },
 ]

@@ -125,7 +125,7 @@ async function stageSnapshot(file: string, pod: Pod, volume: Volume, cluster: st
     throw new Error(`${file} does not exist in this pod. For a file elsewhere, pass - and use standard input`)
 
   // The revision is bumped later, when the pod creates the cluster.
-  const asSaved = { skipHashCheck: false, bumpRevision: 0, markCompacted: false }
+  const asSaved = { skipHashCheck: false, bumpRevision: 0 }
   const { machine } = await readSnapshot(file === '-' ? standardInputCopy : file, asSaved)
   const { store } = machine
   rmSync(standardInputCopy, { force: true })

@@ -71,7 +71,7 @@ async function installSnapshot(file: string, pod: Pod, volume: Volume, restore: 
   rmSync(directory, { recursive: true, force: true })
 
   // `bump` is added to the snapshot's revision. The revisions before the new one then count as compacted.
-  const { machine } = await readSnapshot(file, { skipHashCheck: false, bumpRevision: bump, markCompacted: bump > 0 })
+  const { machine } = await readSnapshot(file, { skipHashCheck: false, bumpRevision: bump })
   // These are the settings for a new cluster without other pods. The second argument is the token that distinguishes a
   // new cluster from earlier ones (`--initial-cluster-token`), for which the cluster's ID will do.
   const config = resolveConfig(pod.startOptions([], cluster))

@@ -100,7 +100,7 @@ test.each<[Origin, string]>([
 test("etcd's snapshot, which names no cluster, is replaced by one of the same history", async () => {
   const [file, freshFile] = [newPath(), newPath()]
   writeFileSync(file, savedByEtcd)
-  const { machine } = await readSnapshot(file, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })
+  const { machine } = await readSnapshot(file, { skipHashCheck: false, bumpRevision: 0 })
   writeSnapshot(machine.store, freshFile, { cluster: 'any' })
 
   expect(() => checkReplaceable(file, freshFile)).not.toThrow()

@@ -7,6 +7,7 @@ import { configFor, silent } from '../../../test/fixtures/one-node.ts'
 import { despiteSpawns, freePorts } from '../../../test/fixtures/ports.ts'
 import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { emptyFolder } from '../../../test/fixtures/snapshots/empty-folder.ts'
+import { savedByEtcd, savedRevision } from '../../../test/fixtures/snapshots/snapshot-files.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // `synod snapshot restore` creates a new cluster's data directory from a snapshot of a running cluster.
@@ -48,9 +49,11 @@ describe('a saved snapshot', () => {
     const flags = ['--name', 'm1', '--data-dir', dataDir, '--initial-cluster', initialCluster, '--engine', engine]
     const restore = ['snapshot', 'restore', file, ...flags, '--initial-cluster-token', 'test']
 
+    // The old cluster may have used later revisions, so the new one skips far ahead.
+    const bumped = summary.revision + 1_000_000_000
     expect(await runCommandInProcess(restore)).toMatchObject({
       code: 0,
-      stdout: `Restored 40 keys at revision ${summary.revision} into ${dataDir}\n`,
+      stdout: expect.stringContaining(`Restored 40 keys at revision ${bumped} into ${dataDir}\n`),
     })
     // A second restore must not overwrite the directory.
     expect(await runCommandInProcess(restore)).toMatchObject({
@@ -61,7 +64,7 @@ describe('a saved snapshot', () => {
     const port = await freePorts(1)
     const config = configFor('m1', { dataDir, initialCluster, engine, listenClientUrls: `http://127.0.0.1:${port}` })
     // Start the restored member twice. Each start makes one write, and the second continues from the first.
-    for (const revision of [summary.revision + 1, summary.revision + 2]) {
+    for (const revision of [bumped + 1, bumped + 2]) {
       // A child process of another test may briefly hold the port, in which case the start is retried.
       const server = await despiteSpawns(async () => startServer(config, silent))
       const client = new EtcdClient(port)
@@ -69,6 +72,8 @@ describe('a saved snapshot', () => {
         // A new store has revision 1, so the second key was created at revision 3.
         const saved = { key: base64('key 1'), value: base64('v'.repeat(100)), createRevision: '3' }
         expect(await client.call('KV/Range', { key: base64('key 1') })).toMatchObject({ kvs: [saved] })
+        const atLostRevision = await client.call('KV/Range', { key: base64('key 1'), revision: summary.revision + 1 })
+        expect(JSON.stringify(atLostRevision)).toMatch('compacted')
         expect(await client.call('KV/Put', { key: base64('new'), value: '' })).toMatchObject({
           header: { revision: String(revision) },
         })
@@ -81,6 +86,19 @@ describe('a saved snapshot', () => {
 })
 
 describe('a restore', () => {
+  test.each([
+    [['--bump-revision', '0'], savedRevision],
+    [['--bump-revision', '5'], savedRevision + 5],
+    [['--bump-revision', '5', '--mark-compacted'], savedRevision + 5],
+  ])('with %j begins at revision %i', async (flags, revision) => {
+    const file = join(emptyFolder(), 'etcd.db')
+    writeFileSync(file, savedByEtcd)
+
+    const { stdout } = await runCommandInProcess(['snapshot', 'restore', file, '--data-dir', `${file}.data`, ...flags])
+
+    expect(stdout).toContain(`at revision ${revision} into`)
+  })
+
   test('rejects invalid options, and leaves nothing behind', async () => {
     const dataDir = join(emptyFolder(), 'm1')
     const file = join(emptyFolder(), 'file')
@@ -89,11 +107,10 @@ describe('a restore', () => {
       runCommandInProcess(['snapshot', 'restore', file, '--data-dir', dataDir, ...flags])
 
     expect(await restore()).toMatchObject({ code: 1, stderr: expect.stringContaining('is not a snapshot') })
-    for (const alone of [['--mark-compacted'], ['--bump-revision', '5']])
-      expect(await restore(...alone)).toMatchObject({
-        code: 2,
-        stderr: expect.stringContaining('must be used together'),
-      })
+    expect(await restore('--bump-revision', '0', '--mark-compacted')).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('cannot be used with --mark-compacted'),
+    })
     // The member's name is not among the initial members.
     const others = ['--initial-cluster', 'a=http://127.0.0.1:1,b=http://127.0.0.1:2']
     expect(await restore(...others)).toMatchObject({ code: 2, stderr: expect.stringContaining('does not contain') })
@@ -108,9 +125,11 @@ describe('a restore', () => {
     writeFileSync(config, `name: a\ndata-dir: ${path}/a\n${cluster}\nlog-level: warn\n`)
     const restore = ['snapshot', 'restore', file, '--config-file', config]
 
-    expect((await runCommandInProcess(restore)).stdout).toContain(`into ${path}/a\nRestore the same file for b too`)
+    expect((await runCommandInProcess(restore)).stdout).toMatch(
+      new RegExp(`into ${path}/a\n.*\nRestore the same file for b too`),
+    )
     const other = await runCommandInProcess([...restore, '--name', 'b', '--data-dir', `${path}/b`])
-    expect(other.stdout).toContain(`into ${path}/b\nRestore the same file for a too`)
+    expect(other.stdout).toMatch(new RegExp(`into ${path}/b\n.*\nRestore the same file for a too`))
 
     writeFileSync(config, 'nmae: a\n')
     expect(await runCommandInProcess(restore)).toMatchObject({

@@ -21,9 +21,9 @@ import { describeWal, readSource } from './source.ts'
 export interface SnapshotRestoreOptions extends InitialMemberOptions {
   /** The directory to create. */
   readonly dataDir?: string
-  /** The amount to add to the snapshot's revision. */
+  /** The amount to add to the snapshot's revision. 0 keeps its revisions and their history. */
   readonly bumpRevision?: number
-  /** Mark the new revision as compacted, so that watches from before the restore fail instead of resuming. */
+  /** etcdutl needs this flag with a bump. Here, every bump marks the older revisions as compacted. */
   readonly markCompacted?: boolean | string
   readonly skipHashCheck?: boolean | string
   readonly etcdWalDir?: string
@@ -31,24 +31,24 @@ export interface SnapshotRestoreOptions extends InitialMemberOptions {
 
 /** Creates the data directory for one member of a new cluster. The operator runs this once for each member. */
 export async function snapshotRestore(file: string, options: SnapshotRestoreOptions): Promise<number> {
-  const { name, engine, bumpRevision = 0 } = options
-  const markCompacted = isYes(options.markCompacted)
+  const { name, engine, bumpRevision } = options
   const skipHashCheck = isYes(options.skipHashCheck)
 
   checkDataDir(options.dataDir)
-  checkRevisionFlags(bumpRevision, markCompacted)
+  if (bumpRevision === 0 && isYes(options.markCompacted))
+    throw new UsageError('--bump-revision 0 keeps the history, and cannot be used with --mark-compacted')
   const signersFile = signersFileFor(options)
   const initial = resolveInitialMember(options)
   const directory = options.dataDir ?? `synod-data/${name}`
   refuseForeignData(directory, options)
 
-  const source = await readSource(file, { skipHashCheck, bumpRevision, markCompacted }, options.etcdWalDir)
+  const source = await readSource(file, { skipHashCheck, bumpRevision }, options.etcdWalDir)
 
   const signing = signersFile === undefined ? undefined : { publicKeys: publicKeysIn(signersFile, initial.cluster) }
   const { self, membership } = initialMemberIdentity({ ...initial, signing })
   // The cluster ID is derived from the data's digest. Members that were restored from different data therefore get
   // different IDs, and cannot form one cluster by mistake.
-  const clusterId = restoredCluster(initial.cluster, source.digest, String(bumpRevision))
+  const clusterId = restoredCluster(initial.cluster, source.digest, String(source.bumpRevision))
 
   // So far nothing was written, and Ctrl-C could simply end the process. From here on it is caught, so that
   // `restoreDirectory` can remove its unfinished files.
@@ -58,6 +58,8 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
 
   const { store } = source.machine
   printLine(`Restored ${store.tree.count} keys at revision ${store.revision} into ${directory}`)
+  if (source.bumpRevision > 0)
+    printLine(`The revision was raised by ${source.bumpRevision}, and all earlier revisions were compacted.`)
 
   const otherNames = initial.cluster.members.map((member) => member.name).filter((other) => other !== name)
   if (source.etcd !== undefined) {
@@ -66,16 +68,6 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
     printLine(`Restore the same file for ${otherNames.join(', ')} too, then start all of them.`)
   }
   return exitCodes.ok
-}
-
-function checkRevisionFlags(bumpRevision: number, markCompacted: boolean): void {
-  const isBumped = bumpRevision > 0
-  const hasBothOrNeither = isBumped === markCompacted
-  if (hasBothOrNeither) return
-
-  throw new UsageError(
-    '--bump-revision and --mark-compacted must be used together, so that watches learn that their revisions are gone',
-  )
 }
 
 /** The members of a Byzantine engine sign their messages, and need a file with all public keys. Others ignore it. */

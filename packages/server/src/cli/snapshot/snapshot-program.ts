@@ -3,7 +3,7 @@ import { addCommand } from '../../terminal/add-command.ts'
 import type { Done } from '../../terminal/add-command.ts'
 import { clientSettings, format, serializable } from '../client-settings.ts'
 import type { Setting } from '../../config/options.ts'
-import { parseRevisionBump, startSettings } from '../../config/start-settings.ts'
+import { defaultRevisionBump, parseRevisionBump, startSettings } from '../../config/start-settings.ts'
 import type { SnapshotRestoreOptions } from './restore.ts'
 import type { SnapshotSaveOptions } from './save.ts'
 import type { SnapshotStatusOptions } from './status.ts'
@@ -44,14 +44,12 @@ const restoreSettings: readonly Setting[] = [
     flag: '--bump-revision',
     argument: 'count',
     parse: parseRevisionBump,
-    description:
-      'Increase the revision by this amount. Choose more than the number of writes since the snapshot was saved',
+    description: `Increase the revision by this amount, and mark older revisions as compacted. 0 keeps the revisions and their history (default: ${defaultRevisionBump}, or 0 for etcd's data directory)`,
     environment: false,
   },
   {
     flag: '--mark-compacted',
-    description:
-      'Required with --bump-revision. Marks older revisions as compacted, so that watching clients read the keys again',
+    description: 'Accepted as in etcdutl. Every bump of the revision implies it',
     environment: false,
   },
   skipHashCheck,

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs'
 import { UsageError } from '../../base/exit.ts'
+import { defaultRevisionBump } from '../../config/start-settings.ts'
 import { findEtcdFiles, readEtcdFiles, type EtcdData } from '../../snapshots/etcd-directory.ts'
 import { v2KeysWarning } from '../../snapshots/etcd-v2-keys.ts'
 import { readSnapshot, type ReadOptions, type ReadSnapshot } from '../../snapshots/read-snapshot.ts'
@@ -16,14 +17,30 @@ import { printWarning } from '../../terminal/output.ts'
 interface Source extends ReadSnapshot {
   /** The size of the snapshot file, or of etcd's database. */
   readonly bytes: number
+  /** The amount that was added to the revision. */
+  readonly bumpRevision: number
   /** Details about etcd's WAL and cluster. Present only if the data comes from etcd's directory. */
   readonly etcd?: EtcdData
 }
 
+interface SourceOptions {
+  readonly skipHashCheck: boolean
+  /** Undefined selects the default, which depends on the kind of source. */
+  readonly bumpRevision: number | undefined
+}
+
 /** Reads `path`, which is a snapshot file, etcd's data directory, or the database file inside that directory. */
-export async function readSource(path: string, options: ReadOptions, etcdWalDir: string | undefined): Promise<Source> {
+export async function readSource(
+  path: string,
+  options: SourceOptions,
+  etcdWalDir: string | undefined,
+): Promise<Source> {
+  // Clients may have seen later revisions than a snapshot has.
+  const { skipHashCheck, bumpRevision = defaultRevisionBump } = options
+  const asSnapshot = { skipHashCheck, bumpRevision }
+
   const etcdFiles = findEtcdFiles(path, etcdWalDir)
-  if (etcdFiles === undefined) return readSnapshotFile(path, options)
+  if (etcdFiles === undefined) return readSnapshotFile(path, asSnapshot)
 
   const etcd = await readEtcdFiles(etcdFiles)
   // Keys that were written through etcd's old v2 API are not imported.
@@ -35,10 +52,10 @@ export async function readSource(path: string, options: ReadOptions, etcdWalDir:
   // copies lie outside etcd's directory, so they are read as snapshots. To get the same digest, read the original as a
   // snapshot too. That would lose writes if any had to be `replayed` from the WAL, so it is done only if none were.
   const isDatabaseNamed = etcdFiles.database === path
-  if (isDatabaseNamed && etcd.replayed === 0) return { ...(await readSnapshot(path, options)), bytes }
+  if (isDatabaseNamed && etcd.replayed === 0) return { ...(await readSnapshot(path, asSnapshot)), bytes, bumpRevision }
 
-  // `--bump-revision` and `--mark-compacted` are only accepted together, so testing one of them is enough.
-  if (options.markCompacted) {
+  // etcd's directory lacks no write, so its history simply continues.
+  if (options.bumpRevision !== undefined && options.bumpRevision > 0) {
     throw new UsageError(
       "--bump-revision needs a snapshot file. etcd's data directory keeps its revisions: omit the flag",
     )
@@ -47,7 +64,7 @@ export async function readSource(path: string, options: ReadOptions, etcdWalDir:
   // Two etcd members with the same data still have different files. So this digest is computed from the data, and not
   // from the file. Each host can then import its own directory, and only members with equal data form a cluster. If
   // those are a majority of etcd's members, their data includes every write that etcd has acknowledged.
-  return { machine: etcd.machine, digest: digestOf(etcd.machine), bytes, etcd }
+  return { machine: etcd.machine, digest: digestOf(etcd.machine), bytes, bumpRevision: 0, etcd }
 }
 
 async function readSnapshotFile(path: string, options: ReadOptions): Promise<Source> {
@@ -59,7 +76,7 @@ async function readSnapshotFile(path: string, options: ReadOptions): Promise<Sou
       `if ${path} comes from an etcd that was not stopped cleanly, it lacks the writes that were only in etcd's WAL`,
     )
   }
-  return { ...snapshot, bytes: statSync(path).size }
+  return { ...snapshot, bytes: statSync(path).size, bumpRevision: options.bumpRevision }
 }
 
 /** One line for the user about the writes that were replayed from etcd's WAL. */

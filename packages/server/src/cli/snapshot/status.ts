@@ -18,7 +18,7 @@ export interface SnapshotStatusOptions {
 /** Reads and verifies all of the data, just as a restore would, and prints a summary. */
 export async function snapshotStatus(file: string, options: SnapshotStatusOptions): Promise<number> {
   // The summary should show the revisions as they are stored, so nothing is bumped or compacted.
-  const readOptions = { skipHashCheck: isYes(options.skipHashCheck), bumpRevision: 0, markCompacted: false }
+  const readOptions = { skipHashCheck: isYes(options.skipHashCheck), bumpRevision: 0 }
   // `etcd` is set only for etcd's data directory. It says how many writes were `replayed` from etcd's write-ahead log
   // (WAL), and gives the term and index of that log's `last` entry.
   const { machine, digest, bytes, etcd } = await readSource(file, readOptions, options.etcdWalDir)

@@ -15,7 +15,7 @@ import type { Finding } from '../finding.ts'
 test('an import that would not fit the quota or the memory is a problem', async () => {
   // The database of a real etcd 3.7 that was killed, with an empty write-ahead log.
   const directory = etcdDirectory(recorded('3.7-killed.db'), new Uint8Array(0))
-  const options = { skipHashCheck: true, bumpRevision: 0, markCompacted: false }
+  const options = { skipHashCheck: true, bumpRevision: 0 }
   const { sizeBytes } = (await readSnapshot(join(directory, 'member/snap/db'), options)).machine.store
   // The quota and the memory are given as multiples of the data's size. The first finding says whether the data fits.
   const statusWith = ({ quota, memory }: { quota: number; memory: number }): string | undefined =>
