@@ -17,7 +17,7 @@ export interface Counter {
 const bitsMax = 31
 
 /** The bounds that limit a number of events. Only the number of inputs matters here, so their type is left open. */
-type EventBounds = Pick<Bounds<Participant>, 'crashes' | 'losses' | 'duplicates' | 'timeouts' | 'otherTimeouts'> & {
+type EventBounds = Pick<Bounds<Participant>, 'crashes' | 'duplicates' | 'timeouts' | 'otherTimeouts'> & {
   readonly inputs?: readonly unknown[]
 }
 
@@ -42,7 +42,9 @@ export class Budget {
   /** How many bits of `spent` have been assigned. */
   private bitsInUse = 0
 
-  constructor({ crashes = 0, losses = 0, duplicates = 0, inputs = [], timeouts = {}, otherTimeouts }: EventBounds) {
+  constructor(bounds: EventBounds, losses: number | 'any') {
+    const { crashes = 0, duplicates = 0, inputs = [], timeouts = {}, otherTimeouts } = bounds
+
     this.crash = this.counterUnlessZero('crashes', crashes)
     this.loss = losses === 'any' ? undefined : this.counterUnlessZero('losses', losses)
     this.duplicate = this.counterUnlessZero('deliveries of a message that stays under way', duplicates)

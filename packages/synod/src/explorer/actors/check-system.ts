@@ -61,6 +61,16 @@ export function hasLiveness({ properties = [] }: { readonly properties?: readonl
 }
 
 /**
+ * Returns how many messages a search may lose. A liveness check assumes that every message in flight arrives, so without
+ * a loss it would pass a protocol that never resends.
+ */
+export function lossesOf<P extends Participant, Env extends EnvironmentOf<P>, History>(
+  system: System<P, Env, History>,
+): number | 'any' {
+  return system.bounds?.losses ?? (hasLiveness(system) ? 1 : 0)
+}
+
+/**
  * Validates the options of `new ActorSpace`. Throws for an option, or a combination of options, that would give wrong
  * results.
  */

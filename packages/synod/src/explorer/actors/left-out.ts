@@ -32,13 +32,12 @@ export function describeLeftOut<P extends Participant, Env extends EnvironmentOf
   }
   if (system.recovers === false) notExplored.push('restarts')
 
-  if (bounds.losses === undefined) {
-    // A search without losses usually misses nothing, because it has runs that never deliver a message. A liveness
-    // check ignores those runs as unfair, so it really leaves losses out.
-    const qualification = hasLiveness(system)
-      ? ''
-      : ', but for this: a message that is never delivered is as good as lost'
-    notExplored.push(`losses${qualification}`)
+  // A search without losses usually misses nothing, because it has runs that never deliver a message. A liveness check
+  // ignores those runs as unfair, so it really leaves losses out.
+  if (hasLiveness(system)) {
+    if (bounds.losses === 0) notExplored.push('losses')
+  } else if (bounds.losses === undefined) {
+    notExplored.push('losses, but for this: a message that is never delivered is as good as lost')
   }
 
   // The budget has a counter `duplicate` only if the bounds allow at least one duplicate.

@@ -1,5 +1,5 @@
 import type { Counter } from './budget.ts'
-import { hasLiveness } from './check-system.ts'
+import { hasLiveness, lossesOf } from './check-system.ts'
 import { eventId, eventKind } from './event-ids.ts'
 import { ExcludedEvents, followSteps } from './event-selection.ts'
 import type { Histories } from './histories.ts'
@@ -66,6 +66,11 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
    * If this is true, the delivery leads to a successor like any other.
    */
   private readonly countsIdleDeliveries: boolean
+  /**
+   * Only a crash loses a node's message to itself. Losing it in another way would make a liveness check fail for a run
+   * that cannot happen. To other properties, it is like a message that is never delivered.
+   */
+  private readonly sparesOwnMessages: boolean
   /** The envelopes that `listDeliverable` found last. The array is reused, so it may have stale entries at its end. */
   private readonly deliverable: number[] = []
   /** The successor that is being built. The array is reused. */
@@ -77,6 +82,8 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
    * (`System.before`). Those steps may use any event, so this field is unset while they run.
    */
   private excluded: ExcludedEvents | undefined
+  /** Whether `expand` loses messages. During the opening steps, only a limit that the user has set counts. */
+  private mayLose = false
 
   constructor(parts: GeneratorParts<P, Env, History>) {
     const { system } = parts
@@ -97,6 +104,7 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
     // - A liveness check assumes that every message in flight is eventually delivered. An ignored message that stayed
     //   in flight would get a second chance, which it does not have in reality.
     this.countsIdleDeliveries = this.network.hasQueues || system.everyDelivery === true || hasLiveness(system)
+    this.sparesOwnMessages = hasLiveness(system)
   }
 
   /** The number of integers in a state. It grows as the search discovers envelopes, each of which needs a bit. */
@@ -112,7 +120,6 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
   /** Visits the successors by deliveries, losses, duplicates and local events. This is the search's inner loop. */
   expand(state: Int32Array, visit: (next: Int32Array, event: number) => void): void {
     const { deliverable, transitions, network, countsIdleDeliveries } = this
-    const { losses = 0 } = this.system.bounds ?? {}
     const count = this.listDeliverable(state)
 
     for (let i = 0; i < count; i++) {
@@ -133,7 +140,7 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
     }
 
     // Each of the same envelopes may also be lost or duplicated, if the bounds allow that.
-    if (losses !== 0) this.visitLosses(state, count, visit)
+    if (this.mayLose) this.visitLosses(state, count, transitions.budget.loss, visit)
     const duplicateCounter = transitions.budget.duplicate
     if (duplicateCounter !== undefined) this.visitDuplicates(state, count, duplicateCounter, visit)
 
@@ -175,15 +182,21 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
   }
 
   /** Visits the successors that lose one of the first `count` envelopes in `deliverable`. */
-  private visitLosses(state: Int32Array, count: number, visit: (next: Int32Array, event: number) => void): void {
-    const { budget } = this.transitions
-    const counter = budget.loss
+  private visitLosses(
+    state: Int32Array,
+    count: number,
+    counter: Counter | undefined,
+    visit: (next: Int32Array, event: number) => void,
+  ): void {
+    const { budget, envelopes } = this.transitions
     // Without a counter, losses are not limited. With one, the budget is asked only if there is a message to lose, so
     // that it records no refusal of a loss that could not have happened.
     if (counter !== undefined && count > 0 && !budget.allowOrRecordRefusal(state[this.budgetSlot] ?? 0, counter)) return
 
     for (let i = 0; i < count; i++) {
       const envelope = this.deliverable[i] ?? 0
+      if (this.sparesOwnMessages && envelopes.from(envelope) === envelopes.to(envelope)) continue
+
       this.copyToNext(state)
       this.network.lose(this.next, envelope)
       if (counter !== undefined) this.spend(counter)
@@ -281,8 +294,10 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
     for (const slot of this.system.nodes.keys()) state[slot] = this.transitions.neverStarted(slot)
 
     this.excluded = undefined
+    this.mayLose = (this.system.bounds?.losses ?? 0) !== 0
     const initialStates: Int32Array[] = []
     this.startNodesFrom(0, state, (started) => initialStates.push(this.runOpeningSteps(started)))
+    this.mayLose = lossesOf(this.system) !== 0
 
     const patterns = this.system.bounds?.excluded
     if (patterns !== undefined) this.excluded = new ExcludedEvents(patterns, this.eventText)
@@ -306,14 +321,14 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
   /** Returns the state after the events of `System.before`. */
   private runOpeningSteps(started: Int32Array): Int32Array {
     const openingSteps = this.system.before ?? []
-    const losses = this.system.bounds?.losses ?? 0
 
     return followSteps(started, openingSteps, {
       eventText: this.eventText,
       successors: (state, visit) => {
         this.expand(state, visit)
         // An opening step may lose a message even if the bounds allow no loss, in which case `expand` has offered none.
-        if (losses === 0) this.visitLosses(state, this.listDeliverable(state), visit)
+        // Such a loss is not counted, so it leaves a liveness check its own.
+        if (!this.mayLose) this.visitLosses(state, this.listDeliverable(state), undefined, visit)
       },
     })
   }

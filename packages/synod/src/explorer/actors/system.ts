@@ -56,7 +56,7 @@ export interface System<P extends Participant, Env extends EnvironmentOf<P>, His
    * Each event has a text, such as "a crashes". A step is a list of strings, and takes the first possible event whose
    * text contains them all. For example, `[['a crashes']]` begins every run with that crash.
    *
-   * These events count toward the bounds, but they may lose messages even if `bounds.losses` is 0.
+   * These events count toward the bounds, but they may lose messages even if `bounds.losses` is 0 or not set.
    */
   readonly before?: readonly (readonly string[] | RepeatedEvents)[]
   /**
@@ -119,9 +119,10 @@ export interface Bounds<P extends Participant> {
   /** The total number of crashes, across all nodes. Default: 0. */
   readonly crashes?: number
   /**
-   * The number of messages that may be lost, or `any`. Default: 0. Even then, the search includes runs that never
-   * deliver a message. That has the same effect as a loss, except on an `ordered` network, where the message blocks its
-   * queue.
+   * The number of messages that may be lost, or `any`. Default: 1 if there is an `eventually` property, and otherwise 0.
+   *
+   * Even with 0, other properties are checked in runs that never deliver a message. That has the same effect as a loss,
+   * except on an `ordered` network, where the message blocks its queue.
    */
   readonly losses?: number | 'any'
   /** The number of deliveries that may leave a duplicate in flight. Default: 0. */

@@ -5,6 +5,7 @@ import { Interner } from '../interner.ts'
 import { PairMap } from '../pair-map.ts'
 import { Pool } from '../pool.ts'
 import { Budget, type Counter } from './budget.ts'
+import { lossesOf } from './check-system.ts'
 import { Directory } from './directory.ts'
 import type { ImageOf, NodeEvent } from './image.ts'
 import { listLocalEvents, type LimitedEvent } from './local-events.ts'
@@ -116,7 +117,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
 
   constructor(system: System<P, Env, History>) {
     this.system = system
-    this.budget = new Budget(system.bounds ?? {})
+    this.budget = new Budget(system.bounds ?? {}, lossesOf(system))
     this.envelopes = new Directory(system.nodes)
 
     this.runners = new NodeRunners(system)

@@ -22,8 +22,8 @@ import { searchWithSleepSets } from './sleep-sets.ts'
 // `loop:` repeat forever, and if there are none, the run stays in its last state. In the script `once`, a sends one
 // ping, and b is done when it arrives.
 //
-// `bounds` keeps a search finite. `losses` and `crashes` allow that many of each, by default none. `timeouts` and
-// `fires` limit how often and when a timer may fire, and `within` limits the states that a node may enter.
+// `bounds` keeps a search finite. `losses` and `crashes` allow that many of each, by default one loss and no crash.
+// `timeouts` and `fires` limit how often and when a timer may fire, and `within` limits the states that a node may enter.
 
 const retry = (env: Env): void => {
   env.send('b', 'ping')
@@ -34,13 +34,27 @@ const retrying: Script = { 'a start': retry, 'a retry': retry, 'b ping': finish 
 
 describe('an eventually property', () => {
   test('holds if only an unfair run avoids it', () => {
-    expect(verdict(once)).toBe('proven')
+    expect(verdict(once, { bounds: { losses: 0 } })).toBe('proven')
     expect(verdict(retrying)).toBe('proven')
     expect(verdict(retrying, { bounds: { losses: 2 } })).toBe('proven')
   })
 
-  test('is violated by a deadlock', () => {
-    expect(verdict(once, { bounds: { losses: 1 } })).toEqual(['"ping" from a to b is lost', 'loop:'])
+  test('is violated by a deadlock after a loss, which needs no bound', () => {
+    expect(verdict(once)).toEqual(['"ping" from a to b is lost', 'loop:'])
+  })
+
+  test('can rely on a message that a node sends to itself', () => {
+    expect(verdict({ 'a start': (env) => env.send('a', 'ping'), 'a ping': finish })).toBe('proven')
+  })
+
+  test('still gets its loss after opening steps that lose messages', () => {
+    const sendThree = (env: Env): void => ['one', 'two', 'ping'].forEach((message) => env.send('b', message))
+    const before = [
+      ['"one"', 'is lost'],
+      ['"two"', 'is lost'],
+    ]
+
+    expect(verdict({ ...once, 'a start': sendThree }, { before })).toEqual(['"ping" from a to b is lost', 'loop:'])
   })
 
   test('is violated by a livelock, whose loop has every event that is due', () => {
@@ -59,7 +73,11 @@ describe('an eventually property', () => {
       'b ping': (_, state) => void (state.isDone = state.isReady),
     }
 
-    expect(verdict(script)).toEqual(['b receives "ping" from a', 'b: the timer ready fires', 'loop:'])
+    expect(verdict(script, { bounds: { losses: 0 } })).toEqual([
+      'b receives "ping" from a',
+      'b: the timer ready fires',
+      'loop:',
+    ])
   })
 
   test('is not helped by a timer without effect, or by luck', () => {
@@ -85,7 +103,7 @@ describe('an eventually property', () => {
   })
 
   test('must hold again after a crash', () => {
-    expect(verdict(once, { bounds: { crashes: 1 } })).toEqual([
+    expect(verdict(once, { bounds: { crashes: 1, losses: 0 } })).toEqual([
       'b receives "ping" from a',
       'b crashes',
       'b starts',

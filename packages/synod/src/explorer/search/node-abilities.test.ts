@@ -48,7 +48,7 @@ test('a protocol may decide without listing that ability', () => {
   // The system has no `abilities`. The decision itself does not matter: the search only has to run to its end.
   const deciding: Script = { ...once, 'b start': (env) => env.decide(1, 0, undefined) }
 
-  expect(verdict(deciding)).toBe('proven')
+  expect(verdict(deciding, { bounds: { losses: 0 } })).toBe('proven')
 })
 
 test('a protocol that reads the time is told that there is no clock', () => {
