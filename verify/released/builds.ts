@@ -18,6 +18,9 @@ export const chartRelease: Release = {
   lacks: ['finalization', 'repair by the leader', 'leader execution', 'libsql'],
 }
 
+/** The only release whose programs must keep working. Of the earlier ones, only the data must. */
+export const newestRelease: Release = { commit: '8fad422b6', lacks: [], hasNewestLevel: true } // 0.5.0
+
 /** The releases from which an upgrade under load is checked. */
 export const recentReleases: readonly Release[] = [
   chartRelease,
@@ -25,6 +28,7 @@ export const recentReleases: readonly Release[] = [
   { commit: '3dc94087', lacks: ['libsql'] }, // 0.2.0
   { commit: '727a1be0', lacks: ['pages'], hasNewestLevel: true }, // 0.3.0
   { commit: '25f0aad6', lacks: [], hasNewestLevel: true }, // 0.4.0
+  newestRelease,
 ]
 
 export const releases: readonly Release[] = [

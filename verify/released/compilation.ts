@@ -47,7 +47,7 @@ const compilerOptions = {
   strict: true,
   exactOptionalPropertyTypes: true,
   customConditions: ['@synod/source'],
-  // Several releases have the same version number, and the compiler would take them for copies of one package.
+  // Until the version is raised, the compiler would take the release and this source for copies of one package.
   deduplicatePackages: false,
 }
 

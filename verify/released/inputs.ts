@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import type { Checker } from 'typescript/unstable/sync'
 import type { Compilation } from './compilation.ts'
 import type { Call, Member, Parameter, Shape } from './shape.ts'
@@ -45,6 +46,14 @@ export function refusedInputs(compilation: Compilation, releasedRoot: string, cu
   }
 
   return new Comparison(compilation.shapes.checker, pairs).run()
+}
+
+export function assertInputsAccepted(breaks: readonly Break[]): void {
+  if (breaks.length === 0) return
+
+  const lines = new Set(breaks.map(({ place, problem, via }) => `  ${place} ${problem} (reached from ${via})`))
+  const advice = 'Accept the released form again: see "The public API" in CONTRIBUTING.md.'
+  assert.fail(['programs of this release no longer compile:', ...lines, advice].join('\n'))
 }
 
 class Comparison {

@@ -6,19 +6,9 @@ import { Project } from '../installation/project.ts'
 import type { Build } from './builds.ts'
 import type { Compilation } from './compilation.ts'
 
-/** An early release had these names, and a later one was released without them. Do not add to this list. */
-const lost = [
-  'synod/store: type Key.push',
-  'synod/store: type Key.forget',
-  'synod cluster dev --force-new-cluster',
-  'synod cluster dev SYNOD_FORCE_NEW_CLUSTER',
-  'synod cluster dev --initial-corrupt-check',
-  'synod cluster dev SYNOD_INITIAL_CORRUPT_CHECK',
-]
-
 export function assertKept(released: readonly string[], current: readonly string[]): void {
   assert.ok(released.length > 0, 'the release has no names to compare')
-  const kept = new Set([...current, ...lost])
+  const kept = new Set(current)
   const gone = released.filter((name) => !kept.has(name))
   assert.ok(gone.length === 0, `these released names are gone:\n  ${gone.join('\n  ')}`)
 }

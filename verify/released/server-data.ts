@@ -3,7 +3,7 @@ import { globSync } from 'node:fs'
 import { freePorts } from '../free-ports.ts'
 import { Project } from '../installation/project.ts'
 import { until } from '../upgrade/caller.ts'
-import type { Build, Release } from './builds.ts'
+import { newestRelease, type Build, type Release } from './builds.ts'
 import { assertKept } from './names.ts'
 
 /** A route of the JSON gateway, and a request. */
@@ -72,14 +72,15 @@ async function metricNames(port: number): Promise<string[]> {
 
 /**
  * A released cluster writes a snapshot, later log entries and a backup. On the current build, each member and the
- * restored backup must return the same data, and accept a write. The metrics must keep their names.
+ * restored backup must return the same data, and accept a write. The newest release's metrics must keep their names.
  */
 export async function assertServerDataOpens(
-  { lacks }: Release,
+  release: Release,
   old: Build,
   current: Build,
   engine: string,
 ): Promise<void> {
+  const { lacks } = release
   using project = new Project()
   const nodes = engine === 'pbft' ? 4 : 3
   const port = await freePorts(2 * nodes)
@@ -107,7 +108,7 @@ export async function assertServerDataOpens(
 
   await project.whileRunning(synod(current, cluster), 'Ctrl-C', async () => {
     await assertServes(nodes)
-    assertKept(metrics, await metricNames(port))
+    if (release === newestRelease) assertKept(metrics, await metricNames(port))
   })
 
   if (lacks.includes('backups')) return
