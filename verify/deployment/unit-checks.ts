@@ -150,19 +150,23 @@ async function runOnNode(host: SystemdHost): Promise<void> {
   await awaitLog(/started from the code cache/)
 }
 
-/** Follows the manual, and adds these variables. */
+/** The machine has no openssl. */
+const sqliteToken = 't'.repeat(32)
+const secretVariable = `SYNOD_SECRET=${'s'.repeat(32)}`
+
+/** Follows the manual, and adds a secret and these variables. */
 function setUpSqlite(host: SystemdHost, ...variables: readonly string[]): void {
   const steps = fromManual('install.md', 'synod-sqlite.service').replace('--now', '')
-  // The machine has no openssl.
-  const withToken = steps.replace('$(openssl rand -hex 32)', 't'.repeat(32))
+  const withToken = steps.replace('$(openssl rand -hex 32)', sqliteToken)
 
   host.run(`cp /opt/release/synod-sqlite.service .\n${withToken}`)
-  for (const variable of variables) host.run(`echo ${variable} >>/etc/synod/sqlite.env`)
+  for (const variable of [secretVariable, ...variables]) host.run(`echo ${variable} >>/etc/synod/sqlite.env`)
 }
 
 async function runSqlite(host: SystemdHost): Promise<void> {
   const property = (name: string): string => host.property('synod-sqlite', name)
-  const replicate = (words: string): string => host.run(`synod replicate ${words} --endpoints 127.0.0.1:7101`)
+  const replicate = (words: string): string =>
+    host.run(`${secretVariable} synod replicate ${words} --endpoints 127.0.0.1:7101`)
   const fiveHundredRows = `json_each('[${'0,'.repeat(499)}0]')`
   const fill = `CREATE TABLE t AS SELECT randomblob(100) AS b FROM ${fiveHundredRows}, ${fiveHundredRows}`
 
@@ -202,6 +206,7 @@ async function waitForQuorum(host: SystemdHost): Promise<void> {
   await eventually(() => assert.match(host.run('journalctl --unit synod-sqlite --output cat'), /waits to join/))
   assert.equal(state(), 'activating')
 
-  host.run(`systemd-run synod replicate serve --data /tmp/b --node b --members ${members} --http-listen 127.0.0.1:8081`)
+  const second = `synod replicate serve --data /tmp/b --node b --members ${members} --http-listen 127.0.0.1:8081`
+  host.run(`systemd-run --setenv=${secretVariable} ${second}`)
   await eventually(() => assert.equal(state(), 'active'))
 }

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -56,9 +57,10 @@ export class Application implements AsyncDisposable {
     library: string,
   ): Promise<Application> {
     const placements = await placeMembers(mkdtempSync(join(folder, 'url-')))
+    const secret = randomUUID()
 
     const starting = placements.map(async (place, index) => {
-      const placement = { ...place, http: { listen: `127.0.0.1:${ports[index]}`, token } }
+      const placement = { ...place, secret, http: { listen: `127.0.0.1:${ports[index]}`, token } }
       return fork({ kind: 'client', placement, library })
     })
     return new Application(await Promise.all(starting))

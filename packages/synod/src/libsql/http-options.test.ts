@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { loneMember } from '../replicate/setup/lone-member.ts'
 import { checkHttp } from './http-options.ts'
 
 const token = 'a-token-for-the-clients-0123456789'
@@ -41,4 +42,28 @@ test.for([
   { ...exposed, readOnlyToken: token, tlsFiles: { certFile: 'a.crt', keyFile: 'a.key' } },
 ])('%j is accepted', (http) => {
   expect(checkHttp(http, member).listen).toEqual({ host: '0.0.0.0', port: 8080 })
+})
+
+const withPeers = { members: member.members }
+const withClients = { ...loneMember, clients: { listen: '127.0.0.1:7011' } }
+
+test.for([
+  [{ token }, withPeers, 'members needs `secret`'],
+  [{ token }, { ...withPeers, insecure: true }, 'members needs `secret`'],
+  [{ token }, withClients, 'clients needs `secret`'],
+  [{ readOnlyToken: token }, withClients, 'clients needs `secret`'],
+  [{ migrationToken: token }, withClients, 'clients needs `secret`'],
+] as const)('with %j, the open port of %j is refused', ([tokens, options, message]) => {
+  expect(() => checkHttp({ ...local, ...tokens }, options)).toThrow(message)
+})
+
+test.for([
+  [{}, withPeers],
+  [{}, withClients],
+  [{ token }, loneMember],
+  [{ token }, { ...withClients, secret }],
+  [{ token }, { ...withPeers, tls: {} }],
+  [{ token }, { ...withPeers, tlsFiles: {} }],
+] as const)('with %j, the ports of %j are accepted', ([tokens, options]) => {
+  expect(() => checkHttp({ ...local, ...tokens }, options)).not.toThrow()
 })

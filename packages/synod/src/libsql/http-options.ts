@@ -15,6 +15,7 @@ import {
   type Advice,
   type Rules,
 } from '../core/index.ts'
+import { isLone } from '../replicate/setup/lone-member.ts'
 import { addressOf, isLoopback } from '../runtime/member-addresses.ts'
 import { secretsIn } from '../runtime/tls/secrets.ts'
 
@@ -27,7 +28,8 @@ export interface HttpOptions {
   readonly listen: string
   /**
    * What clients pass as `authToken`, in the same form as the member's `secret`, from which it must differ. With a
-   * list, all of its tokens are valid. Give all members the same ones.
+   * list, all of its tokens are valid. Give all members the same ones. With any token, `members` and `clients` need
+   * `secret` or certificates.
    */
   readonly token?: string | readonly string[] | undefined
   /** Like `token`, for clients that may only read. They can still send a statement that cannot be interrupted. */
@@ -93,6 +95,9 @@ const advice: Advice = {
 interface MemberOptions {
   readonly members: Readonly<Record<string, string>>
   readonly secret?: unknown
+  readonly tls?: unknown
+  readonly tlsFiles?: unknown
+  readonly clients?: unknown
 }
 
 /** Throws a `TypeError` that says what to change. */
@@ -113,6 +118,7 @@ export function checkHttp(http: HttpOptions, member: MemberOptions): HttpSetting
   const tlsFiles = http.tlsFiles && checkedTlsFiles(http.tlsFiles)
   const hasToken = tokens.length + readOnlyTokens.length + migrationTokens.length > 0
   if (!isLoopback(host)) checkProtected(http, hasToken)
+  if (hasToken) checkOtherPorts(member)
 
   const corsOrigins = (http.cors ?? []).map(originOf)
   if (corsOrigins.length > 0 && !hasToken)
@@ -189,4 +195,25 @@ function checkProtected({ listen, tlsFiles, insecure }: HttpOptions, hasToken: b
       `${problem}, so tokens and data would cross the network in plain text: set \`http.tlsFiles\`, or ` +
         '`http.insecure` if a proxy provides TLS',
     )
+}
+
+/**
+ * A token is of no use if another port gives the same access without one. Loopback is no protection, because other
+ * users of the machine reach it, and so does whoever reaches a proxy there.
+ */
+function checkOtherPorts(member: MemberOptions): void {
+  const hasCredentials = (secretsIn(member) ?? member.tls ?? member.tlsFiles) !== undefined
+  if (hasCredentials) return
+
+  const problem =
+    'needs `secret` or certificates, because whoever reaches its port could read and change all data without the ' +
+    "URL's token. Generate a secret with `openssl rand -hex 32`"
+  const commandAdvice = 'Give it to the `synod replicate` commands too, in SYNOD_SECRET'
+
+  if (!isLone(member))
+    throw new TypeError(
+      `members ${problem}, and restart all members with it together: those with a secret cannot connect to those ` +
+        `without. ${commandAdvice}`,
+    )
+  if (member.clients !== undefined) throw new TypeError(`clients ${problem}, and start with it. ${commandAdvice}`)
 }

@@ -126,6 +126,12 @@ test.for([
     { SYNOD_HTTP_TOKEN: token, SYNOD_HTTP_MIGRATION_TOKEN: token },
     'SYNOD_HTTP_MIGRATION_TOKEN must differ from SYNOD_HTTP_TOKEN',
   ],
+  [[...data, '--clients-listen', '127.0.0.1:7011'], { SYNOD_HTTP_TOKEN: token }, '--clients-listen needs SYNOD_SECRET'],
+  [
+    [...data, '--node', 'a', '--members', 'a=127.0.0.1:7001'],
+    { SYNOD_HTTP_TOKEN: token },
+    '--members needs SYNOD_SECRET',
+  ],
   [data, { SYNOD_HTTP_TOKEN: '' }, 'SYNOD_HTTP_TOKEN is empty'],
   [data, { SYNOD_HTTP_TOKEN_FILE: '' }, 'SYNOD_HTTP_TOKEN_FILE is empty'],
   [[...data, '--http-token', token], {}, 'use --http-token-file or SYNOD_HTTP_TOKEN'],

@@ -3,6 +3,7 @@ import { column } from '../../../test/fixtures/libsql/members.ts'
 import {
   execute,
   migrationToken,
+  secret,
   RawStream,
   remote,
   roundRobin,
@@ -64,7 +65,7 @@ describe('the DROP TABLE of a rebuild with foreign keys on is refused', () => {
   })
 
   test('on every path, and on every member', async () => {
-    const members = await servedCluster({}, tokens)
+    const members = await servedCluster({ secret }, tokens)
     const [first] = members
     await first.embedded.executeMultiple(blog)
 
@@ -98,7 +99,7 @@ describe('the DROP TABLE of a rebuild with foreign keys on is refused', () => {
 
 describe('the migration token', () => {
   test('rebuilds a table twice with a connection for each statement, behind a round robin', async () => {
-    const members = await servedCluster({}, tokens)
+    const members = await servedCluster({ secret }, tokens)
     await members[0].embedded.executeMultiple(blog)
     const client = remote(await roundRobin(members.map(({ url }) => url)), migrationToken)
     const migration = ['PRAGMA foreign_keys=OFF', ...rebuild, 'PRAGMA foreign_keys=ON']
