@@ -97,6 +97,14 @@ test('labels and security settings reach the pods, but not the immutable selecto
   expect(set).toHaveProperty('spec.template.spec.containers.0.securityContext.readOnlyRootFilesystem', false)
 })
 
+test('the backup command is in a variable, because other users of the node can see the arguments', async () => {
+  const set = (await render(everything)).find(({ kind }) => kind === 'StatefulSet')
+  const variable = { name: 'SYNOD_BACKUP_COMMAND', value: 'upload "$$BACKUP_FILE" $$(date)' }
+
+  expect(set).toHaveProperty('spec.template.spec.containers.0.env', expect.arrayContaining([variable]))
+  expect(JSON.stringify(set)).not.toContain('--backup-command')
+})
+
 test('the members accept a reverted majority only if the value is set', async () => {
   const flag = '"--accept-reverted-majority"'
 

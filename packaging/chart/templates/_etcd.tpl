@@ -33,6 +33,14 @@
 - { name: SYNOD_SERVICE_ACCOUNT_DIR, value: /var/run/secrets/kubernetes.io/serviceaccount }
 - { name: SYNOD_POD_PEER_URL, value: 'https://{{ $name }}-{n}.{{ $domain }}:2380' }
 - { name: SYNOD_POD_CLIENT_URL, value: 'https://{{ $name }}-{n}.{{ $domain }}:2379' }
+{{- if .Values.backups.enabled }}
+# The commands of `kubectl exec` read these too, and refuse a backup command without a directory.
+- { name: SYNOD_BACKUP_DIR, value: /backups }
+{{- with .Values.backups.command }}
+# It may contain credentials, and every user of the node can see a process's arguments. Kubernetes expands $(NAME) and $$.
+- { name: SYNOD_BACKUP_COMMAND, value: {{ replace "$" "$$" . | quote }} }
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/* The number of replicas is not here, so scaling restarts no pod. */}}
@@ -58,13 +66,8 @@
 - --peer-cert-allowed-cn=member.{{ .Release.Name }}
 - --auto-compaction-retention={{ $retention }}
 {{- if .Values.backups.enabled }}
-- --backup-dir=/backups
 - --backup-interval={{ .Values.backups.intervalHours }}h
 - --backup-keep={{ .Values.backups.keep }}
-{{- with .Values.backups.command }}
-# Kubernetes expands $(NAME) and $$ in arguments.
-- {{ print "--backup-command=" (replace "$" "$$" .) | quote }}
-{{- end }}
 {{- end }}
 {{- end }}
 

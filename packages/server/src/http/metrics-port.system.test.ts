@@ -17,6 +17,14 @@ test('a metrics port serves the health endpoints and metrics, but no stored data
   for (const path of ['/v3/kv/range', '/v3/kv/put', '/v3beta/kv/range']) expect(await status('POST', path)).toBe(404)
 })
 
+test('/debug/vars needs no login, and so shows no argument of the process', async () => {
+  const node = await startedNode()
+
+  const { text } = await askHttp(node.port, 'GET', '/debug/vars')
+
+  expect(JSON.parse(text)).toHaveProperty('cmdline', ['synod'])
+})
+
 test('draining closes a metrics port', async () => {
   const node = await startedNode()
   const { port } = await node.web.listen('127.0.0.1', anyFreePort)

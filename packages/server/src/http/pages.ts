@@ -98,10 +98,11 @@ async function serveMetrics({ metrics, log }: Pages, exchange: Exchange): Promis
 
 /**
  * The page `/debug/vars`, in which etcd shows statistics of the Go runtime. Node.js's numbers get the closest Go names.
+ * It needs no login, so `cmdline` omits the arguments: `--backup-command`, for example, may contain credentials.
  */
 function debugVariables(): string {
   const { rss, heapTotal, heapUsed } = process.memoryUsage()
-  return JSON.stringify({ cmdline: process.argv, memstats: { Alloc: heapUsed, HeapSys: heapTotal, Sys: rss } })
+  return JSON.stringify({ cmdline: ['synod'], memstats: { Alloc: heapUsed, HeapSys: heapTotal, Sys: rss } })
 }
 
 /** If the request comes from a web page of one of these origins, adds the header that allows it, and returns true. */
