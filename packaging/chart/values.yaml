@@ -20,9 +20,9 @@ sqlite:
   https: false
   # Allows plain HTTP on a Service of another type than ClusterIP, because a load balancer provides TLS.
   insecure: false
-  # Generates the Secrets RELEASE-members (key: secret) and RELEASE-tokens (keys: token, readOnlyToken and
-  # migrationToken) if they do not exist. `helm template` and Argo CD cannot see that they do, and would replace them
-  # each time. With those, turn this off, and create the Secrets yourself.
+  # Generates these Secrets if they do not exist: RELEASE-members (key: secret), RELEASE-tokens (keys: token,
+  # readOnlyToken and migrationToken), and with monitoring, RELEASE-metrics (key: token). `helm template` and Argo CD
+  # cannot see that they do, and would replace them each time. With those, turn this off, and create them yourself.
   createSecrets: true
   # Runs the pods without their members, so that `kubectl exec` can work on the data directories.
   maintenance: false
@@ -130,7 +130,7 @@ tolerations: []
 priorityClassName: ''
 
 # Every pod serves /metrics on port 2381, without TLS. In the mode sqlite, Prometheus gets them from the clients' port,
-# with the read-only token.
+# with a token that allows nothing else.
 monitoring:
   # Creates a PodMonitor and a PrometheusRule for the Prometheus Operator, and a ConfigMap for Grafana's sidecar.
   enabled: false

@@ -251,12 +251,13 @@ describe('an upgrade of three pods that stop even if the quorum depends on them'
   })
 })
 
-describe('the mode sqlite', () => {
-  const names = (objects: readonly object[], kind: string): string[] =>
-    (objects as { kind: string; metadata: { name: string } }[]).flatMap((one) =>
-      one.kind === kind ? one.metadata.name : [],
-    )
+function names(objects: readonly object[], kind: string): string[] {
+  return (objects as { kind: string; metadata: { name: string } }[]).flatMap((one) =>
+    one.kind === kind ? one.metadata.name : [],
+  )
+}
 
+describe('the mode sqlite', () => {
   test('generates its secrets, unless the operator provides them', async () => {
     const generated = await render({ mode: 'sqlite' })
     const provided = await render({ mode: 'sqlite', sqlite: { createSecrets: false } })
@@ -273,7 +274,18 @@ describe('the mode sqlite', () => {
     expect(names(objects, 'Certificate')).toEqual(['other-member'])
     expect(JSON.stringify(set)).not.toMatch(/--http-insecure|"scheme":"HTTP"/)
     expect(monitor).toHaveProperty('spec.podMetricsEndpoints.0.scheme', 'https')
-    expect(monitor).toHaveProperty('spec.podMetricsEndpoints.0.authorization.credentials.key', 'readOnlyToken')
+  })
+
+  test('Prometheus gets a token of its own, which allows only the metrics', async () => {
+    const objects = await render({ mode: 'sqlite', monitoring: { enabled: true } })
+    const set = objects.find(({ kind }) => kind === 'StatefulSet')
+    const monitor = objects.find(({ kind }) => kind === 'PodMonitor')
+    const secretKeyRef = { name: 'other-metrics', key: 'token' }
+    const variable = { name: 'SYNOD_HTTP_METRICS_TOKEN', valueFrom: { secretKeyRef } }
+
+    expect(names(objects, 'Secret')).toContain('other-metrics')
+    expect(monitor).toHaveProperty('spec.podMetricsEndpoints.0.authorization.credentials', secretKeyRef)
+    expect(set).toHaveProperty('spec.template.spec.containers.0.env', expect.arrayContaining([variable]))
   })
 
   test("has its own alerts and dashboard, and the archive's alerts only with an archive", async () => {

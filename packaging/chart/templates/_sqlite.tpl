@@ -75,6 +75,9 @@ terminationGracePeriodSeconds: 86400
 - { name: SYNOD_HTTP_TOKEN, valueFrom: { secretKeyRef: { name: {{ $name }}-tokens, key: token } } }
 - { name: SYNOD_HTTP_READ_ONLY_TOKEN, valueFrom: { secretKeyRef: { name: {{ $name }}-tokens, key: readOnlyToken } } }
 - { name: SYNOD_HTTP_MIGRATION_TOKEN, valueFrom: { secretKeyRef: { name: {{ $name }}-tokens, key: migrationToken } } }
+{{- if .Values.monitoring.enabled }}
+- { name: SYNOD_HTTP_METRICS_TOKEN, valueFrom: { secretKeyRef: { name: {{ $name }}-metrics, key: token } } }
+{{- end }}
 {{- end }}
 
 {{- define "synod.sqlite.args" -}}

@@ -21,7 +21,7 @@ spec:
     {{- else }}
     - port: client
       authorization:
-        credentials: { name: {{ .Release.Name }}-tokens, key: readOnlyToken }
+        credentials: { name: {{ .Release.Name }}-metrics, key: token }
       {{- if (.Values.sqlite).https }}
       scheme: https
       tlsConfig:

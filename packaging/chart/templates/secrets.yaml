@@ -1,5 +1,10 @@
 {{- if and (eq (include "synod.mode" .) "sqlite") (dig "createSecrets" true (.Values.sqlite | default dict)) }}
-{{- range $suffix, $keys := dict "members" (list "secret") "tokens" (list "token" "readOnlyToken" "migrationToken") }}
+{{- $secrets := dict "members" (list "secret") "tokens" (list "token" "readOnlyToken" "migrationToken") }}
+{{- /* Prometheus has a Secret of its own, so that it needs no access to the tokens that read tables. */}}
+{{- if .Values.monitoring.enabled }}
+{{- $_ := set $secrets "metrics" (list "token") }}
+{{- end }}
+{{- range $suffix, $keys := $secrets }}
 {{- $name := print $.Release.Name "-" $suffix }}
 {{- if not (lookup "v1" "Secret" $.Release.Namespace $name) }}
 ---

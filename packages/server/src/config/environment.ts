@@ -21,6 +21,7 @@ export const serveSecretVariables: readonly string[] = [
   'SYNOD_HTTP_TOKEN',
   'SYNOD_HTTP_READ_ONLY_TOKEN',
   'SYNOD_HTTP_MIGRATION_TOKEN',
+  'SYNOD_HTTP_METRICS_TOKEN',
 ]
 
 const allSecretVariables = [...secretVariables, ...serveSecretVariables]

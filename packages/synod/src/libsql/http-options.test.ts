@@ -24,6 +24,8 @@ test.for([
   [{ ...local, migrationToken: undefined }, 'http.migrationToken is undefined'],
   [{ ...local, token, migrationToken: token }, 'http.migrationToken must differ from `http.token`'],
   [{ ...local, readOnlyToken: token, migrationToken: token }, 'must differ from `http.readOnlyToken`'],
+  [{ ...local, metricsToken: token }, 'http.metricsToken needs `http.token`'],
+  [{ ...local, readOnlyToken: token, metricsToken: token }, 'http.metricsToken must differ from `http.readOnlyToken`'],
   [{ ...local, tlsFiles: { certFile: 'a.crt' } }, 'http.tlsFiles.keyFile'],
   [{ ...local, cors: ['https://a.example'] }, 'http.cors needs `http.token`'],
   [{ ...local, token, cors: 'https://a.example' }, 'must be an array'],

@@ -39,6 +39,8 @@ export interface HttpOptions {
    * rows that refer to it. Do not give it to an application.
    */
   readonly migrationToken?: string | readonly string[] | undefined
+  /** Like `token`, for a monitoring system. It allows only `GET /metrics`. */
+  readonly metricsToken?: string | readonly string[] | undefined
   /** The certificate and the key for HTTPS, in PEM format. They are read again when they change. */
   readonly tlsFiles?: HttpTlsFiles | undefined
   /** States that a proxy provides TLS, and that the network between it and this member is trusted. Default: false. */
@@ -68,6 +70,7 @@ export interface HttpSettings {
   readonly tokens: readonly string[]
   readonly readOnlyTokens: readonly string[]
   readonly migrationTokens: readonly string[]
+  readonly metricsTokens: readonly string[]
   readonly tlsFiles: HttpTlsFiles | undefined
   readonly errors: 'synod' | 'sqld'
   readonly corsOrigins: readonly string[]
@@ -78,6 +81,7 @@ const rules: Rules<HttpOptions> = {
   token: anyValue,
   readOnlyToken: anyValue,
   migrationToken: anyValue,
+  metricsToken: anyValue,
   tlsFiles: anyValue,
   insecure: aBoolean,
   errors: oneOf('synod', 'sqld'),
@@ -112,11 +116,19 @@ export function checkHttp(http: HttpOptions, member: MemberOptions): HttpSetting
   const tokens = tokensIn(http, 'token', member)
   const readOnlyTokens = tokensIn(http, 'readOnlyToken', member)
   const migrationTokens = tokensIn(http, 'migrationToken', member)
+  const metricsTokens = tokensIn(http, 'metricsToken', member)
   checkDistinct('readOnlyToken', readOnlyTokens, { token: tokens })
   checkDistinct('migrationToken', migrationTokens, { token: tokens, readOnlyToken: readOnlyTokens })
+  checkDistinct('metricsToken', metricsTokens, {
+    token: tokens,
+    readOnlyToken: readOnlyTokens,
+    migrationToken: migrationTokens,
+  })
 
   const tlsFiles = http.tlsFiles && checkedTlsFiles(http.tlsFiles)
   const hasToken = tokens.length + readOnlyTokens.length + migrationTokens.length > 0
+  if (metricsTokens.length > 0 && !hasToken)
+    throw new TypeError('http.metricsToken needs `http.token`: generate one with `openssl rand -hex 32`')
   if (!isLoopback(host)) checkProtected(http, hasToken)
   if (hasToken) checkOtherPorts(member)
 
@@ -131,6 +143,7 @@ export function checkHttp(http: HttpOptions, member: MemberOptions): HttpSetting
     tokens,
     readOnlyTokens,
     migrationTokens,
+    metricsTokens,
     tlsFiles,
     errors: http.errors ?? 'synod',
     corsOrigins,
@@ -148,7 +161,7 @@ function originOf(given: unknown): string {
   )
 }
 
-type TokenOption = 'token' | 'readOnlyToken' | 'migrationToken'
+type TokenOption = 'token' | 'readOnlyToken' | 'migrationToken' | 'metricsToken'
 
 function tokensIn(http: HttpOptions, name: TokenOption, member: MemberOptions): readonly string[] {
   // A token that is present but undefined is refused, so that a missing environment variable does not open the URL.

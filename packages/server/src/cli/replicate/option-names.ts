@@ -30,6 +30,7 @@ const preferredNames = new Map([
   ['http.token', 'SYNOD_HTTP_TOKEN'],
   ['http.readOnlyToken', 'SYNOD_HTTP_READ_ONLY_TOKEN'],
   ['http.migrationToken', 'SYNOD_HTTP_MIGRATION_TOKEN'],
+  ['http.metricsToken', 'SYNOD_HTTP_METRICS_TOKEN'],
   ['archive', '--archive'],
   ['clients', '--clients-listen'],
 ])

@@ -132,6 +132,7 @@ test.for([
     { SYNOD_HTTP_TOKEN: token },
     '--members needs SYNOD_SECRET',
   ],
+  [data, { SYNOD_HTTP_METRICS_TOKEN: token }, 'SYNOD_HTTP_METRICS_TOKEN needs SYNOD_HTTP_TOKEN'],
   [data, { SYNOD_HTTP_TOKEN: '' }, 'SYNOD_HTTP_TOKEN is empty'],
   [data, { SYNOD_HTTP_TOKEN_FILE: '' }, 'SYNOD_HTTP_TOKEN_FILE is empty'],
   [[...data, '--http-token', token], {}, 'use --http-token-file or SYNOD_HTTP_TOKEN'],

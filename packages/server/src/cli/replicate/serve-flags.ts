@@ -48,6 +48,12 @@ export const optionSettings: readonly OptionSetting[] = [
     'http.migrationToken',
     'File with tokens for migration tools, which begin with foreign keys off. Or set SYNOD_HTTP_MIGRATION_TOKEN',
   ),
+  text(
+    '--http-metrics-token-file',
+    'file',
+    'http.metricsToken',
+    'File with tokens that may only get /metrics. Or set SYNOD_HTTP_METRICS_TOKEN',
+  ),
   text('--http-cert', 'file', 'http.tlsFiles.certFile', 'Certificate (PEM) for HTTPS'),
   text('--http-key', 'file', 'http.tlsFiles.keyFile', 'Private key for --http-cert'),
   toggle('--http-insecure', 'http.insecure', 'Allow plain HTTP beyond loopback, because a proxy provides TLS'),

@@ -65,6 +65,19 @@ test('each token of a list is valid, and nothing else is', async () => {
   expect((await embedded.member).prometheusMetrics()).toContain('synod_http_responses_total{status="401"} 12\n')
 })
 
+test('the metrics token reads the metrics, and nothing of the database', async () => {
+  const metricsToken = `${token}-for-metrics`
+  const { url } = await servedAlone({ token, metricsToken })
+  const headers = { authorization: `Bearer ${metricsToken}` }
+
+  const metrics = await send(`${url}/metrics`, '', { method: 'GET', headers })
+  const dump = await send(`${url}/dump`, '', { method: 'GET', headers })
+  const statement = await send(`${url}/v2/pipeline`, inserting, { headers })
+
+  expect(metrics).toEqual({ status: 200, body: expect.stringContaining('synod_replicate_is_leader 1') })
+  expect([dump.status, statement.status]).toEqual([403, 403])
+})
+
 test('a read-only token can read, also in a transaction, and cannot write in any way', async () => {
   const { url, embedded } = await servedAlone({ token, readOnlyToken })
   await embedded.executeMultiple("CREATE VIRTUAL TABLE words USING fts4; INSERT INTO words VALUES ('a')")

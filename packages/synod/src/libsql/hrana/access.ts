@@ -22,23 +22,31 @@ export class HttpError extends Error {
 
 export type Access = 'write' | 'read' | 'migrate'
 
-type TokenSettings = Pick<HttpSettings, 'tokens' | 'readOnlyTokens' | 'migrationTokens'>
+type TokenSettings = Pick<HttpSettings, 'tokens' | 'readOnlyTokens' | 'migrationTokens' | 'metricsTokens'>
 
 /** A proxy on this machine would pass on requests from anywhere, and adds one of these headers. */
 const proxyHeaders = ['forwarded', 'x-forwarded-for', 'x-real-ip']
 
 export class Tokens {
   /** By the token's hash, so that the time of a lookup says nothing about a token. */
-  private readonly accessByHash = new Map<string, Access>()
+  private readonly accessByHash = new Map<string, Access | 'metrics'>()
 
-  constructor({ tokens, readOnlyTokens, migrationTokens }: TokenSettings) {
+  constructor({ tokens, readOnlyTokens, migrationTokens, metricsTokens }: TokenSettings) {
     for (const token of tokens) this.accessByHash.set(hash('sha256', token), 'write')
     for (const token of readOnlyTokens) this.accessByHash.set(hash('sha256', token), 'read')
     for (const token of migrationTokens) this.accessByHash.set(hash('sha256', token), 'migrate')
+    for (const token of metricsTokens) this.accessByHash.set(hash('sha256', token), 'metrics')
   }
 
-  /** Throws an `HttpError` if the request has none. */
+  /** Returns the request's access to the database. Throws an `HttpError` if it has none. */
   accessOf(headers: IncomingHttpHeaders): Access {
+    const access = this.authenticate(headers)
+    if (access === 'metrics') throw new HttpError(403, 'FORBIDDEN', 'this token allows only GET /metrics: use another')
+    return access
+  }
+
+  /** Throws an `HttpError` unless the request may read the metrics, which every token allows. */
+  authenticate(headers: IncomingHttpHeaders): Access | 'metrics' {
     if (this.accessByHash.size === 0) {
       checkLocalProgram(headers)
       return 'write'

@@ -91,6 +91,7 @@ export class SimulatedServer {
       tokens: listed(tokens.write),
       readOnlyTokens: listed(tokens.read),
       migrationTokens: listed(tokens.migrate),
+      metricsTokens: [],
     })
 
     const host = hostOf(replica.parts.host, trial)
