@@ -1,5 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, test } from 'vitest'
+import { inspect } from 'node:util'
+import { sql } from 'drizzle-orm'
+import { drizzle } from 'drizzle-orm/libsql/web'
+import { expect, test, vi } from 'vitest'
 import { clusterOf, column, open, patiently, runScript } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import type { Client } from './create-client.ts'
@@ -114,6 +117,19 @@ test.each([
     await expect(client.execute('CREATE TABLE t (v)')).rejects.toMatchObject(failure)
   },
 )
+
+test("a failed setup's literals and parameters reach its caller, but not the log", async () => {
+  const write = vi.fn<(message: string) => void>()
+  const log = { debug: write, info: write, warn: write, error: write }
+  const statement = sql`SELECT ${'ann@example.com'}, json_extract('{}', 'bob@example.com')`
+  const client = open({ data: folder(), log, setup: async (own) => drizzle({ client: own }).all(statement) })
+
+  await expect(client.execute('SELECT 1')).rejects.toThrow(/bob@example.com.*ann@example.com/s)
+
+  const logged = inspect(write.mock.calls, { depth: null })
+  expect(logged).toContain('setup failed: bad JSON path: ?')
+  expect(logged).not.toContain('@example.com')
+})
 
 test('closing does not wait for a setup that is running', async () => {
   const begun = Promise.withResolvers<void>()

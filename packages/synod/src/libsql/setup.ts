@@ -4,9 +4,10 @@
  * @module
  */
 import { andThen, type Eventual } from '../platform/eventual.ts'
-import { messageOf, Unknown, type Logger } from '../core/index.ts'
+import { Unknown, type Logger } from '../core/index.ts'
 import type { WriteTransaction } from '../replicate/transactions/transaction-source.ts'
 import type { Transactions } from '../replicate/transactions/transactions.ts'
+import { loggableMessageOf } from '../runtime/loggable-errors.ts'
 import type { SqlValue } from '../sqlite/database.ts'
 import type { SqlChange, SqlContext, SqlState } from '../sqlite/interactive/contract.ts'
 import { connectionSettings, isReadOnly, parsePragma, verbOf } from '../sqlite/interactive/statement-kind.ts'
@@ -38,7 +39,7 @@ export async function runSetup(
     await watch.settled()
     if (watch.mayHaveChangedData) throw new Error(interruptedMessage, { cause: outcome.error })
 
-    const fields = { reason: messageOf(outcome.error) }
+    const fields = { reason: loggableMessageOf(outcome.error) }
     log.warn('running `setup` again, because it lost the write lock before it had committed anything', fields)
   }
 }

@@ -113,11 +113,12 @@ test("the other members' reads go on during a slow write, and their writes follo
   for (const client of clients) expect(await column(client, all)).toContain('first on thread')
 })
 
-test('a query past `statementTimeLimit` causes one warning with its SQL, and still returns its rows', async () => {
+test('a query past `statementTimeLimit` causes one warning without its literals, and still returns its rows', async () => {
   const gate = new GatedThreads().newGate()
   const { log, warnings } = collectingWarnings()
   const client = await clientWithRow({ data: folder(), log, statementTimeLimit: 1 })
-  const sql = `SELECT ${gate.sql} FROM t`
+  const sql = `SELECT ${gate.sql} FROM t WHERE 'ann@example.com' <> 4711`
+  const shown = expect.stringMatching(/^SELECT .* FROM t WHERE \? <> \?$/)
   const ofStatement = (): unknown[][] => warnings.filter(([message]) => String(message).includes('statementTimeLimit'))
 
   const report = column(client, sql)
@@ -125,7 +126,7 @@ test('a query past `statementTimeLimit` causes one warning with its SQL, and sti
   gate.open()
 
   expect(await report).toEqual(['thread'])
-  expect(ofStatement()).toEqual([[expect.stringContaining('more than 1 ms'), expect.objectContaining({ sql })]])
+  expect(ofStatement()).toEqual([[expect.stringContaining('more than 1 ms'), { sql: shown }]])
 })
 
 test('a batch past `statementTimeLimit` is rolled back for a write that waits, and runs no further statement', async () => {

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
-import { isInstance, printable } from '../core/index.ts'
+import { isError, isInstance, printable } from '../core/index.ts'
 import type { Logger } from '../core/index.ts'
+import { loggableError, replaceMessage } from './loggable-errors.ts'
 
 /** The method for one level. All levels have the same signature. */
 type LogMethod = Logger['info']
@@ -15,6 +16,7 @@ export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, er
  * 10th, the 100th, and so on.
  *
  * A message may quote what a client or a peer has sent, so its control characters are escaped (by `printable`).
+ * The errors among its fields lose the literals of SQL, also where the message quotes them.
  */
 export function guardedLogger(log: Logger): Logger {
   let failures = 0
@@ -33,9 +35,12 @@ export function guardedLogger(log: Logger): Logger {
   const logWithResults: Record<keyof Logger, (...line: Parameters<LogMethod>) => unknown> = log
 
   function guard(level: keyof Logger): LogMethod {
-    return (text, ...fields) => {
-      const message = printable(text)
+    return (...line) => {
+      let [message] = line
       try {
+        const [text, ...fields] = withLoggableErrors(line)
+        message = printable(text)
+
         const result = logWithResults[level](message, ...fields)
         if (isInstance(result, Promise)) result.catch((error: unknown) => reportFailure(message, error))
       } catch (error) {
@@ -45,4 +50,19 @@ export function guardedLogger(log: Logger): Logger {
   }
 
   return { debug: guard('debug'), info: guard('info'), warn: guard('warn'), error: guard('error') }
+}
+
+function withLoggableErrors([text, fields]: Parameters<LogMethod>): Parameters<LogMethod> {
+  if (fields === undefined) return [text]
+
+  let message = text
+  const loggableFields: Record<string, unknown> = { ...fields }
+  for (const [name, value] of Object.entries(fields)) {
+    if (!isError(value)) continue
+
+    const loggable = loggableError(value)
+    message = replaceMessage(message, value.message, loggable.message)
+    loggableFields[name] = loggable
+  }
+  return [message, loggableFields]
 }

@@ -7,6 +7,7 @@ export { findForeignData, type ForeignData, hasMember } from './disk/foreign-dat
 export { limitOn, type Volume, volumeOf } from './disk/volume.ts'
 export { GuardedHost } from './guarded-host.ts'
 export { guardedLogger } from './guarded-logger.ts'
+export { loggableMessageOf } from './loggable-errors.ts'
 export { standardErrorLogger } from './standard-error-logger.ts'
 export { oldGenerationBytes } from './heap-limit.ts'
 export { type LaunchedMember, launchMember, type ProcessParts, type SigningKeys } from './launch-member.ts'

@@ -57,6 +57,18 @@ test('it imports a file, prints only its URL, stops at SIGTERM, and keeps the da
   expect(await firstValue(await urlOf(start(flags, { directory })), 'SELECT group_concat(v) FROM t')).toBe('old,new')
 })
 
+test('the error of a failed import has its line, but not its literals', async () => {
+  const directory = newFolder()
+  writeFileSync(join(directory, 'dump.sql'), "BEGIN;\nSELECT 1 'a' 'ann@example.com';\nCOMMIT;\n")
+  const [address = ''] = await freeAddresses(1)
+  const flags = ['--data', 'data', '--http-listen', address, '--import', 'dump.sql', '--log-level', 'debug']
+
+  const { code, stderr } = await start(flags, { directory }).ended()
+
+  expect([code, stderr]).toEqual([1, expect.stringContaining('line 2: near ?: syntax error')])
+  expect(stderr).not.toContain('ann@example.com')
+})
+
 test('a statement that never ends does not keep it from stopping', async () => {
   const [address = ''] = await freeAddresses(1)
   const server = start(['--data', newFolder(), '--http-listen', address])

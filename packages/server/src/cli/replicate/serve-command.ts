@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'synod/internal/core'
 import { createClient, type Client } from 'synod/internal/libsql/serve'
+import { loggableMessageOf } from 'synod/internal/runtime'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { printLine, reader } from '../../terminal/output.ts'
 import { onStopSignals, serverStopSignals } from '../../terminal/stop-signals.ts'
@@ -43,7 +44,9 @@ export async function serve(flags: ServeFlags, isFromVariable: IsFromVariable): 
     return await untilStopped(client)
   } catch (error) {
     if (stopRequest.signal.aborted) return exitCodes.ok
-    throw new CommandError(withOperatorNames(messageOf(error), origins), exitCodes.failed, { cause: error })
+
+    // Under a process manager, standard error is the log.
+    throw new CommandError(withOperatorNames(loggableMessageOf(error), origins), exitCodes.failed, { cause: error })
   } finally {
     await client.close()
     removeHandlers()
@@ -95,7 +98,7 @@ async function untilStopped(client: Client): Promise<number> {
 
   // A removal is intended, so a process manager should not start the member again.
   if (halt === undefined || halt.code === 'removed') return exitCodes.ok
-  throw new Error(`this member has stopped: ${halt.message}`)
+  throw new Error(`this member has stopped: ${halt.message}`, { cause: halt.cause })
 }
 
 /** Nobody can connect to a wildcard such as 0.0.0.0, but this machine's own programs can use its name for loopback. */

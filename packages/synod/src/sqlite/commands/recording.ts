@@ -21,6 +21,7 @@ import type { Database, SqlParameters } from '../database.ts'
 import { isStackOverflow } from '../node-sqlite.ts'
 import { isSqlValue } from '../statements/parameters.ts'
 import type { Bound, Method } from '../statements/prepare.ts'
+import { withoutLiterals } from '../statements/without-literals.ts'
 import type { Inputs } from './statements/functions.ts'
 import { mayWrite } from './statements/sql-rules.ts'
 
@@ -218,5 +219,6 @@ function repeatStep(sql: string, step: Step, { db, inputs }: ReplayTarget): void
     if (hadFailed) return
     throw error
   }
-  if (hadFailed) throw new Error(`a statement that failed on the leader succeeds when it is repeated: ${sql}`)
+  if (hadFailed)
+    throw new Error(`a statement that failed on the leader succeeds when it is repeated: ${withoutLiterals(sql)}`)
 }

@@ -5,6 +5,7 @@ import { refuse } from '../commands/base-connection.ts'
 import type { SqlValue } from '../database.ts'
 import { isConstraintCode } from '../node-sqlite.ts'
 import { foldCase } from '../statements/sql-tokens.ts'
+import { withoutLiterals } from '../statements/without-literals.ts'
 import {
   SqlError,
   type SqlArguments,
@@ -299,7 +300,9 @@ export function replayChange(connection: ReplayConnection, writes: string, now: 
 
       if (outcome.type === 'failure' && outcome.code !== recorded.code) throw new SqlError(outcome)
       if (outcome.type === 'result' && recorded.code !== undefined)
-        throw new Error(`a statement that failed in its transaction succeeds when it is repeated: ${recorded.sql}`)
+        throw new Error(
+          `a statement that failed in its transaction succeeds when it is repeated: ${withoutLiterals(recorded.sql)}`,
+        )
     },
     () => change.suspendForeignKeys(),
   )

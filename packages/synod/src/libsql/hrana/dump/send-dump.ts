@@ -4,6 +4,8 @@
  * @module
  */
 import { printable, type Logger } from '../../../core/index.ts'
+import { loggableMessageOf } from '../../../runtime/loggable-errors.ts'
+import { clientErrorOf } from '../../client/errors.ts'
 import type { SqlSource } from '../../source.ts'
 import { httpErrorOf, statementErrorFrom } from '../errors.ts'
 import type { Exchange } from '../exchange.ts'
@@ -37,7 +39,7 @@ export async function sendDump(exchange: Exchange, source: SqlSource, traffic: T
 
     const failure = statementErrorFrom(error, 'synod', log)
     if (!response.headersSent) throw httpErrorOf(failure)
-    log.warn(`a dump has broken off: ${failure.message}`)
+    log.warn(`a dump has broken off: ${loggableMessageOf(clientErrorOf(error))}`)
 
     await send(endingAfter(failure.message))
     response.destroy()

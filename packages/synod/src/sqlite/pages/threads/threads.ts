@@ -1,4 +1,5 @@
 import { messageOf, type Logger } from '../../../core/index.ts'
+import { withoutLiterals } from '../../statements/without-literals.ts'
 import type { SqlThread, StartThread } from './sql-thread.ts'
 
 interface ThreadsParts {
@@ -11,7 +12,6 @@ interface ThreadsParts {
   readonly log: Logger | undefined
 }
 
-const shownLength = 500
 /** A busy thread takes up to 40 % of this: for its cache of pages, its heap, and what the allocator keeps for it. */
 const memoryPerThread = 2 ** 30 / 3
 
@@ -77,7 +77,7 @@ export class Threads {
       log?.warn(
         `a statement has run for more than ${statementTimeLimit} ms, and cannot be interrupted: if it never ends, ` +
           'kill this process with SIGKILL. If it is meant to take that long, raise `statementTimeLimit`',
-        { sql: shortened(statement.sql) },
+        { sql: withoutLiterals(statement.sql) },
       )
     }
   }
@@ -88,8 +88,4 @@ export class Threads {
     this.canStart = false
     for (const thread of this.threads) thread.stop()
   }
-}
-
-function shortened(sql: string): string {
-  return sql.length > shownLength ? `${sql.slice(0, shownLength).toWellFormed()}…` : sql
 }
