@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { printable } from 'synod/internal/core'
-import { afterEach, expect, test, vi } from 'vitest'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { keyText } from './key-text.ts'
-import { printError, printJson, printLine, table } from './output.ts'
+import { printBytes, printError, printJson, printLine, table } from './output.ts'
 import { quoted } from '../base/shell.ts'
 
 // The CLI prints text that others have written, such as keys and member names. A terminal would obey any control
@@ -40,6 +40,30 @@ test('messages and errors keep line feeds and tabs, and escape all other control
 
   const error = captureOutput(process.stderr, () => printError('a\n\tb\u0007'))
   expect(error).toBe('a\n\tb\\u0007\n')
+})
+
+/** Makes standard output count as a terminal, or as a pipe, until the test ends. */
+function setTerminal(isTTY: boolean): void {
+  const before = process.stdout.isTTY
+  process.stdout.isTTY = isTTY
+  onTestFinished(() => void (process.stdout.isTTY = before))
+}
+
+test('a terminal gets keys and values with escapes, and keeps their lines', () => {
+  setTerminal(true)
+
+  const shown = captureOutput(process.stdout, () => printBytes(Buffer.from('é\n\u001B[2J\r'), Buffer.of(0x9b, 0x41)))
+
+  expect(shown).toBe('é\n\\u001b[2J\\u000d\n"\\x9bA"\n')
+})
+
+test('a pipe gets the exact bytes of keys and values', () => {
+  setTerminal(false)
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+
+  printBytes(Buffer.of(0x1b, 0x9b, 0x0d))
+
+  expect(write.mock.calls).toEqual([[Buffer.of(0x1b, 0x9b, 0x0d, 0x0a)]])
 })
 
 test('a table escapes a line feed in a cell, and widens the column to fit the escaped text', () => {

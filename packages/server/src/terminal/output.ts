@@ -2,7 +2,7 @@ import { printable } from 'synod/internal/core'
 import type { KeyValue } from 'synod/internal/store'
 import { hexadecimal } from '../base/identity.ts'
 import { displayWidth } from './display-width.ts'
-import { asText } from './key-text.ts'
+import { asText, quotedBytes } from './key-text.ts'
 
 // What commands print. Text may come from a cluster or a file, so it passes through `printable`, which replaces control
 // characters with escapes before they reach the terminal.
@@ -26,8 +26,13 @@ export function printJson(value: object): void {
   process.stdout.write(`${printable(JSON.stringify(value))}\n`)
 }
 
-/** Prints bytes as they are, each part followed by a new line. */
+/** Prints each part, followed by a new line. A pipe or a file gets the exact bytes, and a terminal gets escapes. */
 export function printBytes(...parts: readonly Uint8Array[]): void {
+  if (process.stdout.isTTY) {
+    for (const part of parts) printLine(asText(part) ?? quotedBytes(part))
+    return
+  }
+
   const newLine = Buffer.from('\n')
   process.stdout.write(Buffer.concat(parts.flatMap((part) => [part, newLine])))
 }

@@ -87,7 +87,7 @@ function printKeyValue(kv: KeyValue, options: GetOptions): void {
   else printParts(options, kv.key, kv.value)
 }
 
-/** Prints each key or value on a line of its own: unchanged, or escaped with `--hex`. */
+/** Prints each key or value on a line of its own. `--hex` escapes every byte. */
 export function printParts({ hex }: RangeOptions, ...parts: readonly Uint8Array[]): void {
   printBytes(...(hex === true ? parts.map(hexEscaped) : parts))
 }
