@@ -89,7 +89,7 @@ test('an import that needs a missing extension names the option', async () => {
 
   const client = open({ data: folder(), url: `file:${file}` })
 
-  await expect(client.member).rejects.toThrow(/vec_length.*name that extension in `extensions`/)
+  await expect(client.member).rejects.toThrow(/`extensions`.*\n- table notes: no such function: vec_length/)
 })
 
 test('SQL can load no extension, and a file that cannot be loaded is refused at once', async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { column, open } from '../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
 import { archivedThrough } from '../../test/fixtures/replicate/archived.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
@@ -60,9 +60,22 @@ test('members that import copies of one directory get the same hash', async () =
   const { config } = await stoppedMember()
   const copy = folder()
   cpSync(config.data, copy, { recursive: true })
-  const hashOf = async (source: string) => backupFromSource({ source, extensions: [] }, join(folder(), 'backup'))
+  const hashOf = async (source: string) =>
+    backupFromSource({ source, extensions: [], hasPeers: true, warn: () => undefined }, join(folder(), 'backup'))
 
   expect(await hashOf(copy)).toBe(await hashOf(config.data))
+})
+
+test('a dump that uses the clock is imported by a single member, and refused by several', async () => {
+  const source = fileWith('seed.sql', 'BEGIN; CREATE TABLE t AS SELECT CURRENT_TIMESTAMP AS v; COMMIT;')
+  const { a } = await clusterOf('a', 'b')
+  const request = { source, acceptsLoss: false, converted: async () => undefined, warn: () => undefined }
+
+  expect(await column(importing(source), 'SELECT length(v) FROM t')).toEqual([19])
+  await expect(importFile({ ...request, config: a })).rejects.toThrow('uses the current time')
+  await expect(open({ ...a, url: pathToFileURL(source).href, join: false }).member).rejects.toThrow(
+    'uses the current time',
+  )
 })
 
 test('a source that cannot be imported is refused with the way to it', async () => {
@@ -86,7 +99,9 @@ test('an imported directory that has all writes of the archive starts without ac
   const { config } = await stoppedMember()
   const data = folder()
 
-  await importFile({ source: config.data, config: { data }, acceptsLoss: false, converted: async () => undefined })
+  const request = { source: config.data, converted: async () => undefined, warn: () => undefined }
+
+  await importFile({ ...request, config: { data }, acceptsLoss: false })
 
   expect(await column(open({ ...config, data }), 'SELECT v FROM t')).toEqual([1, 2])
 })

@@ -11,19 +11,18 @@ import { createGunzip } from 'node:zlib'
 import { messageOf } from '../core/index.ts'
 import { readBackup, readHead } from '../replicate/backup/backup-file.ts'
 import { backupFromDirectory } from '../replicate/backup/offline.ts'
-import type { Extensions } from '../sqlite/extensions.ts'
 import type { SqliteMachine } from '../sqlite/index.ts'
 import { backupFromInteractiveDatabase } from '../sqlite/transfer/import-interactive.ts'
 import { backupFromDatabase } from '../sqlite/commands/transfer/import.ts'
-import { loadDump } from '../sqlite/transfer/load-dump.ts'
+import { loadDump, type LoadOptions } from '../sqlite/transfer/load-dump.ts'
+import type { CopyOptions } from '../sqlite/transfer/source-file.ts'
 import { sourceKindOf } from '../sqlite/transfer/source-kind.ts'
 import { libsqlMachine } from './machine.ts'
 import { loadReplayCode } from './replay-code.ts'
 
-export interface Conversion {
+export interface Conversion extends CopyOptions, LoadOptions {
   /** The path that the user has given. */
   readonly source: string
-  readonly extensions: Extensions
   /** Undefined for a member of `synod/libsql`. */
   readonly machine?: SqliteMachine<never, unknown> | undefined
   /** How many of the machine's migrations a SQLite file or a dump has had. */
@@ -61,7 +60,7 @@ function loadedPathOf(backup: string): string {
 
 /** `path` is the source, or its unpacked copy. */
 async function convert(conversion: Conversion, path: string, backup: string): Promise<string> {
-  const { source, extensions, signal } = conversion
+  const { source, signal } = conversion
 
   switch (await sourceKindOf(path, source)) {
     case 'gzip':
@@ -69,7 +68,7 @@ async function convert(conversion: Conversion, path: string, backup: string): Pr
       await unpack(path, unpackedPathOf(backup), signal)
       return convert(conversion, unpackedPathOf(backup), backup)
     case 'dump':
-      await loadDump(createReadStream(path, { signal }), loadedPathOf(backup), extensions)
+      await loadDump(createReadStream(path, { signal }), loadedPathOf(backup), conversion)
       return fromDatabase(conversion, loadedPathOf(backup), backup)
     case 'database':
       return fromDatabase(conversion, path, backup)
@@ -89,10 +88,10 @@ async function unpack(from: string, to: string, signal: AbortSignal | undefined)
 }
 
 async function fromDatabase(conversion: Conversion, database: string, backup: string): Promise<string> {
-  const { machine, applied, extensions } = conversion
-  if (machine === undefined) return backupFromInteractiveDatabase(database, backup, extensions)
+  const { machine, applied, warn } = conversion
+  if (machine === undefined) return backupFromInteractiveDatabase(database, backup, conversion)
 
-  await backupFromDatabase({ database, machine, ...(applied !== undefined && { applied }) }, backup)
+  await backupFromDatabase({ database, machine, log: { warn }, ...(applied !== undefined && { applied }) }, backup)
   return hashOf(backup)
 }
 

@@ -28,7 +28,7 @@ const application = `
 
 /** Creates a SQLite file with this script. The database stays open, so that its WAL is not copied into it. */
 function createFile(sql: string, file = join(folder(), 'app.db')): string {
-  const db = new DatabaseSync(file, { enableForeignKeyConstraints: false })
+  const db = new DatabaseSync(file, { enableForeignKeyConstraints: false, enableDoubleQuotedStringLiterals: true })
   onTestFinished(() => db.close())
   db.exec(`PRAGMA synchronous = OFF; ${sql}`)
   return file
@@ -127,19 +127,32 @@ test('a missing file is an error, and is imported once it is there', async () =>
   expect(await column(client, 'SELECT v FROM t')).toEqual(['tea'])
 })
 
-test('a schema is imported even if its statements are not repeatable, or call unknown functions', async () => {
+test('a schema is imported even if its statements are not repeatable', async () => {
   const file = createFile(`
     CREATE TABLE synod_notes (v);
     CREATE TABLE events (at DEFAULT (datetime('now', 'localtime')));
-    CREATE TRIGGER version AFTER INSERT ON events BEGIN INSERT INTO synod_notes VALUES (sqlite_version()); END;
-    CREATE TABLE users (id DEFAULT (uuid()))`)
+    CREATE TRIGGER version AFTER INSERT ON events BEGIN INSERT INTO synod_notes VALUES (sqlite_version()); END`)
 
   const client = open({ url: `file:${file}`, data: folder() })
   await client.execute('INSERT INTO events DEFAULT VALUES')
 
   expect(await column(client, 'SELECT at FROM events')).toEqual([expect.stringMatching(/^\d{4}-/)])
   expect(await column(client, 'SELECT v FROM synod_notes')).toEqual([process.versions['sqlite']])
-  await expect(client.execute('INSERT INTO users DEFAULT VALUES')).rejects.toThrow('unknown function: uuid()')
+})
+
+test('after texts in double quotes are imported, a table can be renamed, and a mistyped column is still an error', async () => {
+  const file = createFile(`
+    CREATE TABLE tickets (state CHECK ("state" <> "lost"));
+    CREATE TRIGGER opened AFTER INSERT ON tickets BEGIN UPDATE tickets SET state = "it's open"; END;
+    CREATE VIEW unsolved AS SELECT "state" FROM tickets WHERE state <> "solved"`)
+  const client = open({ url: `file:${file}`, data: folder() })
+
+  await client.execute('INSERT INTO tickets DEFAULT VALUES')
+  await client.execute('ALTER TABLE tickets RENAME TO issues')
+
+  expect(await column(client, 'SELECT * FROM unsolved')).toEqual(["it's open"])
+  await expect(client.execute("UPDATE issues SET state = 'lost'")).rejects.toThrow('CHECK constraint failed')
+  await expect(client.execute('DELETE FROM issues WHERE "stat" <> 1')).rejects.toThrow('no such column')
 })
 
 test('a file that is not a database is refused, and the directory stays empty', async () => {

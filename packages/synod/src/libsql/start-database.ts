@@ -96,7 +96,9 @@ async function importAndStart(
     if (stats.isFile()) fingerprint = await fingerprintOf(file)
 
     const { backupFromSource } = await import('./import-source.ts')
-    return backupFromSource({ source: file, extensions, signal: startWaits(member, launch).signal }, backup)
+    const { signal } = startWaits(member, launch)
+    const warn = (message: string): void => log.warn(message, { file })
+    return backupFromSource({ source: file, extensions, hasPeers: hasPeers(member), warn, signal }, backup)
   }
   const files = ['', '-wal', '-shm', '-journal'].map((suffix) => file + suffix)
 

@@ -27,6 +27,21 @@ export function openWithExtensions(path: string, options: DatabaseSyncOptions, e
   return db
 }
 
+/** Opens such a connection, passes it to `use`, and closes it again. */
+export function withExtensions<Result>(
+  path: string,
+  options: DatabaseSyncOptions,
+  extensions: Extensions,
+  use: (db: DatabaseSync) => Result,
+): Result {
+  const db = openWithExtensions(path, options, extensions)
+  try {
+    return use(db)
+  } finally {
+    db.close()
+  }
+}
+
 /** After any failure, SQLite tries the name with one more suffix, and reports only that this second file is missing. */
 function loadProblem(file: string, cause: unknown): string {
   const message = messageOf(cause)

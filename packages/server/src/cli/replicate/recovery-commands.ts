@@ -47,6 +47,9 @@ export async function importInto(source: string, options: ImportOptions): Promis
   const config = { ...configOf(options), extensions: options.extensions?.split(',') }
   const machine = await machineOf(options)
 
+  const warnings: string[] = []
+  const warn = (message: string): void => void warnings.push(message)
+
   await runLongOperation('nothing was imported', async ({ step, signal }) => {
     const converted = async (): Promise<void> => {
       // The conversion blocks the event loop, so a Ctrl-C may still be waiting.
@@ -56,8 +59,9 @@ export async function importInto(source: string, options: ImportOptions): Promis
     }
 
     step(`checking and converting ${source}`)
-    await importFile({ source, config, machine, applied, acceptsLoss, converted, signal }).catch(throwAsFailure)
+    await importFile({ source, config, machine, applied, acceptsLoss, converted, warn, signal }).catch(throwAsFailure)
   })
+  for (const warning of warnings) printWarning(warning)
 
   const hasPeers = Object.keys(config.members ?? {}).length > 1
   const advice = hasPeers ? '. Import the same file for each of the other members, and then start them all' : ''

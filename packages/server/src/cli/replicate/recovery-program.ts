@@ -35,7 +35,7 @@ const importSettings: readonly Setting[] = [
 const importHelp = `
 The source is a SQLite file, a SQL dump, a backup, or the data directory of a
 stopped member. A file may be compressed with gzip. A dump must be complete,
-from BEGIN to COMMIT.
+from BEGIN to COMMIT, or be an export of Cloudflare D1.
 
 Run it once for each member of the new cluster, with the same source, an empty
 --data, and the member's own options and credentials. It contacts no member.

@@ -2,7 +2,7 @@ import { importOnce } from '../../replicate/backup/import-once.ts'
 import { readConfig, type Config } from '../config.ts'
 import { backupFromSource, type Conversion } from '../import-source.ts'
 
-export interface FileImport extends Omit<Conversion, 'extensions'> {
+export interface FileImport extends Omit<Conversion, 'extensions' | 'hasPeers'> {
   /** The options that the member will have. */
   readonly config: Config
   /** Lets the member start although its archive has writes that the source lacks. */
@@ -15,9 +15,10 @@ export interface FileImport extends Omit<Conversion, 'extensions'> {
 export async function importFile(request: FileImport): Promise<void> {
   const { source, config, machine, acceptsLoss, converted } = request
   const { member, extensions } = readConfig(config)
+  const hasPeers = Object.keys(member.members).length > 1
 
   const writeBackup = async (backup: string): Promise<string> => {
-    const origin = await backupFromSource({ ...request, extensions }, backup)
+    const origin = await backupFromSource({ ...request, extensions, hasPeers }, backup)
     await converted()
     return origin
   }

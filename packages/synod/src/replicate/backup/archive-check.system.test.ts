@@ -66,7 +66,7 @@ test('a directory that was filled without the archive is checked at its first st
   db.exec('CREATE TABLE t (v); INSERT INTO t VALUES (0)')
   db.close()
   const [restored, imported, accepted] = [onNewDisk(), onNewDisk(), onNewDisk()]
-  const request = { source: database, converted: async () => undefined }
+  const request = { source: database, converted: async () => undefined, warn: () => undefined }
 
   await restoreFromBackup({ data: restored.data }, backup)
   await importFile({ ...request, config: { data: imported.data }, acceptsLoss: false })

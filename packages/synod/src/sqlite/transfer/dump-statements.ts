@@ -14,7 +14,9 @@ export interface DumpStatement {
   readonly isLast: boolean
 }
 
-const shellAdvice = 'Load it with `sqlite3 new.db < DUMP`, and import new.db'
+const encodingAdvice =
+  'If it was saved in another encoding, convert it, as with `iconv -f WINDOWS-1252 -t UTF-8 DUMP > new.sql`. If the ' +
+  'old database itself has such text, import its SQLite file instead'
 
 /** `start` is the beginning of a file. Windows PowerShell saves a command's output as UTF-16. */
 export function encodingOf(start: Uint8Array): 'utf-8' | 'utf-16le' {
@@ -108,7 +110,7 @@ function strictDecoder(encoding: string): (chunk: Uint8Array) => string {
     try {
       return decoder.decode(chunk, { stream: true })
     } catch (cause) {
-      throw new Error(`the dump has text that is not ${encoding.toUpperCase()}. ${shellAdvice}`, { cause })
+      throw new Error(`the dump has text that is not ${encoding.toUpperCase()}. ${encodingAdvice}`, { cause })
     }
   }
 }

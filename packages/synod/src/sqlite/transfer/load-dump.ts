@@ -1,52 +1,98 @@
 /**
- * Runs a SQL dump in a new SQLite file. A dump is one transaction, so its COMMIT proves that it is complete.
+ * Runs a SQL dump in a new SQLite file. A dump is one transaction, so its COMMIT proves that it is complete. Only the
+ * exports of Cloudflare D1 have none.
  *
  * @module
  */
 import type { DatabaseSync } from 'node:sqlite'
 import { messageOf } from '../../core/index.ts'
-import { missingExtension, openWithExtensions, type Extensions } from '../extensions.ts'
-import { firstWordOf } from '../statements/sql-tokens.ts'
+import { missingExtension, openWithExtensions, withExtensions, type Extensions } from '../extensions.ts'
+import { firstWordOf, tokensOf } from '../statements/sql-tokens.ts'
 import { statementsOfDump, type DumpStatement } from './dump-statements.ts'
+import { FilledTables, repairSearchIndexes } from './renumbered-rows.ts'
+import { refuseVaryingValues } from './repeatable-load.ts'
+import { makeUsable } from './usable-schema.ts'
 
 /** The settings of SQLite's shell. A dump writes a virtual table's definition and shadow tables directly. */
 const likeTheShell = { defensive: false, enableForeignKeyConstraints: false, enableDoubleQuotedStringLiterals: true }
 
 /**
- * A dump may fill SQLite's own tables although they do not exist here. `sqlite_sequence` outlives the last table with
- * AUTOINCREMENT, and only some builds of SQLite have the planner's statistics in `sqlite_stat4`.
+ * A dump may use SQLite's own tables although they do not exist here. It may empty `sqlite_sequence` before any table has
+ * created it, and only some builds of SQLite have the planner's statistics in `sqlite_stat4`.
  */
 const missingInternalTable = /^no such table: sqlite_(?:sequence|stat[234])$/
 
-/** Throws if a statement fails, or if the dump is incomplete. The caller then deletes `database`. */
+/**
+ * Runs before a dump's first AUTOINCREMENT counter. A dump that orders its tables by name may not have created
+ * `sqlite_sequence` yet, which only such a table can do. Another may not have deleted the counters that its INSERTs have
+ * left, and SQLite would go on using those.
+ */
+const prepareCounters = `
+  CREATE TABLE synod_counted (id INTEGER PRIMARY KEY AUTOINCREMENT);
+  DROP TABLE synod_counted;
+  DELETE FROM sqlite_sequence`
+
+export interface LoadOptions {
+  readonly extensions: Extensions
+  /** Whether other members load the same dump, and must get the same bytes. */
+  readonly hasPeers: boolean
+}
+
+/** Throws if a statement fails, if the dump is incomplete, or if its result would not work. The caller then deletes it. */
 export async function loadDump(
   chunks: AsyncIterable<Uint8Array>,
   database: string,
-  extensions: Extensions,
+  options: LoadOptions,
 ): Promise<void> {
+  const { extensions } = options
+  const filled = await runStatements(chunks, database, options)
+
+  // Only a new connection sees the virtual tables that a dump has written into the schema.
+  makeUsable(database, extensions)
+  withExtensions(database, {}, extensions, (db) => {
+    db.exec('PRAGMA synchronous = OFF')
+    repairSearchIndexes(db, filled)
+  })
+}
+
+async function runStatements(
+  chunks: AsyncIterable<Uint8Array>,
+  database: string,
+  { extensions, hasPeers }: LoadOptions,
+): Promise<FilledTables> {
   const db = openWithExtensions(database, likeTheShell, extensions)
   try {
-    // The file is temporary, so it need not survive a crash.
-    db.exec('PRAGMA synchronous = OFF')
+    // The file is temporary, so it need not survive a crash. Without a transaction, each statement is a commit.
+    db.exec('PRAGMA synchronous = OFF; PRAGMA journal_mode = MEMORY; PRAGMA locking_mode = EXCLUSIVE')
+    if (hasPeers) refuseVaryingValues(db, extensions)
 
+    const filled = new FilledTables()
     let hasBegun = false
-    let line = 1
+    let first: DumpStatement | undefined
+    let last: DumpStatement | undefined
     for await (const statements of statementsOfDump(chunks)) {
       for (const statement of statements) {
-        run(db, statement)
+        first ??= statement
+        last = statement
+        if (statement.isLast && !hasBegun && isFromD1(first)) checkTerminated(statement)
+
+        run(db, statement, filled)
         hasBegun ||= db.isTransaction
-        line = statement.line
       }
     }
 
-    if (db.isTransaction) throw brokenOff(line)
-    if (!hasBegun) throw withoutTransaction()
+    if (db.isTransaction) throw brokenOff(last?.line ?? 1)
+    if (!hasBegun) checkWithoutTransaction(db, first)
+
+    // A script may have chosen WAL mode, and the file would then seem to have lost its WAL.
+    db.exec('PRAGMA journal_mode = MEMORY')
+    return filled
   } finally {
     db.close()
   }
 }
 
-function run(db: DatabaseSync, { sql, line, isLast }: DumpStatement): void {
+function run(db: DatabaseSync, { sql, line, isLast }: DumpStatement, filled: FilledTables): void {
   const word = firstWordOf(sql)
 
   // This comes first, so that half a statement is not reported as a syntax error.
@@ -58,27 +104,53 @@ function run(db: DatabaseSync, { sql, line, isLast }: DumpStatement): void {
   if (word === 'ATTACH' || word === 'VACUUM')
     throw new Error(`line ${line}: a dump may not use ${word}, which can write to other files: remove the statement`)
 
+  const hadCounters = filled.all.has('sqlite_sequence')
+  const table = word === 'INSERT' || word === 'REPLACE' ? filled.noteInsert(sql) : undefined
+  if (table === 'sqlite_sequence' && !hadCounters) db.exec(prepareCounters)
+
   try {
     db.exec(sql)
   } catch (cause) {
     const problem = messageOf(cause)
     if (missingInternalTable.test(problem)) return
 
+    const place = table === undefined ? `line ${line}` : `line ${line}, table ${table}`
     const needsExtension = missingExtension.test(problem) || problem.startsWith('no such module')
     const advice = needsExtension
       ? '. It needs an extension, or an addition of libSQL: load that, or edit the dump'
       : ''
-    throw new Error(`line ${line}: ${problem}${advice}`, { cause })
+    throw new Error(`${place}: ${problem}${advice}`, { cause })
   }
+}
+
+function isFromD1(first: DumpStatement): boolean {
+  const [verb, name] = tokensOf(first.sql)
+  return verb === 'PRAGMA' && name === 'DEFER_FOREIGN_KEYS'
+}
+
+/** Without a COMMIT, only the last semicolon shows that the end has not been cut off. */
+function checkTerminated({ sql, line }: DumpStatement): void {
+  const tokens = tokensOf(sql)
+  const hasOpenQuote = tokens.some((token) => ["'", '"', '`', '['].includes(token))
+  if (hasOpenQuote || tokens.at(-1) !== ';')
+    throw new Error(`the dump is incomplete: it breaks off in the statement at line ${line}. Create it again`)
+}
+
+/** D1 always enforces foreign keys, so a violation shows that a part of its export is missing. */
+function checkWithoutTransaction(db: DatabaseSync, first: DumpStatement | undefined): void {
+  const advice = 'If it is complete, add the line `BEGIN;` at its start, and `COMMIT;` at its end'
+  if (first === undefined || !isFromD1(first))
+    throw new Error(`it has SQL, but no BEGIN and COMMIT, so it may be a dump that has broken off. ${advice}`)
+
+  const violation = db.prepare('SELECT "table", parent FROM pragma_foreign_key_check').get()
+  if (violation === undefined) return
+
+  const { table, parent } = violation
+  throw new Error(
+    `a row of table ${String(table)} refers to a missing row of ${String(parent)}, so the dump may have broken off. ${advice}`,
+  )
 }
 
 function brokenOff(line: number): Error {
   return new Error(`the dump is incomplete: it breaks off at line ${line}, before its COMMIT. Create it again`)
-}
-
-function withoutTransaction(): Error {
-  return new Error(
-    'it has SQL, but no BEGIN and COMMIT, so it may be a dump that has broken off. If it is complete, add those ' +
-      'statements around it, or run it on a cluster with `synod replicate sql --write --file`',
-  )
 }

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync, truncateSync } from 'node:fs'
+import { copyFileSync, readdirSync, readFileSync, statSync, symlinkSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { expect, onTestFinished, test } from 'vitest'
@@ -21,10 +21,12 @@ import { backupFromDatabase } from '../commands/transfer/import.ts'
 // which a cluster can be restored, and `exportDatabase` does the reverse. Method: real files, and members in this
 // process. The machine `version1` has one migration (`schema`), and `version2` also has a second (`addColumn`).
 
+const quietly = { extensions: [], warn: () => undefined }
+
 /** Creates a SQLite file with this script. The database stays open, so that its WAL is not copied into it. */
 function createFile(sql: string): string {
   const file = newPath()
-  const db = new DatabaseSync(file, { enableForeignKeyConstraints: false })
+  const db = new DatabaseSync(file, { enableForeignKeyConstraints: false, enableDoubleQuotedStringLiterals: true })
   onTestFinished(() => db.close())
   db.exec(`PRAGMA synchronous = OFF; ${sql}`)
   return file
@@ -81,7 +83,56 @@ test('a file that is cut off within its last page is refused by both kinds of im
   truncateSync(database, statSync(database).size - 10)
 
   await expect(backupFromDatabase({ database, machine }, newPath())).rejects.toThrow('it is cut off')
-  await expect(backupFromInteractiveDatabase(database, newPath())).rejects.toThrow('it is cut off')
+  await expect(backupFromInteractiveDatabase(database, newPath(), quietly)).rejects.toThrow('it is cut off')
+})
+
+test('both kinds of import warn of a file that has left its WAL behind, each time, and of no other', async () => {
+  const script = 'CREATE TABLE t (v)'
+  const original = createFile(`${script}; PRAGMA journal_mode = WAL; INSERT INTO t VALUES (1)`)
+  const [withoutWal, link, whole] = [newPath(), newPath(), newPath()]
+  copyFileSync(original, withoutWal)
+  symlinkSync(original, link)
+  using db = new DatabaseSync(original)
+  db.prepare('VACUUM INTO ?').run(whole)
+
+  const warningsFor = async (database: string): Promise<string[]> => {
+    const warnings: string[] = []
+    const warn = (message: string): void => void warnings.push(message)
+    await backupFromInteractiveDatabase(database, newPath(), { extensions: [], warn })
+    await backupFromDatabase({ database, machine: { migrations: [script] }, log: { warn } }, newPath())
+    return warnings
+  }
+
+  const advice = expect.stringMatching(/`-wal` file is missing.*VACUUM INTO/)
+  expect(await warningsFor(withoutWal)).toEqual([advice, advice])
+  for (const database of [original, link, whole]) expect(await warningsFor(database)).toEqual([])
+})
+
+test('both kinds of import refuse a view that cannot be read', async () => {
+  const script = 'CREATE TABLE t (v); CREATE VIEW stale AS SELECT dropped FROM t'
+  const database = createFile(script)
+  const problem = '- view stale: no such column: dropped'
+
+  await expect(backupFromDatabase({ database, machine: { migrations: [script] } }, newPath())).rejects.toThrow(problem)
+  await expect(backupFromInteractiveDatabase(database, newPath(), quietly)).rejects.toThrow(problem)
+})
+
+test('a file with texts in double quotes matches a migration that has them in single quotes', async () => {
+  const script = `CREATE TABLE t (v CHECK (v <> 'none')); CREATE VIEW open AS SELECT * FROM t WHERE v = 'open'`
+  const database = createFile(script.replaceAll("'", '"'))
+
+  await expect(backupFromDatabase({ database, machine: { migrations: [script] } }, newPath())).resolves.toBeUndefined()
+})
+
+test('a definition that cannot even be copied without an extension is named', async () => {
+  const database = newPath()
+  using db = new DatabaseSync(database)
+  db.function('slug', { deterministic: true }, (text) => text)
+  db.exec('CREATE TABLE other (v); CREATE TABLE posts (title); CREATE INDEX by_slug ON posts (slug(title))')
+
+  await expect(backupFromInteractiveDatabase(database, newPath(), quietly)).rejects.toThrow(
+    /`extensions`.*\n- table posts, index by_slug: no such function: slug$/,
+  )
 })
 
 test('an export is a plain database with the same rows, indexes and sequences, and replaces no file', async () => {

@@ -15,6 +15,9 @@ import type { Ledger, Site } from './site.ts'
 
 const entriesMax = 150
 
+/** A file whose WAL was just truncated causes a warning. The campaign checks by itself that no row is missing. */
+const importOptions = { extensions: [], warn: (): void => undefined }
+
 /** Returns the directories, and the ledger that the file had. */
 export async function importFile(
   site: Site,
@@ -31,7 +34,7 @@ export async function importFile(
     writeFile(program, ledger, stream)
 
     while (founding.unfilled.has(member))
-      await founding.fill(member, async (backup) => backupFromInteractiveDatabase(path, backup))
+      await founding.fill(member, async (backup) => backupFromInteractiveDatabase(path, backup, importOptions))
   }
 
   return { directories: { ...(await founding.read()), hasTables: true, requiredIds: [] }, ledger }

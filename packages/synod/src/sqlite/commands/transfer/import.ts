@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
-import { messageOf } from '../../../core/index.ts'
+import { messageOf, type Logger } from '../../../core/index.ts'
 import { MachineSnapshot } from '../../../machine/index.ts'
 import { writeBackup } from '../../../replicate/backup/backup-file.ts'
 import { emptyBookmark, writeBookmark } from '../bookmark.ts'
@@ -13,6 +12,10 @@ import { identifier, tablesOf } from '../../tables.ts'
 import { checkSchema } from './schema-check.ts'
 import { checkIntegrity, copyWhole, firstValueOf, hasTable, snapshotHead } from '../../transfer/source-file.ts'
 import { refuseMembersDatabase } from '../../transfer/source-kind.ts'
+import { checkUsable, rewriteDoubleQuotedTexts } from '../../transfer/usable-schema.ts'
+
+/** A `sqlite()` machine cannot load any. */
+const noExtensions: readonly string[] = []
 
 /** Options for `backupFromDatabase`. */
 export interface DatabaseBackupOptions {
@@ -26,6 +29,8 @@ export interface DatabaseBackupOptions {
    * Otherwise the default is all migrations.
    */
   readonly applied?: number
+  /** Receives a warning if the file may have been copied without its write-ahead log. Default: `console`. */
+  readonly log?: Pick<Logger, 'warn'>
 }
 
 /**
@@ -36,17 +41,19 @@ export interface DatabaseBackupOptions {
  * the schema that its migrations create.
  */
 export async function backupFromDatabase(options: DatabaseBackupOptions, file: string): Promise<void> {
-  const { database } = options
+  const { database, log = console } = options
 
   await writeBackup(file, async (scratchDirectory) => {
-    const copy = join(scratchDirectory, 'copy.sqlite')
     try {
       if (!existsSync(database)) throw new Error('the file does not exist')
       refuseMembersDatabase(database)
 
       // The import adds and drops tables, so it works on a copy.
-      withDatabase(database, (db) => copyWhole(db, database, copy), { readOnly: true })
+      const warn = (message: string): void => log.warn(message)
+      const copy = copyWhole(database, scratchDirectory, { extensions: noExtensions, warn })
+      rewriteDoubleQuotedTexts(copy, noExtensions)
       const appliedCount = withDatabase(copy, (db) => convertCopy(db, options))
+      checkUsable(copy, noExtensions)
       return new MachineSnapshot(snapshotHead('sqlite', appliedCount), compactedFile(copy))
     } catch (cause) {
       // The errors below only state the problem. This prefix says which file has it.
