@@ -2,6 +2,7 @@
 import { Command, InvalidArgumentError } from 'commander'
 import { Campaign, repeatCommand, seedsForAllPaths } from './campaign.ts'
 import { describeFailure } from './print.ts'
+import { roundTrip } from './round-trip/round-trip.ts'
 import { shrink } from './shrink.ts'
 
 interface Options {
@@ -39,6 +40,13 @@ let failures = 0
 console.log(`first seed: ${firstSeed}`)
 do {
   const seed = firstSeed + campaign.seeds
+  const importFailure = await roundTrip(seed)
+  if (importFailure !== undefined) {
+    failures++
+    console.log(`\nFAIL seed ${seed}, in the round trip\n${importFailure}\nrepeat: ${repeatCommand(seed)}\n`)
+    if (options.keepGoing !== true) break
+  }
+
   const failure = await campaign.run(seed)
   if (failure === undefined) continue
 
