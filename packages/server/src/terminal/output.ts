@@ -23,7 +23,7 @@ export const reader = {
 
 /** Prints one JSON object on standard output. The escapes of `printable` are also JSON's, so no value changes. */
 export function printJson(value: object): void {
-  process.stdout.write(`${printable(JSON.stringify(value))}\n`)
+  writeLine(printable(JSON.stringify(value)))
 }
 
 /** Prints each part, followed by a new line. A pipe or a file gets the exact bytes, and a terminal gets escapes. */
@@ -49,7 +49,18 @@ export function printableLines(text: string): string {
 
 /** Prints text on standard output, with control characters escaped. */
 export function printLine(text: string): void {
-  process.stdout.write(`${printableLines(text)}\n`)
+  writeLine(printableLines(text))
+}
+
+/** A shorter text fits into one block of a new file, even with three bytes for each character. */
+const longTextLength = 1000
+
+function writeLine(text: string): void {
+  if (text.length < longTextLength) return void process.stdout.write(`${text}\n`)
+
+  // If the disk fills up during a write to a file, Node.js drops the rest silently. Only the next write fails.
+  process.stdout.write(text)
+  process.stdout.write('\n')
 }
 
 /** Prints text on standard error, with control characters escaped. */

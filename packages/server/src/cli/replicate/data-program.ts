@@ -22,7 +22,7 @@ const sqlSettings: readonly Setting[] = [
     flag: '--limit',
     argument: 'rows',
     parse: rowLimit,
-    description: "Maximum number of a query's rows. Default: 1000",
+    description: "Maximum number of a query's rows. Default: 1000 in a terminal, and otherwise all",
   },
   { flag: '--timeout', argument: 'time', description: 'How long a query may take. Default: 30s' },
   { flag: '--database', argument: 'file', description: 'Query this SQLite file instead of a cluster' },
@@ -79,7 +79,12 @@ Examples:
 const getSettings: readonly Setting[] = [
   { flag: '--prefix', argument: 'key', description: 'Only the keys that begin with this text or these array elements' },
   { flag: '--from', argument: 'key', description: 'Begin at this key' },
-  { flag: '--limit', argument: 'rows', parse: rowLimit, fallback: 1000, description: 'Maximum number of rows' },
+  {
+    flag: '--limit',
+    argument: 'rows',
+    parse: rowLimit,
+    description: 'Maximum number of rows. Default: 1000 in a terminal, and otherwise all',
+  },
 ]
 
 const getHelp = `

@@ -2,21 +2,11 @@
 
 import { isInstance, printable } from 'synod/internal/core'
 import { identifier } from 'synod/internal/libsql/admin'
-import type { LimitedRows, QueryResult, SqlCell } from 'synod/internal/replicate/admin'
+import type { QueryResult, SqlCell } from 'synod/internal/replicate/admin'
 import { CommandError } from '../../base/exit.ts'
 
 export function countOf(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
-}
-
-/** Says why rows were left out. Returns undefined if none were. */
-export function whyCut({ rows, cutBy }: LimitedRows<unknown>): string | undefined {
-  if (cutBy === null) return undefined
-
-  const kept = countOf(rows.length, 'row')
-  return cutBy === 'limit'
-    ? `the result has more than ${kept}: raise --limit`
-    : `the result is too large for one response, which ends after ${kept}: select less`
 }
 
 export function cellText(cell: SqlCell): string {

@@ -5,12 +5,13 @@ import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.
 import { printJson, printLine, printWarning, table } from '../../terminal/output.ts'
 import type { AdminOptions } from './admin-session.ts'
 import { readFromCluster } from './data-calls.ts'
-import { valueJson, whyCut } from './data-text.ts'
+import { valueJson } from './data-text.ts'
+import { checkCut, rowLimitOf } from './row-limit.ts'
 
 export interface GetOptions extends AdminOptions {
   readonly prefix?: string
   readonly from?: string
-  readonly limit: number
+  readonly limit?: number
 }
 
 type Key = TableRow[0]
@@ -34,10 +35,10 @@ async function printTables(options: GetOptions): Promise<void> {
 
 async function printRows(name: string, key: string | undefined, options: GetOptions): Promise<void> {
   const selection = key === undefined ? rangeOf(options) : { keys: keysMeantBy(key) }
-  const request = { table: name, limit: options.limit, ...selection }
+  const request = { table: name, limit: rowLimitOf(options.limit), ...selection }
   const result = (await readFromCluster(options, 'rows', request)) as LimitedRows<TableRow>
 
-  const cut = whyCut(result)
+  const cut = checkCut(result)
   if (key !== undefined && result.rows.length === 0 && cut === undefined)
     throw new CommandError(`table ${name} has no row with the key ${key}`, exitCodes.notFound)
 

@@ -1,8 +1,9 @@
+import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { createClient } from 'synod/libsql'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { run, runCommandInProcess } from '../../../test/fixtures/processes.ts'
+import { main, run, runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { rowsOf, sqlCluster, startSqlite } from '../../../test/fixtures/replicate/sql-cluster.ts'
 import { Cluster, failure, longTimeout } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
@@ -119,6 +120,29 @@ test('values are exact, the limit is reported, and text cannot control the termi
     code: 0,
     stderr: expect.not.stringContaining('more than'),
   })
+})
+
+test('a pipe gets all rows, or none and an error', async () => {
+  const cluster = await sqlCluster('libsql')
+  const numbers = 'WITH c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c LIMIT 1500)'
+
+  const many = await cluster.run('sql', '--json', `${numbers} SELECT n FROM c`)
+  const tooLarge = await cluster.run('sql', `${numbers} SELECT zeroblob(10000) FROM c`)
+
+  expect(rowsOf(many)).toHaveLength(1500)
+  expect(tooLarge).toMatchObject({ ...failure(1, 'nothing was printed'), stdout: '' })
+})
+
+test('the command fails if its output file has room for only some of the rows', async () => {
+  const cluster = await sqlCluster('libsql')
+  const database = cluster.path('copy.db')
+  await cluster.run('export', database)
+  const command = [process.execPath, main, 'replicate', 'sql', '--database', database, 'SELECT zeroblob(100000)']
+
+  const ended = spawnSync('sh', ['-c', 'ulimit -f 10; exec "$@" > "$0"', cluster.path('rows.txt'), ...command])
+
+  expect(String(ended.stderr)).toContain('standard output cannot be written')
+  expect(ended.status).toBe(1)
 })
 
 test('rows are put back exactly from an earlier copy', async () => {

@@ -2,6 +2,7 @@
 
 import { Rejected, Unknown } from 'synod/internal/core'
 import {
+  beginsWithForeignKeys,
   hasLineHiddenInComment,
   queryAtUrl,
   queryFile,
@@ -17,10 +18,11 @@ import { printJson, printLine, printWarning, reader, table } from '../../termina
 import { ProgressLine } from '../../terminal/progress-line.ts'
 import { runUntilCtrlC, withMembers, type AdminOptions } from './admin-session.ts'
 import { callMember, readFromCluster, requireFile, requireSqlite } from './data-calls.ts'
-import { cellJson, cellText, countOf, insertStatements, whyCut, type InsertOptions } from './data-text.ts'
+import { cellJson, cellText, countOf, insertStatements, type InsertOptions } from './data-text.ts'
 import { runLongOperation } from './long-operation.ts'
 import { printResult } from './replicate-commands.ts'
 import { checkRowIdentity, factsOf } from './row-identity.ts'
+import { checkCut, noLimit, refuseCut, rowLimitOf } from './row-limit.ts'
 import { runShell, type ShellTarget } from './sql-shell.ts'
 import { endpointOf, type UrlOptions } from './url-flags.ts'
 
@@ -37,7 +39,6 @@ export interface SqlOptions extends Omit<AdminOptions, 'endpoints'>, UrlOptions 
   readonly onConflict?: InsertOptions['onConflict']
 }
 
-const defaultLimit = 1000
 const defaultTimeout = '30s'
 /** A longer timer would fire at once. */
 const timerMsMax = 2 ** 31 - 1
@@ -62,9 +63,10 @@ async function runOnce(text: string, options: SqlOptions): Promise<void> {
 function shellTargetOf(options: SqlOptions): ShellTarget {
   return {
     mayWrite: options.write === true,
-    rowsOf: async (text) => (await query(text, Number.MAX_SAFE_INTEGER, options)).rows,
+    beginsWithForeignKeys: async () => options.url === undefined || askUrl(options.url, options, beginsWithForeignKeys),
+    rowsOf: async (text) => allRowsOf(text, options),
     printQuery: async (text) => printQuery(text, options),
-    write: async (text) => write(text, options, options.limit ?? defaultLimit),
+    write: async (text) => write(text, options, rowLimitOf(options.limit)),
   }
 }
 
@@ -120,14 +122,27 @@ function clusterOf(options: SqlOptions): AdminOptions {
 async function query(text: string, limit: number, options: SqlOptions): Promise<QueryResult> {
   if (options.database !== undefined) return queryLocalFile(options.database, text, limit)
 
-  const timeLimit = parseTime(options.timeout ?? defaultTimeout)
-  if (timeLimit === 0) throw new UsageError('--timeout must be greater than 0')
+  if (options.url !== undefined)
+    return askUrl(options.url, options, async (endpoint, signal) => queryAtUrl(endpoint, text, limit, signal))
 
-  if (options.url !== undefined) return queryUrl(endpointOf(options.url, options), text, limit, timeLimit)
-  return (await readFromCluster(clusterOf(options), 'query', { sql: text, limit, timeLimit })) as QueryResult
+  const request = { sql: text, limit, timeLimit: timeLimitOf(options) }
+  return (await readFromCluster(clusterOf(options), 'query', request)) as QueryResult
 }
 
-async function queryUrl(endpoint: UrlEndpoint, text: string, limit: number, timeLimit: number): Promise<QueryResult> {
+function timeLimitOf({ timeout }: SqlOptions): number {
+  const timeLimit = parseTime(timeout ?? defaultTimeout)
+  if (timeLimit === 0) throw new UsageError('--timeout must be greater than 0')
+  return timeLimit
+}
+
+/** Sends a request that changes nothing, and waits until `--timeout` or Ctrl-C. */
+async function askUrl<Result>(
+  url: string,
+  options: SqlOptions,
+  ask: (endpoint: UrlEndpoint, signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const timeLimit = timeLimitOf(options)
+  const endpoint = endpointOf(url, options)
   const stillRuns = 'the member may still be running the query'
 
   return runLongOperation(stillRuns, async ({ signal, step }) => {
@@ -137,7 +152,7 @@ async function queryUrl(endpoint: UrlEndpoint, text: string, limit: number, time
     signal.addEventListener('abort', () => stopping.abort())
 
     try {
-      return await queryAtUrl(endpoint, text, limit, stopping.signal)
+      return await ask(endpoint, stopping.signal)
     } catch (cause) {
       if (!(cause instanceof Rejected || cause instanceof Unknown)) throw cause
 
@@ -164,13 +179,19 @@ async function queryLocalFile(file: string, text: string, limit: number): Promis
   }
 }
 
+async function allRowsOf(text: string, options: SqlOptions): Promise<QueryResult['rows']> {
+  const result = await query(text, noLimit, options)
+  refuseCut(result)
+  return result.rows
+}
+
 async function printQuery(text: string, options: SqlOptions): Promise<void> {
-  printRows(await query(text, options.limit ?? defaultLimit, options), options)
+  printRows(await query(text, rowLimitOf(options.limit), options), options)
 }
 
 function printRows(result: QueryResult, { json }: SqlOptions): void {
   const { columns, rows } = result
-  const cut = whyCut(result)
+  const cut = checkCut(result)
 
   if (json === true) printJson({ columns, rows: rows.map((row) => row.map(cellJson)), truncated: cut !== undefined })
   else printLine(table([columns, ...rows.map((row) => row.map(cellText))]))
@@ -179,16 +200,12 @@ function printRows(result: QueryResult, { json }: SqlOptions): void {
 
 /** The output may go straight into a write, so it has all rows or none. */
 async function printInserts(text: string, tableName: string, options: SqlOptions): Promise<void> {
-  const result = await query(text, options.limit ?? Number.MAX_SAFE_INTEGER, options)
-  const cut = whyCut(result)
-  if (cut !== undefined) throw new CommandError(`nothing was printed, because ${cut}`)
+  const result = await query(text, options.limit ?? noLimit, options)
+  refuseCut(result)
   if (result.rows.length === 0) return printWarning('the query has no rows')
 
   const { onConflict } = options
-  const facts = await factsOf(
-    tableName,
-    async (factQuery) => (await query(factQuery, Number.MAX_SAFE_INTEGER, options)).rows,
-  )
+  const facts = await factsOf(tableName, async (factQuery) => allRowsOf(factQuery, options))
   if (facts.exists) checkRowIdentity(tableName, facts, result, onConflict !== undefined)
   else printWarning(`the queried database has no table ${tableName}: check that the query selects that table's key`)
 

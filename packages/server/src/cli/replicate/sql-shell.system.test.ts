@@ -1,18 +1,19 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { statSync } from 'node:fs'
+import { statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { canUse } from '../../../../../scripts/programs.ts'
 import { newFolder } from '../../../test/fixtures/connect/certificate-holder.ts'
 import { main } from '../../../test/fixtures/processes.ts'
-import { servedBlog, urlToken } from '../../../test/fixtures/replicate/sql-cluster.ts'
+import { migrationToken, servedBlog, urlToken } from '../../../test/fixtures/replicate/sql-cluster.ts'
 import { longTimeout } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
 // Goal: the shell of `synod replicate sql` works in a terminal. Method: type into util-linux's `script`.
 
 const keys = { ctrlC: '\u0003', ctrlD: '\u0004', up: '\u001B[A' }
+const endless = 'WITH c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c) SELECT n FROM c'
 
 async function startShell(url: string, home: string, ...flags: string[]) {
   const words = [process.execPath, main, 'replicate', 'sql', '--url', url, ...flags].map((word) => `'${word}'`)
@@ -68,6 +69,7 @@ test.runIf(canUse('script'))('it shows the schema, refuses writes without --writ
 
   expect(await first.type('DELETE FROM users;\r')).toContain('start the shell with --write')
   expect(await first.type('SELECT missing;\r')).toContain('error: no such column: missing')
+  expect(await first.type(`${endless};\r`)).toContain('more than 1000 rows')
   expect(await first.type('.schema USERS\r')).toContain('CREATE TABLE users (id INTEGER PRIMARY KEY);\nsynod> ')
   expect(await first.type('.tables\r')).toContain('posts\nusers\n')
   await first.leave()
@@ -75,4 +77,16 @@ test.runIf(canUse('script'))('it shows the schema, refuses writes without --writ
   const second = await startShell(url, home)
   expect(await second.type(`${keys.up}\r`)).toContain('posts\nusers\n')
   expect(statSync(join(home, '.synod_sql_history')).mode & 0o777).toBe(0o600)
+})
+
+test.runIf(canUse('script'))('with the migration token, foreign keys are off until they are switched on', async () => {
+  const { url, client } = await servedBlog()
+  const home = newFolder()
+  writeFileSync(join(home, 'token'), migrationToken)
+  const { type } = await startShell(url, home, '--write', '--http-token-file', join(home, 'token'))
+
+  expect(await type('PRAGMA foreign_keys;\r')).toContain('\n0\n')
+  await type('PRAGMA foreign_keys = ON; DELETE FROM users;\r')
+
+  expect((await client.execute('SELECT * FROM posts')).rows).toEqual([])
 })

@@ -9,6 +9,8 @@ import { LineEditor } from './line-editor.ts'
 /** How the shell reaches its database. Each function throws a `CommandError`. */
 export interface ShellTarget {
   readonly mayWrite: boolean
+  /** Whether a new connection has foreign keys on. */
+  beginsWithForeignKeys(): Promise<boolean>
   /** Returns all rows of a query. */
   rowsOf(sql: string): Promise<QueryResult['rows']>
   printQuery(sql: string): Promise<void>
@@ -31,9 +33,9 @@ const userObjects = "FROM sqlite_master WHERE sql IS NOT NULL AND name NOT LIKE 
 export async function runShell(target: ShellTarget): Promise<void> {
   // A wrong address or token ends the command at once.
   await target.rowsOf('SELECT 1')
+  const typed = new TypedSql(target.mayWrite, await target.beginsWithForeignKeys())
   printLine(`${target.mayWrite ? 'Writes are allowed' : 'Only queries are allowed, without --write'}. Try .help`)
 
-  const typed = new TypedSql(target.mayWrite)
   const editor = new LineEditor()
 
   try {

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { newFolder } from '../../../test/fixtures/connect/certificate-holder.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { runCommandInProcess, type Ended } from '../../../test/fixtures/processes.ts'
-import { rowsOf, servedBlog, urlToken } from '../../../test/fixtures/replicate/sql-cluster.ts'
+import { migrationToken, rowsOf, servedBlog, urlToken } from '../../../test/fixtures/replicate/sql-cluster.ts'
 import { failure } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
 // Goal: `synod replicate sql --url` keeps the rules that the command has with `--endpoints`.
@@ -98,6 +98,19 @@ test('a migration keeps the child rows, and its checks of foreign keys count', a
     stdout: '2 rows changed, with foreign keys off\n',
   })
   expect(rowsOf(await sql('--json', counts))).toEqual([[2, 3]])
+})
+
+test('with the migration token, foreign keys are off until the script switches them on', async () => {
+  const sql = commandAt((await servedBlog()).url, migrationToken)
+  const on = 'PRAGMA foreign_keys = ON;'
+  const deletion = 'DELETE FROM users WHERE id = 1;'
+
+  expect(await sql('--write', `${rebuild} ${on}`)).toMatchObject({ stdout: '2 rows changed, with foreign keys off\n' })
+  expect(await sql('--write', `${rebuild} ${on} ${deletion}`)).toMatchObject(failure(1, 'this one expects them'))
+  expect(rowsOf(await sql('--json', counts))).toEqual([[2, 3]])
+
+  expect(await sql('--write', `${on} ${deletion}`)).toMatchObject({ stdout: '1 row changed\n' })
+  expect(rowsOf(await sql('--json', counts))).toEqual([[1, 1]])
 })
 
 const lostCommit = { step_results: [], step_errors: [{ code: 'SYNOD_OUTCOME_UNKNOWN', message: 'no quorum' }] }

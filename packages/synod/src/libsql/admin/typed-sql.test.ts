@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { TypedSql } from './typed-sql.ts'
 
 /** Returns what the shell does for these lines, each as its type and its text. */
-function actionsFor(lines: string, mayWrite = true): string[] {
-  const typed = new TypedSql(mayWrite)
+function actionsFor(lines: string, mayWrite = true, beginsWithForeignKeys = true): string[] {
+  const typed = new TypedSql(mayWrite, beginsWithForeignKeys)
   const actions = lines.split('\n').flatMap((line) => typed.addLine(line).flatMap((sql) => typed.take(sql) ?? []))
   return actions.map((action) => `${action.type}: ${'sql' in action ? action.sql : action.text}`)
 }
@@ -30,6 +30,14 @@ test.for([
   expect(actionsFor(lines)).toEqual(actions)
 })
 
+test('on a connection that begins without foreign keys, the shell reports that, and can switch them on', () => {
+  const lines = 'PRAGMA foreign_keys;\nDELETE FROM a;\nPRAGMA foreign_keys == ON;\nDELETE FROM b;'
+
+  const actions = actionsFor(lines, true, false)
+
+  expect(actions).toEqual(['note: 0', 'write: DELETE FROM a;', 'write: PRAGMA foreign_keys = ON;\nDELETE FROM b;'])
+})
+
 const begun = expect.stringMatching(/^note: .* end it with COMMIT/)
 
 test.for([
@@ -37,6 +45,7 @@ test.for([
   'CREATE TABLE temp.a (v);',
   'PRAGMA case_sensitive_like = ON;',
   'PRAGMA query_only = 1;',
+  'PRAGMA secure_delete = FAST;',
 ])('%j is sent together with the statements that need it', (sql) => {
   expect(actionsFor(`${sql}\nDELETE FROM a;`)).toEqual([begun])
   expect(actionsFor(`${sql}\nDELETE FROM a;\nCOMMIT;`)).toEqual([begun, `write: ${sql}\nDELETE FROM a;`])

@@ -1,10 +1,11 @@
-import { isOn } from '../../sqlite/interactive/pragmas.ts'
-import { connectionSettings, isReadOnly, mayCreateTemporaryObject } from '../../sqlite/interactive/statement-kind.ts'
+import { departsFromDefault } from '../../sqlite/interactive/pragmas.ts'
+import { isReadOnly, mayCreateTemporaryObject } from '../../sqlite/interactive/statement-kind.ts'
 import { counterFunctions } from '../../sqlite/pages/sql/counters.ts'
 import { tryStatementOf } from '../../sqlite/pages/sql/statement.ts'
 import { splitStatements } from '../../sqlite/statements/split-statements.ts'
 import { beginsWith, foldCase, scanTokens } from '../../sqlite/statements/sql-tokens.ts'
 import { beginsTransaction, controlOf, TransactionExtent, type Control } from '../client/control.ts'
+import { foreignKeysPragma } from './url-sql.ts'
 
 /** What the shell must do for a statement. With `note`, it has nothing to send. */
 export type TypedAction =
@@ -30,14 +31,18 @@ const counterAdvice = 'last_insert_rowid() and changes() see only their own tran
  */
 export class TypedSql {
   private readonly mayWrite: boolean
+  /** The value of `PRAGMA foreign_keys` in a new connection. */
+  private readonly beginsWithForeignKeys: boolean
   /** The lines since the last complete statement. */
   private unfinished = ''
   private transaction: CollectedTransaction | undefined
   /** Each write has a connection of its own, so this pragma must be repeated for it. */
-  private hasForeignKeys = true
+  private hasForeignKeys: boolean
 
-  constructor(mayWrite: boolean) {
+  constructor(mayWrite: boolean, beginsWithForeignKeys: boolean) {
     this.mayWrite = mayWrite
+    this.beginsWithForeignKeys = beginsWithForeignKeys
+    this.hasForeignKeys = beginsWithForeignKeys
   }
 
   get isInStatement(): boolean {
@@ -72,7 +77,7 @@ export class TypedSql {
       this.begin(undefined, [sql])
       return { type: 'note', text: implicitBegin }
     }
-    if (control === undefined) return writeOf([sql], this.hasForeignKeys)
+    if (control === undefined) return this.writeOf([sql], this.hasForeignKeys)
 
     if (control.type === 'set-foreign-keys') this.hasForeignKeys = control.isOn
     else if (beginsTransaction(control)) this.begin(control, control.type === 'begin' ? [] : [sql])
@@ -99,7 +104,12 @@ export class TypedSql {
 
     this.transaction = undefined
     const hasWork = ending === 'commit' && statements.length > 0
-    return hasWork ? writeOf(statements, hasForeignKeys) : { type: 'note', text: 'nothing was written' }
+    return hasWork ? this.writeOf(statements, hasForeignKeys) : { type: 'note', text: 'nothing was written' }
+  }
+
+  private writeOf(statements: readonly string[], hasForeignKeys: boolean): TypedAction {
+    const setting = hasForeignKeys === this.beginsWithForeignKeys ? [] : [foreignKeysPragma(hasForeignKeys)]
+    return { type: 'write', sql: [...setting, ...statements].join('\n') }
   }
 
   /** Forgets the unfinished statement, or if there is none, the transaction. */
@@ -109,18 +119,12 @@ export class TypedSql {
   }
 }
 
-function writeOf(statements: readonly string[], hasForeignKeys: boolean): TypedAction {
-  const setting = hasForeignKeys ? [] : ['PRAGMA foreign_keys = OFF;']
-  return { type: 'write', sql: [...setting, ...statements].join('\n') }
-}
-
 /** Whether the statement creates a temporary object, or changes a setting from its default. */
 function changesConnection(sql: string): boolean {
   if (mayCreateTemporaryObject(sql)) return true
 
-  const { name = '', value } = tryStatementOf(sql)?.pragma ?? {}
-  const usual = connectionSettings.get(name)
-  return value !== undefined && usual !== undefined && Number(isOn(value)) !== usual
+  const pragma = tryStatementOf(sql)?.pragma
+  return pragma !== undefined && departsFromDefault(pragma)
 }
 
 /** Whether the statement calls a function such as `last_insert_rowid()`, which a new connection answers with 0. */

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { messageOf } from '../../core/index.ts'
+import { messageOf, Unknown } from '../../core/index.ts'
 import type { QueryResult, WriteResult } from '../../replicate/admin/sql-access.ts'
 import { kindOf, verbOf } from '../../sqlite/interactive/statement-kind.ts'
 import { onlyQueryIn } from '../../sqlite/operator/query.ts'
@@ -35,6 +35,14 @@ export async function queryAtUrl(
     throw error instanceof StepFailed ? rejected(error.message) : error
   })
   return limited(results[1], limit)
+}
+
+/** Whether the token's connections begin with foreign keys on. Those of the migration token do not. Throws `Rejected`. */
+export async function beginsWithForeignKeys(endpoint: UrlEndpoint, signal: AbortSignal): Promise<boolean> {
+  const [result] = await runSteps(endpoint, ['PRAGMA foreign_keys'], signal).catch((error: unknown) => {
+    throw error instanceof StepFailed || error instanceof Unknown ? rejected(error.message) : error
+  })
+  return result?.rows[0]?.[0] !== 0
 }
 
 function rejecting<Result>(check: () => Result): Result {
@@ -80,8 +88,12 @@ interface Step {
 
 /** Runs a script as one transaction. Throws `Rejected` or `Unknown`. */
 export async function writeAtUrl(endpoint: UrlEndpoint, write: UrlWrite, signal: AbortSignal): Promise<UrlWriteResult> {
-  const plan = rejecting(() => planOf(write.sql))
-  const steps = rejecting(() => stepsOf(plan, write))
+  const usualPlan = rejecting(() => planOf(write.sql))
+
+  // A script without the pragma leaves the connection as it is, and so need not know its setting.
+  const beginsWithKeys = !usualPlan.setsKeys || (await beginsWithForeignKeys(endpoint, signal))
+  const plan = beginsWithKeys ? usualPlan : planOf(write.sql, false)
+  const steps = rejecting(() => stepsOf(plan, beginsWithKeys, write))
 
   const statements = steps.map(({ sql }) => sql)
   const results = await runSteps(endpoint, statements, signal).catch((error: unknown) => {
@@ -90,9 +102,12 @@ export async function writeAtUrl(endpoint: UrlEndpoint, write: UrlWrite, signal:
   return { statements: plan.statements.length, ...totalsOf(steps, results, write.rowLimit ?? 0) }
 }
 
-function stepsOf({ statements, keysOff, expectsKeys }: ScriptPlan, { isDryRun, rowLimit }: UrlWrite): Step[] {
+function stepsOf(plan: ScriptPlan, beginsWithKeys: boolean, { isDryRun, rowLimit }: UrlWrite): Step[] {
+  const { statements, keysOff, expectsKeys } = plan
+  const needsKeys = keysOff === undefined
+
   const steps: Step[] = []
-  if (keysOff !== undefined) steps.push({ sql: 'PRAGMA foreign_keys = OFF', role: 'control' })
+  if (needsKeys !== beginsWithKeys) steps.push({ sql: foreignKeysPragma(needsKeys), role: 'control' })
   steps.push({ sql: 'PRAGMA foreign_keys', role: 'setting' }, { sql: 'BEGIN IMMEDIATE', role: 'control' })
 
   for (const statement of statements) {
@@ -103,6 +118,10 @@ function stepsOf({ statements, keysOff, expectsKeys }: ScriptPlan, { isDryRun, r
   if (expectsKeys !== undefined) steps.push(violationCheck(expectsKeys, undefined, expectedKeysAdvice))
   steps.push({ sql: isDryRun ? 'ROLLBACK' : 'COMMIT', role: 'control' })
   return steps
+}
+
+export function foreignKeysPragma(isOn: boolean): string {
+  return `PRAGMA foreign_keys = ${isOn ? 'ON' : 'OFF'};`
 }
 
 function stepOf(source: ScriptStatement, rowLimit: number | undefined): Step {

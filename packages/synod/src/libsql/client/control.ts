@@ -4,9 +4,10 @@
  *
  * @module
  */
-import { parsePragma } from '../../sqlite/interactive/statement-kind.ts'
+import { isOn } from '../../sqlite/interactive/pragmas.ts'
+import { validPragmaOf, type Pragma } from '../../sqlite/interactive/statement-kind.ts'
+import { statementSpansIn } from '../../sqlite/statements/split-statements.ts'
 import { firstTokensOf, type Token } from '../../sqlite/statements/sql-tokens.ts'
-import { TokenScanner } from '../../sqlite/statements/token-scanner.ts'
 
 export type Control =
   | { readonly type: 'begin'; readonly isReadOnly: boolean }
@@ -19,7 +20,7 @@ export type Control =
 /** Almost all statements begin like this, and need not be split into tokens. */
 const ordinaryStart = /^\s*(?:select|insert|update|delete|with|create)/i
 
-/** None of the statements below has this many tokens. */
+/** None of the statements that control a transaction has this many tokens. */
 const tokensMax = 10
 
 // The patterns match a statement's tokens, joined by spaces. Each quoted token is replaced with `""`.
@@ -33,13 +34,17 @@ const savepointPatterns = [
   ['release', new RegExp(`^RELEASE(?: SAVEPOINT)? (?:${name})$`)],
   ['rollback-to', new RegExp(`^ROLLBACK${transaction} TO(?: SAVEPOINT)? (?:${name})$`)],
 ] as const
-const setting = `(?:[+-] )?(?:\\d\\w*|${name})`
-const pragma = new RegExp(`^PRAGMA (?:(?:${name}) \\. )?(?:${name})(?: = ${setting}| \\( ${setting} \\))?$`)
 
 /** Returns undefined for any other statement. That includes a malformed one, so that SQLite reports the mistake. */
 export function controlOf(sql: string): Control | undefined {
   if (ordinaryStart.test(sql)) return undefined
 
+  const pragma = validPragmaOf(sql)
+  const control = pragma === undefined ? transactionControlOf(sql) : foreignKeysControlOf(pragma)
+  return control === undefined || hasSecondStatement(sql) ? undefined : control
+}
+
+function transactionControlOf(sql: string): Control | undefined {
   const tokens = tokensOfShortStatement(sql)
   const words = tokens.map(({ word }) => (/^['"`[]./s.test(word) ? '""' : word))
   const text = words.join(' ')
@@ -52,27 +57,26 @@ export function controlOf(sql: string): Control | undefined {
   for (const [type, pattern] of savepointPatterns)
     if (pattern.test(text)) return { type, name: tokens.at(-1)?.name.toUpperCase() ?? '' }
 
-  if (!pragma.test(text)) return undefined
-  const { name: pragmaName, value } = parsePragma(tokens)
-  if (pragmaName !== 'foreign_keys') return undefined
+  return undefined
+}
 
+function foreignKeysControlOf({ name: pragmaName, value }: Pragma): Control | undefined {
+  if (pragmaName !== 'foreign_keys') return undefined
   return value === undefined ? { type: 'get-foreign-keys' } : { type: 'set-foreign-keys', isOn: isOn(value) }
 }
 
-/** Returns the tokens without the semicolon. Returns none if there are too many, or if another statement follows. */
+/** Returns the tokens of the first statement, without its semicolon. Returns none if there are too many. */
 function tokensOfShortStatement(sql: string): Token[] {
   const tokens = firstTokensOf(sql, tokensMax)
 
-  const semicolon = tokens.find(({ word }) => word === ';')
-  if (semicolon === undefined) return tokens.length < tokensMax ? tokens : []
-
-  const hasSecondStatement = new TokenScanner(sql.slice(semicolon.end)).nextStatement()
-  return hasSecondStatement ? [] : tokens.slice(0, tokens.indexOf(semicolon))
+  const semicolonAt = tokens.findIndex(({ word }) => word === ';')
+  if (semicolonAt !== -1) return tokens.slice(0, semicolonAt)
+  return tokens.length < tokensMax ? tokens : []
 }
 
-/** SQLite takes every value that it does not know as "off". */
-function isOn(value: string): boolean {
-  return ['ON', 'YES', 'TRUE'].includes(value.toUpperCase()) || Number(value) >= 1
+function hasSecondStatement(sql: string): boolean {
+  const [, second] = statementSpansIn(sql)
+  return second !== undefined
 }
 
 /** Follows the statements of a transaction that SQL has begun, to tell which of them ends it. */

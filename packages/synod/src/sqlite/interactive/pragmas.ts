@@ -6,7 +6,7 @@
  */
 import type { SqlValue } from '../database.ts'
 import type { SqlResult } from './contract.ts'
-import type { Pragma } from './statement-kind.ts'
+import { connectionSettings, type Pragma } from './statement-kind.ts'
 
 /** The pragmas that only report something, whatever their argument. */
 const reporting =
@@ -104,9 +104,22 @@ function isSameSetting(value: string, setting: SqlValue | undefined): boolean {
   return setting === (/^(on|yes|true|fast)$/i.test(value) ? 1n : integerOf(value))
 }
 
-/** Reads a switch as SQLite does, which takes every word that it does not know as "off". */
+/** Reads a switch as SQLite does, which takes every word that it does not know as "off", and so every negative number. */
 export function isOn(value: string): boolean {
-  return /^(on|yes|true)$/i.test(value) || integerOf(value) > 0n
+  if (!/^\d/.test(value)) return /^(on|yes|true)$/i.test(value)
+
+  // SQLite keeps only the lowest byte of a number, and takes one beyond 32 bits for 0.
+  const number = integerOf(value)
+  return number < 2n ** 31n && number % 256n !== 0n
+}
+
+/** Whether the pragma gives one of the `connectionSettings` another value than a new connection has. */
+export function departsFromDefault({ name, value }: Pragma): boolean {
+  const usual = connectionSettings.get(name)
+  if (value === undefined || usual === undefined) return false
+
+  const isThirdState = name === 'secure_delete' && /^fast$/i.test(value)
+  return isThirdState || Number(isOn(value)) !== usual
 }
 
 /** Reads the integer at the beginning of a value, or 0 if there is none. */

@@ -104,23 +104,59 @@ export interface Pragma {
 /** A valid pragma has fewer tokens, even one like `PRAGMA main.cache_size(-1.5e+3)`. */
 const pragmaTokensMax = 20
 
-/** This does not check the syntax. */
+/** Reads the tokens up to the first semicolon. This does not check the syntax. */
 export function parsePragma(tokens: Iterable<Token>): Pragma {
-  const parts: Token[] = []
-  for (const token of tokens) {
-    if (token.word === ';' || parts.length === pragmaTokensMax) break
-    parts.push(token)
-  }
-
-  const [, first, ...afterFirst] = parts
+  const [, first, ...afterFirst] = pragmaTokensOf(tokens)
   const hasSchema = afterFirst[0]?.word === '.'
   const [name, ...argument] = hasSchema ? afterFirst.slice(1) : [first, ...afterFirst]
 
-  // A number can have several tokens, as `-2000` has.
+  // A number can have several tokens, as `-2000` has. SQLite drops a plus sign before it, but not one inside quotes.
   const valueTokens = argument.filter((token) => token !== undefined && !['=', '(', ')'].includes(token.word))
+  if (valueTokens[0]?.word === '+') valueTokens.shift()
+
   return {
     schema: hasSchema ? foldCase(first?.name ?? '') : undefined,
     name: foldCase(name?.name ?? ''),
     value: argument.length === 0 ? undefined : valueTokens.map((token) => token?.name).join(''),
   }
+}
+
+function pragmaTokensOf(tokens: Iterable<Token>): Token[] {
+  const parts: Token[] = []
+  for (const token of tokens) {
+    if (token.word === ';' || parts.length === pragmaTokensMax) break
+    parts.push(token)
+  }
+  return parts
+}
+
+// SQLite's grammar for a pragma, as patterns for the result of `outlineOf`.
+const nameForm = /(?:[A-Z_\u0080-\uffff][\w$\u0080-\uffff]*|"")/.source
+const numberForm = /(?:0X[\dA-F]+|(?:\d+(?:\.\d*)?|\.\d+)(?:E[+-]?\d+)?)/.source
+const valueForm = `(?:(?:[+-] ?)?${numberForm}|${nameForm})`
+const argumentForm = `(?:==? ?${valueForm}|\\( ?${valueForm} ?\\))`
+const pragmaForm = new RegExp(`^PRAGMA ?(?:${nameForm} ?\\. ?)?${nameForm}(?: ?${argumentForm})?$`)
+
+/**
+ * Like `parsePragma`, for a caller that interprets the pragma in SQLite's place. Returns undefined if the first statement
+ * is not a pragma, is malformed, or names a database that does not exist.
+ */
+export function validPragmaOf(sql: string): Pragma | undefined {
+  if (!beginsWith(sql, 'pragma')) return undefined
+
+  const tokens = pragmaTokensOf(scanTokens(sql))
+  if (!pragmaForm.test(outlineOf(tokens))) return undefined
+
+  const pragma = parsePragma(tokens)
+  return ['main', 'temp'].includes(pragma.schema ?? 'main') ? pragma : undefined
+}
+
+/** Joins the words, with `""` for each quoted one. Only those that are apart get a space, because `1.5` and `==` have none. */
+function outlineOf(tokens: readonly Token[]): string {
+  const parts = tokens.map(({ word, start }, at) => {
+    const isApart = at > 0 && tokens[at - 1]?.end !== start
+    const isQuoted = /^['"`[]./s.test(word)
+    return (isApart ? ' ' : '') + (isQuoted ? '""' : word)
+  })
+  return parts.join('')
 }

@@ -7,9 +7,9 @@
 import { isError, messageOf } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import { isOn } from '../interactive/pragmas.ts'
-import { parsePragma, verbOf, type Pragma } from '../interactive/statement-kind.ts'
+import { validPragmaOf, verbOf, type Pragma } from '../interactive/statement-kind.ts'
 import { splitStatements } from '../statements/split-statements.ts'
-import { scanTokens, tokensOf } from '../statements/sql-tokens.ts'
+import { beginsWith, scanTokens, tokensOf } from '../statements/sql-tokens.ts'
 
 export interface ScriptStatement {
   readonly sql: string
@@ -20,7 +20,12 @@ export interface ScriptStatement {
 export interface ScriptPlan {
   /** The statements that must run. */
   readonly statements: readonly ScriptStatement[]
-  /** The first pragma that switches foreign keys off. They are then off for all statements. */
+  /** Whether the script has a pragma that switches foreign keys on or off. */
+  readonly setsKeys: boolean
+  /**
+   * The first statement that needs foreign keys off. They are then off for all statements. It is a pragma, or on a
+   * connection that begins without them, a statement that may change rows.
+   */
   readonly keysOff: ScriptStatement | undefined
   /** With `keysOff`: the first statement that may change rows at a place where the script has foreign keys on. */
   readonly expectsKeys: ScriptStatement | undefined
@@ -29,12 +34,12 @@ export interface ScriptPlan {
 /** An error shows this many characters of its statement. */
 const shownLength = 80
 
-/** Throws if the script cannot be one transaction. */
-export function planOf(script: string): ScriptPlan {
+/** Throws if the script cannot be one transaction. `beginsWithKeys` is its connection's `PRAGMA foreign_keys`. */
+export function planOf(script: string, beginsWithKeys = true): ScriptPlan {
   refuseDownMigration(script)
   const all = splitStatements(script).map((sql, at) => ({ sql, number: at + 1 }))
 
-  const plan = withKeysInterpreted(withoutOwnTransactions(all))
+  const plan = withKeysInterpreted(withoutOwnTransactions(all), beginsWithKeys)
   if (plan.statements.length === 0) throw new Error('the SQL contains no statement')
   return plan
 }
@@ -76,9 +81,9 @@ function withoutOwnTransactions(statements: readonly ScriptStatement[]): ScriptS
   throw withPlace(new Error(problem), openBegin)
 }
 
-function withKeysInterpreted(all: readonly ScriptStatement[]): ScriptPlan {
+function withKeysInterpreted(all: readonly ScriptStatement[], beginsWithKeys: boolean): ScriptPlan {
   const statements: ScriptStatement[] = []
-  let hasKeys = true
+  let hasKeys = beginsWithKeys
   let keysOff: ScriptStatement | undefined
   let expectsKeys: ScriptStatement | undefined
   /** A pragma that has switched them off after the latest statement. */
@@ -96,14 +101,17 @@ function withKeysInterpreted(all: readonly ScriptStatement[]): ScriptPlan {
     statements.push(statement)
     keysOff ??= unusedOff
     unusedOff = undefined
-    if (hasKeys && mayChangeRows(statement)) expectsKeys ??= statement
+    if (!mayChangeRows(statement)) continue
+
+    if (hasKeys) expectsKeys ??= statement
+    else keysOff ??= statement
   }
 
   if (unusedOff !== undefined) {
     const problem = 'this pragma lasts only for one call: put the statements that need it after it, in the same SQL'
     throw withPlace(new Error(problem), unusedOff)
   }
-  return { statements, keysOff, expectsKeys: keysOff && expectsKeys }
+  return { statements, setsKeys: statements.length < all.length, keysOff, expectsKeys: keysOff && expectsKeys }
 }
 
 function mayChangeRows({ sql }: ScriptStatement): boolean {
@@ -111,19 +119,15 @@ function mayChangeRows({ sql }: ScriptStatement): boolean {
   return verb !== 'CREATE' && verb !== 'PRAGMA'
 }
 
-/** The tokens of a pragma, with `x` for each name or value. A number may have a sign. */
-const pragmaShape = /^x (?:x \. )?x(?: = (?:[+-] )?x| \( (?:[+-] )?x \))?(?: ;)?$/
-
 /** Returns undefined for any other statement. Throws for a malformed pragma, because SQLite may never see it. */
 export function pragmaOf(statement: ScriptStatement): Pragma | undefined {
-  if (!/^pragma\b/i.test(statement.sql)) return undefined
+  if (!beginsWith(statement.sql, 'pragma')) return undefined
 
-  const tokens = [...scanTokens(statement.sql)]
-  const shape = tokens.map(({ word }) => (/^[.=()+;-]$/.test(word) ? word : 'x')).join(' ')
-  if (!pragmaShape.test(shape))
-    throw withPlace(new Error('this pragma has a syntax error: check that it ends with a semicolon'), statement)
+  const pragma = validPragmaOf(statement.sql)
+  if (pragma !== undefined) return pragma
 
-  return parsePragma(tokens)
+  const problem = 'this pragma has a syntax error, or names an unknown database: check that it ends with a semicolon'
+  throw withPlace(new Error(problem), statement)
 }
 
 /** Adds the statement to an error's message. */

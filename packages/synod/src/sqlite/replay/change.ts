@@ -18,7 +18,7 @@ import {
 import { checkDrop } from '../interactive/drop-guard.ts'
 import type { ReplayConnection, Statement } from './replay-connection.ts'
 import { slotValuesOf } from '../interactive/parameters.ts'
-import { integerOf, isOn, settingOf } from '../interactive/pragmas.ts'
+import { integerOf, settingOf } from '../interactive/pragmas.ts'
 import { failureOf, refuseCounters, runQuery } from './queries.ts'
 import { readRecorded, type RecordedStatement, type StatementRecorder } from './recorded-statements.ts'
 import { refusalOfVerb } from './rules.ts'
@@ -257,7 +257,9 @@ export class Change implements SqlChange {
     if (!this.hasForeignKeys) return
 
     this.mayHaveDeferred = true
-    this.connection.deferForeignKeys(isOn(value))
+
+    // All releases must replay a logged value alike, so this differs from `isOn` for a number such as 256.
+    this.connection.deferForeignKeys(/^(on|yes|true)$/i.test(value) || integerOf(value) > 0n)
   }
 
   private crossSavepoint(verb: string, name: string): void {

@@ -55,6 +55,7 @@ test.each(['CASCADE', 'SET NULL', 'SET DEFAULT', 'RESTRICT', 'NO ACTION'])(
 test.each([
   ['no pragma', rebuild()],
   ['other pragmas', `pragma defer_foreign_keys = true; PRAGMA foreign_keys(0); ${rebuild()} PRAGMA foreign_key_check`],
+  ['other spellings', `PRAGMA main."foreign_keys" == 'off'; ${rebuild()} PRAGMA foreign_key_check(child)`],
   ['a byte-order mark and CRLF', `\uFEFF-- rebuild\n${off}\n${rebuild()}\n`.replaceAll('\n', '\r\n')],
   ['a temporary violation', `${off} INSERT INTO child VALUES (9);; DELETE FROM child WHERE parent = 9`],
   ['a trigger', `${off} CREATE TRIGGER t AFTER UPDATE ON parent BEGIN SELECT 1; END; UPDATE parent SET name = name`],

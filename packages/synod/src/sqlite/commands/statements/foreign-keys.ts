@@ -1,14 +1,9 @@
 import type { DatabaseSync } from 'node:sqlite'
+import { isOn } from '../../interactive/pragmas.ts'
+import { validPragmaOf } from '../../interactive/statement-kind.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import type { Access } from './sql-rules.ts'
 import { firstWordOf, leadingTokensOf } from '../../statements/sql-tokens.ts'
-
-/**
- * Matches `PRAGMA foreign_key_check`, `PRAGMA foreign_keys = …` and `PRAGMA defer_foreign_keys = …`, as upper-case
- * tokens with spaces between them. The group `off` is set if the value means "off".
- */
-const foreignKeyPragma =
-  /^PRAGMA (?:FOREIGN_KEY_CHECK|(?:DEFER_)?FOREIGN_KEYS [=(] (?:(?<off>OFF|FALSE|NO|0)|ON|TRUE|YES|1)(?: \))?)$/
 
 /**
  * Emulates `PRAGMA foreign_keys = OFF` during one migration.
@@ -50,18 +45,16 @@ export class MigrationForeignKeys {
 
   /** If `sql` begins with a pragma for foreign keys, emulates it, and returns its length. Otherwise returns 0. */
   runPragma(sql: string): number {
-    if (firstWordOf(sql) !== 'PRAGMA') return 0
+    const { name, value } = validPragmaOf(sql) ?? {}
+    const isSwitch = value !== undefined && (name === 'foreign_keys' || name === 'defer_foreign_keys')
+    if (!isSwitch && name !== 'foreign_key_check') return 0
 
-    const { tokens, length } = leadingTokensOf(sql)
-    const found = foreignKeyPragma.exec(tokens.join(' '))?.groups
-    if (found === undefined) return 0
-
-    if (tokens[1] === 'FOREIGN_KEYS') this.isPragmaOff = found['off'] !== undefined
+    if (isSwitch && name === 'foreign_keys') this.isPragmaOff = !isOn(value)
 
     // Each of the three pragmas begins the suspension, whatever its value.
     this.isSuspended = true
     this.db.exec('PRAGMA defer_foreign_keys = ON')
-    return length
+    return leadingTokensOf(sql).length
   }
 
   /**
