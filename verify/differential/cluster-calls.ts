@@ -1,17 +1,28 @@
 /**
- * Sends a scenario's calls through a client of `synod/libsql`.
+ * Sends a scenario's calls through an embedded client of `synod/libsql`.
  *
  * @module
  */
 import { present } from '../../packages/synod/src/core/index.ts'
 import { LibsqlBatchError, LibsqlError } from '../../packages/synod/src/api/libsql.ts'
 import type { Client, InStatement, ResultSet, Transaction } from '../../packages/synod/src/api/libsql.ts'
+import type { Caller } from './caller.ts'
 import { describeBatchFailure, describeFailure, describeResult, success } from './outcome.ts'
 import type { Failure, Outcomes } from './outcome.ts'
 import { scriptOf, type Burst, type Call, type Statement, type TransactionCall } from './scenario.ts'
 
+export function embeddedCaller(client: Client): Caller {
+  return {
+    sendBurst: (burst) => sendBurst(burst, client),
+    beginReport: async (call) => {
+      const transaction = await client.transaction('read')
+      return () => sendTransaction(call, transaction)
+    },
+  }
+}
+
 /** Returns the outcomes of each call. The only thing that it awaits before the end is a transaction's object. */
-export async function sendBurst({ reconnects, calls }: Burst, client: Client): Promise<Outcomes[]> {
+async function sendBurst({ reconnects, calls }: Burst, client: Client): Promise<Outcomes[]> {
   if (reconnects) client.reconnect()
 
   const pending: Promise<Outcomes>[] = []
@@ -23,7 +34,7 @@ export async function sendBurst({ reconnects, calls }: Burst, client: Client): P
   return Promise.all(pending)
 }
 
-export function sendTransaction({ statements, ending }: TransactionCall, transaction: Transaction): Promise<Outcomes> {
+function sendTransaction({ statements, ending }: TransactionCall, transaction: Transaction): Promise<Outcomes> {
   const pending = statements.map((statement) => execute(statement, transaction))
   return Promise.all([...pending, outcomeOf(transaction[ending]())])
 }

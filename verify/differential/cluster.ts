@@ -4,9 +4,12 @@ import { createClient, type Client, type ClientMember, type Config } from '../..
 import { present, type Logger } from '../../packages/synod/src/core/index.ts'
 import { silent } from '../../packages/synod/src/replicate/options.ts'
 import { freePorts } from '../free-ports.ts'
-import { clientCount, memberNames, memberOf } from './scenario.ts'
+import type { Caller } from './caller.ts'
+import { embeddedCaller } from './cluster-calls.ts'
+import { clientCount, embeddedClientCount, memberNames, memberOf } from './scenario.ts'
+import { UrlCaller } from './url-calls.ts'
 
-/** The number of statements that have taken each path, by the path's label in the metric. */
+/** The number of statements that have taken each path, by the path's label in the metric, and the counts of `urlPaths`. */
 export type PathCounts = ReadonlyMap<string, number>
 
 /**
@@ -16,15 +19,30 @@ export type PathCounts = ReadonlyMap<string, number>
 const patience = 600_000
 const limits: Partial<Config> = { timeout: patience, transactionTimeLimit: patience, electionTimeout: 10_000 }
 
+/** The members' metrics that count the messages at the URL, and those that have gone to their stream's owner. */
+const urlPaths = {
+  url_messages: /^synod_http_responses_total\{status="200"\} (\d+)$/m,
+  url_messages_forwarded: /^synod_http_forwarded_total (\d+)$/m,
+}
+
 /** Three members in this process, and their clients. */
 export class Cluster {
-  /** Those of the scenario, and then one for each member that only this class uses. */
-  readonly clients: readonly Client[]
+  /** The scenario's clients. */
+  readonly callers: readonly Caller[]
   /** Resolves with the first error that a member logs, as it does when it halts. */
   readonly firstError: Promise<string>
+  /** The scenario's embedded clients, and then one for each member that only this class uses. */
+  private readonly clients: readonly Client[]
   private readonly members: readonly ClientMember[]
 
-  private constructor(clients: readonly Client[], members: readonly ClientMember[], firstError: Promise<string>) {
+  private constructor(
+    clients: readonly Client[],
+    members: readonly ClientMember[],
+    urls: readonly string[],
+    firstError: Promise<string>,
+  ) {
+    const urlCallers = Array.from({ length: clientCount - embeddedClientCount }, () => new UrlCaller(urls))
+    this.callers = [...clients.slice(0, embeddedClientCount).map(embeddedCaller), ...urlCallers]
     this.clients = clients
     this.members = members
     this.firstError = firstError
@@ -32,19 +50,30 @@ export class Cluster {
 
   /** Starts a new cluster, which the first member leads. */
   static async start(folder: string): Promise<Cluster> {
-    const firstPort = await freePorts(memberNames.length)
+    const firstPort = await freePorts(2 * memberNames.length)
     const addresses = Object.fromEntries(memberNames.map((name, index) => [name, `127.0.0.1:${firstPort + index}`]))
+    const urlAddresses = memberNames.map((_, index) => `127.0.0.1:${firstPort + memberNames.length + index}`)
     const firstError = Promise.withResolvers<string>()
 
-    const clients = Array.from({ length: clientCount + memberNames.length }, (_, client) => {
+    const clients = Array.from({ length: embeddedClientCount + memberNames.length }, (_, client) => {
       const node = present(memberNames[memberOf(client)], 'a client has a member')
       const log: Logger = { ...silent, error: (message) => firstError.resolve(`${node} logs an error: ${message}`) }
-      return createClient({ node, members: addresses, data: join(folder, node), intMode: 'bigint', log, ...limits })
+      const http = { listen: present(urlAddresses[memberOf(client)], 'a member has a URL') }
+      return createClient({
+        node,
+        members: addresses,
+        data: join(folder, node),
+        http,
+        intMode: 'bigint',
+        log,
+        ...limits,
+      })
     })
     await Promise.all(clients.map((client) => client.execute('SELECT 1')))
 
     const members = await Promise.all(clients.slice(0, memberNames.length).map(({ member }) => member))
-    const cluster = new Cluster(clients, members, firstError.promise)
+    const urls = urlAddresses.map((address) => `http://${address}`)
+    const cluster = new Cluster(clients, members, urls, firstError.promise)
     await cluster.handOver(0)
     return cluster
   }
@@ -63,15 +92,20 @@ export class Cluster {
    * ends that, because each member makes a write that it cannot forward. Those writes change nothing.
    */
   async passWriteLockOn(): Promise<void> {
-    await Promise.all(this.clients.slice(clientCount).map((client) => client.execute('DROP TABLE IF EXISTS missing')))
+    await Promise.all(
+      this.clients.slice(embeddedClientCount).map((client) => client.execute('DROP TABLE IF EXISTS missing')),
+    )
   }
 
   pathCounts(): PathCounts {
     const counts = new Map<string, number>()
+    const add = (path: string, count = '0'): void => void counts.set(path, (counts.get(path) ?? 0) + Number(count))
 
     for (const member of this.members) {
-      const samples = member.prometheusMetrics().matchAll(/^synod_sql_statements_total\{path="(\w+)"\} (\d+)$/gm)
-      for (const [, path = '', count] of samples) counts.set(path, (counts.get(path) ?? 0) + Number(count))
+      const metrics = member.prometheusMetrics()
+      const samples = metrics.matchAll(/^synod_sql_statements_total\{path="(\w+)"\} (\d+)$/gm)
+      for (const [, path = '', count] of samples) add(path, count)
+      for (const [path, pattern] of Object.entries(urlPaths)) add(path, pattern.exec(metrics)?.[1])
     }
     return counts
   }

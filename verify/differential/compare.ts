@@ -8,12 +8,19 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { present } from '../../packages/synod/src/core/index.ts'
-import { sendBurst, sendTransaction } from './cluster-calls.ts'
 import { Cluster, type PathCounts } from './cluster.ts'
 import { expectationsOf, type Expectation } from './expectations.ts'
 import { FileClient } from './file-client.ts'
-import type { Outcomes } from './outcome.ts'
-import { clientCount, type Call, type Report, type Round, type Scenario, type TransactionCall } from './scenario.ts'
+import { embeddedStyle, urlStyle, type Outcomes } from './outcome.ts'
+import {
+  clientCount,
+  usesUrl,
+  type Call,
+  type Report,
+  type Round,
+  type Scenario,
+  type TransactionCall,
+} from './scenario.ts'
 
 /** A call with an outcome that the manual does not allow. */
 interface WrongOutcome {
@@ -51,7 +58,10 @@ export async function compare(scenario: Scenario): Promise<Comparison> {
   await using cluster = await Cluster.start(folder.path)
 
   using cleanup = new DisposableStack()
-  const files = Array.from({ length: clientCount }, () => new FileClient(join(folder.path, 'reference.db')))
+  const files = Array.from(
+    { length: clientCount },
+    (_, client) => new FileClient(join(folder.path, 'reference.db'), usesUrl(client) ? urlStyle : embeddedStyle),
+  )
   for (const file of files) cleanup.defer(() => file.close())
 
   for (const [index, round] of scenario.entries()) {
@@ -94,13 +104,12 @@ async function compareRound(
   const slowWritesBefore = checksOrder ? slowWritesOf(cluster) : undefined
   if (checksOrder) await cluster.passWriteLockOn()
 
-  const reading = report && (await clientAt(cluster.clients, report.client).transaction('read'))
+  const finishReport = report && (await clientAt(cluster.callers, report.client).beginReport(callOf(report)))
   const handingOver = handover && cluster.handOver(handover.member)
   if (handover?.isAwaited === true) await handingOver
 
-  const sending = Promise.all(bursts.map((burst) => sendBurst(burst, clientAt(cluster.clients, burst.client))))
-  const reporting = report && reading && sendTransaction(callOf(report), reading)
-  const [outcomes, actualReport] = await Promise.all([sending, reporting, handingOver])
+  const sending = Promise.all(bursts.map((burst) => clientAt(cluster.callers, burst.client).sendBurst(burst)))
+  const [outcomes, actualReport] = await Promise.all([sending, finishReport?.(), handingOver])
 
   if (report !== undefined && !isDeepStrictEqual(actualReport, expectedReport)) {
     const outcomesOfReport = { expected: expectedReport ?? [], actual: actualReport ?? [] }

@@ -6,7 +6,7 @@
  */
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { describeBatchFailure, describeFailure, describeResult, success } from './outcome.ts'
-import type { Failure, Outcomes } from './outcome.ts'
+import type { Failure, Outcomes, Style } from './outcome.ts'
 import type { Call, Statement, TransactionCall, Value } from './scenario.ts'
 
 /** The types of Node.js know neither that a statement can be disposed of, nor that its rows are arrays here. */
@@ -14,9 +14,9 @@ type Prepared = { all(...args: unknown[]): Value[][] } & StatementSync & Disposa
 
 /** An error of SQLite. Any other error is a mistake in this test. */
 class SqlFailure extends Error implements Failure {
-  readonly code: number
+  readonly code: Failure['code']
 
-  constructor(code: number, message: string) {
+  constructor(code: Failure['code'], message: string) {
     super(message)
     this.code = code
   }
@@ -27,10 +27,12 @@ const refusalCode = 1
 
 export class FileClient {
   private readonly file: string
+  private readonly style: Style
   private db: DatabaseSync
 
-  constructor(file: string) {
+  constructor(file: string, style: Style) {
     this.file = file
+    this.style = style
     this.db = connect(file)
   }
 
@@ -141,13 +143,14 @@ export class FileClient {
   /** Returns the description of the statement's result, or its error. */
   private attempt(statement: Statement): string | SqlFailure {
     if (statement.difference === 'ignored') return success
-    if (statement.difference === 'refused') return new SqlFailure(refusalCode, 'Synod refuses this statement')
+    if (statement.difference === 'refused')
+      return new SqlFailure(this.style.codeOf(refusalCode), 'Synod refuses this statement')
 
     try {
       return this.run(statement)
     } catch (error) {
       if (!(error instanceof Error && 'errcode' in error)) throw error
-      return new SqlFailure(Number(error.errcode), error.message)
+      return new SqlFailure(this.style.codeOf(Number(error.errcode)), error.message)
     }
   }
 
@@ -170,7 +173,8 @@ export class FileClient {
     }
 
     const { changes, lastInsertRowid } = prepared.run(...args)
-    const counters = { rowsAffected: Number(changes), lastInsertRowid: BigInt(lastInsertRowid) }
+    const rowid = this.style.reportsRowid(sql) ? BigInt(lastInsertRowid) : undefined
+    const counters = { rowsAffected: Number(changes), lastInsertRowid: rowid }
     return describeResult(statement, { columns, columnTypes, rows: [], ...counters })
   }
 }

@@ -5,6 +5,7 @@
  * @module
  */
 import { hash } from 'node:crypto'
+import { extendedNameOf, primaryNameOf } from '../../packages/synod/src/libsql/client/result-codes.ts'
 import type { Statement, Value } from './scenario.ts'
 
 /** A call has one outcome for each result that its caller gets, or one for its error. */
@@ -22,9 +23,24 @@ export interface Result {
 }
 
 export interface Failure {
-  /** SQLite's extended result code. */
-  readonly code: number | undefined
+  /** SQLite's extended result code, or at the URL, a code's name. */
+  readonly code: number | string | undefined
   readonly message: string
+}
+
+/** How a kind of client reports what SQLite has done. */
+export interface Style {
+  /** Converts SQLite's extended result code. */
+  codeOf(code: number): Failure['code']
+  reportsRowid(sql: string): boolean
+}
+
+export const embeddedStyle: Style = { codeOf: (code) => code, reportsRowid: () => true }
+
+/** The protocol has one name for an error, which is the extended one only for a constraint. */
+export const urlStyle: Style = {
+  codeOf: (code) => (primaryNameOf(code) === 'SQLITE_CONSTRAINT' ? extendedNameOf(code) : primaryNameOf(code)),
+  reportsRowid: (sql) => /^(?:WITH\b.*\) )?(?:INSERT|REPLACE)\b/s.test(sql),
 }
 
 const shownLengthMax = 60

@@ -5,7 +5,7 @@
  */
 import type { Difference, Failure } from './compare.ts'
 import { describeValue } from './outcome.ts'
-import { memberNames, memberOf, type Call, type Round, type Statement } from './scenario.ts'
+import { memberNames, memberOf, usesUrl, type Call, type Round, type Statement } from './scenario.ts'
 
 /** Lists at most the last `roundsMax` rounds, and then the difference. */
 export function describeFailure({ scenario, difference }: Failure, roundsMax: number): string {
@@ -52,7 +52,7 @@ function lineOf({ sql, args = [] }: Statement): string {
 }
 
 function nameOf(client: number): string {
-  return `client ${client} on ${memberNames[memberOf(client)]}`
+  return usesUrl(client) ? `client ${client} at the URL` : `client ${client} on ${memberNames[memberOf(client)]}`
 }
 
 function indented(lines: readonly string[]): string[] {

@@ -68,7 +68,14 @@ export interface Round {
 export type Scenario = readonly Round[]
 
 export const memberNames: readonly string[] = ['m0', 'm1', 'm2']
-export const clientCount = 6
+
+/** The first clients are embedded in a member. The others use the URL, and send each message to the next member. */
+export const embeddedClientCount = 6
+export const clientCount: number = embeddedClientCount + 2
+
+export function usesUrl(client: number): boolean {
+  return client >= embeddedClientCount
+}
 
 export function memberOf(client: number): number {
   return client % memberNames.length

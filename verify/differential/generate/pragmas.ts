@@ -22,6 +22,10 @@ const switches = [
   'writable_schema',
 ]
 
+/** Synod reads some pragmas by itself, and a baton repeats them on another member. */
+const spellings = ['NAME == VALUE', 'NAME(VALUE)', 'main."NAME"=VALUE']
+const unusualValues = ['yes', "'off'", '[true]', 'DEFAULT', '+1', "'+1'", '-1', '1.5', '0.5', '0x1', '256']
+
 const ignored = [
   'analysis_limit = 100',
   'auto_vacuum = FULL',
@@ -93,6 +97,7 @@ export function pragma(context: Context): Statement {
 export function setting({ draw, features }: Context): Statement {
   const assignment = oneOf(draw, [
     [10, () => `${draw.of(switches)} = ${draw.of(['ON', 'OFF', '1', '0'])}`],
+    [4, () => draw.of(spellings).replace('NAME', draw.of(switches)).replace('VALUE', draw.of(unusualValues))],
     // A client that stayed unable to write would test little.
     [4, () => `query_only = ${draw.of(['ON', 'OFF', 'OFF', 'OFF'])}`],
     // On a file too, a connection that has run this pragma cannot load an index that uses LIKE. And a file
