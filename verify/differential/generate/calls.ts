@@ -6,7 +6,7 @@
 import type { Call, Statement, TransactionCall } from '../scenario.ts'
 import { oneOf, several, type Context } from './context.ts'
 import { createIndexWithClock } from './definitions.ts'
-import { maintenance, pragma, refusedStatement, setting } from './pragmas.ts'
+import { maintenance, pragma, refusedStatement, setting, settingWithReport } from './pragmas.ts'
 import { query, queryByKey } from './queries.ts'
 import { schemaChange, temporaryChange } from './schema-changes.ts'
 import { Values } from './values.ts'
@@ -75,6 +75,7 @@ function someStatements(context: Context, mayBind: boolean): Statement[] {
     [50, () => [write(context, new Values(draw, mayBind))]],
     [35, () => [query(context, new Values(draw, mayBind))]],
     [8, () => [pragma(context)]],
+    [features.settings && 3, () => settingWithReport(context)],
     [features.temporaryObjects && 5, () => temporaryChange(context).map(plain)],
     [features.schemaChanges && scope !== 'area' && 20, () => schemaChange(context).map(plain)],
   ])

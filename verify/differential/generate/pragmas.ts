@@ -97,7 +97,6 @@ export function pragma(context: Context): Statement {
 export function setting({ draw, features }: Context): Statement {
   const assignment = oneOf(draw, [
     [10, () => `${draw.of(switches)} = ${draw.of(['ON', 'OFF', '1', '0'])}`],
-    [4, () => draw.of(spellings).replace('NAME', draw.of(switches)).replace('VALUE', draw.of(unusualValues))],
     // A client that stayed unable to write would test little.
     [4, () => `query_only = ${draw.of(['ON', 'OFF', 'OFF', 'OFF'])}`],
     // On a file too, a connection that has run this pragma cannot load an index that uses LIKE. And a file
@@ -106,6 +105,13 @@ export function setting({ draw, features }: Context): Statement {
     [1, () => `max_page_count = ${draw.of([1_000_000, 2_000_000])}`],
   ])
   return { sql: `PRAGMA ${assignment}` }
+}
+
+/** Sets a switch in an unusual spelling, and reads it back. */
+export function settingWithReport({ draw }: Context): Statement[] {
+  const name = draw.chance(0.5) ? 'foreign_keys' : draw.of(switches)
+  const assignment = draw.of(spellings).replace('NAME', name).replace('VALUE', draw.of(unusualValues))
+  return [{ sql: `PRAGMA ${assignment}` }, { sql: `PRAGMA ${name}`, isQuery: true }]
 }
 
 export function refusedStatement({ draw }: Context): Statement {
