@@ -256,10 +256,11 @@ export class Change implements SqlChange {
     // While foreign keys are off, there is nothing to defer.
     if (!this.hasForeignKeys) return
 
-    this.mayHaveDeferred = true
-
     // All releases must replay a logged value alike, so this differs from `isOn` for a number such as 256.
-    this.connection.deferForeignKeys(/^(on|yes|true)$/i.test(value) || integerOf(value) > 0n)
+    const defers = /^(on|yes|true)$/i.test(value) || integerOf(value) > 0n
+
+    this.mayHaveDeferred = true
+    this.connection.deferForeignKeys(defers)
   }
 
   private crossSavepoint(verb: string, name: string): void {
