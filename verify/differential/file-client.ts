@@ -5,7 +5,9 @@
  * @module
  */
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
-import { describeBatchFailure, describeFailure, describeResult, success } from './outcome.ts'
+import { isReadOnly } from '../../packages/synod/src/sqlite/interactive/statement-kind.ts'
+import { isRefusedDrop } from './drop-rule.ts'
+import { describeBatchFailure, describeFailure, describeResult, misuseCode, success } from './outcome.ts'
 import type { Failure, Outcomes, Style } from './outcome.ts'
 import type { Call, Statement, TransactionCall, Value } from './scenario.ts'
 
@@ -98,7 +100,7 @@ export class FileClient {
     return outcomes
   }
 
-  /** A transaction that the script leaves open is rolled back. */
+  /** A transaction that the script leaves open is rolled back. An embedded client then fails if that had a write. */
   private runScript(statements: readonly Statement[], betweenCommits: (() => void) | undefined): string {
     let outcome: string | SqlFailure = success
     for (const [index, statement] of statements.entries()) {
@@ -107,6 +109,13 @@ export class FileClient {
       outcome = this.attempt(statement)
       if (outcome instanceof SqlFailure) break
     }
+
+    const body = statements.slice(statements.findLastIndex(({ sql }) => sql === 'BEGIN') + 1)
+    const hasWrite = body.some(
+      ({ sql }) => !isReadOnly(sql) && !/^(?:SAVEPOINT|RELEASE|ROLLBACK|PRAGMA foreign_keys)\b/.test(sql),
+    )
+    const lacksCommit = this.db.isTransaction && hasWrite && !this.style.keepsTransaction
+    if (lacksCommit && typeof outcome === 'string') outcome = this.misuse()
 
     if (this.db.isTransaction) this.rollBack()
     return outcome instanceof SqlFailure ? describeFailure(outcome) : success
@@ -147,11 +156,15 @@ export class FileClient {
       return new SqlFailure(this.style.codeOf(refusalCode), 'Synod refuses this statement')
 
     try {
-      return this.run(statement)
+      return isRefusedDrop(this.db, statement.sql) ? this.misuse() : this.run(statement)
     } catch (error) {
       if (!(error instanceof Error && 'errcode' in error)) throw error
       return new SqlFailure(this.style.codeOf(Number(error.errcode)), error.message)
     }
+  }
+
+  private misuse(): SqlFailure {
+    return new SqlFailure(this.style.codeOf(misuseCode), 'Synod refuses to lose rows')
   }
 
   /** A statement that is not finalized keeps its virtual tables open. Node.js 26 has the method, but its types do not. */

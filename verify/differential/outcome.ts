@@ -33,15 +33,21 @@ export interface Style {
   /** Converts SQLite's extended result code. */
   codeOf(code: number): Failure['code']
   reportsRowid(sql: string): boolean
+  /** Whether a transaction outlasts the script that leaves it open. */
+  readonly keepsTransaction: boolean
 }
 
-export const embeddedStyle: Style = { codeOf: (code) => code, reportsRowid: () => true }
+export const embeddedStyle: Style = { codeOf: (code) => code, reportsRowid: () => true, keepsTransaction: false }
 
 /** The protocol has one name for an error, which is the extended one only for a constraint. */
 export const urlStyle: Style = {
   codeOf: (code) => (primaryNameOf(code) === 'SQLITE_CONSTRAINT' ? extendedNameOf(code) : primaryNameOf(code)),
   reportsRowid: (sql) => /^(?:WITH\b.*\) )?(?:INSERT|REPLACE)\b/s.test(sql),
+  keepsTransaction: true,
 }
+
+/** SQLITE_MISUSE, with which Synod refuses to lose rows. */
+export const misuseCode = 21
 
 const shownLengthMax = 60
 
@@ -67,7 +73,8 @@ function isAboutDamage(line: string): boolean {
 
 /** `statement` is the one that has failed, if that is known. */
 export function describeFailure({ code, message }: Failure, statement?: Statement): string {
-  return statement?.difference === 'refused' ? `is refused with ${code}` : `fails with ${code}: ${message}`
+  const isRefusal = statement?.difference === 'refused' || code === misuseCode || code === 'SQLITE_MISUSE'
+  return isRefusal ? `is refused with ${code}` : `fails with ${code}: ${message}`
 }
 
 /** `index` is undefined if the commit has failed. */

@@ -16,7 +16,6 @@ export class UrlCaller implements Caller {
   private readonly urls: readonly string[]
   private messages = 0
   private stream: Stream
-  private hasAskedForKeys = false
 
   constructor(urls: readonly string[]) {
     this.urls = urls
@@ -41,12 +40,7 @@ export class UrlCaller implements Caller {
     if (reconnects) {
       this.stream.closeGracefully()
       this.stream = this.openStream()
-      this.hasAskedForKeys = false
     }
-
-    // Until a stream has asked for foreign keys, it may not rebuild a table with them on, as a file may.
-    if (!this.hasAskedForKeys) await this.stream.run('PRAGMA foreign_keys = ON')
-    this.hasAskedForKeys = true
 
     const outcomes: Outcomes[] = []
     for (const call of calls) outcomes.push(await this.send(call))

@@ -1,0 +1,35 @@
+import type { DatabaseSync } from 'node:sqlite'
+import type { Value } from './scenario.ts'
+
+/** Whether the manual says that this statement is a DROP TABLE which Synod refuses. The generator quotes no table. */
+export function isRefusedDrop(db: DatabaseSync, sql: string): boolean {
+  const [, givenSchema, table] = /^DROP TABLE (?:IF EXISTS )?(?:(\w+)\.)?(\w+)$/.exec(sql) ?? []
+  const select = (query: string): Value[] => firstColumnOf(db, query)
+  if (table === undefined || select('PRAGMA foreign_keys')[0] === 0n) return false
+
+  const tablesIn = (schema: string): Value[] =>
+    select(`SELECT name FROM ${schema}.sqlite_master WHERE type = 'table' AND rootpage > 0`)
+  const schema = givenSchema ?? (tablesIn('temp').includes(table) ? 'temp' : 'main')
+  const tables = tablesIn(schema)
+  if (!tables.includes(table) || select(`SELECT 1 FROM ${schema}.${table} LIMIT 1`).length === 0) return false
+
+  const triggers = select(`
+    SELECT name FROM (SELECT * FROM ${schema}.sqlite_master UNION ALL SELECT * FROM temp.sqlite_master)
+    WHERE type = 'trigger' AND tbl_name = '${table}'`)
+  const children = tables.filter((child) => child !== table || triggers.length > 0).map(String)
+
+  return children.some((child) => {
+    const columns = select(`
+      SELECT "from" FROM pragma_foreign_key_list('${child}', '${schema}')
+      WHERE "table" = '${table}' AND on_delete NOT IN ('NO ACTION', 'RESTRICT')`)
+    return columns.some(
+      (column) => select(`SELECT 1 FROM ${schema}.${child} WHERE "${String(column)}" NOTNULL`).length > 0,
+    )
+  })
+}
+
+/** The connection returns its rows as arrays. */
+function firstColumnOf(db: DatabaseSync, query: string): Value[] {
+  using statement = db.prepare(query) as ReturnType<DatabaseSync['prepare']> & Disposable
+  return statement.all().map((row) => row[0] as Value)
+}
