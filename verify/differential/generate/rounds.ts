@@ -4,7 +4,7 @@
  * @module
  */
 import { Draw } from '../../fuzz/draw.ts'
-import { clientCount, memberNames, type Burst, type Report, type Round, type Scenario } from '../scenario.ts'
+import { clientCount, memberNames, usesUrl, type Burst, type Report, type Round, type Scenario } from '../scenario.ts'
 import { callsOfBurst, callsOfShortBurst, executeCall } from './calls.ts'
 import { areas, drawFeatures, several, type Context, type Features, type Scope } from './context.ts'
 import { audit, queryOfRows } from './queries.ts'
@@ -67,7 +67,10 @@ function scopeOf(burstIndex: number, burstCount: number): Scope {
   return burstIndex === 0 ? 'schema' : 'area'
 }
 
-function report(draw: Draw, features: Features, client: number): Report {
+function report(draw: Draw, features: Features, client: number): Report | undefined {
+  // The manual says that a read transaction at the URL takes the lock for a temporary object. It then sees a later state.
+  if (usesUrl(client) && features.temporaryObjects) return undefined
+
   const query = (): string => queryOfRows({ draw, features, area: draw.of(areas), scope: 'area' })
   return { client, statements: several(draw, 6, () => ({ sql: query(), isQuery: true })) }
 }
