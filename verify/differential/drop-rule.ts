@@ -18,10 +18,14 @@ export function isRefusedDrop(db: DatabaseSync, sql: string): boolean {
     WHERE type = 'trigger' AND tbl_name = '${table}'`)
   const children = tables.filter((child) => child !== table || triggers.length > 0).map(String)
 
+  const keysOf = (child: string): string =>
+    `pragma_foreign_key_list('${child}', '${schema}') WHERE "table" = '${table}'`
+  const updatesItself = select(`SELECT 1 FROM ${keysOf(table)} AND on_delete LIKE 'SET%'`).length > 0
+  const events = updatesItself ? ['on_delete', 'on_update'] : ['on_delete']
+  const hasAction = events.map((event) => `${event} NOT IN ('NO ACTION', 'RESTRICT')`).join(' OR ')
+
   return children.some((child) => {
-    const columns = select(`
-      SELECT "from" FROM pragma_foreign_key_list('${child}', '${schema}')
-      WHERE "table" = '${table}' AND on_delete NOT IN ('NO ACTION', 'RESTRICT')`)
+    const columns = select(`SELECT "from" FROM ${keysOf(child)} AND (${hasAction})`)
     return columns.some(
       (column) => select(`SELECT 1 FROM ${schema}.${child} WHERE "${String(column)}" NOTNULL`).length > 0,
     )

@@ -176,6 +176,50 @@ test('a change of a key is refused if rows would lose their parent', async () =>
   await expect(changing).rejects.toThrow('a row of posts would refer to a row that users lacks')
 })
 
+test('a key that is computed from the column is checked too', async () => {
+  const client = open({ data: folder() })
+  await client.executeMultiple(`
+    CREATE TABLE t (code TEXT, key AS (code) STORED UNIQUE); CREATE TABLE child (key REFERENCES t (key));
+    INSERT INTO t VALUES ('007'); INSERT INTO child VALUES ('007')`)
+
+  await expect(client.execute('ALTER TABLE t ALTER COLUMN code TO code INT')).rejects.toThrow('a row of child')
+})
+
+test("the other columns' foreign keys are neither checked nor changed", async () => {
+  const client = open({ data: folder() })
+  const definition = `CREATE TABLE t (v,
+    a CONSTRAINT "a (key)" REFERENCES "lost table" ON DELETE SET NULL NOT NULL,
+    b REFERENCES t (a) MATCH FULL ON UPDATE NO ACTION NOT DEFERRABLE DEFAULT 1,
+    FOREIGN KEY (a, [b]) REFERENCES gone (x, y) DEFERRABLE INITIALLY DEFERRED)`
+  await client.migrate([definition, 'INSERT INTO t VALUES (1, 2, 3)'])
+
+  await client.execute('ALTER TABLE t ALTER COLUMN v TO v TEXT')
+
+  expect(await column(client, 'SELECT sql FROM sqlite_master')).toEqual([definition.replace('(v,', '(v TEXT,')])
+  expect(await column(client, 'SELECT json_array(v, a, b) FROM t')).toEqual(['["1",2,3]'])
+})
+
+test('a conversion is refused if it would change texts that a search index has', async () => {
+  const client = open({ data: folder() })
+  await client.executeMultiple(`
+    CREATE TABLE t (code TEXT); INSERT INTO t VALUES ('007');
+    CREATE VIRTUAL TABLE search USING fts5 (code, content = 't'); INSERT INTO search (search) VALUES ('rebuild')`)
+
+  await client.execute('ALTER TABLE t ALTER COLUMN code TO code TEXT NOT NULL')
+  const converting = client.execute('ALTER TABLE t ALTER COLUMN code TO code INT')
+
+  await expect(converting).rejects.toThrow('in the search index search')
+})
+
+test('a new AUTOINCREMENT continues behind the rows that the table has', async () => {
+  const client = open({ data: folder() })
+  await client.executeMultiple('CREATE TABLE t (id INTEGER PRIMARY KEY); INSERT INTO t VALUES (3)')
+
+  await client.execute('ALTER TABLE t ALTER COLUMN id TO id INTEGER PRIMARY KEY AUTOINCREMENT')
+
+  expect(await column(client, 'SELECT json_array(name, seq) FROM sqlite_sequence')).toEqual(['["t",3]'])
+})
+
 test('the conversion keeps rowids and counters, and runs no trigger and no action', async () => {
   const client = open({ data: folder() })
   await client.executeMultiple(`

@@ -38,6 +38,13 @@ describe.for([
     ['SET NULL', blog.replace('CASCADE', 'SET NULL')],
     ['SET DEFAULT', blog.replace('CASCADE', 'SET DEFAULT')],
     ["a trigger that an action on the table's own rows fires", `${thread} CREATE ${untag}`],
+    [
+      "an ON UPDATE action behind an action on the table's own rows",
+      `CREATE TABLE posts (blog, id, parent, UNIQUE (blog, id),
+         FOREIGN KEY (blog, parent) REFERENCES posts (blog, id) ON DELETE SET NULL);
+       CREATE TABLE tags (post, id, FOREIGN KEY (post, id) REFERENCES posts (blog, id) ON UPDATE CASCADE);
+       INSERT INTO posts VALUES (1, 1, NULL), (1, 2, 1), (2, 3, NULL), (2, 4, 3); INSERT INTO tags VALUES (1, 2), (2, 4)`,
+    ],
   ] as const)('a DROP TABLE is refused if it would run %s', async ([, script]) => {
     const client = await openWith(script, await directory())
 

@@ -22,7 +22,7 @@ interface Table {
   readonly name: string
 }
 
-/** A foreign key that has an ON DELETE action. */
+/** A foreign key whose action the statement may run. */
 interface Action {
   readonly child: string
   /** The names of the child's columns. */
@@ -72,18 +72,23 @@ function droppedTableOf(sql: string, temporaryObjects: readonly TemporaryObject[
 
 /**
  * Lists the actions that refer to table ?1, each with its columns in JSON. An action on the table's own rows counts only
- * if the table has a trigger, which that action would fire. ?2 says whether it has a temporary one.
+ * if the table has a trigger, which that action would fire. ?2 says whether it has a temporary one. If such an action sets
+ * a column, it may also run the ON UPDATE actions of other tables.
  */
 function actionsSql({ schema }: Table): string {
-  const objects = schema === 'main' ? 'main.sqlite_master' : 'temp.sqlite_master'
+  const objects = `${schema}.sqlite_master`
+  const actions = "('CASCADE', 'SET NULL', 'SET DEFAULT')"
+  const hasTrigger = `?2 OR EXISTS (SELECT 1 FROM ${objects} WHERE type = 'trigger' AND tbl_name = ?1 COLLATE NOCASE)`
+  const updatesItself = `EXISTS (
+    SELECT 1 FROM pragma_foreign_key_list(?1, '${schema}')
+    WHERE "table" = ?1 COLLATE NOCASE AND on_delete IN ('SET NULL', 'SET DEFAULT'))`
 
   return `
     SELECT child.name, json_group_array(part."from")
     FROM ${objects} AS parent, ${objects} AS child, pragma_foreign_key_list(child.name, '${schema}') AS part
     WHERE parent.type = 'table' AND parent.name = ?1 COLLATE NOCASE AND child.type = 'table' AND child.rootpage > 0
-      AND part."table" = ?1 COLLATE NOCASE AND part.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')
-      AND (child.name <> parent.name OR ?2
-        OR EXISTS (SELECT 1 FROM ${objects} WHERE type = 'trigger' AND tbl_name = ?1 COLLATE NOCASE))
+      AND part."table" = ?1 COLLATE NOCASE AND (child.name <> parent.name OR ${hasTrigger})
+      AND (part.on_delete IN ${actions} OR part.on_update IN ${actions} AND ${updatesItself})
     GROUP BY child.name, part.id`
 }
 
@@ -103,9 +108,9 @@ function refusal({ name }: Table, { child }: Action): Error {
       : `delete or change rows of ${child}`
 
   const message =
-    `DROP TABLE ${name} would ${harm}, because foreign keys are on. To rebuild the table, run ` +
-    '`PRAGMA foreign_keys = OFF` before the transaction begins. At the URL, use the token of `http.migrationToken` ' +
-    '(--http-migration-token-file), and leave foreign keys off. To run the ON DELETE actions, first delete the rows ' +
-    `of ${name}`
+    `DROP TABLE ${name} would ${harm}, because foreign keys are on. To rebuild a table, fill a new one, drop the ` +
+    'original, and only then rename, all with foreign keys off: use `client.migrate`, run `PRAGMA foreign_keys = OFF` ' +
+    'before the transaction begins, or at the URL, use the token of `http.migrationToken` ' +
+    `(--http-migration-token-file). To run the ON DELETE actions instead, first delete the rows of ${name}`
   return Object.assign(new Error(message), { errcode: refusalCode })
 }

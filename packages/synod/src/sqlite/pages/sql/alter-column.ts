@@ -8,14 +8,12 @@
 import { isError } from '../../../core/index.ts'
 import { andThen, inSequence, orElse, type Eventual } from '../../../platform/eventual.ts'
 import type { Extensions } from '../../extensions.ts'
-import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
-import { foldCase } from '../../statements/sql-tokens.ts'
+import type { SqlResult } from '../../interactive/contract.ts'
+import { foldCase, scanTokens } from '../../statements/sql-tokens.ts'
 import { identifier } from '../../tables.ts'
-import { changedTable, withTableName, type ColumnChange } from './column-change.ts'
+import { changedTable, definitionOfCopy, type ColumnChange } from './column-change.ts'
+import { checkForeignKeys, checkSearchIndexes, type Run } from './column-checks.ts'
 import type { Writer } from './writer.ts'
-
-/** Runs a statement as if it were the user's, so that it may be slow, and its effects are noted. */
-type Run = (sql: string, values?: SqlArguments) => Eventual<SqlResult>
 
 type Step = () => Eventual<unknown>
 
@@ -34,9 +32,6 @@ interface Table {
 /** The name of the new table. It exists only during the statement. */
 const copyName = 'synod_alter_column'
 
-/** SQLITE_CONSTRAINT_FOREIGNKEY */
-const foreignKeyCode = 787
-
 /** Changes nothing if it throws. */
 export function alterColumn(change: ColumnChange, { writer, extensions, run }: AlterParts): Eventual<SqlResult> {
   const { db } = writer
@@ -46,18 +41,21 @@ export function alterColumn(change: ColumnChange, { writer, extensions, run }: A
 
   const original = `${schema}.${identifier(name)}`
   const copy = `${schema}.${copyName}`
-  const createCopy = withTableName(changedSql, name, copyName)
+  const createCopy = definitionOfCopy(changedSql, name, copyName)
   const columns = copiedColumns.map(identifier).join(', ')
+  const altered = { schema, table: name, column: change.column }
   const restoreCounters = writer.rememberCounters()
 
   const steps: Step[] = [
     () => run(schema === 'temp' ? createCopy.replace('CREATE', 'CREATE TEMP') : createCopy),
     // A conflict clause in the definition would otherwise skip or replace the rows that do not fit.
     () => run(`INSERT OR ABORT INTO ${copy} (${columns}) SELECT ${columns} FROM ${original}`),
+    () => checkSearchIndexes(altered, copyName, run),
+    () => (hasAutoincrement(changedSql) ? takeOverCounter(table, run) : undefined),
     () => exchangeWithCopy(table, changedSql, writer, run),
     () => run(`REINDEX ${original}`),
     () => run(`DROP TABLE ${copy}`),
-    () => (writer.hasForeignKeys ? checkChildren(table, change.column, run) : undefined),
+    () => (writer.hasForeignKeys ? checkForeignKeys(altered, run) : undefined),
     restoreCounters,
   ]
 
@@ -73,9 +71,23 @@ export function alterColumn(change: ColumnChange, { writer, extensions, run }: A
     throw error
   }
 
-  // Outside a transaction, the RELEASE commits, and fails if a deferred foreign key is violated.
-  const edit = (): Eventual<SqlResult> => andThen(runAll(steps), () => run('RELEASE alter_column'))
-  return andThen(run('SAVEPOINT alter_column'), () => orElse(edit, undo))
+  const editing = andThen(run('SAVEPOINT alter_column'), () => orElse(() => runAll(steps), undo))
+  return andThen(editing, () => run('RELEASE alter_column'))
+}
+
+function hasAutoincrement(createSql: string): boolean {
+  return [...scanTokens(createSql)].some(({ word }) => word === 'AUTOINCREMENT')
+}
+
+/** The table keeps the higher of the two counters. It has none of its own if AUTOINCREMENT is new. */
+function takeOverCounter({ schema, name }: Table, run: Run): Eventual<unknown> {
+  const counters = `${schema}.sqlite_sequence`
+  const highest = `SELECT rowid FROM ${counters} WHERE name IN (?1, ?2) ORDER BY seq DESC LIMIT 1`
+
+  return runAll([
+    () => run(`DELETE FROM ${counters} WHERE name IN (?1, ?2) AND rowid <> (${highest})`, [name, copyName]),
+    () => run(`UPDATE ${counters} SET name = ?1 WHERE name = ?2`, [name, copyName]),
+  ])
 }
 
 /** Gives the table the new definition and the copy's rows. The copy gets the old ones, so that it can be dropped. */
@@ -98,7 +110,7 @@ function exchangeWithCopy(table: Table, changedSql: string, writer: Writer, run:
     () => writer.db.exec('PRAGMA writable_schema = ON'),
     () => run(exchangeRootPages, [name, copyName]),
     () => run(define, [changedSql, name]),
-    () => run(define, [withTableName(createSql, name, copyName), copyName]),
+    () => run(define, [definitionOfCopy(createSql, name, copyName), copyName]),
     () => writer.db.exec(`PRAGMA ${schema}.schema_version = ${writer.pragma(`${schema}.schema_version`) + 1n}`),
     () => writer.reloadSchema(),
   ])
@@ -106,24 +118,6 @@ function exchangeWithCopy(table: Table, changedSql: string, writer: Writer, run:
 
 function runAll(steps: readonly Step[]): Eventual<unknown> {
   return inSequence(steps, (step) => step())
-}
-
-/** With another type or collation, a key may no longer match the rows that refer to it. */
-function checkChildren({ schema, name }: Table, column: string, run: Run): Eventual<void> {
-  const orphans = `
-    WITH keys AS MATERIALIZED (
-      SELECT child.name, part.id
-      FROM ${schema}.sqlite_master AS child, pragma_foreign_key_list(child.name, ?1) AS part
-      WHERE child.type = 'table' AND child.rootpage > 0 AND part."table" = ?2 COLLATE NOCASE
-        AND coalesce(part."to", (SELECT name FROM pragma_table_info(?2, ?1) WHERE pk = part.seq + 1)) = ?3 COLLATE NOCASE)
-    SELECT keys.name FROM keys, pragma_foreign_key_check(keys.name, ?1) AS orphan WHERE orphan.fkid = keys.id LIMIT 1`
-
-  return andThen(run(orphans, [schema, name, column]), ({ rows: [row] }) => {
-    if (row === undefined) return
-
-    const message = `FOREIGN KEY constraint failed: a row of ${String(row[0])} would refer to a row that ${name} lacks`
-    throw Object.assign(new Error(message), { errcode: foreignKeyCode })
-  })
 }
 
 /** As in any statement, a temporary table hides another of the same name. */

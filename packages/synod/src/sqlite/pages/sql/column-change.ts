@@ -5,12 +5,12 @@
  * @module
  */
 import type { DatabaseSync } from 'node:sqlite'
-import { messageOf } from '../../../core/index.ts'
+import { messageOf, present } from '../../../core/index.ts'
 import { openWithExtensions, type Extensions } from '../../extensions.ts'
 import { prepareOne } from '../../interactive/one-statement.ts'
 import { firstTokensOf, foldCase, outerTokensOf, scanTokens, type Token } from '../../statements/sql-tokens.ts'
 import { identifier } from '../../tables.ts'
-import { withEdits } from './text-edits.ts'
+import { withEdits, type Edit } from './text-edits.ts'
 
 export interface ColumnChange {
   /** In lower case. Undefined if the table's name is not qualified. */
@@ -97,18 +97,40 @@ export function changedTable(createSql: string, change: ColumnChange, extensions
 }
 
 /**
- * Replaces a table's name in its stored `CREATE TABLE`, and in the columns that a CHECK qualifies with it. Its foreign
- * keys stay as they are.
+ * Returns a table's stored `CREATE TABLE` with another name, also in the columns that a CHECK qualifies with it. The copy
+ * has no foreign keys, because one of another column may be violated already, or lack its parent's index for now.
  */
-export function withTableName(createSql: string, name: string, newName: string): string {
+export function definitionOfCopy(createSql: string, name: string, copyName: string): string {
   const tokens = [...scanTokens(createSql)]
+  const edits: Edit[] = []
 
-  // SQLite always stores the head as `CREATE TABLE name`.
-  const isOwnName = (token: Token, at: number): boolean =>
-    at === 2 || (foldCase(token.name) === foldCase(name) && tokens[at + 1]?.word === '.')
+  for (const [at, token] of tokens.entries()) {
+    const { word, start, end } = token
+    if (start < (edits.at(-1)?.end ?? 0)) continue
 
-  const edits = tokens.filter(isOwnName).map(({ start, end }) => ({ start, end, text: identifier(newName) }))
+    // SQLite always stores the head as `CREATE TABLE name`.
+    const isOwnName = at === 2 || (foldCase(token.name) === foldCase(name) && tokens[at + 1]?.word === '.')
+    if (isOwnName) edits.push({ start, end, text: identifier(copyName) })
+
+    // Both words are reserved. A CHECK is valid in either place, and also behind `CONSTRAINT name`.
+    if (word === 'FOREIGN' || word === 'REFERENCES')
+      edits.push({ start, end: endOfForeignKey(tokens.slice(at)), text: 'CHECK (1)' })
+  }
   return withEdits(createSql, edits)
+}
+
+/** Matches a foreign key in a column or a table. Its tokens are joined by spaces, and each quoted one is `""`. */
+const foreignKeyClause = new RegExp(
+  '^(?:FOREIGN KEY \\([^)]*\\) )?REFERENCES [^ ]+(?: \\([^)]*\\))?' +
+    '(?: MATCH [^ ]+| ON (?:INSERT|DELETE|UPDATE) (?:SET |NO )?\\w+)*(?:(?: NOT)? DEFERRABLE(?: INITIALLY \\w+)?)?',
+)
+
+/** The clause begins with the first token. Returns its end in the text. */
+function endOfForeignKey(tokens: readonly Token[]): number {
+  const words = tokens.map(({ word }) => (/^['"`[]/.test(word) ? '""' : word))
+  const [clause] = present(foreignKeyClause.exec(words.join(' ')) ?? undefined, 'SQLite has accepted the definition')
+
+  return present(tokens[clause.split(' ').length - 1], 'each word is a token').end
 }
 
 /** Finds an item in the list of a `CREATE TABLE`, in which the columns come first. */
