@@ -52,7 +52,8 @@ export function generateSample(seed: number): Sample {
   const definitions = tables.map((table) => tableOf(draw, table, draw.of(tables)))
   const indexes = tables.filter(({ key }) => key !== 'clustered').map((table) => searchIndexOf(draw, table))
   const rows = tables.map((table) => rowsOf(draw, table))
-  const parts = [...definitions, ...indexes, ...rows, ...tables.map((table) => triggerOf(table))]
+  const untriggered = draw.chance(0.5) ? [untriggeredIndexOf(draw)] : []
+  const parts = [...definitions, ...indexes, ...rows, ...untriggered, ...tables.map((table) => triggerOf(table))]
 
   const hasCounters = tables.some(({ key }) => key === 'counted')
   const counters = hasCounters ? ["SELECT name || ' ' || seq FROM sqlite_sequence"] : []
@@ -121,6 +122,26 @@ function searchIndexOf(draw: Draw, { name, key }: Table): Partial<Sample> {
     ],
     queries: words.map((word) => `SELECT quote(source.id) FROM ${found} WHERE ${index} MATCH '${word}'`),
     fragileIndexes: hasImplicitRowid && !canBeRebuilt ? [index] : [],
+  }
+}
+
+/** The application fills this index. If the primary key has all columns, a dump has the rows in its order. */
+function untriggeredIndexOf(draw: Draw): Partial<Sample> {
+  const key = draw.of(['id', 'id, title'])
+  const option = draw.of(['', ", content = ''", ', content = notes'])
+  const rows = words.map((word, at) => `('${words.length - at}', '${word}')`)
+  const found = 'notes_search LEFT JOIN notes ON notes.rowid = notes_search.rowid'
+
+  return {
+    script: [
+      `CREATE TABLE notes (id TEXT, title TEXT, label TEXT AS (upper(title)), PRIMARY KEY (${key}))`,
+      `INSERT INTO notes VALUES ${rows.join(', ')}`,
+      `DELETE FROM notes WHERE id = '${draw.below(2 * words.length)}'`,
+      `CREATE VIRTUAL TABLE notes_search USING fts5 (title${option})`,
+      'INSERT INTO notes_search (rowid, title) SELECT rowid, title FROM notes',
+    ],
+    queries: words.map((word) => `SELECT quote(notes.id) FROM ${found} WHERE notes_search MATCH '${word}'`),
+    fragileIndexes: option.includes('notes') ? [] : ['notes_search'],
   }
 }
 

@@ -116,7 +116,7 @@ async function compareShellDump(trip: Trip, dumpWith: (command: string) => strin
   try {
     await compareDump(trip, dumpWith('.dump'))
   } catch (error) {
-    const refusal = /the search index (\w+) refers to the rowids .*"(\.dump .*)"/.exec(messageOf(error))
+    const refusal = /the search index (\w+) may refer to the rowids .*"(\.dump .*)"/.exec(messageOf(error))
     const [, index = '', advisedCommand = ''] = refusal ?? []
     if (!trip.sample.fragileIndexes.some((name) => name.toLowerCase() === index.toLowerCase())) throw error
 

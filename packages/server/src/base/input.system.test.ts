@@ -66,7 +66,7 @@ describe('text', () => {
 test('conversion is not suggested for a binary file', () => {
   // Neither file is UTF-8, because of the byte 0x80. Only the first has a zero byte, which marks it as binary.
   expect(() => readText(fileWith(Uint8Array.of(0x41, 0x80, 0)))).toThrow('this is not a text file')
-  expect(() => readText(fileWith(Uint8Array.of(0x41, 0x80, 0x41)))).toThrow('convert it')
+  expect(() => readText(fileWith(Uint8Array.of(0x41, 0x80, 0x41)))).toThrow('iconv -f WINDOWS-1252')
 })
 
 test('a directory is rejected', () => {

@@ -28,7 +28,7 @@ export function decodeText(bytes: Buffer, name: string): string {
   const byte = (bytes[offset] ?? 0).toString(16).padStart(2, '0')
   throw new NotText(
     `${name}: line ${line}: expected UTF-8, found the byte 0x${byte} at offset ${offset} of the file: ` +
-      (isBinary(bytes) ? 'this is not a text file' : 'convert it, for example with iconv -f latin1 -t utf-8'),
+      (isBinary(bytes) ? 'this is not a text file' : 'convert it, for example with iconv -f WINDOWS-1252 -t UTF-8'),
   )
 }
 

@@ -44,7 +44,8 @@ export async function printed(): Promise<void> {
 
 /** Escapes control characters, except for line feeds and tabs. */
 export function printableLines(text: string): string {
-  return text.replaceAll(/[^\n\t]+/g, (part) => printable(part))
+  // Printable ASCII needs no escapes, and a call for each line of a long text would be slow.
+  return text.replaceAll(/[^\n\t -~]+/g, (part) => printable(part))
 }
 
 /** Prints text on standard output, with control characters escaped. */
@@ -97,15 +98,27 @@ const alignedLengthMax = 200
 
 /** Columns as wide as their widest cell, two spaces apart. Control characters in cells are escaped. */
 export function table(cells: readonly (readonly string[])[]): string {
-  const rows = cells.map((row) => row.map((cell) => printable(cell)))
-  const widthOf = (cell: string): number => (cell.length > alignedLengthMax ? 0 : displayWidth(cell))
+  // A query may have a million rows, so this makes no array for each.
   const widths: number[] = []
-  for (const row of rows) {
-    for (const [column, cell] of row.entries()) widths[column] = Math.max(widths[column] ?? 0, widthOf(cell))
+  for (const row of cells) {
+    for (let column = 0; column < row.length; column++)
+      widths[column] = Math.max(widths[column] ?? 0, alignedWidthOf(printable(row[column] ?? '')) ?? 0)
   }
 
-  const padded = (cell: string, column: number): string =>
-    cell.length > alignedLengthMax ? cell : cell + ' '.repeat((widths[column] ?? 0) - widthOf(cell))
-  const lines = rows.map((row) => row.map(padded).join('  ').trimEnd())
-  return lines.join('\n')
+  return cells.map((row) => lineOf(row, widths)).join('\n')
+}
+
+function alignedWidthOf(cell: string): number | undefined {
+  return cell.length > alignedLengthMax ? undefined : displayWidth(cell)
+}
+
+function lineOf(row: readonly string[], widths: readonly number[]): string {
+  let line = ''
+
+  for (let column = 0; column < row.length - 1; column++) {
+    const cell = printable(row[column] ?? '')
+    const width = widths[column] ?? 0
+    line += cell + ' '.repeat(width - (alignedWidthOf(cell) ?? width) + 2)
+  }
+  return (line + printable(row.at(-1) ?? '')).trimEnd()
 }

@@ -78,6 +78,17 @@ test('a dump that uses the clock is imported by a single member, and refused by 
   )
 })
 
+test('for several members, a CHECK may use the clock, and is enforced', async () => {
+  const importWith = async (time: string): Promise<string> => {
+    const table = 'CREATE TABLE t (at CHECK (at <= CURRENT_TIMESTAMP))'
+    const source = fileWith('dump.sql', `BEGIN; ${table}; INSERT INTO t VALUES ('${time}'); COMMIT;`)
+    return backupFromSource({ source, extensions: [], hasPeers: true, warn: () => undefined }, join(folder(), 'backup'))
+  }
+
+  expect(await importWith('2020-01-01')).toBe(await importWith('2020-01-01'))
+  await expect(importWith('9999-01-01')).rejects.toThrow('CHECK constraint failed in t')
+})
+
 test('a source that cannot be imported is refused with the way to it', async () => {
   const { config, archive } = await stoppedMember()
   const refusals = [

@@ -12,15 +12,14 @@ import { messageOf } from '../core/index.ts'
 import { readBackup, readHead } from '../replicate/backup/backup-file.ts'
 import { backupFromDirectory } from '../replicate/backup/offline.ts'
 import type { SqliteMachine } from '../sqlite/index.ts'
-import { backupFromInteractiveDatabase } from '../sqlite/transfer/import-interactive.ts'
+import { backupFromInteractiveDatabase, type ImportOptions } from '../sqlite/transfer/import-interactive.ts'
 import { backupFromDatabase } from '../sqlite/commands/transfer/import.ts'
 import { loadDump, type LoadOptions } from '../sqlite/transfer/load-dump.ts'
-import type { CopyOptions } from '../sqlite/transfer/source-file.ts'
 import { sourceKindOf } from '../sqlite/transfer/source-kind.ts'
 import { libsqlMachine } from './machine.ts'
 import { loadReplayCode } from './replay-code.ts'
 
-export interface Conversion extends CopyOptions, LoadOptions {
+export interface Conversion extends ImportOptions, LoadOptions {
   /** The path that the user has given. */
   readonly source: string
   /** Undefined for a member of `synod/libsql`. */

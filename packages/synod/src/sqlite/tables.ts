@@ -87,3 +87,8 @@ export function shadowsAmong(tables: readonly Table[]): Shadow[] {
 export function identifier(name: string): string {
   return `"${name.replaceAll('"', '""')}"`
 }
+
+/** Quotes a text for SQL. */
+export function textLiteral(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`
+}

@@ -68,6 +68,17 @@ test('members of a sqlite() machine that have imported the same file form a clus
   expect(rowsOf(await cluster.run('sql', '--json', 'SELECT id FROM notes'))).toEqual([[9]])
 })
 
+test('an import says how many tables it has found, and warns if there are none', async () => {
+  const cluster = await Cluster.withPortsFor(2)
+  const dump = 'BEGIN; CREATE TABLE t (v); CREATE VIRTUAL TABLE words USING fts5 (v); COMMIT;'
+
+  const full = await importFor(cluster, 'a', cluster.path('full.sql', dump))
+  const empty = await importFor(cluster, 'b', cluster.path('empty.sql', 'BEGIN; COMMIT;'))
+
+  expect(full).toMatchObject({ code: 0, stdout: expect.stringContaining('with 2 tables'), stderr: '' })
+  expect(empty).toMatchObject({ code: 0, stderr: expect.stringContaining('has no tables') })
+})
+
 test('a failed import leaves the directory as it was', async () => {
   const cluster = await Cluster.withPortsFor(2)
   mkdirSync(cluster.path('b'))

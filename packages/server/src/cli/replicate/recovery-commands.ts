@@ -50,6 +50,10 @@ export async function importInto(source: string, options: ImportOptions): Promis
   const warnings: string[] = []
   const warn = (message: string): void => void warnings.push(message)
 
+  // The tables of a backup, of a directory and of a `sqlite()` machine are not counted.
+  let tables: number | undefined
+  const counted = (count: number): void => void (tables = count)
+
   await runLongOperation('nothing was imported', async ({ step, signal }) => {
     const converted = async (): Promise<void> => {
       // The conversion blocks the event loop, so a Ctrl-C may still be waiting.
@@ -59,13 +63,15 @@ export async function importInto(source: string, options: ImportOptions): Promis
     }
 
     step(`checking and converting ${source}`)
-    await importFile({ source, config, machine, applied, acceptsLoss, converted, warn, signal }).catch(throwAsFailure)
+    const request = { source, config, machine, applied, acceptsLoss, converted, counted, warn, signal }
+    await importFile(request).catch(throwAsFailure)
   })
   for (const warning of warnings) printWarning(warning)
 
   const hasPeers = Object.keys(config.members ?? {}).length > 1
   const advice = hasPeers ? '. Import the same file for each of the other members, and then start them all' : ''
-  printResult(options, { file: source, data }, `Imported ${source} into ${data}${advice}`)
+  const contents = tables === undefined ? '' : `, with ${countOf(tables, 'table')}`
+  printResult(options, { file: source, data, tables }, `Imported ${source} into ${data}${contents}${advice}`)
   return exitCodes.ok
 }
 

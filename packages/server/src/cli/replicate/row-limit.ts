@@ -13,23 +13,24 @@ export function rowLimitOf(given: number | undefined): number {
 }
 
 /** Returns the warning for a result that lacks rows. Unless a terminal gets them, throws if `--limit` is not the cause. */
-export function checkCut(result: LimitedRows<unknown>): string | undefined {
-  if (result.cutBy === 'size' && !process.stdout.isTTY) refuseCut(result)
-  return whyCut(result)
+export function checkCut(result: LimitedRows<unknown>, sizeAdvice?: string): string | undefined {
+  if (result.cutBy === 'size' && !process.stdout.isTTY) refuseCut(result, sizeAdvice)
+  return whyCut(result, sizeAdvice)
 }
 
 /** Throws unless the result has all rows. */
-export function refuseCut(result: LimitedRows<unknown>): void {
-  const cut = whyCut(result)
+export function refuseCut(result: LimitedRows<unknown>, sizeAdvice?: string): void {
+  const cut = whyCut(result, sizeAdvice)
   if (cut !== undefined) throw new CommandError(`nothing was printed, because ${cut}`)
 }
 
 /** Says why rows were left out. Returns undefined if none were. */
-function whyCut({ rows, cutBy }: LimitedRows<unknown>): string | undefined {
+function whyCut({ rows, cutBy }: LimitedRows<unknown>, sizeAdvice: string | undefined): string | undefined {
   if (cutBy === null) return undefined
 
   const kept = countOf(rows.length, 'row')
-  return cutBy === 'limit'
-    ? `the result has more than ${kept}: raise --limit`
-    : `the result is too large for one response, which ends after ${kept}: select less, or read it in parts`
+  if (cutBy === 'limit') return `the result has more than ${kept}: raise --limit`
+
+  const tooLarge = `the result is too large for one response, which ends after ${kept}: select less, or read it in parts`
+  return sizeAdvice === undefined ? tooLarge : `${tooLarge}. ${sizeAdvice}`
 }

@@ -131,6 +131,7 @@ test('a pipe gets all rows, or none and an error', async () => {
 
   expect(rowsOf(many)).toHaveLength(1500)
   expect(tooLarge).toMatchObject({ ...failure(1, 'nothing was printed'), stdout: '' })
+  expect(tooLarge.stderr).toContain('`synod replicate export FILE`')
 })
 
 test('the command fails if its output file has room for only some of the rows', async () => {

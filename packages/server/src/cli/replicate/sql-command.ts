@@ -6,6 +6,7 @@ import {
   hasLineHiddenInComment,
   queryAtUrl,
   queryFile,
+  wholeResultAdvice,
   writeAtUrl,
   type UrlEndpoint,
 } from 'synod/internal/libsql/admin'
@@ -191,7 +192,7 @@ async function printQuery(text: string, options: SqlOptions): Promise<void> {
 
 function printRows(result: QueryResult, { json }: SqlOptions): void {
   const { columns, rows } = result
-  const cut = checkCut(result)
+  const cut = checkCut(result, wholeResultAdvice)
 
   if (json === true) printJson({ columns, rows: rows.map((row) => row.map(cellJson)), truncated: cut !== undefined })
   else printLine(table([columns, ...rows.map((row) => row.map(cellText))]))

@@ -1,7 +1,7 @@
 import { DatabaseSync } from 'node:sqlite'
 import { expect, test } from 'vitest'
 import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
-import { rowsOf, sqlCluster } from '../../../test/fixtures/replicate/sql-cluster.ts'
+import { dumpOf, rowsOf, searchedArticles, sqlCluster } from '../../../test/fixtures/replicate/sql-cluster.ts'
 import { failure, type Cluster } from '../../../test/fixtures/replicate/sum-cluster.ts'
 import { withSafeAdvice } from './sql-command.ts'
 
@@ -97,4 +97,22 @@ test("release 0.4.0's advice to remove the pragma is not passed on", () => {
   const refusal = `this pragma would have no effect: remove it\nin statement 1: ${off}`
 
   expect(withSafeAdvice(refusal)).toMatch(/^the member's release cannot run this pragma.*\nin statement 1/)
+})
+
+test('a dump that copies a search index needs its rowids', async () => {
+  const cluster = await sqlCluster('libsql')
+
+  const refused = await cluster.run('sql', '--write', dumpOf(searchedArticles))
+  const advised = await cluster.run('sql', '--write', dumpOf(searchedArticles, true))
+
+  expect(refused).toMatchObject(failure(1, 'the rowids of table articles'))
+  expect(advised).toMatchObject({ code: 0 })
+  expect(rowsOf(await cluster.run('sql', '--json', "SELECT title FROM search('banana')"))).toEqual([['banana']])
+})
+
+test('a dump that copies a search index is loaded if its table has an INTEGER PRIMARY KEY', async () => {
+  const cluster = await sqlCluster('libsql')
+  const script = searchedArticles.replace('id TEXT PRIMARY KEY', 'number INTEGER PRIMARY KEY, id')
+
+  expect(await cluster.run('sql', '--write', dumpOf(script))).toMatchObject({ code: 0 })
 })

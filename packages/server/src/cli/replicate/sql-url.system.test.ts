@@ -6,7 +6,14 @@ import { expect, onTestFinished, test } from 'vitest'
 import { newFolder } from '../../../test/fixtures/connect/certificate-holder.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { runCommandInProcess, type Ended } from '../../../test/fixtures/processes.ts'
-import { migrationToken, rowsOf, servedBlog, urlToken } from '../../../test/fixtures/replicate/sql-cluster.ts'
+import {
+  dumpOf,
+  migrationToken,
+  rowsOf,
+  searchedArticles,
+  servedBlog,
+  urlToken,
+} from '../../../test/fixtures/replicate/sql-cluster.ts'
 import { failure } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
 // Goal: `synod replicate sql --url` keeps the rules that the command has with `--endpoints`.
@@ -172,4 +179,21 @@ test('the error for a large dump names the command that takes it', async () => {
   const sql = commandAt(await serveWith((_, response) => response.end()))
 
   expect(await sql('--write', '--file', file)).toMatchObject(failure(2, '`synod replicate import`'))
+})
+
+test('the error for a large result names the way to all rows', async () => {
+  const sql = commandAt((await servedBlog()).url)
+
+  expect(await sql('SELECT zeroblob(20000000) FROM users')).toMatchObject(failure(1, "the URL's /dump"))
+})
+
+test('a dump that copies a search index needs its rowids', async () => {
+  const sql = commandAt((await servedBlog()).url)
+
+  const refused = await sql('--write', dumpOf(searchedArticles))
+  const advised = await sql('--write', dumpOf(searchedArticles, true))
+
+  expect(refused).toMatchObject(failure(1, 'nothing was written: the search index search may refer to the rowids'))
+  expect(advised).toMatchObject({ code: 0 })
+  expect(rowsOf(await sql('--json', "SELECT title FROM search('banana')"))).toEqual([['banana']])
 })

@@ -5,7 +5,7 @@
  */
 export { databaseName } from '../../sqlite/database-name.ts'
 export { hasNodeSqlite } from '../../sqlite/node-sqlite.ts'
-export { queryFile } from '../../sqlite/operator/query.ts'
+export { queryFile, wholeResultAdvice } from '../../sqlite/operator/query.ts'
 export { hasLineHiddenInComment } from '../../sqlite/statements/sql-tokens.ts'
 export { identifier } from '../../sqlite/tables.ts'
 export { createPlainFile, extractDatabase } from '../../sqlite/transfer/export.ts'

@@ -28,9 +28,11 @@ export interface StepResult {
 /** One step has failed, and none has been applied. */
 export class StepFailed extends Error {
   readonly step: number
+  readonly code: string | undefined
 
-  constructor(message: string, step: number) {
+  constructor({ message, code }: HranaError, step: number) {
     super(message)
+    this.code = code
     this.step = step
   }
 }
@@ -89,7 +91,7 @@ export async function runSteps(
 
     const error = batch.step_errors[step]
     if (error === null || error === undefined) throw unknown('the response lacks a result')
-    throw error.code === 'SYNOD_OUTCOME_UNKNOWN' ? unknown(error.message) : new StepFailed(error.message, step)
+    throw error.code === 'SYNOD_OUTCOME_UNKNOWN' ? unknown(error.message) : new StepFailed(error, step)
   })
 }
 

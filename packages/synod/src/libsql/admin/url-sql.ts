@@ -7,7 +7,8 @@
 import { messageOf, Unknown } from '../../core/index.ts'
 import type { QueryResult, WriteResult } from '../../replicate/admin/sql-access.ts'
 import { kindOf, verbOf } from '../../sqlite/interactive/statement-kind.ts'
-import { onlyQueryIn } from '../../sqlite/operator/query.ts'
+import { onlyQueryIn, wholeResultAdvice } from '../../sqlite/operator/query.ts'
+import { rowidCheckOf } from '../../sqlite/operator/rowid-check.ts'
 import {
   planOf,
   pragmaOf,
@@ -18,6 +19,7 @@ import {
 import { checkStatement } from '../../sqlite/operator/write-checks.ts'
 import { expectedKeysAdvice, violationAdvice } from '../../sqlite/operator/write-script.ts'
 import { outerTokensOf, scanTokens } from '../../sqlite/statements/sql-tokens.ts'
+import { textLiteral } from '../../sqlite/tables.ts'
 import { rejected, runSteps, StepFailed, type StepResult, type UrlEndpoint } from './url-endpoint.ts'
 
 /** Throws `Rejected` or `Unknown`. */
@@ -32,7 +34,8 @@ export async function queryAtUrl(
   // A query can write too, as one with FTS4's `optimize` does, so it is rolled back. `PRAGMA query_only` would prevent
   // that as well, but a setting waits for the write lock, and ends a slow transaction of the application.
   const results = await runSteps(endpoint, ['BEGIN READONLY', query, 'ROLLBACK'], signal).catch((error: unknown) => {
-    throw error instanceof StepFailed ? rejected(error.message) : error
+    if (!(error instanceof StepFailed)) throw error
+    throw rejected(error.code === 'SQLITE_TOOBIG' ? `${error.message}. ${wholeResultAdvice}` : error.message)
   })
   return limited(results[1], limit)
 }
@@ -116,6 +119,9 @@ function stepsOf(plan: ScriptPlan, beginsWithKeys: boolean, { isDryRun, rowLimit
   }
 
   if (expectsKeys !== undefined) steps.push(violationCheck(expectsKeys, undefined, expectedKeysAdvice))
+  const rowidCheck = rowidCheckOf(plan)
+  if (rowidCheck !== undefined) steps.push(failingStep(rowidCheck))
+
   steps.push({ sql: isDryRun ? 'ROLLBACK' : 'COMMIT', role: 'control' })
   return steps
 }
@@ -141,19 +147,22 @@ function stepOf(source: ScriptStatement, rowLimit: number | undefined): Step {
   }
 }
 
-/** Only an error stops a batch, and RAISE needs a trigger. So the message becomes a JSON path, which SQLite refuses. */
 function violationCheck(source: ScriptStatement, table: string | undefined, advice: string): Step {
-  const problem = `'a row of ' || "table" || ' would refer to a row that ' || parent || ${quoted(` lacks: ${advice}`)}`
-  const violations = `pragma_foreign_key_check${table === undefined ? '' : `(${quoted(table)})`}`
-  return { sql: `SELECT json_extract('{}', ${problem}) FROM ${violations} LIMIT 1`, role: 'violations', source }
+  const problem = `'a row of ' || "table" || ' would refer to a row that ' || parent || ${textLiteral(` lacks: ${advice}`)}`
+  const violations = `pragma_foreign_key_check${table === undefined ? '' : `(${textLiteral(table)})`}`
+  return { ...failingStep(`SELECT ${problem} AS problem FROM ${violations} LIMIT 1`), source }
 }
 
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", "''")}'`
+/**
+ * Fails with the column `problem` if the query has a row. Only an error stops a batch, and RAISE needs a trigger. So the
+ * message becomes a JSON path, which SQLite refuses.
+ */
+function failingStep(query: string): Step {
+  return { sql: `SELECT json_extract('{}', problem) FROM (${query})`, role: 'violations' }
 }
 
 function explain({ message }: StepFailed, step: Step | undefined): string {
-  const violation = step?.role === 'violations' ? /'(a row of .*)'/s.exec(message)?.[1] : undefined
+  const violation = step?.role === 'violations' ? /JSON path.*?'(.*)'/s.exec(message)?.[1] : undefined
   const problem = violation?.replaceAll("''", "'") ?? message
   return step?.source === undefined ? problem : messageOf(withPlace(new Error(problem), step.source))
 }

@@ -38,6 +38,11 @@ type ProcessOutcome = QueryOutcome | { readonly exceeded: 'time' | 'memory' }
 const otherKinds = { dump: 'a SQL dump', backup: 'a backup', gzip: 'compressed', directory: "a member's directory" }
 const importAdvice = 'To query it, start a server with `synod replicate serve --import`'
 
+/** For a result that does not fit into one response. */
+export const wholeResultAdvice: string =
+  'To get all rows, query a copy of the database with `sqlite3`: save it with `synod replicate export FILE`, or load ' +
+  "the URL's /dump"
+
 /** Queries a file that belongs to no member. Only the end of the process stops the query. */
 export async function queryFile(path: string, sql: string, limit: number): Promise<QueryResult> {
   const kind = await sourceKindOf(path)

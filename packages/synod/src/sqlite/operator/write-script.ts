@@ -9,6 +9,7 @@ import type { SqlValue } from '../database.ts'
 import { ownContext, SqlError, type SqlArguments, type SqlChange, type SqlResult } from '../interactive/contract.ts'
 import { kindOf, verbOf } from '../interactive/statement-kind.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
+import { rowidCheckOf } from './rowid-check.ts'
 import { planOf, pragmaOf, withPlace, type ScriptPlan, type ScriptStatement } from './script-plan.ts'
 import { checkStatement } from './write-checks.ts'
 
@@ -93,8 +94,9 @@ class ScriptRun {
 
   run(): Eventual<WriteResult> {
     const running = inSequence(this.plan.statements, (statement) => inPlace(statement, () => this.runOne(statement)))
-    const checking = andThen(running, () => this.checkExpectedKeys())
-    return andThen(checking, () => this.conclude())
+    const checkingKeys = andThen(running, () => this.checkExpectedKeys())
+    const checkingRowids = andThen(checkingKeys, () => this.checkRowids())
+    return andThen(checkingRowids, () => this.conclude())
   }
 
   private runOne(statement: ScriptStatement): Eventual<void> {
@@ -138,6 +140,16 @@ class ScriptRun {
     if (expectsKeys === undefined || selectRow === undefined) return undefined
 
     return inPlace(expectsKeys, () => refuseViolation(selectRow, undefined, expectedKeysAdvice))
+  }
+
+  /** Without pages, no statement can write to a shadow table. */
+  private checkRowids(): Eventual<void> {
+    const query = rowidCheckOf(this.plan)
+    if (query === undefined || this.selectRow === undefined) return undefined
+
+    return andThen(this.selectRow(query), (row) => {
+      if (row !== undefined) throw new Error(String(row[0]))
+    })
   }
 
   private conclude(): Eventual<WriteResult> {

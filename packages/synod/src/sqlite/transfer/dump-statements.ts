@@ -14,9 +14,10 @@ export interface DumpStatement {
   readonly isLast: boolean
 }
 
+/** With `-f`, gzip passes a file through if it is not compressed. */
 const encodingAdvice =
-  'If it was saved in another encoding, convert it, as with `iconv -f WINDOWS-1252 -t UTF-8 DUMP > new.sql`. If the ' +
-  'old database itself has such text, import its SQLite file instead'
+  'If it was saved in another encoding, convert it, as with `gzip -dcf DUMP | iconv -f WINDOWS-1252 -t UTF-8 > new.sql`. ' +
+  'If the old database itself has such text, import its SQLite file instead'
 
 /** `start` is the beginning of a file. Windows PowerShell saves a command's output as UTF-16. */
 export function encodingOf(start: Uint8Array): 'utf-8' | 'utf-16le' {
@@ -110,7 +111,8 @@ function strictDecoder(encoding: string): (chunk: Uint8Array) => string {
     try {
       return decoder.decode(chunk, { stream: true })
     } catch (cause) {
-      throw new Error(`the dump has text that is not ${encoding.toUpperCase()}. ${encodingAdvice}`, { cause })
+      const advice = encoding === 'utf-8' ? encodingAdvice : 'It may be damaged: create it again'
+      throw new Error(`the dump has text that is not ${encoding.toUpperCase()}. ${advice}`, { cause })
     }
   }
 }

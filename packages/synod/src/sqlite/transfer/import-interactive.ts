@@ -18,9 +18,20 @@ import { pageBytes } from '../pages/file/page.ts'
 import { chunksOfFile } from '../pages/state/file-chunks.ts'
 import { PageSums } from '../pages/state/page-sums.ts'
 import { encodeSnapshotHeader } from '../pages/state/snapshot-header.ts'
+import { tablesOf } from '../tables.ts'
 import { checkIntegrity, copyWhole, hasTable, snapshotHead, type CopyOptions } from './source-file.ts'
 import { refuseMembersDatabase } from './source-kind.ts'
 import { makeUsable } from './usable-schema.ts'
+
+export interface ImportOptions extends CopyOptions {
+  /** Is told how many tables the database has. */
+  readonly counted?: ((tables: number) => void) | undefined
+}
+
+/** SQLite's shell creates a database that does not exist, so saving or dumping a mistyped name succeeds. */
+const noTablesWarning =
+  'the database to import has no tables. If it should have some, check the name in the command that has saved it, and ' +
+  'import it again into empty directories'
 
 /**
  * Writes the backup to `file`, and returns a hash of its pages. Every member imports its own copy, and all need the same
@@ -30,7 +41,7 @@ import { makeUsable } from './usable-schema.ts'
 export async function backupFromInteractiveDatabase(
   database: string,
   file: string,
-  options: CopyOptions,
+  options: ImportOptions,
 ): Promise<string> {
   let hash = ''
 
@@ -48,8 +59,8 @@ export async function backupFromInteractiveDatabase(
 }
 
 /** Returns the path of a copy with the page size and the settings of a member's database. */
-function compactCopyOf(database: string, scratch: string, options: CopyOptions): string {
-  const { extensions } = options
+function compactCopyOf(database: string, scratch: string, options: ImportOptions): string {
+  const { extensions, warn, counted } = options
   const copy = copyWhole(database, scratch, options)
   if (withDatabase(copy, (db) => hasTable(db, 'synod_state')))
     throw new Error("it belongs to a member: import that member's directory, or a backup")
@@ -60,6 +71,11 @@ function compactCopyOf(database: string, scratch: string, options: CopyOptions):
   const compacted = join(scratch, 'compacted.sqlite')
   withExtensions(copy, { defensive: true }, extensions, (db) => {
     checkIntegrity(db)
+
+    const tables = tablesOf(db).filter(({ type }) => type !== 'shadow')
+    counted?.(tables.length)
+    if (tables.length === 0) warn(noTablesWarning)
+
     db.exec(`PRAGMA synchronous = OFF; PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL`)
     db.prepare('VACUUM INTO ?').run(compacted)
   })

@@ -72,7 +72,7 @@ test.for([
   ["ATTACH ':memory:' AS other; BEGIN; COMMIT;", 'may not use ATTACH'],
   ["BEGIN; COMMIT; VACUUM INTO '';", 'may not use VACUUM'],
   ['BEGIN; \0\0\0 CREATE TABLE t (v); COMMIT;', 'NUL character'],
-  [Buffer.from("BEGIN; SELECT 'é'; COMMIT;", 'latin1'), /not UTF-8.*iconv/],
+  [Buffer.from("BEGIN; SELECT 'é'; COMMIT;", 'latin1'), /not UTF-8.*gzip -dcf DUMP \| iconv -f WINDOWS-1252/],
 ] as const)('%j is refused', async ([contents, message]) => {
   await expect(load(contents, 5)).rejects.toThrow(message)
 })
@@ -87,6 +87,14 @@ test.for([
   const database = await load(`BEGIN; ${statements} COMMIT;`)
 
   expect(rowsOf(database, 'INSERT INTO users DEFAULT VALUES RETURNING id')).toEqual([6])
+})
+
+test("a script that sets one table's counter keeps the others", async () => {
+  const orders =
+    "CREATE TABLE orders (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO sqlite_sequence VALUES('orders',9);"
+  const database = await load(`BEGIN; ${users} DELETE FROM users; ${orders} COMMIT;`)
+
+  expect(rowsOf(database, 'INSERT INTO users DEFAULT VALUES RETURNING id')).toEqual([2])
 })
 
 const exportOfD1 = `PRAGMA defer_foreign_keys=TRUE;

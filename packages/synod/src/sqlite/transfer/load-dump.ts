@@ -9,7 +9,8 @@ import { messageOf } from '../../core/index.ts'
 import { missingExtension, openWithExtensions, withExtensions, type Extensions } from '../extensions.ts'
 import { firstWordOf, tokensOf } from '../statements/sql-tokens.ts'
 import { statementsOfDump, type DumpStatement } from './dump-statements.ts'
-import { FilledTables, repairSearchIndexes } from './renumbered-rows.ts'
+import { FilledTables } from './filled-tables.ts'
+import { repairSearchIndexes } from './renumbered-rows.ts'
 import { refuseVaryingValues } from './repeatable-load.ts'
 import { makeUsable } from './usable-schema.ts'
 
@@ -22,15 +23,12 @@ const likeTheShell = { defensive: false, enableForeignKeyConstraints: false, ena
  */
 const missingInternalTable = /^no such table: sqlite_(?:sequence|stat[234])$/
 
-/**
- * Runs before a dump's first AUTOINCREMENT counter. A dump that orders its tables by name may not have created
- * `sqlite_sequence` yet, which only such a table can do. Another may not have deleted the counters that its INSERTs have
- * left, and SQLite would go on using those.
- */
-const prepareCounters = `
-  CREATE TABLE synod_counted (id INTEGER PRIMARY KEY AUTOINCREMENT);
-  DROP TABLE synod_counted;
-  DELETE FROM sqlite_sequence`
+/** A dump that orders its tables by name may set a counter before an AUTOINCREMENT table has created `sqlite_sequence`. */
+const createCounters = 'CREATE TABLE synod_counted (id INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE synod_counted'
+
+/** A dump may add a table's counter without deleting the one that its INSERTs have left. SQLite would use the first. */
+const keepHighestCounters = `DELETE FROM sqlite_sequence
+  WHERE rowid NOT IN (SELECT id FROM (SELECT rowid AS id, max(seq) FROM sqlite_sequence GROUP BY name))`
 
 export interface LoadOptions {
   readonly extensions: Extensions
@@ -83,6 +81,7 @@ async function runStatements(
 
     if (db.isTransaction) throw brokenOff(last?.line ?? 1)
     if (!hasBegun) checkWithoutTransaction(db, first)
+    if (filled.all.has('sqlite_sequence')) db.exec(keepHighestCounters)
 
     // A script may have chosen WAL mode, and the file would then seem to have lost its WAL.
     db.exec('PRAGMA journal_mode = MEMORY')
@@ -106,7 +105,7 @@ function run(db: DatabaseSync, { sql, line, isLast }: DumpStatement, filled: Fil
 
   const hadCounters = filled.all.has('sqlite_sequence')
   const table = word === 'INSERT' || word === 'REPLACE' ? filled.noteInsert(sql) : undefined
-  if (table === 'sqlite_sequence' && !hadCounters) db.exec(prepareCounters)
+  if (table === 'sqlite_sequence' && !hadCounters) db.exec(createCounters)
 
   try {
     db.exec(sql)

@@ -2,8 +2,8 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { DatabaseSync } from 'node:sqlite'
 import { expect, test } from 'vitest'
+import { dumpOf } from '../../../test/fixtures/search-dumps.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
-import { columnsOf } from '../tables.ts'
 import { loadDump } from './load-dump.ts'
 
 // Goal: after a dump's import, a search finds the same rows, or the dump is refused. Method: the first row of a table with
@@ -17,32 +17,6 @@ function posts(index: string, condition = 'true'): string {
     CREATE TRIGGER added AFTER INSERT ON posts WHEN ${condition}
       BEGIN INSERT INTO search (rowid, title) VALUES (new.rowid, new.title); END;
     INSERT INTO posts (rowid, id, title) VALUES (2, 'b', 'banana'), (3, 'c', 'cherry'), (4, 'd', 'draft')`
-}
-
-/** Like `.dump` in SQLite's shell, or with `keepsRowids`, like `.dump --preserve-rowids`. */
-function dumpOf(script: string, keepsRowids = false): string {
-  using db = new DatabaseSync(':memory:')
-  db.exec(script)
-  const all = (sql: string): string[] =>
-    db
-      .prepare(sql)
-      .all()
-      .map((row) => String(Object.values(row)[0]))
-
-  const rows = all("SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0").flatMap((table) => {
-    const columns = [...(keepsRowids && table === 'posts' ? ['rowid'] : []), ...columnsOf(db, table)]
-    const tuples = all(`SELECT ${columns.map((column) => `quote(${column})`).join(" || ',' || ")} FROM ${table}`)
-    return tuples.map((tuple) => `INSERT INTO ${table}(${columns.join()}) VALUES(${tuple})`)
-  })
-  const statements = [
-    ...all("SELECT sql FROM sqlite_master WHERE sql IS NOT NULL AND (rootpage > 0 OR type = 'view')"),
-    'PRAGMA writable_schema = ON',
-    ...all(`SELECT format('INSERT INTO sqlite_master VALUES(%Q,%Q,%Q,0,%Q)', type, name, name, sql)
-      FROM sqlite_master WHERE name = 'search'`),
-    ...rows,
-    ...all("SELECT sql FROM sqlite_master WHERE type = 'trigger'"),
-  ]
-  return `BEGIN; ${statements.join(';\n')}; COMMIT;`
 }
 
 /** Loads the dump, and returns the keys of the posts that a search finds. */
@@ -98,4 +72,68 @@ test('an index with only some rows is kept if the script has built it', async ()
   const script = `${posts('fts5 (title, content = posts)', "new.id <> 'd'")}; INSERT INTO posts VALUES ('e', 'banana')`
 
   expect(await foundAfter(`BEGIN; ${script}; COMMIT;`)).toEqual(['b', 'e'])
+})
+
+const migrations = "CREATE TABLE migrations (name TEXT PRIMARY KEY, at); INSERT INTO migrations VALUES ('first', 0)"
+
+/** The application fills the index, with the texts that `indexed` selects. */
+function postsWithoutTrigger(index: string, indexed = 'title FROM posts', key = 'id TEXT PRIMARY KEY'): string {
+  return `
+    ${migrations};
+    CREATE TABLE posts (${key}, title);
+    CREATE VIRTUAL TABLE search USING ${index};
+    INSERT INTO posts (rowid, id, title) VALUES (2, 'b', 'banana'), (3, 'c', 'cherry'), (4, 'd', 'date');
+    INSERT INTO search (rowid, title) SELECT rowid, ${indexed}`
+}
+
+const contentless = "fts5 (title, content = '')"
+
+test.for([
+  ['no content', postsWithoutTrigger(contentless)],
+  [
+    'an entry of a deleted row',
+    `${postsWithoutTrigger(contentless)}; INSERT INTO search (rowid, title) VALUES (1, 'x')`,
+  ],
+  ['the texts of some rows', postsWithoutTrigger('fts5 (title)', "title FROM posts WHERE id <> 'd'")],
+  ['changed texts', postsWithoutTrigger('fts4 (title)', 'upper(title) FROM posts')],
+] as const)('an index that the application fills needs a dump with rowids, if it has %s', async ([, script]) => {
+  await expect(foundAfter(dumpOf(script))).rejects.toThrow(/index search .*--preserve-rowids/)
+
+  expect(await foundAfter(dumpOf(script, true))).toEqual(['b'])
+})
+
+test.for([
+  [
+    'has the rowids of an INTEGER PRIMARY KEY',
+    postsWithoutTrigger(contentless, undefined, 'n INTEGER PRIMARY KEY, id'),
+    ['b'],
+  ],
+  ['is empty', postsWithoutTrigger(contentless, 'title FROM posts WHERE false'), []],
+  ['has only texts of its own', postsWithoutTrigger('fts5 (title)', "'other' FROM posts WHERE id <> 'c'"), []],
+  [
+    'a trigger fills from an INTEGER PRIMARY KEY',
+    `${migrations}; ${posts(contentless, "new.id <> 'd'").replace('id TEXT PRIMARY KEY', 'n INTEGER PRIMARY KEY, id')}`,
+    ['b'],
+  ],
+] as const)('beside a renumbered table, an index is kept that %s', async ([, script, found]) => {
+  expect(await foundAfter(dumpOf(script))).toEqual(found)
+})
+
+/** The rowids have no gap, but the dump has the rows in the order of the primary key. */
+function reorderedDump(index: string): string {
+  const script = `
+    CREATE TABLE posts (id TEXT, title TEXT, lowered TEXT AS (lower(title)), PRIMARY KEY (id, title));
+    CREATE VIRTUAL TABLE search USING ${index};
+    CREATE TABLE unrelated AS VALUES (1), (2);
+    INSERT INTO posts VALUES ('z', 'banana'), ('a', 'apple');
+    INSERT INTO search (rowid, title) SELECT rowid, title FROM posts`
+
+  const dump = dumpOf(script)
+  expect(dump.indexOf("'a','apple'")).toBeLessThan(dump.indexOf("'z','banana'"))
+  return dump
+}
+
+test('if a dump reorders the rows, an index is rebuilt or refused', async () => {
+  expect(await foundAfter(reorderedDump('fts5 (title, content = posts)'))).toEqual(['z'])
+  await expect(foundAfter(reorderedDump(contentless))).rejects.toThrow('--preserve-rowids')
 })

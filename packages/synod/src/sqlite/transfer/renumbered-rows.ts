@@ -1,79 +1,96 @@
 /**
- * Most dumps leave out the rowids of a table that has no INTEGER PRIMARY KEY. Its rows are then numbered anew, and the
- * gaps that deletions have left are closed. But a search index is dumped as it is, with the old rowids, and so would find
- * other rows. This module rebuilds such an index if that provably restores it, and otherwise refuses the dump.
+ * Keeps a copied search index from finding other rows in a renumbered table. filled-tables.ts explains both terms. An
+ * index with external content is rebuilt if that provably restores it. Any other is kept only if its rows have not moved.
  *
  * @module
  */
 import type { DatabaseSync } from 'node:sqlite'
 import { isLocalError, sqliteConstants } from '../node-sqlite.ts'
-import { firstTokensOf, foldCase } from '../statements/sql-tokens.ts'
-import { identifier, tablesOf } from '../tables.ts'
+import { foldCase } from '../statements/sql-tokens.ts'
+import { columnsOf, identifier, tablesOf } from '../tables.ts'
+import { keepRowidsAdvice, type FilledTables } from './filled-tables.ts'
 import { fullTextIndexesOf, type FullTextIndex } from './full-text-indexes.ts'
-
-const rowidNames = new Set(['ROWID', '_ROWID_', 'OID'])
 
 /** The suffixes of the shadow tables that have a row for each entry: in FTS4 and FTS5, in FTS3, and in an R*Tree. */
 const entryTableSuffixes = ['_docsize', '_content', '_rowid']
 
-/** The suffixes of the shadow tables that have the index itself: in FTS5, in FTS3 and FTS4, and in an R*Tree. */
-const indexTableSuffixes = ['_data', '_segdir', '_node']
-
-/** Records how a dump fills its tables. All names are in lower case. */
-export class FilledTables {
-  readonly all: Set<string> = new Set()
-  readonly withoutRowids: Set<string> = new Set()
-
-  /** Returns the table's name. Dumps write `INSERT INTO table VALUES`, or `INSERT INTO table(rowid, …) VALUES`. */
-  noteInsert(sql: string): string {
-    // Two more tokens leave room for a clause such as `OR IGNORE`.
-    const tokens = firstTokensOf(sql, 7)
-    const [table, parenthesis, firstColumn] = tokens.slice(tokens.findIndex(({ word }) => word === 'INTO') + 1)
-    const name = foldCase(table?.name ?? '')
-    const hasRowid = parenthesis?.word === '(' && rowidNames.has(firstColumn?.word ?? '')
-
-    this.all.add(name)
-    if (!hasRowid) this.withoutRowids.add(name)
-    return name
-  }
-}
+/** Selects a table's indexes that have all of its dumped columns. A dump may read the rows in the order of one. */
+const coveringIndexesQuery = `SELECT 1 FROM pragma_index_list(:table) AS list
+  WHERE NOT EXISTS (SELECT name FROM pragma_table_info(:table) EXCEPT SELECT name FROM pragma_index_info(list.name))`
 
 /** Throws if an index may refer to other rows than it did in the original database. The schema must be usable. */
 export function repairSearchIndexes(db: DatabaseSync, filled: FilledTables): void {
-  const tables = tablesOf(db).map(({ name, type }) => ({ name: foldCase(name), type }))
+  const renumbered = namesOf(db, filled.renumberedTablesQuery)
+  if (renumbered.length === 0) return
 
-  // An index that the script has built through INSERTs or triggers already has the new rowids.
-  const isCopied = (index: string): boolean => indexTableSuffixes.some((suffix) => filled.all.has(index + suffix))
-  const virtualTables = tables.filter(({ type }) => type === 'virtual').map(({ name }) => name)
-  const unchecked = new Set(virtualTables.filter((name) => isCopied(name)))
+  const fullTextIndexes = fullTextIndexesOf(db)
+  for (const name of namesOf(db, filled.copiedIndexesQuery)) {
+    const index = fullTextIndexes.find((candidate) => foldCase(candidate.name) === name)
 
-  for (const index of fullTextIndexesOf(db)) {
-    const { name, content } = index
-    if (content === undefined || !unchecked.has(foldCase(name))) continue
-    unchecked.delete(foldCase(name))
-
-    const keyReads = accessesOf(db, `SELECT ${identifier(content.key)} FROM ${identifier(content.table)}`)
-    const table = keyReads.find((read) => read.type === 'rowid' && filled.withoutRowids.has(read.table))?.table
-    if (table !== undefined && !hasSameRowids(db, name, table)) rebuild(db, index, table)
-  }
-
-  // The other indexes have no content from which to rebuild them. Only their triggers show what they refer to.
-  const renumbered = tables.filter(({ name, type }) => type === 'table' && filled.withoutRowids.has(name))
-  for (const { name: table } of renumbered) {
-    const indexes = tablesFilledWithRowids(db, table).filter((name) => unchecked.has(name))
-    const misleading = indexes.find((index) => !hasSameRowids(db, index, table))
-    if (misleading !== undefined) throw lostRowids(misleading, table)
+    if (index?.content === undefined) {
+      const table = movedTableOf(db, name, renumbered)
+      if (table !== undefined) throw lostRowids(name, table)
+    } else {
+      const keyReads = accessesOf(db, `SELECT ${identifier(index.content.key)} FROM ${identifier(index.content.table)}`)
+      const table = keyReads.find((read) => read.type === 'rowid' && renumbered.includes(read.table))?.table
+      if (table !== undefined) rebuild(db, index, table)
+    }
   }
 }
 
-/** If an index has exactly the new rowids, the old ones had no gap, and so no row has moved. */
-function hasSameRowids(db: DatabaseSync, index: string, table: string): boolean {
-  const candidates = entryTableSuffixes.map((suffix) => foldCase(index) + suffix)
-  const existing = new Set(tablesOf(db).map(({ name }) => foldCase(name)))
-  const entryTable = candidates.find((name) => name !== table && existing.has(name))
-  if (entryTable === undefined) return false
+function namesOf(db: DatabaseSync, query: string): string[] {
+  const rows = db.prepare(query).all()
+  return rows.map(({ name }) => String(name))
+}
 
-  return haveSameRows(db, `SELECT _rowid_ FROM ${identifier(entryTable)}`, `SELECT _rowid_ FROM ${identifier(table)}`)
+/** For an index without external content: returns a table that it may refer to, and whose rows may have moved. */
+function movedTableOf(db: DatabaseSync, index: string, renumbered: readonly string[]): string | undefined {
+  const all = tablesOf(db).map(({ name, type, hasRowid }) => ({ name: foldCase(name), type, hasRowid }))
+  const tables = all.filter(({ type }) => type === 'table')
+  const shadows = new Set(all.filter(({ type }) => type === 'shadow').map(({ name }) => name))
+  const entries = entryTableSuffixes.map((suffix) => index + suffix).find((name) => shadows.has(name))
+  const entryCount = entries === undefined ? undefined : rowCountOf(db, entries)
+  if (entryCount === 0) return undefined
+
+  // If the index has exactly the new rowids, the old ones had no gap. Only another order can then have moved a row.
+  const isInPlace = (table: string): boolean => {
+    const mayBeReordered = renumbered.includes(table) && db.prepare(coveringIndexesQuery).get({ table }) !== undefined
+    return entries !== undefined && !mayBeReordered && haveSameRows(db, rowidsQuery(entries), rowidsQuery(table))
+  }
+
+  // The triggers that fill an index show what it refers to.
+  const inserts = tables.map(({ name }) => accessesOf(db, `INSERT INTO ${identifier(name)} DEFAULT VALUES`))
+  const sources = rowidSourcesOf(index, inserts.flat())
+  if (sources !== undefined) return renumbered.find((table) => sources.includes(table) && !isInPlace(table))
+
+  // The application fills this one, so only the rows can tell. A table with a row for each entry is the likeliest.
+  const likeliest = renumbered.find((table) => rowCountOf(db, table) === entryCount && !isInPlace(table))
+  if (likeliest !== undefined) return likeliest
+  if (tables.some(({ name, hasRowid }) => hasRowid && isInPlace(name))) return undefined
+
+  // An index that stores its texts may refer to nothing.
+  const storesTexts = shadows.has(`${index}_content`)
+  return renumbered.find((table) => !storesTexts || sharesText(db, `${index}_content`, table))
+}
+
+function rowidsQuery(table: string): string {
+  return `SELECT _rowid_ FROM ${identifier(table)}`
+}
+
+function rowCountOf(db: DatabaseSync, table: string): number {
+  return Number(db.prepare(`SELECT count(*) AS count FROM ${identifier(table)}`).get()?.['count'])
+}
+
+/** Whether the shadow table `content` has one of the texts of `table`. */
+function sharesText(db: DatabaseSync, content: string, table: string): boolean {
+  const isCopy = (column: string): string =>
+    columnsOf(db, content)
+      .map((copy) => `${column} IN (SELECT ${copy} FROM ${identifier(content)} WHERE typeof(${copy}) = 'text')`)
+      .join(' OR ')
+  return columnsOf(db, table).some((column) => {
+    const query = db.prepare(`SELECT 1 FROM ${identifier(table)} WHERE ${column} <> '' AND (${isCopy(column)})`)
+    return query.get() !== undefined
+  })
 }
 
 /**
@@ -102,15 +119,13 @@ function haveSameRows(db: DatabaseSync, first: string, second: string): boolean 
   return db.prepare(difference).get() === undefined
 }
 
-/** Returns the tables that are inserted into by those triggers of `table` which read a new row's rowid. */
-function tablesFilledWithRowids(db: DatabaseSync, table: string): string[] {
-  const accesses = accessesOf(db, `INSERT INTO ${identifier(table)} DEFAULT VALUES`)
-  const rowidReads = accesses.filter((access) => access.type === 'rowid' && access.table === table)
-  const triggers = new Set(rowidReads.map(({ trigger }) => trigger))
+/** Returns the tables whose rowids are read by the triggers that fill `index`, or undefined if none fills it. */
+function rowidSourcesOf(index: string, accesses: readonly Access[]): string[] | undefined {
+  const inserts = accesses.filter(({ type, table }) => type === 'insert' && table === index)
+  if (inserts.length === 0) return undefined
 
-  return accesses
-    .filter(({ type, trigger }) => type === 'insert' && triggers.has(trigger))
-    .map((access) => access.table)
+  const triggers = new Set(inserts.map(({ trigger }) => trigger))
+  return accesses.filter(({ type, trigger }) => type === 'rowid' && triggers.has(trigger)).map(({ table }) => table)
 }
 
 interface Access {
@@ -141,8 +156,8 @@ function accessesOf(db: DatabaseSync, sql: string): Access[] {
 
 function lostRowids(index: string, table: string, cause?: unknown): Error {
   return new Error(
-    `the search index ${index} refers to the rowids of table ${table}, which the dump leaves out, so it may find ` +
-      'other rows. Import the SQLite file instead, or a dump from `sqlite3 FILE ".dump --preserve-rowids"`',
+    `the search index ${index} may refer to the rowids of table ${table}, which the dump leaves out, and would then ` +
+      `find other rows. Import the SQLite file instead, or ${keepRowidsAdvice}`,
     { cause },
   )
 }

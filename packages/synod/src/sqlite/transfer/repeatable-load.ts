@@ -14,6 +14,9 @@ const selectVaryingFunctions = `SELECT lower(name) AS name, narg FROM pragma_fun
 
 /** Makes a statement fail once it evaluates such a function. A definition may still contain one. */
 export function refuseVaryingValues(db: DatabaseSync, extensions: Extensions): void {
+  // A CHECK stores nothing, so it may use them. The import's integrity check evaluates it later, for every row.
+  db.exec('PRAGMA ignore_check_constraints = ON')
+
   const inputs = {
     get now(): number {
       throw differsOnEachMember('the current time')
