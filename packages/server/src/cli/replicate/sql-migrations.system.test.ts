@@ -48,9 +48,9 @@ test.for([
   const cluster = await blog()
 
   const refused = await cluster.run('sql', '--write', script)
-  const advised = await cluster.run('sql', '--write', script.replace('DROP', `${off} DROP`))
+  const advised = await cluster.run('sql', '--write', `${off} ${script}`)
 
-  expect(refused).toMatchObject(failure(1, 'put `PRAGMA foreign_keys = OFF;` before this statement'))
+  expect(refused).toMatchObject(failure(1, 'run `PRAGMA foreign_keys = OFF` before'))
   expect(advised).toMatchObject({ code: 0 })
   expect(await countIn(cluster, 'posts')).toBe(3)
 })
@@ -70,10 +70,10 @@ test('a dry run counts the rows that foreign keys would change', async () => {
   const cluster = await blog()
 
   const deleting = await cluster.run('sql', '--write', '--dry-run', 'DELETE FROM users WHERE id = 1')
-  const dropping = await cluster.run('sql', '--write', '--dry-run', '--json', 'DROP TABLE users')
+  const emptying = await cluster.run('sql', '--write', '--dry-run', '--json', 'DELETE FROM users; DROP TABLE users')
 
   expect(deleting.stdout).toBe('1 row would be changed, and 2 more by foreign keys or triggers. Nothing was written\n')
-  expect(JSON.parse(dropping.stdout)).toEqual({ statements: 1, changes: 0, indirectChanges: 3, dryRun: true })
+  expect(JSON.parse(emptying.stdout)).toEqual({ statements: 2, changes: 2, indirectChanges: 3, dryRun: true })
 })
 
 test('deleted rows that refer to later ones are put back', async () => {

@@ -115,7 +115,7 @@ class ScriptRun {
     return andThen(this.target.execute(sql), (changed) => {
       const isWrite = kindOf(verb) === 'write'
       if (isWrite) this.changes += changed
-      return this.countIndirectChanges(isWrite || verb === 'DROP')
+      return this.countIndirectChanges(isWrite)
     })
   }
 
@@ -128,7 +128,6 @@ class ScriptRun {
       const added = total - this.totalChanges
       this.totalChanges = total
 
-      // A DROP TABLE sets `changes()` only if it deletes its rows first, for the sake of a foreign key.
       if (mayHaveAny && added > 0) this.indirectChanges += added - Number(row?.[1])
     })
   }
