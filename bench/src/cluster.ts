@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, statSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
+import { today } from 'synod/internal/runtime'
 import { refreshCommand } from '../../scripts/build/fresh-bundle.ts'
 import { Subprocess } from '../../scripts/subprocess.ts'
 import type { Certificates } from './certificates.ts'
@@ -23,6 +24,7 @@ await refreshCommand()
 export const synod: ServerCommand = {
   program: process.execPath,
   arguments: [join(root, 'packages/server/bin/synod.js'), 'start'],
+  environment: { SYNOD_CREATE: today() },
 }
 
 /** Synod with another engine. */

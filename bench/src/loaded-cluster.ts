@@ -115,7 +115,7 @@ export class LoadedCluster {
     const dataDir = join(this.folder, `${this.name}-${title}`)
     const { certificates } = this
     this.members = places.map((place) => {
-      const command = { ...this.command, environment: this.environment(place.name) }
+      const command = { ...this.command, environment: { ...this.command.environment, ...this.environment(place.name) } }
       return new ServerProcess(command, place, places, dataDir, extra, certificates)
     })
 

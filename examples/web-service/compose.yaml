@@ -1,5 +1,6 @@
-# Three replicas on one machine, at localhost:8001 to 8003. Create the secret once, and then start them:
+# Three replicas on one machine, at localhost:8001 to 8003. Create the secret and the consent once, and then start them:
 #   echo "SYNOD_SECRET=$(openssl rand -hex 32)" >.env
+#   echo "SYNOD_CREATE=$(date +%F)" >>.env
 #   docker compose up --build --detach --wait
 
 x-replica: &replica
@@ -8,6 +9,7 @@ x-replica: &replica
   environment:
     MEMBERS: a=a:7000,b=b:7000,c=c:7000
     SYNOD_SECRET: ${SYNOD_SECRET:?generate one with openssl rand -hex 32}
+    SYNOD_CREATE: ${SYNOD_CREATE:-}
     DRAIN_SECONDS: '5'
   # Longer than DRAIN_SECONDS plus a call's timeout of 30 seconds, with time left to close the database.
   stop_grace_period: 60s

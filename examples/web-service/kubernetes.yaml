@@ -1,5 +1,5 @@
 # Three replicas behind the Service `notes`. Set `image`, create the secret once, and apply this file:
-#   kubectl create secret generic notes --from-literal=members="$(openssl rand -hex 32)"
+#   kubectl create secret generic notes --from-literal=members="$(openssl rand -hex 32)" --from-literal=create="$(date +%F)"
 #   kubectl apply --filename=kubernetes.yaml
 # To grow the cluster, raise `replicas`, add the new pods to MEMBERS, and apply the file again.
 
@@ -45,6 +45,10 @@ spec:
             - name: SYNOD_SECRET
               valueFrom:
                 secretKeyRef: { name: notes, key: members }
+            # The date of the first start. Pods that start without their volumes on a later day form no empty cluster.
+            - name: SYNOD_CREATE
+              valueFrom:
+                secretKeyRef: { name: notes, key: create, optional: true }
             # A terminating pod gets new connections until every node has updated its routes.
             - name: DRAIN_SECONDS
               value: '5'

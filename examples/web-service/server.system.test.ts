@@ -60,6 +60,7 @@ test('a replica that waits for its peers is live, is not ready, and stops cleanl
     DATA: temporaryFolder(),
     MEMBER_NAME: 'a',
     MEMBERS: `a=127.0.0.1:${port + 1},b=127.0.0.1:${port + 2}`,
+    SYNOD_CREATE: new Date().toISOString().slice(0, 10),
     SYNOD_SECRET: randomBytes(32).toString('hex'),
   })
 

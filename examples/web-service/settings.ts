@@ -23,6 +23,7 @@ function clusterOptions(): Omit<Config, 'data'> {
     node: env['MEMBER_NAME'] ?? hostname(),
     members: parseMembers(env['MEMBERS']),
     secret: env['SYNOD_SECRET'],
+    create: env['SYNOD_CREATE'],
     listen: env['PEER_LISTEN'],
     clients: adminAddress === undefined ? undefined : { listen: adminAddress },
   }

@@ -16,6 +16,9 @@ sqlite:
     url: ''
     # How far back a restore can go.
     keep: 7d
+  # The date, as YYYY-MM-DD, within a day of which pods with empty volumes may begin a new database. By default it is
+  # that of `helm install`. With `helm template` or Argo CD, set it once to the date of the first start.
+  create: ''
   # Serves the URL with a certificate as `tls` describes. Otherwise it is plain HTTP, and `tls` is refused.
   https: false
   # Allows plain HTTP on a Service of another type than ClusterIP, because a load balancer provides TLS.

@@ -103,7 +103,8 @@ test('the option archive loads the archiver, but a directory as its store needs 
   const store = join(folder, 'archive')
   mkdirSync(store)
 
-  const report = runFirstQuery({ data: 'archived', archive: { url: pathToFileURL(store).href } })
+  const create = new Date().toISOString().slice(0, 10)
+  const report = runFirstQuery({ data: 'archived', create, archive: { url: pathToFileURL(store).href } })
 
   expect(report.rows).toEqual([{ one: 1 }])
   expect(hasLoaded(report, 'replicate/archive/archiver.ts')).toBe(true)

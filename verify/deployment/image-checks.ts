@@ -13,6 +13,7 @@ import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse } from 'yaml'
+import { today } from 'synod/internal/runtime'
 import type { Checklist } from '../checklist.ts'
 import { installed } from '../kubernetes/programs.ts'
 import { debianHost } from './debian.ts'
@@ -72,7 +73,7 @@ async function runServe(): Promise<void> {
   // The root of a new ext4 volume has this directory, which belongs to root.
   mkdirSync(join(volume.path, 'lost+found'), { mode: 0o700 })
   const mounts = [{ source: volume.path, target: '/var/lib/synod' }]
-  const args = ['replicate', 'serve', '--http-listen', '0.0.0.0:9000', '--http-insecure']
+  const args = ['replicate', 'serve', '--http-listen', '0.0.0.0:9000', '--http-insecure', '--create', today()]
   const command = containerCommand(builtImage(), { args, mounts, env: { SYNOD_HTTP_TOKEN: token } })
 
   await using first = new Supervised(command)
@@ -129,6 +130,7 @@ async function runWithConfigFile(): Promise<void> {
     'listen-peer-urls': 'http://0.0.0.0:2380',
     'listen-metrics-urls': 'http://0.0.0.0:2381',
     'insecure-peers': true,
+    create: today(),
     'audit-log-file': '/data/audit.log',
   }
   writeFileSync(join(configured.path, 'synod.yaml'), JSON.stringify(settings))

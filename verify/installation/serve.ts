@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { getLoadablePath } from 'sqlite-vec'
+import { today } from 'synod/internal/runtime'
 import { freePorts } from '../../packages/server/test/fixtures/ports.ts'
 import { command, synod, type Expected } from './commands.ts'
 import type { Project } from './project.ts'
@@ -38,7 +39,8 @@ export async function tryServe(project: Project): Promise<void> {
   project.write('extensions.mjs', `export default ${JSON.stringify([getLoadablePath()])}`)
   project.write('options.mts', "export default { extensions: (await import('./extensions.mjs')).default as string[] }")
 
-  await whileServing(project, ['--data=first', '--options=options.mts', `--archive=${archive}`], async (member) => {
+  const first = ['--data=first', '--options=options.mts', `--archive=${archive}`, `--create=${today()}`]
+  await whileServing(project, first, async (member) => {
     await tryThreads(member)
     tryAdminCommands(project, member)
     await tryUrlCommands(project, member)

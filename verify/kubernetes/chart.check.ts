@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
+import { isConsentCurrent } from 'synod/internal/runtime'
 import { ControlPlane } from './control-plane.ts'
 
 // Goal: Kubernetes accepts the chart, and the chart refuses wrong values. Method: Helm renders it for a real API server.
@@ -338,5 +339,29 @@ describe('the mode sqlite', () => {
       expect(manifests).toContain('kind: StatefulSet')
       expect(manifests).not.toContain('kind: Secret')
     })
+  })
+})
+
+describe('the consent of the mode sqlite', () => {
+  test('a rendering without a cluster gives no consent of its own', async () => {
+    const byDefault = JSON.stringify(await render({ mode: 'sqlite' }))
+    const given = JSON.stringify(await render({ mode: 'sqlite', sqlite: { create: '2020-01-02' } }))
+
+    expect(byDefault).not.toContain('SYNOD_CREATE')
+    expect(given).toContain('{"name":"SYNOD_CREATE","value":"2020-01-02"}')
+  })
+
+  test('an installation chooses the date, and an upgrade keeps it', async () => {
+    const values = valuesFlag({ mode: 'sqlite', upgradeWithoutQuorum: true })
+    const dateAfterUpgrade = async (): Promise<string | undefined> => {
+      const manifests = await plane.succeed('helm', ['upgrade', 'dated', chart, '--dry-run=server', values])
+      return /SYNOD_CREATE, value: "(.*?)"/.exec(manifests)?.[1]
+    }
+    await plane.succeed('helm', ['install', 'dated', chart, values])
+    expect(isConsentCurrent(await dateAfterUpgrade())).toBe(true)
+
+    await plane.kubectl('set', 'env', 'statefulset/dated', 'SYNOD_CREATE=2020-01-02')
+
+    expect(await dateAfterUpgrade()).toBe('2020-01-02')
   })
 })

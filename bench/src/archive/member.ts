@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createClient, type Config } from 'synod/libsql'
+import { today } from 'synod/internal/runtime'
 import { insertSql, rowOf, schema } from '../replicate/sqlite-table.ts'
 import { timeCalls, type CountedTiming } from '../replicate/timed-calls.ts'
 
@@ -24,6 +25,7 @@ const body = rowOf(256)
 
 const client = createClient({
   ...(JSON.parse(process.argv[2] ?? '') as Config),
+  create: today(),
   setup: async (own) => own.execute(schema.replace('TABLE', 'TABLE IF NOT EXISTS')),
 })
 const member = await client.member

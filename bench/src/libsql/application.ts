@@ -3,6 +3,7 @@ import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
+import { today } from 'synod/internal/runtime'
 import type { Subprocess } from '../../../scripts/subprocess.ts'
 import { median } from '../median.ts'
 import { forkMember, stopMembers } from '../replicate/forked-members.ts'
@@ -60,7 +61,7 @@ export class Application implements AsyncDisposable {
     const secret = randomUUID()
 
     const starting = placements.map(async (place, index) => {
-      const placement = { ...place, secret, http: { listen: `127.0.0.1:${ports[index]}`, token } }
+      const placement = { ...place, secret, create: today(), http: { listen: `127.0.0.1:${ports[index]}`, token } }
       return fork({ kind: 'client', placement, library })
     })
     return new Application(await Promise.all(starting))

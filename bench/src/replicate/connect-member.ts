@@ -1,5 +1,6 @@
 import { replicate, type ReplicateTls } from 'synod'
 import { sqlite } from 'synod/sqlite'
+import { today } from 'synod/internal/runtime'
 import type { LoadRequest } from './load.ts'
 import { insertSql, rowOf, schema } from './sqlite-table.ts'
 import { timeCalls } from './timed-calls.ts'
@@ -18,7 +19,7 @@ export const machine = sqlite({
   commands: { insert: (db, row: string) => db.prepare(insertSql).run(row).changes },
 })
 
-const member = await replicate({ ...(JSON.parse(process.argv[2] ?? '') as MemberSettings), machine })
+const member = await replicate({ ...(JSON.parse(process.argv[2] ?? '') as MemberSettings), machine, create: today() })
 await member.read()
 
 /** Reports null if another member leads. */

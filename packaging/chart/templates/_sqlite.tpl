@@ -2,7 +2,7 @@
 
 {{/* A template cannot read values.yaml, so these repeat its defaults for `synod.refuseValues`. */}}
 {{- define "synod.sqlite.defaults" -}}
-{ archive: { url: '', keep: 7d }, https: false, insecure: false, createSecrets: true, maintenance: false }
+{ archive: { url: '', keep: 7d }, create: '', https: false, insecure: false, createSecrets: true, maintenance: false }
 {{- end }}
 
 {{- define "synod.etcd.defaults" -}}
@@ -55,6 +55,23 @@ terminationGracePeriodSeconds: 86400
 {{- end }}
 {{- end }}
 
+{{/*
+The date on which pods with empty volumes may begin a new database. Only an installation may choose it. `helm template`
+and Argo CD call every rendering an installation, but they see no cluster, so even the lookup of a list returns nothing.
+*/}}
+{{- define "synod.sqlite.create" -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- if (.Values.sqlite).create }}
+{{- .Values.sqlite.create }}
+{{- else if $installed }}
+{{- range (first $installed.spec.template.spec.containers).env }}
+{{- if eq .name "SYNOD_CREATE" }}{{ .value }}{{ break }}{{ end }}
+{{- end }}
+{{- else if and .Release.IsInstall (lookup "apps/v1" "StatefulSet" .Release.Namespace "") }}
+{{- dateInZone "2006-01-02" now "UTC" }}
+{{- end }}
+{{- end }}
+
 {{/* The container's variables. The commands of `kubectl exec` read them too. */}}
 {{- define "synod.sqlite.env" -}}
 {{- $name := .Release.Name }}
@@ -69,6 +86,9 @@ terminationGracePeriodSeconds: 86400
 - { name: SYNOD_MEMBERS, value: {{ join "," $members | quote }} }
 - { name: SYNOD_ENDPOINTS, value: {{ join "," $endpoints | quote }} }
 - { name: SYNOD_DATA, value: /var/lib/synod/data }
+{{- with include "synod.sqlite.create" . }}
+- { name: SYNOD_CREATE, value: {{ quote . }} }
+{{- end }}
 # The root file system is read-only, and a temporary file may be as large as the database.
 - { name: TMPDIR, value: /var/lib/synod }
 - { name: SYNOD_SECRET, valueFrom: { secretKeyRef: { name: {{ $name }}-members, key: secret } } }

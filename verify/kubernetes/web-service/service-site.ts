@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { today } from 'synod/internal/runtime'
 import type { Cluster } from '../cluster/cluster.ts'
 import { portOf } from '../cluster/objects.ts'
 import type { Pod } from '../cluster/objects.ts'
@@ -36,7 +37,8 @@ export class ServiceSite extends Site implements AsyncDisposable {
 
   /** Creates or replaces the Secret. Running pods keep the value with which they were started. */
   async setSecret(value: string): Promise<void> {
-    const create = `kubectl create secret generic notes --from-literal=members=${value} --dry-run=client --output=yaml`
+    const keys = `--from-literal=members=${value} --from-literal=create=${today()}`
+    const create = `kubectl create secret generic notes ${keys} --dry-run=client --output=yaml`
     await this.run('kubectl apply --filename=-', await this.run(create))
   }
 

@@ -15,6 +15,7 @@ import {
 } from './byzantine-settings.ts'
 import { corsOriginsOf } from './cors.ts'
 import { corruptionCheckSettingsOf } from './corruption-checks.ts'
+import { checkConsentDate, lacksConsent } from './creation-consent.ts'
 import { checkDataDir } from './data-dir.ts'
 import { checkName } from './initial-members.ts'
 import { isYes, parseTime } from './options.ts'
@@ -44,6 +45,7 @@ export function resolveConfig(given: StartOptions): ServerConfig {
 
   // If a check throws, `checks.run` records the error and returns undefined, so that one start reports all errors.
   checks.run(() => checkDirectoryAndName(options))
+  checks.run(() => checkConsentDate(options.create))
   checks.run(() => checkElectionTimeout(options))
   checks.run(() => checkLeaderPriority(options))
   checks.run(() => checkRevertedMajority({ ...options, acceptRevertedMajority: consent }))
@@ -73,6 +75,7 @@ export function resolveConfig(given: StartOptions): ServerConfig {
     ...present(storeLimits, noError),
     directory,
     state: options.initialClusterState,
+    lacksConsent: lacksConsent(options.create, present(network, noError)),
     forceNewCluster: isYes(options.forceNewCluster),
     acceptRevertedMajority: consent !== false,
     restoreName: typeof consent === 'string' ? consent : undefined,

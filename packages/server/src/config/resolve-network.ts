@@ -15,7 +15,7 @@ import { checkPeerTls, checkSchemesMatchTls } from './url-security.ts'
 // together. If a check throws, `checks.run` records the error and returns undefined, so that one start reports all
 // errors.
 
-type Network = ReturnType<typeof resolveClients> &
+export type Network = ReturnType<typeof resolveClients> &
   ReturnType<typeof resolvePeers> &
   Pick<ServerConfig, 'metricsAddresses' | 'tls' | 'autoTls'>
 

@@ -60,6 +60,8 @@ export interface ServerConfig extends CopiedSettings {
   readonly hasDefaultPeerUrl: boolean
   /** `--initial-cluster-state`: whether this is an initial member, or was added to a running cluster. */
   readonly state: 'new' | 'existing'
+  /** If true, the member needs a current `--create` to begin a new, empty cluster, and has none. */
+  readonly lacksConsent?: boolean
   /** If true, the member leaves its cluster and forms a new one with its data. */
   readonly forceNewCluster: boolean
   /**

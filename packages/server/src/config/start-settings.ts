@@ -118,6 +118,12 @@ const clusterSettings = settingTable([
       'Use existing for a member that was added to a running cluster. It then gets its identity from its data directory or from its peers',
   },
   {
+    flag: '--create',
+    argument: 'date',
+    description:
+      "Today's date, as YYYY-MM-DD: the consent to begin a new, empty cluster. It expires after a day, so it may stay set. Not needed without TLS if all addresses are on loopback",
+  },
+  {
     flag: '--force-new-cluster',
     description:
       "Disaster recovery: make this member the only member of a new cluster, with the data in its directory. Use it only if the old cluster's quorum is permanently lost",

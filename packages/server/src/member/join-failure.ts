@@ -1,4 +1,4 @@
-import type { JoinFailure } from 'synod/internal/runtime'
+import { missingConsentText, today, type JoinFailure } from 'synod/internal/runtime'
 import type { ServerConfig } from '../config/server-config.ts'
 
 /** Says why this member cannot join an existing cluster, and which flag or command fixes that. */
@@ -7,6 +7,8 @@ export function explainJoinFailure(
   { name, directory, engine, self: { peerUrl } }: ServerConfig,
 ): string {
   switch (failure.code) {
+    case 'no-consent':
+      return `--data-dir ${directory} holds no data, and ${missingConsentText(`--create ${today()}`)}`
     case 'no-seeds':
       return (
         '--initial-cluster-state is existing, but --initial-cluster names no other member: name at least one running member, ' +

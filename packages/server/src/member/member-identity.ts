@@ -75,6 +75,7 @@ export async function identifyMember(
   const identity = await resolveIdentity(ports, {
     ...discoveryOf(config, tls),
     initial: config.state === 'new' ? initialMemberIdentity(config) : undefined,
+    hasConsent: config.lacksConsent !== true,
     // Normally a member joins right after it was added, and is still a learner. If the cluster already has it as a
     // voter, it must have run before, with a disk that has since been lost or replaced.
     checkJoin: (self, { learners }) => {

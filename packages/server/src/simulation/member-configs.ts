@@ -1,6 +1,7 @@
 import { devNull } from 'node:os'
 import { engineNames, faultModels } from 'synod/internal/assembly/names'
 import type { EngineName } from 'synod/internal/assembly/names'
+import { today } from 'synod/internal/runtime'
 import { resolveConfig } from '../config/resolve-config.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 
@@ -51,6 +52,7 @@ function memberConfig(name: string, names: readonly string[], engine: EngineName
     initialCluster: names.map((peer) => `${peer}=http://${peer}:2380`).join(),
     initialClusterToken: 'simulation',
     initialClusterState: 'new',
+    create: today(),
     insecurePeers: true,
     engine,
     heartbeatInterval: 100,

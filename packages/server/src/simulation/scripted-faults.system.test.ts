@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Unknown } from '@synod/client'
 import { replicate } from 'synod'
 import { describe, expect, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { ignoreFailedCall, noClusterNoFaults, noRandomFaults } from '../../test/fixtures/simulation/single-seed.ts'
 import { simulateCluster } from './simulate-cluster.ts'
 
@@ -68,7 +69,7 @@ describe('scripted faults', () => {
       const sums: number[] = []
       for (const node of Object.keys(members)) {
         void world.process(node, async () => {
-          const replica = await replicate({ node, members, machine, data: 'data', insecure: true })
+          const replica = await replicate({ node, members, machine, data: 'data', insecure: true, create: today() })
           sums.push(await replica.propose(1))
         })
       }

@@ -3,6 +3,7 @@ import { createConnection } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { collections, connect, replicate, table, type CommandContext } from 'synod'
 import { expect, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import type { World } from '../../src/simulation/world.ts'
 import { members, names, noMembers } from '../fixtures/connect/volume-copies.ts'
 import { addresses, rejected, unknown, withLedger } from '../fixtures/ledger.ts'
@@ -55,6 +56,7 @@ class ShopCluster {
       machine: shop,
       perform,
       insecure: true,
+      create: today(),
       clients: { listen: '0.0.0.0:8000', insecure: true },
     }
     for (const node of names)

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, replicate } from 'synod'
 import { expect, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import type { World } from '../../src/simulation/world.ts'
 import { addresses, machine, rejected, withLedger, type Ledger } from '../fixtures/ledger.ts'
 
@@ -100,7 +101,14 @@ test("a member's own command without a signal is not refused because others are 
 
     const [succeededPerSecond, errors] = await world.process('a', async () => {
       const members = { a: 'a:7000', b: 'b:7000', c: 'c:7000' }
-      const { commands } = await replicate({ node: 'a', members, machine, data: 'data', insecure: true })
+      const { commands } = await replicate({
+        node: 'a',
+        members,
+        machine,
+        data: 'data',
+        insecure: true,
+        create: today(),
+      })
       await commands.add('first')
 
       return Promise.all([
@@ -126,7 +134,14 @@ test('a queued command is rejected when its signal is aborted, and is never appl
 
     const { outcome, entries } = await world.process('a', async () => {
       const members = { a: 'a:7000', b: 'b:7000', c: 'c:7000' }
-      const { commands, queries } = await replicate({ node: 'a', members, machine, data: 'data', insecure: true })
+      const { commands, queries } = await replicate({
+        node: 'a',
+        members,
+        machine,
+        data: 'data',
+        insecure: true,
+        create: today(),
+      })
       await commands.add('first')
 
       // These take several seconds to replicate, so the next command is still queued when its signal is aborted.

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { connect as connectTls } from 'node:tls'
 import { connect, replicate, type ReplicateTls } from 'synod'
 import { expect, onTestFinished, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { TestAuthority } from '../fixtures/certificates.ts'
 import { CertificateHolder, newFolder } from '../fixtures/connect/certificate-holder.ts'
 import { machine, rejected } from '../fixtures/ledger.ts'
@@ -39,7 +40,7 @@ test('a member and its client switch to renewed certificates', async () => {
   const options = { node: 'a', data: newFolder(), members: { a: `127.0.0.1:${peerPort}` }, machine, clients }
   // `despiteSpawns` retries the start if a port is briefly in use.
   await using member = await despiteSpawns(async () =>
-    replicate({ ...options, tlsFiles: memberCerts.files, log: memberCerts.log }),
+    replicate({ ...options, create: today(), tlsFiles: memberCerts.files, log: memberCerts.log }),
   )
   await using client = connect<typeof machine>([clients.listen], {
     tlsFiles: clientCerts.files,
@@ -86,7 +87,7 @@ test('a member keeps its certificates if the new ones are unusable, and logs why
     const port = await freePorts(1)
     const options = { node: 'a', data: newFolder(), members: { a: `127.0.0.1:${port}` }, machine }
     const member = await despiteSpawns(async () =>
-      replicate({ ...options, tlsFiles: memberCerts.files, log: memberCerts.log }),
+      replicate({ ...options, create: today(), tlsFiles: memberCerts.files, log: memberCerts.log }),
     )
     onTestFinished(async () => member.close())
     memberCerts.write(contents)

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { replicate, reply } from 'synod'
 import { expect, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { copyVolume, members, names, noMembers, restartFromCopies } from '../fixtures/connect/volume-copies.ts'
 import { withLedger } from '../fixtures/ledger.ts'
 
@@ -22,7 +23,7 @@ test('after a recovery, new effects do not get the IDs of lost ones', async () =
   /** Runs a member, and starts it again whenever it stops. */
   const superviseMailer = async (node: string): Promise<void> => {
     // `members` has the addresses of a, b and c. `acceptRevertedMajority` lets them continue from old copies.
-    const options = { node, members, data: 'data', insecure: true, acceptRevertedMajority: true }
+    const options = { node, members, data: 'data', insecure: true, create: today(), acceptRevertedMajority: true }
     for (;;) {
       const member = await replicate({ ...options, machine: mailer, perform })
       senders.set(node, async (mail) => member.propose(mail))

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, replicate } from 'synod'
 import { expect, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import type { World } from '../../src/simulation/world.ts'
 import { copyVolume, members, names, noMembers, restartFromCopies } from '../fixtures/connect/volume-copies.ts'
 import { addresses, machine, rejected, withLedger } from '../fixtures/ledger.ts'
@@ -13,7 +14,7 @@ import { addresses, machine, rejected, withLedger } from '../fixtures/ledger.ts'
 /** Starts the member again whenever it stops by itself. */
 async function supervise(node: string, acceptRevertedMajority: () => boolean | string): Promise<void> {
   const clients = { listen: '0.0.0.0:8000', insecure: true }
-  const options = { node, members, machine, data: 'data', insecure: true, clients }
+  const options = { node, members, machine, data: 'data', insecure: true, create: today(), clients }
   for (;;) {
     const member = await replicate({ ...options, acceptRevertedMajority: acceptRevertedMajority() })
     await member.closed

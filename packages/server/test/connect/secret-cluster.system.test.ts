@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
 import { connect, repairFromPeers, replicate, type Logger } from 'synod'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { TestAuthority } from '../fixtures/certificates.ts'
 import { machine } from '../fixtures/ledger.ts'
 import { despiteSpawns } from '../fixtures/ports.ts'
@@ -35,7 +36,7 @@ async function start(cluster: Cluster, node: string, among: string, security: Se
 
   const { data, members } = cluster.options(node, among.split(''))
   const member = await despiteSpawns(async () =>
-    replicate({ node, data, members, machine, log, electionTimeout: 300, ...security }),
+    replicate({ node, data, members, machine, log, electionTimeout: 300, create: today(), ...security }),
   )
   onTestFinished(async () => member.close())
 

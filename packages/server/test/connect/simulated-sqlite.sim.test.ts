@@ -1,6 +1,7 @@
 import { connect, replicate } from 'synod'
 import { sqlite } from 'synod/sqlite'
 import { expect, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { withLedger } from '../fixtures/ledger.ts'
 
 // Goal: a SQLite state machine runs in a simulation, on the simulated disk. `withLedger` only provides the simulation.
@@ -17,7 +18,7 @@ test('a simulated member keeps its SQLite database off the real disk, and throug
     // exist on the real disk, so SQLite would fail to open a file there.
     const options = { node: 'a', members: { a: 'a:7000' }, data: 'no/such/folder', insecure: true, snapshotEntries: 5 }
     const clients = { listen: 'a:8000', insecure: true }
-    await world.process('a', async () => replicate({ ...options, clients, machine: database }))
+    await world.process('a', async () => replicate({ ...options, create: today(), clients, machine: database }))
     const { commands } = connect<typeof database>(['a:8000'])
 
     for (let id = 1; id <= 20; id++) {

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { createClient, type Config } from 'synod/libsql'
 import { expect, onTestFinished, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { TestAuthority } from '../fixtures/certificates.ts'
 import { newFolder } from '../fixtures/connect/certificate-holder.ts'
 import { freePorts } from '../fixtures/ports.ts'
@@ -15,7 +16,7 @@ import { freePorts } from '../fixtures/ports.ts'
 const log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
 
 function open(config: Config): ReturnType<typeof createClient> {
-  const client = createClient({ log, ...config })
+  const client = createClient({ log, create: today(), ...config })
   onTestFinished(async () => client.close())
   return client
 }

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { replicate } from 'synod'
 import { expect, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { startRealMember, temporaryDirectory } from '../fixtures/connect/real-ledger-member.ts'
 import { machine } from '../fixtures/ledger.ts'
 import { despiteSpawns, freePorts } from '../fixtures/ports.ts'
@@ -13,7 +14,7 @@ test('a member without TLS serves clients only on a free loopback address', asyn
   const { address: addressInUse } = await startRealMember()
   const beyondLoopback = addressInUse.replace('127.0.0.1', '0.0.0.0')
   const members = { a: `127.0.0.1:${await freePorts(1)}` }
-  const options = { node: 'a', data: temporaryDirectory(), members, machine, insecure: true }
+  const options = { node: 'a', data: temporaryDirectory(), members, machine, insecure: true, create: today() }
 
   await expect(replicate({ ...options, clients: { listen: beyondLoopback } })).rejects.toThrow(
     'is not a loopback address',

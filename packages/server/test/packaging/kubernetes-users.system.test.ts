@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { exitCodes } from '../../src/base/exit.ts'
 import { TestAuthority, writePair } from '../fixtures/certificates.ts'
 import { freePorts } from '../fixtures/ports.ts'
@@ -30,6 +31,7 @@ test('kubernetes users grants exactly the described permissions, and can be repe
   const server = pairOf('server')
   const member = synod([
     'start',
+    `--create=${today()}`,
     `--data-dir=${join(folder.path, 'data')}`,
     `--listen-client-urls=${url}`,
     `--initial-advertise-peer-urls=http://127.0.0.1:${await freePorts(1)}`,

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
+import { today } from 'synod/internal/runtime'
 import { deadLinks } from '../../../../scripts/links.ts'
 import { askHttp } from '../fixtures/ask-http.ts'
 import { TestAuthority, writePair } from '../fixtures/certificates.ts'
@@ -70,7 +71,7 @@ test('a SQLite server exports every metric in its alerts and its dashboard', asy
     `--archive=${pathToFileURL(archive.path).href}`,
     `--http-listen=127.0.0.1:${port}`,
   ]
-  await using server = synod(['replicate', 'serve', ...flags])
+  await using server = synod(['replicate', 'serve', `--create=${today()}`, ...flags])
   await server.said(/^http:/m)
 
   const missing = async (): Promise<string[]> =>

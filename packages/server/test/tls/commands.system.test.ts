@@ -1,5 +1,6 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { freePorts } from '../fixtures/ports.ts'
 import { run, runCommandInProcess, synod, temporaryFolder } from '../fixtures/processes.ts'
 import { TestAuthority, writePair } from '../fixtures/certificates.ts'
@@ -15,6 +16,7 @@ test('a start with a certificate that cannot be used fails at once, names the fl
   writeFileSync(`${folder.path}/ca.crt`, authority.pem)
   const flags = [
     'start',
+    `--create=${today()}`,
     `--data-dir=${folder.path}/data`,
     '--listen-client-urls=https://127.0.0.1:0',
     '--initial-cluster=default=http://127.0.0.1:1',

@@ -4,6 +4,7 @@ import type { ConnectionOptions } from 'node:tls'
 import { replicate } from 'synod'
 import { connectAdmin } from 'synod/internal/replicate/admin'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { folderWith } from '../fixtures/etcd-files.ts'
 import { silent } from '../fixtures/one-node.ts'
 import { freePorts } from '../fixtures/ports.ts'
@@ -108,6 +109,7 @@ test('replicate() judges the certificates of peers and clients', async () => {
   // This URI makes a certificate that of member a.
   const uris = ['synod:member:a']
   const member = await replicate({
+    create: today(),
     node: 'a',
     data: folderWith({}),
     members: { a: `${host}:${port}` },

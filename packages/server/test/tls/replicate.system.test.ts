@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { replicate, type ReplicateTls } from 'synod'
+import { today } from 'synod/internal/runtime'
 import { TestAuthority } from '../fixtures/certificates.ts'
 import { freePorts } from '../fixtures/ports.ts'
 import { temporaryFolder } from '../fixtures/processes.ts'
@@ -28,7 +29,15 @@ test('members connect over TLS, and warn of one that presents the certificate of
   const log = { debug: nothing, info: nothing, warn: (text: string) => warnings.push(text), error: nothing }
   const machine = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
   const start = async (node: string, certifiedAs = node): ReturnType<typeof replicate<number, number, number>> =>
-    replicate({ node, data: join(folder, node), members, machine, tls: certificateOf(certifiedAs), log })
+    replicate({
+      node,
+      create: today(),
+      data: join(folder, node),
+      members,
+      machine,
+      tls: certificateOf(certifiedAs),
+      log,
+    })
 
   // Member c presents a certificate that was issued to x.
   const running = await Promise.all([start('a'), start('b'), start('c', 'x')])
@@ -64,6 +73,7 @@ test.each([
     const record = (text: string): number => lines.push(text)
 
     await using member = await replicate({
+      create: today(),
       node: 'a',
       data: folder.path,
       members: { a: `127.0.0.1:${await freePorts(1)}` },

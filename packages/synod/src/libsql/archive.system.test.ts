@@ -11,6 +11,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { rangesOf } from '../replicate/archive/ranges.ts'
 import { listLineage, listLineages, readLatest } from '../replicate/archive/reading.ts'
 import { FileStore } from '../replicate/archive/stores/file-store.ts'
+import { today } from '../runtime/creation-consent.ts'
 
 // Goal: a script with a lone member archives its writes before it exits, and exits even if the store is down.
 // Method: run real processes, because nothing else shows what keeps one alive.
@@ -41,7 +42,7 @@ async function runScript({ data, url, ending = '', timerMs = 600_000, env = {} }
   const script = `
     import { createClient } from ${JSON.stringify(entryPoint)}
     const realSetTimeout = setTimeout
-    const client = createClient(${JSON.stringify({ data, archive: { url } })})
+    const client = createClient(${JSON.stringify({ data, archive: { url }, create: today() })})
     await client.batch(['CREATE TABLE IF NOT EXISTS t (a)', 'INSERT INTO t VALUES (1)'], 'write')
     globalThis.setTimeout = (ring, delay) => realSetTimeout(ring, delay >= 1000 && delay <= 5000 ? ${timerMs} : delay)
     ${ending}`

@@ -36,6 +36,7 @@ type SharedOptions = Pick<
   | 'insecure'
   | 'clients'
   | 'archive'
+  | 'create'
   | 'signal'
   | 'timeout'
   | 'electionTimeout'
@@ -48,7 +49,7 @@ type SharedOptions = Pick<
 export interface Config extends Undefinable<SharedOptions> {
   /**
    * This member's data directory. It must not be copied to another member. Clients in one process that name the same
-   * directory share one member, and need the same options, except for `intMode`, `log`, `setup` and `signal`.
+   * directory share one member, and need the same options, except for `create`, `intMode`, `log`, `setup` and `signal`.
    */
   readonly data: string
   /** This member's name in `members`. Without both options, the cluster has one member, which opens no port. */
@@ -161,6 +162,7 @@ const sharedRules: Rules<Omit<SharedOptions, 'signal'> & Pick<Config, 'node' | '
     tlsFiles: anyValue,
     insecure: anyValue,
     join: anyValue,
+    create: anyValue,
     clients: anyValue,
     archive: anyValue,
     log: anyValue,
@@ -260,8 +262,8 @@ function checkedExtensions(given: Extensions): Extensions {
   return extensions
 }
 
-/** `data` is already known to be the same, and the first client's `log` serves the member. */
-const uncomparedOptions = new Set(['data', 'intMode', 'log', 'setup', 'setupTimeLimit', 'signal'])
+/** `data` is already known to be the same, and the first client's `create` and `log` serve the member. */
+const uncomparedOptions = new Set(['data', 'create', 'intMode', 'log', 'setup', 'setupTimeLimit', 'signal'])
 
 function optionTextsOf(options: Readonly<Record<string, unknown>>): OptionTexts {
   // The order of an object's fields does not matter. Neither does a function, which hot reloading creates anew.

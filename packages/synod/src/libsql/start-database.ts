@@ -14,6 +14,7 @@ import { databaseName } from '../sqlite/database-name.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { ChangedOutside, hasPageFiles } from '../sqlite/pages/state/recovery.ts'
 import type { MemberConfig, Settings } from './config.ts'
+import type { HttpSettings } from './http-options.ts'
 import { fingerprintOf, hasChangedSinceImport, recordFingerprint, type Fingerprint } from './imported-file.ts'
 import { loadReplayCode } from './replay-code.ts'
 
@@ -24,9 +25,10 @@ const repairPauseMs = 1000
 export async function startDatabase(
   settings: Settings,
   log: Logger,
-  launch: LaunchSettings,
+  given: LaunchSettings,
 ): Promise<Replicated<SqlState, never, unknown>> {
-  const { member } = settings
+  const { member, http } = settings
+  const launch = { ...given, hasProtectedUrl: http !== undefined && isProtected(http) }
   if (mayNeedReplay(member)) await loadReplayCode()
 
   try {
@@ -47,6 +49,11 @@ export async function startDatabase(
     await loadReplayCode()
     return importAndStart(settings, log, launch)
   }
+}
+
+/** A URL beyond loopback always has a token. */
+function isProtected({ tokens, readOnlyTokens, migrationTokens, tlsFiles }: HttpSettings): boolean {
+  return tokens.length + readOnlyTokens.length + migrationTokens.length > 0 || tlsFiles !== undefined
 }
 
 /** The peers must form a quorum without this member, and may be starting too. Otherwise its files stay as they are. */

@@ -68,6 +68,12 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    * Default: `false`, or `'auto'` with `archive`.
    */
   readonly join?: boolean | 'auto'
+  /**
+   * The consent to begin a new, empty cluster: the date of the first start, as `YYYY-MM-DD`. It counts only within a day
+   * of that date, so it may stay set. Members that later start without their volumes then serve no empty state. It is
+   * not needed without a secret, certificates, a token, an archive or an address beyond loopback.
+   */
+  readonly create?: string | undefined
   /** Receives log messages, for example `console`. By default nothing is logged, except that with `join: 'auto'`, warnings and errors go to standard error. */
   readonly log?: Logger
   /** Aborting this signal closes the member. */

@@ -43,7 +43,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
 ): Promise<Replicated<State, Command, Result>> {
   // If a user's test has installed fake timers that stand still, the member would hang. This throws instead.
   await refuseFrozenTimers()
-  const parsed = parseOptions(options)
+  const parsed = parseOptions(options, settings.hasProtectedUrl)
   const { clients, log, keys, credentials, tls } = parsed
   if (credentials !== undefined) checkOwnCertificate(credentials, options.node, log)
 

@@ -9,6 +9,8 @@ import { storedIdentity } from './stored-identity.ts'
 export interface IdentityOptions extends Discovery {
   /** The identity for a directory that has never been used. If undefined, the seeds are asked for it. */
   readonly initial: MemberIdentity | undefined
+  /** Whether an empty directory may become `initial` although no peer has begun that cluster. */
+  readonly hasConsent: boolean
   /** Throws if this process must not join as the member that the cluster has at its peer URL. */
   checkJoin(self: NodeId, membership: Membership): void
   /** Returns the error to throw, in the terms of the caller's own settings. */
@@ -18,6 +20,8 @@ export interface IdentityOptions extends Discovery {
 /** Why a member cannot join. Wherever `failures` appears, it has a line for each seed that did not respond. */
 export type JoinFailure =
   | { readonly code: 'no-seeds' }
+  /** It would begin a new, empty history without the operator's consent. */
+  | { readonly code: 'no-consent' }
   /** Fewer than `witnesses` seeds gave the same response. That number is 1, unless members may be Byzantine. */
   | { readonly code: 'no-agreement'; readonly failures: readonly string[]; readonly witnesses: number }
   | { readonly code: 'several-clusters'; readonly seeds: readonly string[] }
@@ -35,19 +39,35 @@ const joinRetryMs = 200
  * Decides at startup which member of which cluster this process is. Throws if the directory is unusable.
  *
  * - A member that has taken part in a cluster keeps the identity in its directory, whatever its settings say.
- * - Otherwise, an initial member takes its identity from its settings.
+ * - Otherwise, an initial member takes its identity from its settings. It needs the consent, or a peer that had it.
  * - A member that was added later asks the seeds on its first start. Each seed responds with an `Introduction`: the
  *   cluster's ID and membership, which includes each member's contact (the text with its name, URLs and disk ID).
  */
 export async function resolveIdentity(ports: Ports, options: IdentityOptions): Promise<MemberIdentity> {
   const stored = await storedIdentity(ports)
-  if (stored === undefined) return options.initial ?? join(options)
+  if (stored === undefined) {
+    if (options.initial === undefined) return join(options)
+
+    if (!options.hasConsent) await requireWaitingFounder(options.initial, options)
+    return options.initial
+  }
 
   // An initial member that has never taken part in its cluster still follows its settings.
   if (options.initial !== undefined && !stored.isUsed) return options.initial
 
   const { cluster, self, introducers } = stored
   return { cluster, self, introducers }
+}
+
+/** Throws unless a peer has begun this cluster, and still waits for this member's first start. */
+async function requireWaitingFounder({ cluster, self }: MemberIdentity, options: IdentityOptions): Promise<void> {
+  const { newest } = await askSeeds(options)
+  if (newest?.cluster !== cluster) throw options.explain({ code: 'no-consent' })
+
+  // A member that has lost its directory must not format another. If its peers lost theirs too, it would then pass for
+  // a founder that waits for them.
+  const hasRunBefore = readContact(newest.membership.contacts[self]).disk !== undefined
+  if (hasRunBefore) throw options.explain({ code: 'other-disk', self })
 }
 
 /** Asks the seeds until they report a member at this process's peer URL, or the time is up. */

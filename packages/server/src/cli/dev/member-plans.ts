@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path'
 import { present } from 'synod/internal/core'
+import { today } from 'synod/internal/runtime'
 import { parseAddress } from '../../config/addresses.ts'
 import type { Address } from '../../config/addresses.ts'
 import { sharedSettings } from '../../config/start-settings.ts'
@@ -56,6 +57,7 @@ export function planMembers(
       `--listen-client-urls=${client.url}`,
       `--initial-cluster=${initialCluster}`,
       `--initial-cluster-token=${token}`,
+      `--create=${today()}`,
       ...(tlsCertificates?.flagsOf(name) ?? []),
       ...(signingKeys?.signingFlagsOf(name) ?? []),
       ...sharedFlags(options),

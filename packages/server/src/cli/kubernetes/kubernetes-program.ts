@@ -50,13 +50,13 @@ const restoreSettings: readonly Setting[] = [
  * but these must differ between pods, so the commands work them out. With `--force-new-cluster`, for example, every pod
  * would form a cluster of its own.
  */
-const perPodFlagPattern = /^--(initial-|advertise-client-urls|config-file|force-new-cluster|bump-revision)/
+const perPodFlagPattern = /^--(initial-|create|advertise-client-urls|config-file|force-new-cluster|bump-revision)/
 /** Matches the client flags with which a pod authenticates to the other pods. */
 const clientTlsFlagPattern = /^--(cacert|cert|key)$/
 
 const startHelp = `
 It also takes the flags of synod start, except --config-file, --initial-*,
---advertise-client-urls, --force-new-cluster and --bump-revision.
+--create, --advertise-client-urls, --force-new-cluster and --bump-revision.
 --name must be the pod's name.
 The certificate must belong to root if authentication is enabled.
 

@@ -1,4 +1,5 @@
 import { faultModels } from 'synod/internal/assembly/names'
+import { today } from 'synod/internal/runtime'
 import { CommandError, UsageError } from '../../base/exit.ts'
 import { hexadecimal } from '../../base/identity.ts'
 import { defaultClusterToken } from '../../config/start-settings.ts'
@@ -100,6 +101,8 @@ export class Pod {
       advertiseClientUrls: this.clientUrls.urlOf(this.ordinal),
       initialCluster: all.map((ordinal) => `${this.nameOf(ordinal)}=${this.peerUrls.urlOf(ordinal)}`).join(','),
       initialClusterState: newClusterToken === undefined ? 'existing' : 'new',
+      // The bootstrap record hands out a token only once, which takes the place of the operator's consent.
+      ...(newClusterToken !== undefined && { create: today() }),
       initialClusterToken: newClusterToken ?? defaultClusterToken,
     }
   }

@@ -6,6 +6,7 @@ import { replicate, type ArchiveRestore } from 'synod'
 import { createClient } from 'synod/libsql'
 import { sqlite } from 'synod/sqlite'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { runCommandInProcess, type Ended } from '../../../test/fixtures/processes.ts'
 import { Cluster, failure, longTimeout } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
@@ -46,7 +47,7 @@ test('a DELETE is undone while the cluster runs, and damage is reported', async 
   const cluster = await Cluster.withPortsFor(1)
   const directory = newFolder(cluster, 'archive')
   const url = pathToFileURL(directory).href
-  const client = createClient({ data: cluster.path('a'), archive: { url }, log: silent })
+  const client = createClient({ data: cluster.path('a'), archive: { url }, create: today(), log: silent })
   onTestFinished(async () => client.close())
 
   await client.batch(['CREATE TABLE t (v)', "INSERT INTO t (rowid, v) VALUES (7, 'tea')"], 'write')
@@ -96,7 +97,7 @@ test('verify fails for a damaged or an old end, and a snapshot makes the end res
   const url = pathToFileURL(directory).href
   const endpoint = cluster.clientAddress('a')
   const addresses = { node: 'a', members: { a: cluster.peerAddress('a') }, clients: { listen: endpoint } }
-  const client = createClient({ ...addresses, data: cluster.path('a'), archive: { url }, log: silent })
+  const client = createClient({ ...addresses, data: cluster.path('a'), archive: { url }, create: today(), log: silent })
   onTestFinished(async () => client.close())
 
   // The log must stay smaller than the last snapshot, or the leader would take another by itself.
@@ -133,7 +134,13 @@ test('the writes before a migration are restored without the code of their versi
       commands: { insert: (db, value: number) => void db.prepare('INSERT INTO t (v) VALUES (?)').run(value) },
       queries: { all: (db) => db.prepare('SELECT * FROM t').all() },
     })
-    const options = { node: 'a', members: { a: cluster.peerAddress('a') }, electionTimeout: 100, log: silent }
+    const options = {
+      node: 'a',
+      members: { a: cluster.peerAddress('a') },
+      electionTimeout: 100,
+      log: silent,
+      create: today(),
+    }
     const member = await replicate({ ...options, data: cluster.path(directory), machine, archive: { url, restore } })
     onTestFinished(async () => member.close())
     return member

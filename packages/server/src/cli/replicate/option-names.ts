@@ -77,6 +77,7 @@ export function withOperatorNames(message: string, origins: Origins): string {
 
   // An option at the start is followed by a colon or a verb. An ordinary sentence may begin with the same word.
   return withPaths
+    .replaceAll(/`create: '([\d-]+)'`/g, '--create $1')
     .replaceAll(/`restore: \{ (\w+): '?([^'`]*?)'? \}`(?: in `archive`)?/g, '--restore-$1 $2')
     .replaceAll(
       /^([\w.]+)(?=: | needs | must )|`([\w.]+)(?:: true)?`/g,

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { newFolder } from '../../../test/fixtures/connect/certificate-holder.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { run, synod, type Running, type RunOptions } from '../../../test/fixtures/processes.ts'
@@ -18,7 +19,7 @@ async function freeAddresses(count: number): Promise<string[]> {
 }
 
 function start(args: readonly string[], options: RunOptions = {}): Running {
-  const server = synod(['replicate', 'serve', ...args], options)
+  const server = synod(['replicate', 'serve', `--create=${today()}`, ...args], options)
   onTestFinished(async () => server.kill())
   return server
 }

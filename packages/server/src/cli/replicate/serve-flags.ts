@@ -32,6 +32,7 @@ export const defaultHttpListen = '127.0.0.1:8080'
 /** The name of a flag's argument also says how it is read. */
 export const optionSettings: readonly OptionSetting[] = [
   text('--data', 'directory', 'data', "This member's data directory. Required"),
+  text('--create', 'date', 'create', "Today's date, as YYYY-MM-DD: the consent to begin a new, empty database"),
   text('--import', 'source', 'url', "Start a new cluster from a SQLite file, a dump, a backup or a member's directory"),
 
   text('--http-listen', 'address', 'http.listen', `Where to serve the URL. Default: ${defaultHttpListen}`),

@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { today } from 'synod/internal/runtime'
 import { translateCommandLine } from '../../config/etcd/etcd-command-line.ts'
 import { addEtcdFlags } from '../../config/etcd/apply-etcd-flags.ts'
 import { exitCodes } from '../../base/exit.ts'
@@ -66,5 +67,6 @@ export async function etcdOptions(
   const options = command.opts<StartOptions>()
   // `ignored` holds the warnings about settings that have no effect, which the member logs when it starts.
   const { name, dataDir = `${name}.etcd`, ignored = [] } = options
-  return { ...options, dataDir, ignored: [...translation.warnings, ...ignored] }
+  // etcd begins a cluster without asking, and programs such as kubeadm cannot pass another flag.
+  return { ...options, create: today(), dataDir, ignored: [...translation.warnings, ...ignored] }
 }

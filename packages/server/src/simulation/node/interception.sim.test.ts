@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { replicate } from 'synod'
 import { expect, test, vi } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { simulateCluster } from '../simulate-cluster.ts'
 
 // Inside a scenario, the clocks, timers and random functions of Node.js follow the simulation, which starts on 1
@@ -112,7 +113,7 @@ test('the members of replicate() agree on the random values that a command draws
   await simulateCluster(alone, async (world) => {
     const draw = async (node: string): Promise<unknown> =>
       world.process(node, async () => {
-        const replica = await replicate({ node, members, machine, data: 'data', insecure: true })
+        const replica = await replicate({ node, members, machine, data: 'data', insecure: true, create: today() })
         return replica.propose(1)
       })
 

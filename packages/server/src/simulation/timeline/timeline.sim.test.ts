@@ -2,6 +2,7 @@ import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { collections, connect as connectReplicas, replicate, table } from 'synod'
 import { expect, test } from 'vitest'
+import { today } from 'synod/internal/runtime'
 import { retry } from '../../../test/fixtures/planted-bugs.ts'
 import { reportOf } from '../../../test/fixtures/simulation/scripted-report.ts'
 import type { World } from '../world.ts'
@@ -62,6 +63,7 @@ test('each call of a replica or of its client has one line', async () => {
     await world.process('a', async () => {
       const clients = { listen: 'a:8000', insecure: true }
       const replica = await replicate({
+        create: today(),
         node: 'a',
         members: { a: 'a:7000' },
         machine,

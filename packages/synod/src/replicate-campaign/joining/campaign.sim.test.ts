@@ -35,6 +35,12 @@ const cases: readonly Case[] = [
     goal: 'members that were replaced',
   },
   {
+    title: 'all members start without their volumes and without consent',
+    plan: { incidents: ['startWithoutVolumes'] },
+    seeds: [1, 2],
+    goal: 'empty starts of all members without consent',
+  },
+  {
     title: 'a leader is cut off and wiped',
     plan: { incidents: ['wipeLeader'] },
     seeds: [1],

@@ -23,6 +23,8 @@ export class Deployment implements Surroundings {
   readonly disturbances: Disturbances<SimulatedNode>
   /** Describes an unexpected halt. */
   fault: string | undefined
+  /** Whether the option `create` is current for the processes that start now. */
+  hasConsent = true
   private readonly computers = new Map<string, Computer>()
   /** The computer to which each name resolves, and since when. */
   private readonly addresses = new Map<string, { readonly holder: Computer; readonly since: number }>()

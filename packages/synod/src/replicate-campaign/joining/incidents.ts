@@ -25,6 +25,7 @@ const incidents: Readonly<Record<IncidentName, Incident>> = {
   wipeFounder,
   wipeOutdated,
   foundAgain,
+  startWithoutVolumes,
   restartFounders,
   startDuplicate,
   startOlderCopy,
@@ -206,6 +207,33 @@ async function foundAgain(trial: JoiningTrial, name: string): Promise<void> {
     await pause(trial, 1500)
     deployment.retire(old)
   }
+  for (const victim of names) if (victim !== name) busyNames.delete(victim)
+}
+
+/** Long after the first start, every name restarts without its volume. Then the volumes return. */
+async function startWithoutVolumes(trial: JoiningTrial, name: string): Promise<void> {
+  const { deployment, busyNames, plan } = trial
+  const { names, inService } = deployment
+
+  // A process that is still empty, or a new name, may have started with the consent.
+  const hasAllNames = names.length === plan.sizes.at(-1)
+  const haveAllData = inService.every(({ process }) => deployment.watch.clusterOf(process) !== undefined)
+  if (busyNames.size > 1 || !hasAllNames || !haveAllData) return
+
+  const mounted = names.map((other) => deployment.holderOf(other))
+  for (const victim of names) busyNames.add(victim)
+  deployment.hasConsent = false
+  trial.checks.count('empty starts of all members without consent')
+  await Promise.all(names.map(async (victim) => replaceDisk(trial, victim)))
+  await pause(trial, replacementMs)
+
+  for (const computer of mounted) deployment.retire(deployment.holderOf(computer.name))
+  for (const computer of mounted) {
+    deployment.note(computer.id, 'returns with its volume')
+    deployment.giveAddress(computer)
+    deployment.putInService(computer)
+  }
+  deployment.hasConsent = true
   for (const victim of names) if (victim !== name) busyNames.delete(victim)
 }
 

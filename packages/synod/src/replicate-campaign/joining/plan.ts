@@ -11,6 +11,7 @@ export type IncidentName =
   | 'wipeFounder'
   | 'wipeOutdated'
   | 'foundAgain'
+  | 'startWithoutVolumes'
   | 'restartFounders'
   | 'startDuplicate'
   | 'startOlderCopy'
@@ -24,6 +25,7 @@ const usualIncidents: Weights<IncidentName> = {
   wipeSeveral: 1,
   wipeLeader: 1,
   foundAgain: 1,
+  startWithoutVolumes: 1,
   startDuplicate: 2,
   startOlderCopy: 1,
   bringBackOldDirectory: 1,

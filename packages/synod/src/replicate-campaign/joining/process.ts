@@ -29,6 +29,8 @@ export class SimulatedProcess implements Process {
   /** The names in its option `members`. */
   readonly list: readonly string[]
   readonly startedAt: number
+  /** Whether its option `create` was current at its start. */
+  readonly hasConsent: boolean
   /** These two are undefined until the process knows which member it is. */
   replica: Replica | undefined
   handle: Handle | undefined
@@ -45,6 +47,7 @@ export class SimulatedProcess implements Process {
     this.computer = computer
     this.list = deployment.listOf(computer.name)
     this.startedAt = deployment.now
+    this.hasConsent = deployment.hasConsent
     this.life = deployment.world.node(computer.id).life
     this.newDiskId = newDiskId
     this.transport = new SimulatedTransport(this, deployment, ports.links)
@@ -92,15 +95,25 @@ export class SimulatedProcess implements Process {
   private async launch(opened: (outcome: unknown) => void): Promise<void> {
     const { id: data, name: node } = this.computer
     const { engine } = this.deployment.parts.plan
-    const { urls } = this
+    const { urls, hasConsent } = this
 
     const contents = await contentsOf(this.ports)
     const asksPeers = contents !== 'data'
     const decision = asksPeers
-      ? await this.askPeers({ node, engine, urls, unused: contents, canRestore: false })
+      ? await this.askPeers({ node, engine, urls, unused: contents, canRestore: false, hasArchive: false, hasConsent })
       : undefined
 
-    const options = { node, data, engine, urls, decision, join: 'auto' as const, publicKeys: undefined, tls: undefined }
+    const options = {
+      node,
+      data,
+      engine,
+      urls,
+      decision,
+      hasConsent,
+      join: 'auto' as const,
+      publicKeys: undefined,
+      tls: undefined,
+    }
     const identity = await identify(options, this.ports)
 
     this.enter(() => this.assemble(identity).member.open(opened))

@@ -70,6 +70,7 @@ export interface Surroundings {
     received(receiver: Process, sender: Process): void
   }
   readonly now: number
+  readonly hasConsent: boolean
   readonly inService: readonly Computer[]
   choose(alternatives: number): number
   sleep(milliseconds: number): Promise<void>

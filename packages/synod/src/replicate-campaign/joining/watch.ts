@@ -150,6 +150,13 @@ export class Watch {
     const details = (): string => `${computer.id} founds a cluster, although ${holder} has data`
     this.checks.demand('no cluster forms beside one that a listed member holds', holder === undefined, details)
 
+    const hidden = this.clusters.findIndex(({ history }) => history.floor > 0)
+    this.checks.demand(
+      'no empty cluster hides acknowledged commands without consent',
+      hidden === -1 || this.deployment.hasConsent,
+      () => `${computer.id} founds a cluster, although cluster ${hidden + 1} has acknowledged commands`,
+    )
+
     // A longer list does not wait for dials, so its decision may come before the first one.
     const wasDialed = list.length === 1 && this.wasDialedAllAlong(founder)
     this.checks.demand('no cluster forms while old peers dial its founder', !wasDialed, () => computer.id)

@@ -49,7 +49,9 @@ export class Admission {
     const disks = watched.peerDisks
     if (member.isJoining) {
       const list = this.ownList(introduction.protocol)
-      return { type: 'empty', name, disks, isRestored, list, mark: markIn(introduction.cluster) }
+      // It could not have formatted an empty directory without the consent.
+      const hasConsent = !isRestored
+      return { type: 'empty', name, disks, isRestored, list, mark: markIn(introduction.cluster), hasConsent }
     }
 
     const isRequest = question.cluster === introduction.cluster && member.status.leading

@@ -35,6 +35,7 @@ test("a peer's control characters are escaped in the error of a call", async () 
   const { a } = await clusterOf('a', 'b')
   const answer = encodeAnswer({
     type: 'empty',
+    hasConsent: true,
     name: 'b',
     disks: new Map(),
     list: '\u001B[2J',

@@ -9,7 +9,15 @@ import { withToken } from './removed-names.ts'
 // In each test, c has an empty directory, and has asked a and b.
 
 const urls = { a: 'http://a:1', b: 'http://b:1', c: 'http://c:1' }
-const newcomer: Newcomer = { node: 'c', engine: 'raft', urls, unused: undefined, canRestore: false }
+const newcomer: Newcomer = {
+  node: 'c',
+  engine: 'raft',
+  urls,
+  unused: undefined,
+  canRestore: false,
+  hasArchive: false,
+  hasConsent: true,
+}
 const cluster = '00000000000000c1'
 const token = 'token of c'
 const mark = '0000000a'
@@ -28,7 +36,16 @@ function withLearner(contact: string): Membership {
 }
 
 function empty(name: string, facts: Partial<EmptyPeer> = {}): EmptyPeer {
-  return { type: 'empty', name, disks: new Map(), list: foundingList('raft', urls), isRestored: false, mark, ...facts }
+  return {
+    type: 'empty',
+    name,
+    disks: new Map(),
+    list: foundingList('raft', urls),
+    isRestored: false,
+    mark,
+    hasConsent: false,
+    ...facts,
+  }
 }
 
 function member(name: string, membership: Membership, facts: Partial<MemberPeer> = {}): MemberPeer {

@@ -11,6 +11,7 @@ import { diskIn, readContact, type Identity } from '../../member/index.ts'
 import { addedIdentity } from '../../runtime/resolve-identity.ts'
 import { reportOf } from '../../runtime/seeds.ts'
 import { nameIn, nameOf } from '../base/names.ts'
+import { consentAdvice } from '../base/consent-advice.ts'
 import { agreedMark, newMark, noMarkYet, type FoundingMark } from './founding-mark.ts'
 import { foundingList, type Answer, type EmptyPeer, type MemberPeer } from './messages.ts'
 import { tokenIn } from './removed-names.ts'
@@ -25,11 +26,15 @@ export interface Newcomer {
   readonly unused: Identity | undefined
   /** Whether it may fill its directory before it founds a cluster, as an import does. */
   readonly canRestore: boolean
+  /** Whether it has an archive, which may have the data of an earlier cluster. */
+  readonly hasArchive: boolean
+  /** Whether it may begin a new, empty history. */
+  readonly hasConsent: boolean
 }
 
 export type Decision =
-  /** Start as an initial member of a new cluster. */
-  | { readonly type: 'found'; readonly mark: FoundingMark }
+  /** Start as an initial member of a new cluster. With `needsData`, nobody has consented to an empty one. */
+  | { readonly type: 'found'; readonly mark: FoundingMark; readonly needsData?: true }
   /** Start as a member that the cluster has just added. */
   | { readonly type: 'join'; readonly identity: MemberIdentity }
   /** Start with the identity in the directory. */
@@ -57,7 +62,15 @@ export function decide(newcomer: Newcomer, token: string, responses: Responses):
     return wait(`a new cluster forms once every listed member answers that it is empty, but ${silencesIn(responses)}`)
 
   const obstacle = emptyPeers.map((peer) => obstacleToFounding(newcomer, peer)).find((text) => text !== undefined)
-  return obstacle === undefined ? decideToFound(newcomer, token, emptyPeers) : wait(obstacle)
+  if (obstacle !== undefined) return wait(obstacle)
+
+  const decision = decideToFound(newcomer, token, emptyPeers)
+  const isConsented = newcomer.hasConsent || emptyPeers.some((peer) => peer.hasConsent)
+  if (isConsented) return decision
+
+  // Only a look at the source or the archive shows whether the cluster would be empty.
+  if (!newcomer.canRestore && !newcomer.hasArchive) return wait(consentAdvice())
+  return decision.type === 'found' ? { ...decision, needsData: true } : decision
 }
 
 /** Only the first name of the list chooses a mark, so that the founders do not choose different ones. */

@@ -77,9 +77,9 @@ export class Discovery {
 
   /** What the process answers its peers until its member has started. */
   answer(): EmptyPeer {
-    const { node, engine, urls } = this.newcomer
+    const { node, engine, urls, hasConsent } = this.newcomer
     const list = foundingList(engine, urls)
-    return { type: 'empty', name: node, disks: new Map(), list, isRestored: false, mark: this.mark }
+    return { type: 'empty', name: node, disks: new Map(), list, isRestored: false, mark: this.mark, hasConsent }
   }
 }
 

@@ -35,6 +35,8 @@ export interface EmptyPeer extends PeerFacts {
   readonly isRestored: boolean
   /** The mark with which it founds the cluster, or `noMarkYet`. Release 0.3.0 sends none. */
   readonly mark: FoundingMark
+  /** Whether it may begin a new, empty history. Releases up to 0.5.0 do not say, which counts as no. */
+  readonly hasConsent: boolean
 }
 
 export interface MemberPeer extends PeerFacts {
@@ -75,7 +77,10 @@ export function encodeAnswer(answer: Answer): Uint8Array {
   if (answer.type === 'empty') {
     out.text(answer.list)
     out.flag(answer.isRestored)
-    if (answer.mark !== undefined) out.text(answer.mark)
+    if (answer.mark === undefined) return out.written
+
+    out.text(answer.mark)
+    out.flag(answer.hasConsent)
     return out.written
   }
 
@@ -101,7 +106,8 @@ export function decodeAnswer(bytes: Uint8Array): Answer {
     const list = input.text()
     const isRestored = input.flag()
     const mark = input.at === bytes.length ? undefined : readMark(input)
-    return { type, name, disks, list, isRestored, mark }
+    const hasConsent = input.at < bytes.length && input.flag()
+    return { type, name, disks, list, isRestored, mark, hasConsent }
   }
   if (type !== 'member') throw new Malformed(`its answer has the unknown type ${JSON.stringify(type)}`)
 

@@ -3,11 +3,13 @@ import {
   anyValue,
   checkReleasedOptions,
   checkSpelling,
+  checkValue,
   isRestoreName,
   readSwitch,
   restoreNameRule,
   type Rules,
 } from '../../core/index.ts'
+import { aConsentDate } from '../../runtime/creation-consent.ts'
 import { checkAddresses, type Addresses, type AddressOptions } from '../../runtime/member-addresses.ts'
 import { checkArchive, type ArchiveOptions } from '../archive/options.ts'
 import { checkName } from '../base/names.ts'
@@ -49,6 +51,7 @@ const knownOptions: Rules<ReplicateOptions<unknown, unknown, unknown, unknown, u
   engine: anyValue,
   signing: anyValue,
   join: anyValue,
+  create: anyValue,
   log: anyValue,
   signal: anyValue,
   timeout: anyValue,
@@ -108,6 +111,7 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
   checkConsent(options['acceptRevertedMajority'] ?? false)
   // This throws for text that means neither true nor false.
   readJoin(options['join'])
+  checkValue('create', options['create'] ?? '', aConsentDate)
 
   const machine = options['machine'] as Readonly<Record<string, unknown>>
   checkMachine(machine)

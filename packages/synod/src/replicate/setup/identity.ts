@@ -7,6 +7,7 @@ import { resolveIdentity, type JoinFailure, type PeerSecurity } from '../../runt
 import { loneId, loneName, nameIn } from '../base/names.ts'
 import type { Decision } from '../joining/decision.ts'
 import { withMark } from '../joining/founding-mark.ts'
+import { missingConsent } from './consent.ts'
 import { loneAddresses, loneUrl } from './lone-member.ts'
 import { idWithKey } from './signing.ts'
 
@@ -20,6 +21,8 @@ interface IdentityOptions {
   readonly join: boolean | 'auto'
   /** What an empty directory has learned from its peers under `join: 'auto'`. */
   readonly decision: Decision | undefined
+  /** Whether the member may begin a new, empty history. */
+  readonly hasConsent: boolean
   /** The URL of each member, by name. */
   readonly urls: Readonly<Record<string, string>>
   /** Set if members sign their messages. The keys are part of the cluster's identity. */
@@ -46,12 +49,16 @@ export async function identify(options: IdentityOptions, ports: Ports): Promise<
     seeds,
     tls,
     initial: identityIfUnused(options, ports),
+    // A decision has taken the consent into account.
+    hasConsent: options.hasConsent || options.decision !== undefined,
     isSelf: (id) => nameIn(id) === node,
     checkJoin: (self) => {
       if (nameIn(self) !== node) throw new TypeError(`node: this member was added as ${nameIn(self)}, not as ${node}`)
       checkKey(self, options)
     },
     explain: (failure) => {
+      if (failure.code === 'no-consent') return missingConsent(options.data)
+
       const error = new TypeError(explain(failure, options, seeds.length))
       // An initial member that has lost its directory stops with this code too.
       return failure.code === 'other-disk' ? Object.assign(error, { code: 'lost-disk' }) : error
@@ -150,7 +157,11 @@ function checkKey(self: NodeId, { node, publicKeys }: IdentityOptions): void {
 }
 
 /** Returns the message for a failed start. `seedCount` is the number of other members that were asked. */
-function explain(failure: JoinFailure, { node, data, engine, urls }: IdentityOptions, seedCount: number): string {
+function explain(
+  failure: Exclude<JoinFailure, { code: 'no-consent' }>,
+  { node, data, engine, urls }: IdentityOptions,
+  seedCount: number,
+): string {
   const orAuto = engine === 'pbft' ? '' : ", or start all members with `join: 'auto'`"
 
   switch (failure.code) {

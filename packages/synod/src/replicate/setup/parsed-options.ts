@@ -7,6 +7,7 @@ import { OwnCredentials } from '../../runtime/tls/own-credentials.ts'
 import { peerTls } from '../../runtime/tls/peer-tls.ts'
 import { checkClients } from '../clients/options.ts'
 import { checkOptions } from './check-options.ts'
+import { hasConsent } from './consent.ts'
 import { checkDataPath } from './data-path.ts'
 import { peerKeys } from './member-secret.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
@@ -21,6 +22,8 @@ export interface ParsedOptions extends Addresses {
   /** Where the member listens for clients, and the URL that it publishes. Undefined if it serves none. */
   readonly clients: ReturnType<typeof checkClients> | undefined
   readonly join: boolean | 'auto'
+  /** Whether the member may begin a new, empty history. */
+  readonly hasConsent: boolean
   readonly log: Logger
   /** The keys with which PBFT members sign and verify their messages. Undefined with any other engine. */
   readonly keys: SigningKeys | undefined
@@ -33,6 +36,7 @@ export interface ParsedOptions extends Addresses {
 /** Validates and parses the options. Throws a `TypeError` that says what to change. */
 export function parseOptions<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+  hasProtectedUrl = false,
 ): ParsedOptions {
   const addresses = checkOptions(options)
   checkDataPath(options.data)
@@ -48,6 +52,7 @@ export function parseOptions<State, Command, Result, Piece, Effect>(
     ...addresses,
     clients: options.clients === undefined ? undefined : checkClients(options.clients, options),
     join,
+    hasConsent: hasConsent(options, addresses, hasProtectedUrl),
     log,
     keys: options.signing === undefined ? undefined : readKeys(options.signing, options.node),
     credentials,

@@ -45,6 +45,8 @@ export interface LaunchSettings
    * The cluster's ID must begin with `foundingMark`.
    */
   readonly beforeFounding?: ((foundingMark: FoundingMark) => Promise<void>) | undefined
+  /** Whether the member serves a URL with a token or a certificate, and so needs the option `create`. */
+  readonly hasProtectedUrl?: boolean | undefined
   readonly tunnelUser?: TunnelUser | undefined
 }
 
@@ -65,7 +67,7 @@ export function startWaits(
 /** Opens the data directory and the port for peers, and builds the replica. */
 export async function launchReplica<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-  { join, urls, listen, clients, log: userLog, keys, tls }: ParsedOptions,
+  { join, hasConsent, urls, listen, clients, log: userLog, keys, tls }: ParsedOptions,
   settings: Launch,
   onHalt: (reason: Halt) => void,
 ): Promise<LaunchedMember<Replica>> {
@@ -81,7 +83,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
   const archive = options.archive && (await openArchive(options.archive, data, log))
 
   const publicKeys = options.signing?.publicKeys
-  const identityOptions = { node, data, engine, join, decision: settings.decision, urls, publicKeys, tls }
+  const identityOptions = { node, data, engine, join, hasConsent, decision: settings.decision, urls, publicKeys, tls }
   const peerUrls = [urls[node] ?? '']
 
   launched = await launchMember({

@@ -8,6 +8,7 @@ import type { Decision } from '../joining/decision.ts'
 import type { FoundingMark } from '../joining/founding-mark.ts'
 import { waitInLobby } from '../joining/lobby.ts'
 import type { ReplicateOptions } from '../options.ts'
+import { missingConsent } from '../setup/consent.ts'
 import { refuseServerDirectory } from '../setup/kind-marker.ts'
 import { startWaits, type LaunchSettings } from './launch-replica.ts'
 import { failingWithCode } from './start-errors.ts'
@@ -20,7 +21,7 @@ import type { ParsedOptions } from '../setup/parsed-options.ts'
  */
 export async function prepareDirectory<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-  { join, urls, listen, tls }: ParsedOptions,
+  { join, hasConsent, urls, listen, tls }: ParsedOptions,
   settings: LaunchSettings,
 ): Promise<Decision | undefined> {
   refuseServerDirectory(options.data, options.node)
@@ -60,8 +61,9 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
 
   // A lone member has no port, so it can neither ask a peer nor be dialed by one.
   if (join === 'auto' && !isLone(options)) {
-    const newcomer = { node, engine, urls, canRestore }
+    const newcomer = { node, engine, urls, canRestore, hasConsent, hasArchive: archive !== undefined }
     const decision = await waitInLobby({ newcomer, directory: data, listen, tls, waits, beforeFounding })
+    if (decision?.type === 'found' && decision.needsData === true && !hasMember(data)) throw missingConsent(data)
 
     const getsDataFromPeers = decision?.type === 'join' && !hadMember
     if (getsDataFromPeers) reportIgnoredRestore(archive, 'the other members have a cluster', waits.log)

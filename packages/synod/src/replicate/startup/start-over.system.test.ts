@@ -15,6 +15,7 @@ import { silent } from '../options.ts'
 import { openStore } from '../archive/stores/open-store.ts'
 import { deleteLineage } from '../archive/restore/delete-lineage.ts'
 import { startOverArchive } from './start-over.ts'
+import { today } from '../../runtime/creation-consent.ts'
 
 // Goal: after all disks are lost, a service comes back from its archive, and never starts empty by accident.
 // Method: real members, with an archive in a directory.
@@ -112,7 +113,7 @@ test('three members restore one state, and a member whose peers have a cluster j
   const configs = await clusterOf('a', 'b', 'c')
   const start = async (node: 'a' | 'b' | 'c', members = configs[node].members ?? {}) => {
     const options = { node, members, data: folder(), machine, electionTimeout: 300, log: silent }
-    const member = await replicate({ ...options, archive: { url, restore: true } })
+    const member = await replicate({ ...options, create: today(), archive: { url, restore: true } })
     onTestFinished(async () => member.close())
     return member
   }

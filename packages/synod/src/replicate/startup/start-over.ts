@@ -60,7 +60,7 @@ export async function startOverArchive(
     if (chosen === undefined || request === undefined) {
       // A mistyped prefix looks like an empty archive, and the default logger shows only warnings.
       if (request !== undefined) log.warn(nothingRestoredText(store))
-      log.info('beginning a new cluster, because the archive is empty', { archive: store.url })
+      log.info('the archive is empty', { archive: store.url })
       return false
     }
 

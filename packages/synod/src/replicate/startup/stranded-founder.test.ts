@@ -14,7 +14,15 @@ const ownMark = '0000000b'
 const otherMark = '0000000f'
 
 function empty(name: string, mark: FoundingMark): Answer {
-  return { type: 'empty', name, disks: new Map(), list: foundingList('raft', urls), isRestored: false, mark }
+  return {
+    type: 'empty',
+    name,
+    disks: new Map(),
+    list: foundingList('raft', urls),
+    isRestored: false,
+    hasConsent: true,
+    mark,
+  }
 }
 
 function member(name: string, mark: FoundingMark): Answer {
