@@ -62,8 +62,9 @@ export interface Config extends Undefinable<SharedOptions> {
   readonly engine?: 'raft' | 'multi-paxos' | undefined
   /**
    * An existing SQLite file, such as `file:app.db`, from which a new cluster starts. It may also be a SQL dump, a backup,
-   * or a stopped member's directory. Every initial member needs a copy. It is never modified. It is ignored once `data`
-   * belongs to a member, and by a member that joins a cluster.
+   * or a stopped member's directory. Every initial member needs a copy. It is never modified, but `app.db.imported`
+   * is written beside it, and a second import needs `create`. Later starts ignore it, and so does a member that joins a
+   * cluster. It is an error if `data` has a database that began empty.
    */
   readonly url?: string | undefined
   /**

@@ -2,13 +2,14 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync,
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { createClient as createFileClient } from '@libsql/client'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { clusterOf, column, directoryOnReplay, open, patiently } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
 import { exportDatabase } from '../sqlite/transfer/export.ts'
 import type { Client } from './create-client.ts'
 import { restoreFromBackup } from './offline.ts'
+import { today } from '../runtime/creation-consent.ts'
 
 // Goal: an existing database moves into a cluster whole and once, and out again. Method: real files and members.
 
@@ -93,17 +94,35 @@ test('a file inside the data directory is imported, and later starts ignore it e
   expect(await column(client, 'SELECT v FROM t')).toEqual(['coffee'])
 })
 
-test('a directory that was started without the file keeps its data, with a warning', async () => {
+test('a directory that was started without the file refuses it, and keeps its data', async () => {
   const data = folder()
   const first = open({ data })
   await first.execute('CREATE TABLE t AS SELECT 1 AS v')
   await first.close()
-  const warn = vi.fn<(message: string) => void>()
 
-  const second = open({ url: `file:${createFile(application)}`, data, log: { ...silent, warn } })
+  const second = open({ url: `file:${createFile(application)}`, data })
 
-  expect(await column(second, 'SELECT v FROM t')).toEqual([1])
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining('a database that was not imported'), expect.anything())
+  await expect(second.execute('SELECT v FROM t')).rejects.toThrow('a database that was not imported')
+  await second.close()
+  expect(await column(open({ data }), 'SELECT v FROM t')).toEqual([1])
+})
+
+test('a file is imported a second time only with the consent', async () => {
+  const url = `file:${createFile(application)}`
+  await open({ url, data: folder(), create: undefined }).execute("UPDATE t SET v = 'coffee'")
+
+  const refused = open({ url, data: folder(), create: undefined })
+
+  await expect(refused.execute('SELECT v FROM t')).rejects.toThrow('has been imported before')
+  expect(await column(open({ url, data: folder(), create: today() }), 'SELECT v FROM t')).toEqual(['tea'])
+})
+
+test('the founders of one cluster share a file, and need no consent for it', async () => {
+  const { a, b } = await clusterOf('a', 'b')
+  const common = { url: `file:${createFile(application)}`, secret: 's'.repeat(32), join: false, create: undefined }
+  await open({ ...a, ...common }).member
+
+  expect(await column(open({ ...b, ...common }), 'SELECT v FROM t')).toEqual(['tea'])
 })
 
 test('a file whose writer crashed is imported as of its last commit, and is not recovered in place', async () => {
@@ -120,7 +139,7 @@ test('a missing file is an error, and is imported once it is there', async () =>
   const file = join(folder(), 'app.db')
   const client = open({ url: `file:${file}`, data: folder() })
 
-  await expect(client.execute('SELECT 1')).rejects.toThrow('remove `url` to start with an empty database')
+  await expect(client.execute('SELECT 1')).rejects.toThrow('To start with an empty database, remove `url`')
 
   createFile(application, file)
   client.reconnect()
@@ -155,7 +174,7 @@ test('after texts in double quotes are imported, a table can be renamed, and a m
   await expect(client.execute('DELETE FROM issues WHERE "stat" <> 1')).rejects.toThrow('no such column')
 })
 
-test('a file that is not a database is refused, and the directory stays empty', async () => {
+test('a file that is not a database is refused, and no later start serves an empty database', async () => {
   const data = folder()
   const file = join(folder(), 'app.db')
   writeFileSync(file, 'plain text '.repeat(100))
@@ -163,7 +182,15 @@ test('a file that is not a database is refused, and the directory stays empty', 
   const client = open({ url: `file:${file}`, data })
 
   await expect(client.execute('SELECT 1')).rejects.toThrow(`cannot import ${file}: file is not a database`)
-  expect(readdirSync(data).filter((name) => !name.startsWith('.lock'))).toEqual([])
+  expect(readdirSync(data).filter((name) => !name.startsWith('.lock'))).toEqual(['.import'])
+  await client.close()
+
+  const emptyArchive = { url: `file://${folder()}`, restore: true }
+  for (const config of [{ data }, { data, archive: emptyArchive }, { data }]) {
+    const later = open(config)
+    await expect(later.member).rejects.toThrow('has failed or was interrupted')
+    await later.close()
+  }
 })
 
 /** Returns a directory with all the files of a restored member, except the last one: its identity. */

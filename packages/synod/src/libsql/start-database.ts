@@ -16,6 +16,7 @@ import { ChangedOutside, hasPageFiles } from '../sqlite/pages/state/recovery.ts'
 import type { MemberConfig, Settings } from './config.ts'
 import type { HttpSettings } from './http-options.ts'
 import { fingerprintOf, hasChangedSinceImport, recordFingerprint, type Fingerprint } from './imported-file.ts'
+import { refuseRepeatedImport, writeReceipt } from './import-receipt.ts'
 import { loadReplayCode } from './replay-code.ts'
 
 const repairAttemptsMax = 10
@@ -111,6 +112,7 @@ async function importAndStart(
 
   let wasImported = false
   const beforeFounding: LaunchSettings['beforeFounding'] = async (foundingMark) => {
+    refuseRepeatedImport(file, member)
     wasImported = await importOnce(member, { files, writeBackup, foundingMark }, startWaits(member, launch))
     if (fingerprint !== undefined) await recordFingerprint(member.data, fingerprint)
     if (wasImported) log.info('imported the database: the file is no longer used', { file })
@@ -124,7 +126,13 @@ async function importAndStart(
 
   await warnIfChanged(file, member.data, log)
   const replicated = await startReplicated(member, { ...launch, beforeFounding, clusterMismatchAdvice })
-  if (!wasImported) reportIgnored(file, member.data, replicaOf(replicated).local.self, log)
+  try {
+    if (!wasImported) checkIgnored(file, member.data, replicaOf(replicated).local.self, log)
+    writeReceipt(file, member.node)
+  } catch (error) {
+    await replicated.close()
+    throw error
+  }
   return replicated
 }
 
@@ -143,21 +151,23 @@ async function warnIfChanged(file: string, data: string, log: Logger): Promise<v
   )
 }
 
-/** The user may expect the file's data in a directory that was first started without `url`. */
-function reportIgnored(file: string, data: string, self: NodeId, log: Logger): void {
+/** Throws if the directory was first started without `url`, because the user expects the file's data in it. */
+function checkIgnored(file: string, data: string, self: NodeId, log: Logger): void {
   const hasJoined = nameIn(self) !== self
   if (hasJoined) return log.info('ignoring `url`, because this member has its data from its peers', { file })
 
   const wasImported = existsSync(join(data, restoredMarker))
   if (wasImported) return log.info('ignoring `url`, because the data directory already has a database', { file })
 
-  const advice = 'remove the option, or to start from the file, stop all members and move their directories away'
-  log.warn(`ignoring \`url\`, because the data directory has a database that was not imported: ${advice}`, { file })
+  const advice = 'remove `url`, or to start from the file, stop all members and move their directories away'
+  const problem = `url: ${data} has a database that was not imported from ${file}`
+  throw Object.assign(new Error(`${problem}: ${advice}`), { code: 'import' })
 }
 
 function missingFile(file: string, data: string): Error {
   return new Error(
-    `url: ${file} is missing, and ${data} has no database yet: correct the path, or remove \`url\` to start with an ` +
-      'empty database. If only one member has the file, start that one without `members` first',
+    `url: ${file} is missing, and ${data} has no database yet: correct the path. To start with an empty database, remove ` +
+      `\`url\`, and delete ${join(data, '.import')}. ` +
+      'If only one member has the file, start that one without `members` first',
   )
 }

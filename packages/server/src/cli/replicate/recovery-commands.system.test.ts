@@ -79,18 +79,18 @@ test('an import says how many tables it has found, and warns if there are none',
   expect(empty).toMatchObject({ code: 0, stderr: expect.stringContaining('has no tables') })
 })
 
-test('a failed import leaves the directory as it was', async () => {
+test('a failed import leaves only its mark', async () => {
   const cluster = await Cluster.withPortsFor(2)
   mkdirSync(cluster.path('b'))
   cluster.path('b/precious', 'data')
 
-  expect(await importFor(cluster, 'a', cluster.path('missing.db'))).toMatchObject(failure(2, 'does not exist'))
+  expect(await importFor(cluster, 'a', cluster.path('missing.db'))).toMatchObject(failure(1, 'does not exist'))
   expect(await importFor(cluster, 'a', cluster.path('text.db', 'text'))).toMatchObject(failure(1, 'not a database'))
   expect(await importFor(cluster, 'b', plainFile(cluster))).toMatchObject(failure(1, 'needs an empty directory'))
 
   const visibleIn = (node: string): string[] =>
     readdirSync(cluster.path(node)).filter((name) => !name.startsWith('.lock'))
-  expect(visibleIn('a')).toEqual([])
+  expect(visibleIn('a')).toEqual(['.import'])
   expect(visibleIn('b')).toEqual(['precious'])
 })
 

@@ -1,7 +1,7 @@
 // The `synod replicate` commands that work on the data directory of a stopped member: `import`, `backup --data` and
 // `repair`.
 
-import { existsSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { backupFromDirectory, importFile, repairFromPeers, type FileImport } from 'synod/internal/libsql/admin'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
@@ -42,7 +42,6 @@ export async function importInto(source: string, options: ImportOptions): Promis
   const { data, applied, acceptLoss: acceptsLoss = false } = options
   requireSqlite('import')
   refuseUrl(source, 'the source')
-  if (!existsSync(source)) throw new UsageError(`${source} does not exist`)
 
   const config = { ...configOf(options), extensions: options.extensions?.split(',') }
   const machine = await machineOf(options)

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { importOnce } from '../../replicate/backup/import-once.ts'
 import { readConfig, type Config } from '../config.ts'
 import { backupFromSource, type Conversion } from '../import-source.ts'
@@ -7,7 +8,7 @@ export interface FileImport extends Omit<Conversion, 'extensions' | 'hasPeers'> 
   readonly config: Config
   /** Lets the member start although its archive has writes that the source lacks. */
   readonly acceptsLoss: boolean
-  /** Called once the source is converted. If it throws, the directory stays empty. */
+  /** Called once the source is converted. If it throws, the import has failed. */
   readonly converted: () => Promise<void>
 }
 
@@ -18,6 +19,9 @@ export async function importFile(request: FileImport): Promise<void> {
   const hasPeers = Object.keys(member.members).length > 1
 
   const writeBackup = async (backup: string): Promise<string> => {
+    // This is checked only now, so that the directory keeps the mark of a failed import.
+    if (!existsSync(source)) throw new TypeError(`${source} does not exist`)
+
     const origin = await backupFromSource({ ...request, extensions, hasPeers }, backup)
     await converted()
     return origin

@@ -2,7 +2,8 @@
  * Fills the empty data directory of a new member from a file, before the member's first start.
  *
  * The work is done in the subdirectory `.import`, which also marks the import as unfinished. The member's identity is
- * written last. So a directory that has the mark but no identity holds only the remains of an interrupted import.
+ * written last. So a directory that has the mark but no identity holds only the remains of a failed or
+ * interrupted import. The mark stays until the directory has a member, so that no start takes it for a new one.
  *
  * @module
  */
@@ -31,24 +32,29 @@ export interface ImportSource {
 const restoredFile = /^(?:restored|trial|snapshot-\d+-\d+|journal-\d+|peers|.+-aside)$/
 
 /**
- * Removes what an interrupted import has left in a directory, which is then either empty or a whole member. If it would
- * be empty, and the start has no source from which to fill it again, this throws and keeps the mark.
+ * Removes what an unfinished import has left in a directory, which is then either a whole member, or empty but for the
+ * mark.
  */
-export async function discardUnfinishedImport(data: string, hasSource: boolean, waits: StartWaits): Promise<void> {
+export async function discardUnfinishedImport(data: string, waits: StartWaits): Promise<void> {
   if (!existsSync(scratchIn(data))) return
 
   const lock = await lockDirectory(data, waits)
   try {
-    if (!hasSource && !belongsToMember(data))
-      throw new StartFailed(
-        `an import or a restore into ${data} was interrupted: repeat it, or move the directory away to start without it`,
-        { code: 'directory', directory: data },
-      )
-
     await discardScratch(data)
   } finally {
     lock.release()
   }
+}
+
+/** Throws if the directory was meant to be filled, and is still empty. */
+export function refuseUnfinishedImport(data: string): void {
+  const mark = scratchIn(data)
+  if (!existsSync(mark) || belongsToMember(data)) return
+
+  throw new StartFailed(
+    `an import or a restore into ${data} has failed or was interrupted: repeat it, or delete ${mark} to start without it`,
+    { code: 'directory', directory: data },
+  )
 }
 
 function scratchIn(data: string): string {
@@ -92,18 +98,21 @@ export async function importOnce<State, Command, Result, Piece, Effect>(
   }
 }
 
-/** Removes the mark of an import, and unless that import has completed, all its other files. */
+/** Removes the mark of a completed import. Of any other import, it removes all files, but keeps the mark. */
 async function discardScratch(data: string): Promise<void> {
   const scratch = scratchIn(data)
   if (!existsSync(scratch)) return
 
-  const names = belongsToMember(data) ? [] : await readdir(data)
-  const remains = names.filter((name) => restoredFile.test(name))
-  for (const name of remains) await rm(join(data, name), { recursive: true })
+  if (belongsToMember(data)) {
+    // The identity must be durable before the mark is gone.
+    syncDirectory(data)
+    return rm(scratch, { recursive: true })
+  }
 
-  // The mark must outlast the files that it explains.
+  const remains = (await readdir(data)).filter((name) => restoredFile.test(name))
+  for (const name of remains) await rm(join(data, name), { recursive: true })
+  for (const name of await readdir(scratch)) await rm(join(scratch, name), { recursive: true })
   syncDirectory(data)
-  await rm(scratch, { recursive: true })
 }
 
 async function checkEmpty(data: string, { files }: ImportSource): Promise<void> {

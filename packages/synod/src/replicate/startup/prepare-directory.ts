@@ -3,7 +3,7 @@ import type { Logger } from '../../core/index.ts'
 import { hasMember } from '../../runtime/index.ts'
 import type { ArchiveOptions } from '../archive/options.ts'
 import { awaitsArchiveCheck } from '../backup/archive-check.ts'
-import { discardUnfinishedImport } from '../backup/import-once.ts'
+import { discardUnfinishedImport, refuseUnfinishedImport } from '../backup/import-once.ts'
 import type { Decision } from '../joining/decision.ts'
 import type { FoundingMark } from '../joining/founding-mark.ts'
 import { waitInLobby } from '../joining/lobby.ts'
@@ -34,7 +34,8 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
   }
 
   const canRestore = settings.beforeFounding !== undefined || Boolean(archive?.restore)
-  await discardUnfinishedImport(data, canRestore, waits)
+  await discardUnfinishedImport(data, waits)
+  if (!canRestore) refuseUnfinishedImport(data)
 
   const hadMember = hasMember(data)
   if (hadMember) reportIgnoredRestore(archive, `${data} already has data`, waits.log)
@@ -57,6 +58,9 @@ export async function prepareDirectory<State, Command, Result, Piece, Effect>(
     // The archive has newer data than anything that the caller could import, so it comes first.
     const isFilled = await failingWithCode('archive', waits.signal, async () => consultArchive(foundingMark))
     if (!isFilled) await failingWithCode('import', waits.signal, async () => settings.beforeFounding?.(foundingMark))
+
+    // The archive may have been empty.
+    refuseUnfinishedImport(data)
   }
 
   // A lone member has no port, so it can neither ask a peer nor be dialed by one.
