@@ -51,8 +51,8 @@ describe('members with data', () => {
     await cluster.ask(1, 'KV/Put', { key, value })
     const { name, directory, flags } = cluster.member(1)
     using folder = temporaryFolder()
-    // Copy everything but the running member's lock.
-    cpSync(directory, folder.path, { recursive: true, filter: (path) => !path.includes('.lock') })
+    // Copy everything but the running member's lock, and a file that it is about to rename.
+    cpSync(directory, folder.path, { recursive: true, filter: (path) => !/\.lock|-aside$/.test(path) })
 
     const port = await freePorts(2)
     const identityFlags = ['--name', name, '--data-dir', folder.path, '--initial-cluster', flags.initialCluster ?? '']

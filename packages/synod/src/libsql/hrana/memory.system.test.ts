@@ -145,13 +145,13 @@ test('a write to a temporary table is not stopped for lack of room, which would 
   expect(outcomes).toEqual(['1', '15000'])
 })
 
-test('a script is not stopped for lack of room after it has committed a statement', async () => {
+test('a script is not stopped for lack of room after it has written', async () => {
   const url = await servedWithLimits({ ...small, budgetBytes: 9 * mebibyte })
   const holder = new RawStream(url)
   await holder.run('BEGIN')
 
   // The script reserves 4 MiB, but its blobs need nearly twice as much. A large write waits behind it, with the rest.
-  const script = `INSERT INTO t VALUES (1); ${numbers} SELECT x'' FROM numbers`
+  const script = `BEGIN; INSERT INTO t VALUES (1); ${numbers} SELECT x'' FROM numbers; COMMIT`
   const answering = new RawStream(url).pipeline({ type: 'sequence', sql: script })
   await until(url, used).toBeGreaterThan(4 * mebibyte)
   const writing = new RawStream(url).run(insertOf(1_000_000))

@@ -116,7 +116,7 @@ export class Statements {
 
     this.checkOpen()
 
-    // A lack of room is reported as SQLITE_BUSY, which would deny that the earlier statements are committed.
+    // A script that is stopped for lack of room cannot run again, because it may have committed a part.
     await this.memory.withoutStopping(() => this.stream.runScript(script))
   }
 
