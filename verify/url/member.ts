@@ -1,7 +1,6 @@
 import { subscribe } from 'node:diagnostics_channel'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createClient, type Config } from 'synod/libsql'
-import { today } from 'synod/internal/runtime'
 
 // One of the three members. It observes its HTTP requests, so that a scenario can kill it at a chosen moment.
 
@@ -54,7 +53,7 @@ function observe({ request, response }: Exchange): void {
 subscribe('http.server.request.start', (exchange) => observe(exchange as Exchange))
 
 const config = JSON.parse(process.argv[2] ?? '') as Config
-const client = createClient({ ...config, create: today() })
+const client = createClient({ ...config, create: new Date().toISOString().slice(0, 10) })
 const member = await client.member
 
 async function serve(request: Request): Promise<void> {
