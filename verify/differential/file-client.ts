@@ -5,8 +5,8 @@
  * @module
  */
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
+import { isRefusedDrop } from '../../packages/synod/src/replicate-campaign/pages/drop-rule.ts'
 import { isReadOnly } from '../../packages/synod/src/sqlite/interactive/statement-kind.ts'
-import { isRefusedDrop } from './drop-rule.ts'
 import { describeBatchFailure, describeFailure, describeResult, misuseCode, success } from './outcome.ts'
 import type { Failure, Outcomes, Style } from './outcome.ts'
 import type { Call, Statement, TransactionCall, Value } from './scenario.ts'

@@ -11,6 +11,7 @@ import type { SqlOutcome, SqlResult } from '../../sqlite/interactive/contract.ts
 import { codeOf, nodeSqlite, withDatabase } from '../../sqlite/node-sqlite.ts'
 import { identifier } from '../../sqlite/tables.ts'
 import { withPlainRows } from '../../sqlite/pages/sql/database.ts'
+import { isRefusedDrop } from './drop-rule.ts'
 import { isRefusal, mustBeRefused } from './refusals.ts'
 import type { Script } from './scripts.ts'
 import type { RandomStatement } from './statements.ts'
@@ -153,6 +154,8 @@ export function executeIn(db: DatabaseSync, { sql, values }: RandomStatement): O
   if (mustBeRefused(sql)) return refusalOf(sql)
 
   try {
+    if (isRefusedDrop(db, sql)) return refusalOf(sql)
+
     if (sql.includes('ALTER COLUMN')) {
       alterColumnIn(db, sql)
       return resultOf(sql, { columns: [], rows: [] })

@@ -20,11 +20,10 @@ export function isDiskFull(outcome: SqlOutcome): boolean {
 
 /** Synod must refuse these statements. Plain SQLite would run them, even a pragma that ends with a syntax error. */
 export function mustBeRefused(sql: string): boolean {
-  if (sql.startsWith('DROP TABLE referenced')) return true
   return /^(ATTACH|EXPLAIN PRAGMA|SELECT fts3_tokenizer|ALTER TABLE tags ALTER COLUMN id|PRAGMA .* oops)/.test(sql)
 }
 
 /** Whether this is Synod's error for such a statement, or for a commit that breaks the schema. */
 export function isRefusal({ message }: SqlFailure): boolean {
-  return /not supported|cannot be altered|cannot load its schema|near "oops"|would delete or change rows/.test(message)
+  return /not supported|cannot be altered|cannot load its schema|near "oops"|because foreign keys are on/.test(message)
 }

@@ -89,17 +89,12 @@ export const shrinkingScript: Script = scriptOf('commit', [
 
 /** Drops a parent table. Synod must refuse that only if a row refers to it. */
 export function migrationScript(random: RandomState): Script {
-  const { parent, reference } = pick(random, [
-    { parent: 'referenced', reference: '1' },
-    { parent: 'parents', reference: 'NULL' },
-  ])
-
   return scriptOf('rollback', [
-    `CREATE TABLE ${parent} (id INTEGER PRIMARY KEY, name)`,
-    `CREATE TABLE children (parent REFERENCES ${parent} ON DELETE ${pick(random, ['CASCADE', 'SET NULL'])})`,
-    `INSERT INTO ${parent} VALUES (1, 'first')`,
-    `INSERT INTO children VALUES (${reference})`,
-    `DROP TABLE ${parent}`,
+    'CREATE TABLE parents (id INTEGER PRIMARY KEY, name)',
+    `CREATE TABLE children (parent REFERENCES parents ON DELETE ${pick(random, ['CASCADE', 'SET NULL'])})`,
+    "INSERT INTO parents VALUES (1, 'first')",
+    `INSERT INTO children VALUES (${pick(random, ['1', 'NULL'])})`,
+    'DROP TABLE parents',
     'SELECT * FROM children',
   ])
 }

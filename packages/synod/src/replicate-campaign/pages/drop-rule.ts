@@ -1,13 +1,15 @@
 import type { DatabaseSync } from 'node:sqlite'
-import type { Value } from './scenario.ts'
+import type { SqlValue } from '../../sqlite/database.ts'
+import { withPlainRows } from '../../sqlite/pages/sql/database.ts'
+import { finalize } from '../../sqlite/pages/sql/finalize.ts'
 
-/** Whether the manual says that this statement is a DROP TABLE which Synod refuses. The generator quotes no table. */
+/** Whether the manual says that this statement is a DROP TABLE which Synod refuses. The generators quote no table. */
 export function isRefusedDrop(db: DatabaseSync, sql: string): boolean {
   const [, givenSchema, table] = /^DROP TABLE (?:IF EXISTS )?(?:(\w+)\.)?(\w+)$/.exec(sql) ?? []
-  const select = (query: string): Value[] => firstColumnOf(db, query)
+  const select = (query: string): SqlValue[] => firstColumnOf(db, query)
   if (table === undefined || select('PRAGMA foreign_keys')[0] === 0n) return false
 
-  const tablesIn = (schema: string): Value[] =>
+  const tablesIn = (schema: string): SqlValue[] =>
     select(`SELECT name FROM ${schema}.sqlite_master WHERE type = 'table' AND rootpage > 0`)
   const schema = givenSchema ?? (tablesIn('temp').includes(table) ? 'temp' : 'main')
   const tables = tablesIn(schema)
@@ -32,8 +34,12 @@ export function isRefusedDrop(db: DatabaseSync, sql: string): boolean {
   })
 }
 
-/** The connection returns its rows as arrays. */
-function firstColumnOf(db: DatabaseSync, query: string): Value[] {
-  using statement = db.prepare(query) as ReturnType<DatabaseSync['prepare']> & Disposable
-  return statement.all().map((row) => row[0] as Value)
+/** A statement that is not finalized would keep its virtual tables open. */
+function firstColumnOf(db: DatabaseSync, query: string): SqlValue[] {
+  const statement = withPlainRows(db.prepare(query))
+  try {
+    return statement.all().map(([value = null]) => value)
+  } finally {
+    finalize(statement)
+  }
 }
