@@ -48,7 +48,7 @@ test.for([
   const cluster = await blog()
 
   const refused = await cluster.run('sql', '--write', script)
-  const advised = await cluster.run('sql', '--write', `${off} ${script}`)
+  const advised = await cluster.run('sql', '--write', script.replace('CREATE', `${off} CREATE`))
 
   expect(refused).toMatchObject(failure(1, 'run `PRAGMA foreign_keys = OFF` before'))
   expect(advised).toMatchObject({ code: 0 })
