@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
 import { createClient, type Client, type Config } from '../../../packages/synod/src/api/libsql.ts'
+import { today } from '../../../packages/synod/src/runtime/creation-consent.ts'
 import { messageOf } from '../../../packages/synod/src/core/index.ts'
 import { silent } from '../../../packages/synod/src/replicate/options.ts'
 import { freePorts } from '../../free-ports.ts'
@@ -141,7 +142,14 @@ async function withImport<Result>(
   config: Config,
   use: (client: Client) => Promise<Result>,
 ): Promise<Result> {
-  const client = createClient({ ...config, url: pathToFileURL(source).href, log: silent, timeout: patience })
+  // Several dumps have the same path, and a second import of a path needs the consent.
+  const client = createClient({
+    ...config,
+    url: pathToFileURL(source).href,
+    create: today(),
+    log: silent,
+    timeout: patience,
+  })
   try {
     await client.member
     return await use(client)
