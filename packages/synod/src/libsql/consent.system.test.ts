@@ -25,7 +25,7 @@ test('a single member with a token needs the consent only for its first start', 
   expect(await column(open({ ...config, ...expired }), 'SELECT v FROM t')).toEqual([1])
 })
 
-test('a member without a sign of a deployment needs none, and a value that is no date is refused', async () => {
+test('a member without a sign of a deployment needs none, and a value that is not a date is refused', async () => {
   expect(await column(open({ data: folder(), create: undefined }), 'SELECT 1')).toEqual([1])
   expect(() => open({ data: folder(), create: 'true' })).toThrow('YYYY-MM-DD')
 })

@@ -211,15 +211,15 @@ function checkProtected({ listen, tlsFiles, insecure }: HttpOptions, hasToken: b
 }
 
 /**
- * A token is of no use if another port gives the same access without one. Loopback is no protection, because other
- * users of the machine reach it, and so does whoever reaches a proxy there.
+ * A token is of no use if another port gives the same access without one. Loopback does not protect a port,
+ * because other users of the machine reach it, and so do the clients of a proxy there.
  */
 function checkOtherPorts(member: MemberOptions): void {
   const hasCredentials = (secretsIn(member) ?? member.tls ?? member.tlsFiles) !== undefined
   if (hasCredentials) return
 
   const problem =
-    'needs `secret` or certificates, because whoever reaches its port could read and change all data without the ' +
+    'needs `secret` or certificates, because anyone who reaches its port could read and change all data without the ' +
     "URL's token. Generate a secret with `openssl rand -hex 32`"
   const commandAdvice = 'Give it to the `synod replicate` commands too, in SYNOD_SECRET'
 

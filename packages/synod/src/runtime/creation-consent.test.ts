@@ -15,6 +15,6 @@ test.each([
     expect(isConsentCurrent(date, Date.parse(`2027-01-08T${time}Z`))).toBe(isCurrent)
 })
 
-test.each([true, 'true', '2027-1-8', '2027-02-30', '2027-01-08T10:00Z', new Date(0)])('%j is no date', (value) => {
+test.each([true, 'true', '2027-1-8', '2027-02-30', '2027-01-08T10:00Z', new Date(0)])('%j is not a date', (value) => {
   expect(aConsentDate.accepts(value)).toBe(false)
 })

@@ -29,7 +29,7 @@ test('the SQLite server exits if it has a token', async () => {
   expect(ended).toMatchObject(refusal)
 })
 
-test('a consent that is no date is a usage error', async () => {
+test('a consent that is not a date is a usage error', async () => {
   const ended = await run(['start', '--create=yes'], { directory: newFolder() })
 
   expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining('--create yes: expected a date') })
