@@ -189,12 +189,6 @@ function answer(name: string, value: handshake.Answer): Sample {
 }
 
 const versions = { lowest: 3, highest: 4 }
-const provenance = {
-  peerUrls: ['http://a:2380'],
-  isRepairing: true,
-  settledEpoch: 4,
-  runs: [{ epoch: 5, run: 77, position: 900 }],
-}
 const handshakes = [
   ...all<Channel>({ urgent: true, bulk: true, snapshot: true }).map((channel) =>
     greeting(channel, { versions, hello, channel, process: 'p1' }),
@@ -206,9 +200,9 @@ const handshakes = [
     channel: 'urgent',
     process: 'p1',
   }),
-  greeting('with a provenance', {
+  greeting('with peer URLs', {
     versions,
-    hello: { ...hello, lastSeen: watermark, provenance },
+    hello: { ...hello, lastSeen: watermark, peerUrls: ['http://a:2380'] },
     channel: 'urgent',
     process: 'p1',
   }),
@@ -221,7 +215,7 @@ const handshakes = [
     'wrong-certificate': true,
     'lost-disk': true,
     'running-elsewhere': true,
-    'older-copy': true,
+    'unknown-address': true,
     removed: true,
     version: true,
     busy: true,

@@ -23,7 +23,7 @@ const fetchBytesMax = 2 * budgetLimits.storeBytes + 2 ** 30
 const copyAdvice = {
   ifMoved:
     'If the member has moved, run `synod member update NAME --peer-urls URL`, or name its new address in the ' +
-    "others' --initial-cluster. To make it a cluster of its own, start it with --force-new-cluster",
+    "others' --initial-cluster. If its --initial-advertise-peer-urls is out of date, correct that",
   forStaging:
     'For staging or a rehearsal, restore a snapshot into a new cluster instead (docs/operate/backup.md#restore-a-backup)',
 }

@@ -54,10 +54,7 @@ export function checkDirectory(
   warnIfMoved(config, identity, readContact(contacts[self]).peerUrls, log)
 }
 
-/**
- * Warns if the membership has none of the peer URLs in the flags. The member's handshakes tell its peers where it is,
- * but releases up to 0.2.0 ignore that, and a certificate that names only hosts is refused at an unrecorded address.
- */
+/** Warns if the membership has none of the peer URLs in the flags, because the peers may then refuse this member. */
 function warnIfMoved(config: ServerConfig, identity: MemberIdentity, recorded: readonly string[], log: Logger): void {
   const advertised = advertisedPeerUrls(config)
   const hasMoved = advertised.length > 0 && recorded.length > 0 && !advertised.some((url) => recorded.includes(url))

@@ -20,59 +20,74 @@ async function copyAndStopC({ production, staging }: Deployments) {
   return { a, b }
 }
 
-test('an older copy halts, is still refused after its restart, and does not lock the original out', () =>
+test('a current copy is refused while the original is down, and does not lock the original out', () =>
   withDeployments(async ({ production, staging }) => {
-    const { a } = await copyAndStopC({ production, staging })
-
-    const first = await staging.start('c', elsewhere)
-    const halt = await Promise.race([first.closed, sleep(5000)])
-    expect(halt).toMatchObject({ code: 'reverted', message: expect.stringContaining('make-a-copy-for-staging') })
-
-    const second = await staging.start('c', elsewhere)
-    await expect(second.commands.add('from staging')).rejects.toMatchObject({ name: 'Rejected' })
-    expect(staging.log).toContain('an older copy or damaged')
-
-    const original = await production.start('c', recorded)
-    await original.commands.add('from the original')
-    expect(await a.queries.all()).toEqual(['before the copy', 'after the copy', 'from the original'])
-  }))
-
-test('beside the running original, an older copy is refused for its age', () =>
-  withDeployments(async ({ production, staging }) => {
-    await copyAndStopC({ production, staging })
-    await production.start('c', recorded)
-    await sleep(1000)
+    const { a, c } = await production.startAll(recorded)
+    await c.commands.add('before the copy')
+    await c.close()
+    production.copyTo(staging, 'c')
 
     const copy = await staging.start('c', elsewhere)
 
-    expect(await copy.closed).toMatchObject({ code: 'reverted' })
+    await expect(copy.commands.add('from staging')).rejects.toMatchObject({ name: 'Rejected' })
+    expect(staging.log).toMatch(/which the cluster has not recorded.*make-a-copy-for-staging/)
+    const original = await production.start('c', recorded)
+    await original.commands.add('from the original')
+    expect(await a.queries.all()).toEqual(['before the copy', 'from the original'])
+  }))
+
+test('copies of two members form their own cluster, which the third original does not join', () =>
+  withDeployments(async ({ production, staging }) => {
+    const { a, b, c } = await production.startAll(recorded)
+    await c.commands.add('before the copy')
+    await Promise.all([a.close(), b.close()])
+    production.copyTo(staging, 'a')
+    production.copyTo(staging, 'b')
+
+    const [copy] = await Promise.all([staging.start('a', elsewhere), staging.start('b', elsewhere)])
+    await sleep(5000)
+    await copy.commands.add('from staging')
+    await sleep(5000)
+
+    await production.start('a', recorded)
+    await sleep(5000)
+    expect(await c.queries.all()).toEqual(['before the copy'])
   }))
 
 test('an older copy is repaired once the settings of its peers name its address', () =>
   withDeployments(async ({ production, staging }) => {
     const { a, b } = await copyAndStopC({ production, staging })
     const members = { ...recorded, c: elsewhere.c }
-    const refused = await staging.start('c', members)
-    await refused.closed
-    const moved = await staging.start('c', members)
-
     await Promise.all([a.close(), b.close()])
     await Promise.all([production.start('a', members), production.start('b', members)])
+
+    const firstStart = await staging.start('c', members)
+    expect(await firstStart.closed).toMatchObject({ code: 'reverted' })
+    const moved = await staging.start('c', members)
     await sleep(5000)
 
     expect(await moved.queries.all()).toEqual(['before the copy', 'after the copy'])
   }))
 
-test('a member moves with its current data, and both sides warn that it may be a copy', () =>
-  withDeployments(async ({ production, staging }) => {
-    const { a } = await copyAndStopC({ production, staging })
+test('all members move in two rolling restarts, and the others serve during each restart', () =>
+  withDeployments(async ({ production }) => {
+    const running = await production.startAll(recorded)
+    const written: string[] = []
+    const restart = async (node: 'a' | 'b' | 'c', members: typeof recorded): Promise<void> => {
+      await running[node].close()
+      const entry = `without ${node} at ${members[node]}`
+      await running[node === 'a' ? 'b' : 'a'].commands.add(entry)
+      written.push(entry)
 
-    const moved = await production.start('c', elsewhere)
-    await moved.commands.add('after the move')
+      running[node] = await production.start(node, members)
+      expect(await running[node].queries.all()).toEqual(written)
+    }
 
-    expect(await a.queries.all()).toContain('after the move')
-    expect(production.log).toMatch(/^a: member c has moved .* If it runs on a copy/m)
-    expect(production.log).toMatch(/^c: member c has moved .* If it runs on a copy/m)
+    for (const node of ['a', 'b', 'c'] as const) await restart(node, { ...elsewhere, [node]: recorded[node] })
+    for (const node of ['a', 'b', 'c'] as const) await restart(node, elsewhere)
+
+    expect(written).toHaveLength(6)
+    expect(production.log).not.toContain('has not recorded')
   }))
 
 test('volumes of different ages that were all restored at new addresses recover with consent', () =>

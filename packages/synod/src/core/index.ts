@@ -73,7 +73,6 @@ export type {
   DiskErrorCode,
   Halt,
   Hello,
-  Provenance,
   Watermark,
   Host,
   Introduction,

@@ -327,31 +327,17 @@ export interface Hello {
   /** The latest watermark of the receiver that the sender remembers. Earlier releases do not send it. */
   readonly lastSeen?: Watermark | undefined
   /**
-   * Where the sender runs, and which data it has. From that, the receiver tells a member that has moved from an older
-   * copy of its data directory. Releases up to 0.3.0 do not send it.
+   * The sender's peer URLs according to its settings, if those name any. They give away a copy of a member's data
+   * directory that runs at another address.
    *
    * @internal
    */
-  readonly provenance?:
-    | {
-        /** The sender's peer URLs according to its settings. */
-        readonly peerUrls: readonly string[]
-        /** Whether it knows that it has lost records. */
-        readonly isRepairing: boolean
-        /** How far each of its latest runs has synced the journal, oldest first. The last is the current one. */
-        readonly runs: readonly Omit<Watermark, 'diskId'>[]
-        /** The runs up to this epoch may be missing from that list. */
-        readonly settledEpoch: number
-      }
-    | undefined
+  readonly peerUrls?: readonly string[] | undefined
 }
-
-export type Provenance = NonNullable<Hello['provenance']>
 
 /**
  * Why a peer's handshake was refused. Both sides log it. `lost-disk`, `running-elsewhere` and `removed` halt the
- * refused member. So does `engine-mismatch` if that member has never participated in the cluster, and `older-copy` if
- * it runs at a new address.
+ * refused member. So does `engine-mismatch` if that member has never participated in the cluster.
  */
 export interface Refusal {
   readonly code:
@@ -362,7 +348,7 @@ export interface Refusal {
     | 'wrong-certificate'
     | 'lost-disk'
     | 'running-elsewhere'
-    | 'older-copy'
+    | 'unknown-address'
     | 'removed'
     | 'version'
     | 'busy'
@@ -398,8 +384,6 @@ export interface Host {
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void
   /** @internal Returns the refusal that `greeted` would give because of who the sender is. It has no effects. */
   screen?(hello: Hello): Refusal | undefined
-  /** @internal Returns what the links send as `Hello.provenance`. */
-  provenance?(): Hello['provenance']
   /** Returns the peer's latest watermark, which the links send to it in each handshake. */
   lastSeen?(peer: NodeId): Watermark | undefined
   /** Called when a peer has refused this member's handshake. */

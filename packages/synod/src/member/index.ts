@@ -12,13 +12,11 @@ export {
   extensionIn,
   isContact,
   mergeContact,
-  movedUrlsIn,
   readContact,
-  withMovedUrls,
   withExtension,
   writeContact,
 } from './membership/contact.ts'
-export { configuredUrlsOf } from './membership/moves.ts'
+export { configuredUrlsOf } from './membership/known-addresses.ts'
 export { isAddition } from './membership/change-validation.ts'
 export type { ChangeRefusal } from './membership/membership-changes-codec.ts'
 export type { Address, Contact } from './membership/contact.ts'

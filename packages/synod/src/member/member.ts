@@ -21,7 +21,7 @@ import type { MemberCounters } from './base/member-counters.ts'
 import type { MemberParts } from './base/member-parts.ts'
 import type { ChangeAnswer } from './membership/membership-changes.ts'
 import { MembershipManager } from './membership/membership-manager.ts'
-import { Moves } from './membership/moves.ts'
+import { checkAddress } from './membership/known-addresses.ts'
 import type { MemberDescription } from './membership/self-description.ts'
 import type { MemberOptions } from './base/options.ts'
 import { needsTrust, type PeerMessage } from './base/peer-messages.ts'
@@ -107,8 +107,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
    * and only with `MemberOptions.watermarks`.
    */
   watermarks: Watermarks | undefined
-  /** Tells a member that has moved from an older copy at another address. It exists together with `watermarks`. */
-  private moves: Moves | undefined
 
   private isFlushScheduled = false
 
@@ -157,7 +155,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       change: (changes, answer) => this.change(changes, answer),
       accepted: () => this.join(),
       removed: () => this.handleOwnRemoval(),
-      refusedAsOlderCopy: (by, message) => this.moves?.refusedAsOlderCopy(by, message),
     })
 
     const { changes } = this.membership
@@ -321,7 +318,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const reverted = (): void => state.enter({ type: 'reverted' })
     const { knownDisks } = this.membership
     this.watermarks = new Watermarks(core, { journal, knownDisks, reverted }, history, epoch)
-    this.moves = new Moves(core, this.watermarks)
     core.sequences.begin(epoch, this.ports.random())
     // Save where the previous incarnation ended first, or after a crash the new records would count as part of it.
     this.watermarks.closePreviousIncarnation(writeFirstRecord)
@@ -560,21 +556,14 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.membership.knownDisks.greeted(hello, (diskProblem) => {
       if (diskProblem === undefined) this.core.links.greeted(hello)
 
-      const refusal = diskProblem ?? this.watermarks?.greeted(hello)
-      if (refusal === undefined) this.moves?.accepted(hello)
-      answer(refusal)
+      answer(diskProblem ?? this.watermarks?.greeted(hello))
     })
   }
 
   /** @internal Checks who the sender of a handshake is, by the rules in membership/identity.md. */
   screen(hello: Hello): Refusal | undefined {
     if (!this.state.isOpen) return { code: 'busy', message: `member ${this.options.self} is not ready` }
-    return this.membership.knownDisks.check(hello) ?? this.moves?.check(hello)
-  }
-
-  /** @internal */
-  provenance(): Hello['provenance'] {
-    return this.moves?.provenance
+    return this.membership.knownDisks.check(hello) ?? checkAddress(hello, this.core)
   }
 
   /** Returns how far the peer's journal had got when it last reported. The handshake tells that peer. */
@@ -607,7 +596,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.core.effects.dropHeld(to)
     this.membership.knownDisks.handshakeAccepted(to)
 
-    this.moves?.connected(to)
     this.watermarks?.report()
     this.health.ask(to)
     this.failover.connected(to)
@@ -636,6 +624,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   refused(by: NodeId, refusal: Refusal): void {
     this.membership.refused(by, refusal)
+    if (refusal.code === 'unknown-address' && this.state.runsEngine) this.leadership.addressRefused(by)
   }
 
   // Messages, timers and syncs

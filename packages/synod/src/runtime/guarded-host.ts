@@ -113,15 +113,6 @@ export class GuardedHost implements Host {
     return refusal
   }
 
-  /** @internal */
-  provenance(): Hello['provenance'] {
-    let provenance: Hello['provenance']
-    this.enter(() => {
-      provenance = this.boundMember().provenance?.()
-    })
-    return provenance
-  }
-
   lastSeen(peer: NodeId): Watermark | undefined {
     let watermark: Watermark | undefined
     this.enter(() => {

@@ -132,8 +132,8 @@ async function openMember<Assembled extends WithMember>(
 
   // The random ID is used only if the directory is new.
   const diskId = randomBytes(16).toString('hex')
-  const addresses = { own: options.advertisedUrls ?? [], configured: options.given ?? {} }
-  const settings = { ...identity, diskId, addresses, ...memberTimeouts(options.electionTimeout) }
+  const configuredUrls = options.given ?? {}
+  const settings = { ...identity, diskId, configuredUrls, ...memberTimeouts(options.electionTimeout) }
   // Undefined if the engine does not sign its messages.
   const cryptography = keys && { signatures: signaturesOf(keys, contacts), digests: { digest: nativeDigest } }
 

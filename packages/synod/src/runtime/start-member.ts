@@ -49,7 +49,7 @@ export interface StartMemberOptions {
   /** The peer URLs that the operator has configured. They are tried if the URLs that the cluster has recorded fail. */
   readonly given?: AddressBook
   /**
-   * This member's peer URLs according to its settings. If the membership has others, its peers are told to try these.
+   * This member's peer URLs according to its settings. Its peers refuse it unless they know one of them.
    *
    * @internal
    */

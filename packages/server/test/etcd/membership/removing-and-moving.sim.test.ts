@@ -1,7 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import type { SimulatedWorld } from '../../../src/simulation/simulated-world.ts'
-import type { World } from '../../../src/simulation/world.ts'
 import { askHttp } from '../../fixtures/ask-http.ts'
 import { listMembers } from '../../fixtures/membership/listed-members.ts'
 import { simulateMembers, type SimulatedCluster } from '../../fixtures/simulated-cluster.ts'
@@ -68,14 +66,25 @@ test('pitfall E10: peer addresses come from the membership, not from the flags o
     await cluster.until(async () => 'header' in (await cluster.ask(3, 'KV/Put', { key: btoa('a'), value: btoa('1') })))
   }))
 
-/** Restarts a member at new ports. Only its own flags have them, and nobody calls MemberUpdate. */
-async function move(cluster: SimulatedCluster, number: number, initialClusterState: 'new' | 'existing'): Promise<void> {
+/** The value of `--initial-cluster` that has each member's current peer URL. */
+function currentList(cluster: SimulatedCluster): string {
+  return cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+}
+
+/** Restarts a member at new ports. Unless the move `isAnnounced` with MemberUpdate, only its own flags have them. */
+async function move(cluster: SimulatedCluster, number: number, { isAnnounced = true } = {}): Promise<void> {
   const member = cluster.member(number)
+  const ID = String(member.id)
   await member.stop()
   await member.plan()
 
-  const initialCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
-  await member.start({ initialCluster, initialClusterState })
+  if (isAnnounced) {
+    const update = { ID, peerURLs: [member.peerUrl] }
+    const other = number === 1 ? 2 : 1
+    await untilWritable(cluster, other)
+    expect(await cluster.ask(other, 'Cluster/MemberUpdate', update)).toHaveProperty('members')
+  }
+  await member.start({ initialCluster: currentList(cluster) })
 }
 
 async function untilWritable(cluster: SimulatedCluster, number: number): Promise<void> {
@@ -85,10 +94,10 @@ async function untilWritable(cluster: SimulatedCluster, number: number): Promise
   expect(await put()).toHaveProperty('header')
 }
 
-test.each(['raft', 'multi-paxos'] as const)('%s: members can be moved one at a time, without MemberUpdate', (engine) =>
+test.each(['raft', 'multi-paxos'] as const)('%s: members can be moved one at a time, with MemberUpdate', (engine) =>
   simulateMembers(3, { engine }, async (cluster) => {
     for (const number of [1, 2, 3]) {
-      await move(cluster, number, 'new')
+      await move(cluster, number)
       await untilWritable(cluster, number)
     }
 
@@ -98,44 +107,33 @@ test.each(['raft', 'multi-paxos'] as const)('%s: members can be moved one at a t
   }),
 )
 
-/** Moves member 3 on an older copy of its directory, with which it halts. */
-async function moveOlderCopy(cluster: SimulatedCluster, world: World): Promise<void> {
-  const member = cluster.member(3)
-  const copy = `${member.directory}-copy`
-  const { storage } = (world as SimulatedWorld).machine('test')
-  storage.copyDirectory(member.directory, copy)
-  await untilWritable(cluster, 3)
-  await sleep(1000)
-
-  await member.stop()
-  storage.copyDirectory(copy, member.directory)
-  await move(cluster, 3, 'new')
-  await sleep(1000)
-}
-
-test('an older copy at a new address stays out until MemberUpdate names that address', () =>
-  simulateMembers(3, {}, async (cluster, world) => {
+test('a member at a new address stays out until MemberUpdate names that address', () =>
+  simulateMembers(3, {}, async (cluster) => {
     const member = cluster.member(3)
-    const ID = String(member.id)
-    await moveOlderCopy(cluster, world)
-    expect(member.halted?.message).toContain('synod member update')
+    await move(cluster, 3, { isAnnounced: false })
 
-    await member.start()
     expect(await cluster.ask(3, 'KV/Put', { key: btoa('a'), value: btoa('2') })).toHaveProperty('error')
 
-    await cluster.ask(1, 'Cluster/MemberUpdate', { ID, peerURLs: [member.peerUrl] })
+    await cluster.ask(1, 'Cluster/MemberUpdate', { ID: String(member.id), peerURLs: [member.peerUrl] })
     await untilWritable(cluster, 3)
   }))
 
-test('a moved member that cannot tell whether its flags are current serves, and leaves the membership alone', () =>
-  simulateMembers(3, {}, async (cluster) => {
-    const oldUrl = cluster.member(3).peerUrl
-
-    await move(cluster, 3, 'existing')
-
+test.each(['raft', 'multi-paxos'] as const)('%s: a member that was down during a move learns of it', (engine) =>
+  simulateMembers(5, { engine }, async (cluster) => {
+    const moved = cluster.member(3)
+    await cluster.member(5).stop()
+    await move(cluster, 3)
     await untilWritable(cluster, 3)
-    expect(await listMembers(cluster)).toContainEqual(expect.objectContaining({ name: 'm3', peerURLs: [oldUrl] }))
-  }))
+    const { leader } = await cluster.ask(3, 'Maintenance/Status', {})
+    const leaderNumber = cluster.members.findIndex(({ id }) => String(id) === leader) + 1
+    const transferred = await cluster.ask(leaderNumber, 'Maintenance/MoveLeader', { targetID: String(moved.id) })
+    expect(transferred).not.toHaveProperty('error')
+
+    await cluster.member(5).start()
+
+    await untilWritable(cluster, 5)
+  }),
+)
 
 test('members that have exchanged addresses publish their client URLs, and their peer URLs once those are free', () =>
   simulateMembers(3, {}, async (cluster) => {
@@ -144,7 +142,7 @@ test('members that have exchanged addresses publish their client URLs, and their
     const listed = async (name: string): Promise<unknown> =>
       (await listMembers(cluster)).find((member) => member.name === name)
     // After this move, the flags differ from those of the first start, so the members publish their peer URLs.
-    await move(cluster, 2, 'new')
+    await move(cluster, 2)
     await untilWritable(cluster, 2)
     await sleep(2000)
 
@@ -153,8 +151,9 @@ test('members that have exchanged addresses publish their client URLs, and their
     const { url, peerUrl } = second
     Object.assign(second, { url: third.url, peerUrl: third.peerUrl })
     Object.assign(third, { url, peerUrl })
-    const initialCluster = cluster.members.map((member) => `${member.name}=${member.peerUrl}`).join(',')
-    await Promise.all([second.start({ initialCluster }), third.start({ initialCluster })])
+    await cluster.member(1).stop()
+    const initialCluster = currentList(cluster)
+    await Promise.all(cluster.members.map(async (member) => member.start({ initialCluster })))
     await untilWritable(cluster, 2)
     await sleep(5000)
 

@@ -136,14 +136,11 @@ export interface MemberOptions {
    */
   readonly manual?: Manual
   /**
-   * The peer URLs in the settings: this member's `own`, and those that are `configured` for each member's name.
+   * The peer URLs that the settings list for each member's name.
    *
    * @internal
    */
-  readonly addresses?: {
-    readonly own: readonly string[]
-    readonly configured: Readonly<Record<string, readonly string[]>>
-  }
+  readonly configuredUrls?: Readonly<Record<string, readonly string[]>>
   /**
    * Two sentences for the messages about a copy of a data directory: how to admit it as the member at its new address,
    * and how to copy a cluster safely.

@@ -222,17 +222,16 @@ export class Watermarks {
     this.recordRevertAndHalt(epochOf(sequence), `log entry ${index} comes from a later run of this member`)
   }
 
-  /** Records in the file that the directory is an older copy of one that reached `epoch`. Then halts the member. */
+  /**
+   * Records in the file that the directory is an older copy of one that reached `epoch`. Then halts the member. Its
+   * next start is under repair.
+   */
   private recordRevertAndHalt(epoch: number, evidence: string): void {
+    if (this.isReverted || this.core.state.isHalted) return
+
     const message =
       `the data directory is an older copy, as after a virtual machine or a volume was reverted: ${evidence}. ` +
       this.revertAdvice()
-    this.haltAsOlderCopy(message, epoch)
-  }
-
-  /** The next start is then under repair. `epoch` is the highest that a forgotten incarnation is known to have had. */
-  haltAsOlderCopy(message: string, epoch: number = this.incarnation.epoch): void {
-    if (this.isReverted || this.core.state.isHalted) return
 
     this.isReverted = true
     this.parts.reverted()

@@ -90,6 +90,8 @@ export class Leadership {
   private stalledCommitIndex: Index = 0
   /** The end of this member's rest. */
   private restsUntil: Milliseconds = -Infinity
+  /** The peers for whose sake this member has made way, because they do not know its address. */
+  private readonly unawarePeers = new Set<NodeId>()
 
   constructor(core: Core, health: Health) {
     this.core = core
@@ -222,6 +224,20 @@ export class Leadership {
     const hasBegun = this.transfer(to)
     if (hasBegun) this.placement.transferRequested()
     return hasBegun
+  }
+
+  /**
+   * Called when a peer refuses this member's address. A peer that was down while this member moved can learn of the
+   * move only from another leader, so this one makes way. It does so once, in case all the voters have moved. In a
+   * Byzantine cluster, a member catches up from any peer.
+   */
+  addressRefused(by: NodeId): void {
+    const { status, faultModel, ports } = this.core
+    if (!status.leading || faultModel.isByzantine || this.unawarePeers.has(by)) return
+    if (!this.transfer()) return
+
+    this.unawarePeers.add(by)
+    ports.log.warn(`member ${by} does not know the leader's address: transferring leadership`)
   }
 
   /** A member that is stopping gives up leadership, and does not accept it. */

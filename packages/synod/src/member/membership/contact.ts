@@ -68,34 +68,6 @@ export function mergeContact(known: string | undefined, patch: string): string {
   return merged
 }
 
-/**
- * Returns the contact for a member's handshakes. If its settings advertise peer URLs that its contact lacks, they are
- * added as the field `movedTo`. The member needs responses from its peers before it can publish them in the membership.
- */
-export function withMovedUrls(contact: string, advertisedUrls: readonly string[]): string {
-  // A member that is joining has no contact yet.
-  if (contact === '' || !isContact(contact)) return contact
-
-  const fields = parse(contact)
-  const publishedUrls = stringListField(fields, 'peerUrls')
-  const movedTo = advertisedUrls.filter((url) => !publishedUrls.includes(url))
-  if (movedTo.length === 0) return contact
-
-  // Peers could not read a contact that is too long.
-  const extended = format({ ...fields, movedTo })
-  return extended.length <= contactLengthMax ? extended : contact
-}
-
-/** Returns the URLs that `withMovedUrls` has added. An unreadable contact or field has none. */
-export function movedUrlsIn(contact: string): readonly string[] {
-  try {
-    return stringListField(parse(contact), 'movedTo')
-  } catch (error) {
-    if (error instanceof Malformed) return []
-    throw error
-  }
-}
-
 /** An address of a listening socket. */
 export interface Address {
   /** A host name or an IP address. An IPv6 address has no brackets. */

@@ -25,8 +25,6 @@ interface Parts {
   accepted(): void
   /** Called when this member learns that it was removed. */
   removed(): void
-  /** Called when the peers have refused this member as an older copy at a new address. */
-  refusedAsOlderCopy(by: NodeId, message: string): void
 }
 
 /** Creates and connects the parts of a member that deal with the cluster's membership. */
@@ -46,7 +44,6 @@ export class MembershipManager {
   /** Keeps this member's own metadata in the membership up to date. */
   readonly selfDescription: SelfDescription
   private readonly core: MemberCore
-  private readonly parts: Parts
   /** For each reason to refuse this member, the peers that have given it. */
   private readonly refusedBy = new Map<Refusal['code'], Set<NodeId>>()
 
@@ -54,7 +51,6 @@ export class MembershipManager {
     const { directory, protocol } = parts
     const { self, cluster, farewell: gracePeriod } = core.options
     this.core = core
-    this.parts = parts
 
     this.knownDisks = new KnownDisks(directory, {
       self,
@@ -127,8 +123,6 @@ export class MembershipManager {
       const advice = 'stop one of them and delete its copy; another member needs its own name and an empty directory'
       const staging = copyAdvice === undefined ? '' : `. ${copyAdvice.forStaging}`
       core.halt({ code, message: `${message} (reported by member ${by}): ${advice}${staging}` })
-    } else if (code === 'older-copy') {
-      this.parts.refusedAsOlderCopy(by, message)
     } else if (code === 'lost-disk') {
       const lost = `member ${self} has lost its disk (member ${by} knows it with a different disk)`
       const alternative = lostDiskAdvice === undefined ? '' : `, or ${lostDiskAdvice}`

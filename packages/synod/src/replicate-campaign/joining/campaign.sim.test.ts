@@ -79,10 +79,10 @@ const cases: readonly Case[] = [
     goal: 'members that met a later founding',
   },
   {
-    title: 'an older copy starts at other addresses',
-    plan: { incidents: ['startOlderCopy'] },
+    title: 'a copy starts at other addresses',
+    plan: { incidents: ['startCopy'] },
     seeds: [1],
-    goal: 'older copies that halted',
+    goal: 'refusals of a copy',
   },
   {
     title: 'a member is wiped while its list has only itself',

@@ -68,7 +68,7 @@ export class Deployment implements Surroundings {
   /** Copies at other addresses are not part of the service. */
   get inService(): Computer[] {
     const computers = [...this.computers.values()]
-    return computers.filter(({ isInService, copiedInEpoch }) => isInService && copiedInEpoch === undefined)
+    return computers.filter(({ isInService, isCopy }) => isInService && isCopy !== true)
   }
 
   /** The names that have been deployed. */
@@ -183,7 +183,7 @@ export class Deployment implements Surroundings {
 
   private afterEvent(computer: Computer): void {
     const { process } = computer
-    if (process?.isAlive !== true || computer.copiedInEpoch !== undefined) return
+    if (process?.isAlive !== true || computer.isCopy === true) return
 
     // The event may have been entered from the replica's own code, which must not receive the violation.
     try {
@@ -193,7 +193,7 @@ export class Deployment implements Surroundings {
     }
   }
 
-  /** Restarts each process that has halted, with its directory. Only a copy, an expelled or a stranded member may halt. */
+  /** Restarts each process that has halted, with its directory. Only an expelled or a stranded member may halt. */
   private supervise(): void {
     for (const computer of this.computers.values()) {
       const { member, halted } = this.world.node(computer.id)
@@ -201,9 +201,7 @@ export class Deployment implements Surroundings {
 
       const isExpelled = halted.code === 'removed' || halted.code === 'lost-disk'
       const isStranded = halted.code === 'incompatible' && this.watch.clusterOf(computer.process) === undefined
-      const isOlderCopy = halted.code === 'reverted' && computer.copiedInEpoch !== undefined
       if (isStranded) this.parts.checks.count('initial members that were stranded')
-      else if (isOlderCopy) this.parts.checks.count('older copies that halted')
       else if (!isExpelled) this.fault ??= `${computer.id} has stopped: ${halted.message}`
       if (computer.halt?.code !== halted.code) this.note(computer.id, `halts: ${halted.message}`)
 

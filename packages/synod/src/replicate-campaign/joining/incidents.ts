@@ -28,7 +28,7 @@ const incidents: Readonly<Record<IncidentName, Incident>> = {
   startWithoutVolumes,
   restartFounders,
   startDuplicate,
-  startOlderCopy,
+  startCopy,
   bringBackOldDirectory,
   removeAndAdd,
 }
@@ -267,26 +267,31 @@ async function startDuplicate(trial: JoiningTrial, name: string): Promise<void> 
   await runSideBySide(trial, duplicate, takesAddress)
 }
 
-/** Copies the member's directory, and starts the copy at other addresses after the member has restarted. */
-async function startOlderCopy(trial: JoiningTrial, name: string): Promise<void> {
+/**
+ * Stops the member, copies its directory, and starts the copy at other addresses. The member either restarts at once,
+ * which makes the copy an older one, or stays down while the copy runs.
+ */
+async function startCopy(trial: JoiningTrial, name: string): Promise<void> {
   const { deployment } = trial
   const { world } = deployment
   const original = deployment.holderOf(name)
-  const epoch = original.process?.replica?.member.provenance()?.runs.at(-1)?.epoch
-  if (epoch === undefined || !isMember(trial, original)) return
+  if (!isMember(trial, original)) return
 
   const copy = deployment.addComputer(name)
-  copy.copiedInEpoch = epoch
+  copy.isCopy = true
+  deployment.retire(original)
   world.node(copy.id).disk.revert(world.node(original.id).disk.copy())
-  trial.noteFault(original.id, `is copied to ${copy.id}, and restarts`)
-  deployment.kill(original)
-  deployment.startIfDown(original)
+
+  const staysDown = deployment.choose(2) === 0
+  trial.noteFault(original.id, `is copied to ${copy.id}, and ${staysDown ? 'stays down' : 'restarts'}`)
+  if (!staysDown) deployment.putInService(original)
   await pause(trial, 1000)
 
   trial.noteFault(copy.id, 'starts at other addresses')
   deployment.putInService(copy)
   await deployment.sleep(2000)
   deployment.retire(copy)
+  if (staysDown) deployment.putInService(original)
 }
 
 async function bringBackOldDirectory(trial: JoiningTrial, name: string): Promise<void> {

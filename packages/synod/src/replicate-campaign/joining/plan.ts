@@ -14,7 +14,7 @@ export type IncidentName =
   | 'startWithoutVolumes'
   | 'restartFounders'
   | 'startDuplicate'
-  | 'startOlderCopy'
+  | 'startCopy'
   | 'bringBackOldDirectory'
   | 'removeAndAdd'
 
@@ -27,7 +27,7 @@ const usualIncidents: Weights<IncidentName> = {
   foundAgain: 1,
   startWithoutVolumes: 1,
   startDuplicate: 2,
-  startOlderCopy: 1,
+  startCopy: 1,
   bringBackOldDirectory: 1,
   removeAndAdd: 2,
 }

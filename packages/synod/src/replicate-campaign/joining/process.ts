@@ -67,8 +67,8 @@ export class SimulatedProcess implements Process {
   }
 
   /** The option `members`. */
-  private get urls(): Newcomer['urls'] {
-    const urlFor = this.computer.copiedInEpoch === undefined ? urlOf : stagingUrlOf
+  get urls(): Newcomer['urls'] {
+    const urlFor = this.computer.isCopy === true ? stagingUrlOf : urlOf
     return Object.fromEntries(this.list.map((name) => [name, urlFor(name)]))
   }
 
@@ -168,9 +168,9 @@ export class SimulatedProcess implements Process {
   private assemble(identity: MemberIdentity): Replica {
     const { deployment, computer } = this
     const warn = (message: string): void => deployment.note(computer.id, message)
-    const configured = Object.fromEntries(Object.entries(this.urls).map(([name, url]) => [name, [url]]))
+    const configuredUrls = Object.fromEntries(Object.entries(this.urls).map(([name, url]) => [name, [url]]))
     const { callTimeout } = deployment.parts.plan
-    const own = configured[computer.name] ?? []
+    const own = configuredUrls[computer.name] ?? []
 
     const replica = new Replica({
       engine: deployment.parts.plan.engine,
@@ -182,7 +182,7 @@ export class SimulatedProcess implements Process {
         ...memberTimeouts(electionTimeout),
         ...identity,
         diskId: this.newDiskId,
-        addresses: { own, configured },
+        configuredUrls,
         changes: { patience: callTimeout, learners: 16 },
       },
       timing: crashFaultTiming,

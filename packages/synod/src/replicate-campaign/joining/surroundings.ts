@@ -20,6 +20,7 @@ export type Handle = Replicated<unknown, unknown, unknown>
 export interface Process {
   readonly computer: Computer
   readonly list: readonly string[]
+  readonly urls: Readonly<Record<string, string>>
   readonly startedAt: number
   readonly replica: Replica | undefined
   readonly handle: Handle | undefined
@@ -47,8 +48,8 @@ export interface Computer {
   halt: Halt | undefined
   /** Whether an operator has removed its name, or has run another directory under it. Either may end its membership. */
   mayBeExpelled: boolean
-  /** Set if it runs at other addresses, on a copy that was made of a member's directory in this epoch of that member. */
-  copiedInEpoch?: number
+  /** Whether it runs at other addresses, on a copy of a member's directory. */
+  isCopy?: true
 }
 
 export interface DeploymentParts {
@@ -66,6 +67,7 @@ export interface Surroundings {
   readonly watch: {
     accepted(process: Process, by: Process): void
     welcomed(sender: Process, receiver: Process): void
+    refusedForItsAddress(sender: Process, receiver: Process): void
     dialedInVain(listener: Process, caller: Process): void
     received(receiver: Process, sender: Process): void
   }

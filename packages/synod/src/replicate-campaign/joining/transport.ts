@@ -130,14 +130,10 @@ export class SimulatedTransport implements SimulatedNode {
 
     const { name } = sender.computer
     const contact = writeContact({ name, peerUrls: [urlOf(name)] })
-    const provenance = sender.replica?.member.provenance()
+    const peerUrls = [present(sender.urls[name], "a process's list names itself")]
 
-    // That a member without a later watermark takes a copy for a move is a documented limit.
-    const { copiedInEpoch = -Infinity } = sender.computer
-    const passesForCurrent = provenance?.isRepairing === false && (member.lastSeen(from)?.epoch ?? 0) <= copiedInEpoch
-    if (passesForCurrent) return answer({ code: 'busy', message: 'the copy does not reach this member' })
-
-    member.greeted({ ...hello, from, to: member.options.self, contact, provenance }, (refusal) => {
+    member.greeted({ ...hello, from, to: member.options.self, contact, peerUrls }, (refusal) => {
+      if (refusal?.code === 'unknown-address') this.deployment.watch.refusedForItsAddress(sender, this.process)
       if (refusal === undefined) this.accept(from, sender)
       answer(refusal)
     })

@@ -59,11 +59,13 @@ export class Watch {
 
   welcomed({ computer }: Process, receiver: Process): void {
     const details = (): string => `${receiver.computer.id} accepts ${computer.id}`
-    this.checks.demand(
-      'no member accepts an older copy at another address',
-      computer.copiedInEpoch === undefined,
-      details,
-    )
+    this.checks.demand('no member accepts a copy at another address', computer.isCopy !== true, details)
+  }
+
+  refusedForItsAddress({ computer }: Process, receiver: Process): void {
+    const details = (): string => `${receiver.computer.id} refuses ${computer.id}`
+    this.checks.demand('only a copy is refused for its address', computer.isCopy === true, details)
+    this.checks.count('refusals of a copy')
   }
 
   dialedInVain(listener: Process, caller: Process): void {

@@ -154,7 +154,8 @@ function loneNameFor(node: string, identity: MemberIdentity | undefined, replica
 }
 
 const copyAdvice: NonNullable<MemberOptions['copyAdvice']> = {
-  ifMoved: 'If the member has moved, restart the others with its new address in `members`',
+  ifMoved:
+    'If the member has moved, restart the others with its new address in `members` (docs/replicate/deploy.md#change-addresses)',
   forStaging:
     'For staging or a rehearsal, restore a backup or the archive into a new cluster instead ' +
     '(docs/replicate/backup.md#make-a-copy-for-staging)',

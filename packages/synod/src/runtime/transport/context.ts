@@ -35,6 +35,8 @@ export interface TransportContext {
   readonly process: string
   /** Returns this member's current _contact_: its metadata in the membership, such as its addresses. */
   readonly contact: () => string
+  /** See `TransportOptions`. */
+  readonly advertisedUrls?: readonly string[] | undefined
   /** The member, which receives the frames and decides on handshakes. */
   readonly host: GuardedHost
   /** The certificates or the secret with which peers are dialed. */
@@ -67,11 +69,11 @@ export interface TransportContext {
 }
 
 /** Returns what this member says about itself when it connects to a peer. */
-export function helloTo(to: NodeId, { identity, host, contact }: TransportContext): Hello {
+export function helloTo(to: NodeId, { identity, host, contact, advertisedUrls }: TransportContext): Hello {
   const { cluster, id: from, diskId, protocol } = identity
 
   // The greeting tells the peer how far its disk had progressed when this member last heard from it. From that, the
   // peer can notice that it has lost data.
   const lastSeen = host.lastSeen(to)
-  return { cluster, from, to, diskId, protocol, contact: contact(), lastSeen, provenance: host.provenance() }
+  return { cluster, from, to, diskId, protocol, contact: contact(), lastSeen, peerUrls: advertisedUrls }
 }

@@ -98,12 +98,7 @@ test('unknown trailing fields are ignored', () => {
       protocol: 'raft',
       contact: '{"v":1}',
       lastSeen: { diskId: 'e', epoch: 1, run: 2, position: 3 },
-      provenance: {
-        peerUrls: ['http://a:1'],
-        isRepairing: true,
-        settledEpoch: 4,
-        runs: [{ epoch: 5, run: 6, position: 7 }],
-      },
+      peerUrls: ['http://a:1'],
     },
     channel: 'bulk',
     process: 'p',

@@ -3,7 +3,6 @@ import {
   encodeUtf8,
   type Hello,
   Malformed,
-  type Provenance,
   Reader,
   readList,
   readWatermark,
@@ -32,8 +31,7 @@ import {
  *   process    optional: the ID of the sender's process
  *   lastSeen   optional: a _watermark_, which says how far the receiver's disk had progressed when the sender last
  *              heard from it. If that disk is now behind, the receiver runs on an old copy of its directory.
- *   provenance optional: the sender's addresses, and how far its own disk has progressed. If that is behind what the
- *              receiver has seen, the sender runs on an old copy.
+ *   peerUrls   optional: the sender's addresses according to its settings, followed by three constant fields
  *
  * Versions and lengths are little-endian u32, and a string begins with its length. These layouts are the same in every
  * version, so that any two versions can refuse each other with a reason. A later version may append to a body.
@@ -89,7 +87,7 @@ const refusalCodes: readonly Refusal['code'][] = [
   'version',
   'busy',
   'running-elsewhere',
-  'older-copy',
+  'unknown-address',
 ]
 
 /** Returns the highest version that both sides support, or undefined if there is none. */
@@ -112,39 +110,24 @@ export function encodeGreeting(greeting: Greeting): Uint8Array {
 }
 
 /** Each of these fields needs the ones before it. */
-function writeOptionalFields({ process, hello: { lastSeen, provenance } }: Greeting, out: Writer): void {
+function writeOptionalFields({ process, hello: { lastSeen, peerUrls = [] } }: Greeting, out: Writer): void {
   if (process === undefined) return
   out.text(process)
 
   if (lastSeen === undefined) return
   writeWatermark(lastSeen, out)
 
-  if (provenance !== undefined) writeProvenance(provenance, out)
-}
-
-function writeProvenance({ peerUrls, isRepairing, settledEpoch, runs }: Provenance, out: Writer): void {
+  if (peerUrls.length === 0) return
   writeList(peerUrls, (url) => out.text(url), out)
+
+  // Release 0.5.0 expects an account of the sender's journal next, and accepts a current one at any address. This
+  // account says that the journal is under repair, so that 0.5.0 refuses an unknown address too.
+  const isRepairing = true
+  const settledEpoch = 0
+  const runCount = 0
   out.flag(isRepairing)
   out.u32(settledEpoch)
-
-  out.u32(runs.length)
-  for (const { epoch, run, position } of runs) {
-    out.u32(epoch)
-    out.u32(run)
-    out.u53(position)
-  }
-}
-
-function readProvenance(input: Reader): Provenance {
-  // An empty text takes the 4 bytes of its length, and a run takes 4 + 4 + 8.
-  const urlBytesMin = 4
-  const runBytes = 16
-  return {
-    peerUrls: readList(input, urlBytesMin, () => input.text()),
-    isRepairing: input.flag(),
-    settledEpoch: input.u32(),
-    runs: readList(input, runBytes, () => ({ epoch: input.u32(), run: input.u32(), position: input.u53() })),
-  }
+  out.u32(runCount)
 }
 
 export function encodeAnswer(answer: Answer): Uint8Array {
@@ -211,7 +194,7 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   const protocol = readId(input, 'engine')
   const greeting = { versions: head.versions, hello: { cluster, from, to, diskId, protocol, contact }, channel }
 
-  // Three optional fields follow, which earlier releases lack: the process ID, the watermark and the provenance.
+  // Three optional fields follow, which earlier releases lack: the process ID, the watermark and the peer URLs.
   const bodyLength = head.length - greetingHeadLength
   const isAtEnd = (): boolean => input.at === bodyLength
   if (isAtEnd()) return greeting
@@ -222,7 +205,10 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   const hello = { ...greeting.hello, lastSeen: readWatermark(input) }
   if (isAtEnd()) return { ...greeting, hello, process }
 
-  return { ...greeting, hello: { ...hello, provenance: readProvenance(input) }, process }
+  // An empty text takes the 4 bytes of its length.
+  const urlBytesMin = 4
+  const peerUrls = readList(input, urlBytesMin, () => input.text())
+  return { ...greeting, hello: { ...hello, peerUrls }, process }
 }
 
 /** Returns undefined if more bytes are needed. Throws `Malformed` as soon as the bytes cannot be an answer. */

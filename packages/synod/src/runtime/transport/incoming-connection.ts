@@ -66,8 +66,6 @@ export class IncomingConnection {
   channel: Channel | undefined
   /** A random ID of the peer's process. It stays undefined if the peer runs Synod's first release, which sends none. */
   process: string | undefined
-  /** The contact that the peer has stated in its greeting. */
-  contact = ''
   /** The peer's address, saved because a socket that has failed no longer knows it. */
   readonly address: string
   /** The version of the peer protocol that both sides have agreed on. It determines the format of the frames. */
@@ -237,7 +235,6 @@ export class IncomingConnection {
     this.from = greeting.hello.from
     if (greeting.channel !== 'tunnel') this.channel = greeting.channel
     this.process = greeting.process
-    this.contact = greeting.hello.contact
 
     const { from: id, contact } = greeting.hello
 

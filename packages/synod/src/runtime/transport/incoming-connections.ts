@@ -7,8 +7,8 @@ import type { TransportContext } from './context.ts'
 
 interface IncomingConnectionsOptions {
   readonly warnings: ConnectionWarnings
-  /** The member has accepted a peer's connection for this channel. `contact` is from the peer's greeting. */
-  readonly onAccepted: (from: NodeId, channel: Channel, contact: string) => void
+  /** The member has accepted a peer's connection for this channel. */
+  readonly onAccepted: (from: NodeId, channel: Channel) => void
   /** A peer's last working connection has ended. */
   readonly onDisconnected: (from: NodeId) => void
 }
@@ -92,8 +92,8 @@ export class IncomingConnections {
     this.accepted.set(key, incoming)
     older?.destroy()
 
-    const { from, channel, contact } = incoming
-    if (from !== undefined && channel !== undefined) this.options.onAccepted(from, channel, contact)
+    const { from, channel } = incoming
+    if (from !== undefined && channel !== undefined) this.options.onAccepted(from, channel)
   }
 
   private forget(incoming: IncomingConnection): void {

@@ -46,7 +46,7 @@ type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
  * idle connection works, to time the round trip on the urgent channel, and to time the backlog on the bulk channel.
  */
 export class OutgoingConnection {
-  /** The transport replaces this when the peer's name changes, or when the peer says that it has moved. */
+  /** The transport replaces this when the peer's name changes. */
   peer: Peer
   readonly channel: Channel
   /** The format version that the peer chose in the last handshake. */

@@ -15,11 +15,3 @@ test('a peer is logged by its published name, or else by the name that is config
   // With neither, its ID is used.
   expect(nameOf(unpublished, 'http://10.0.0.3:2380')).toBe(id)
 })
-
-test('the URLs to which a peer has moved are tried last, and cannot turn TLS off', () => {
-  const contact = writeContact({ name: 'b', peerUrls: ['https://old:1'] })
-
-  const peer = peerOf('b', contact, { b: ['https://configured:1'] }, ['http://plain:1', 'https://moved:1', 'no URL'])
-
-  expect(peer?.addresses.map(({ host }) => host)).toEqual(['old', 'configured', 'moved'])
-})

@@ -20,14 +20,8 @@ export type AddressBook = Readonly<Record<string, readonly string[]>>
 /**
  * Returns the peer that a contact describes, or undefined if the contact has no address or is unreadable. A contact is
  * the text in which a member publishes its name and URLs. The name is empty until the member has first started.
- * `movedUrls` are those that the peer itself has named in its last handshake.
  */
-export function peerOf(
-  id: NodeId,
-  contactText: string,
-  configured: AddressBook = {},
-  movedUrls: readonly string[] = [],
-): Peer | undefined {
+export function peerOf(id: NodeId, contactText: string, configured: AddressBook = {}): Peer | undefined {
   const contact = contactIn(contactText)
   if (contact === undefined) return undefined
   const hasPublishedName = contact.name !== ''
@@ -35,13 +29,7 @@ export function peerOf(
   // The configured URLs are tried after the published ones. They help if the member has moved while it could not tell
   // the cluster.
   const urls = new Set([...contact.peerUrls, ...configuredUrlsOf(contactText, configured)])
-
-  // The peer's own word is tried last. It cannot turn TLS off, which takes a change of the membership or the settings.
-  const usesTls = contact.peerUrls.some((url) => addressIn(url)?.secure === true)
-  const usableMovedUrls = movedUrls.filter((url) => !usesTls || addressIn(url)?.secure === true)
-
-  const allUrls = new Set([...urls, ...usableMovedUrls])
-  const addresses = [...allUrls].map(addressIn).filter((address) => address !== undefined)
+  const addresses = [...urls].map(addressIn).filter((address) => address !== undefined)
   if (addresses.length === 0) return undefined
 
   // Until the member has published its name, use the one that the operator has configured for its address.

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { createServer, type Server, type Socket } from 'node:net'
 import { withSwitches } from '../../core/index.ts'
 import type { Channel, Links, Logger, NodeId } from '../../core/index.ts'
-import { movedUrlsIn, withMovedUrls } from '../../member/index.ts'
 import { keepAlive, startInterval } from '../../platform/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
 import { addressObstacle, retryAtStart, type StartWaits } from '../start-waits.ts'
@@ -49,7 +48,7 @@ export interface TransportOptions {
   /** Peer URLs that the operator has configured. They are tried in addition to those in the membership. */
   readonly given?: AddressBook
   /**
-   * This member's peer URLs according to its settings. If the membership has others, its peers are told to try these.
+   * This member's peer URLs according to its settings. Its peers refuse it unless they know one of them.
    *
    * @internal
    */
@@ -112,8 +111,6 @@ export class Transport implements Links {
   private context: TransportContext | undefined
   /** Each member's contact: the text in which it publishes its name and peer URLs. */
   private contacts: Readonly<Record<NodeId, string>> = {}
-  /** The URLs to which each peer has moved, according to its last accepted greeting. */
-  private readonly movedUrls = new Map<NodeId, readonly string[]>()
   private ticker: NodeJS.Timeout | undefined
   private readonly warnings: ConnectionWarnings
   private ticks = 0
@@ -131,8 +128,7 @@ export class Transport implements Links {
     this.tlsServers = new TlsServers(this.limits, this.warnings)
     this.incoming = new IncomingConnections({
       warnings: this.warnings,
-      onAccepted: (from, channel, contact) => {
-        this.learnMovedUrls(from, movedUrlsIn(contact))
+      onAccepted: (from, channel) => {
         // The peer is evidently running, so there is no point in waiting before dialing it again.
         this.outgoing.get(from)?.[channel].endBackoff()
       },
@@ -143,8 +139,8 @@ export class Transport implements Links {
   /** Listens, connects to its peers, and returns the port; throws `StartFailed` if the address cannot be used. */
   async start(identity: Identity): Promise<number> {
     const { limits, traffic } = this
-    const { tls, advertisedUrls = [] } = this.options
-    const contact = (): string => withMovedUrls(this.contacts[identity.id] ?? '', advertisedUrls)
+    const { tls } = this.options
+    const contact = (): string => this.contacts[identity.id] ?? ''
     // A secret does not tell members apart, so there is nothing to check after its TLS handshake.
     const authentication = tls === undefined || isSecret(tls) ? undefined : this.authenticationOf(identity, tls)
     // A member may have certificates for dialing its peers, and still listen without TLS.
@@ -253,7 +249,6 @@ export class Transport implements Links {
     for (const id of this.outgoing.keys()) {
       if (id in contacts) continue
       this.disconnect(id)
-      this.movedUrls.delete(id)
       if (this.options.forgetsFormerPeers === true) this.traffic.peers.delete(id)
     }
 
@@ -263,20 +258,7 @@ export class Transport implements Links {
   }
 
   private peerWithId(id: NodeId): Peer | undefined {
-    return peerOf(id, this.contacts[id] ?? '', this.options.given, this.movedUrls.get(id))
-  }
-
-  /**
-   * Adds the URLs to those at which a peer is dialed. Its connections stay, because its published address may still
-   * work. A wrong URL does no harm, since every connection checks whom it has reached.
-   */
-  private learnMovedUrls(id: NodeId, urls: readonly string[]): void {
-    const channels = this.outgoing.get(id)
-    if (channels === undefined) return
-
-    this.movedUrls.set(id, urls)
-    const peer = this.peerWithId(id)
-    if (peer !== undefined) for (const connection of Object.values(channels)) connection.peer = peer
+    return peerOf(id, this.contacts[id] ?? '', this.options.given)
   }
 
   /** Closes the connections to a peer gracefully, so frames that are queued for it are still sent. */
