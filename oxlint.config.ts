@@ -147,6 +147,7 @@ const outsiders: OxlintOverride[] = [
       'packages/client/**/*.test.ts',
       'packages/client/test/**',
       'packages/server/src/observe/console/console.system.test.ts',
+      'packages/server/test/fixtures/replicate/sql-cluster.ts',
       'packages/server/test/grpc/*.ts',
     ],
     rules: { 'no-restricted-imports': ['error', { patterns: [byName] }] },

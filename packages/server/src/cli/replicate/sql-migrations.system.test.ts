@@ -1,8 +1,7 @@
 import { DatabaseSync } from 'node:sqlite'
 import { expect, test } from 'vitest'
 import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
-import { dumpOf, searchedArticles } from '../../../../synod/test/fixtures/search-dumps.ts'
-import { rowsOf, sqlCluster } from '../../../test/fixtures/replicate/sql-cluster.ts'
+import { dumpOf, rowsOf, searchedArticles, sqlCluster } from '../../../test/fixtures/replicate/sql-cluster.ts'
 import { failure, type Cluster } from '../../../test/fixtures/replicate/sum-cluster.ts'
 import { withSafeAdvice } from './sql-command.ts'
 

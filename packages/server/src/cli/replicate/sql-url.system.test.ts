@@ -6,8 +6,14 @@ import { expect, onTestFinished, test } from 'vitest'
 import { newFolder } from '../../../test/fixtures/connect/certificate-holder.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { runCommandInProcess, type Ended } from '../../../test/fixtures/processes.ts'
-import { dumpOf, searchedArticles } from '../../../../synod/test/fixtures/search-dumps.ts'
-import { migrationToken, rowsOf, servedBlog, urlToken } from '../../../test/fixtures/replicate/sql-cluster.ts'
+import {
+  dumpOf,
+  migrationToken,
+  rowsOf,
+  searchedArticles,
+  servedBlog,
+  urlToken,
+} from '../../../test/fixtures/replicate/sql-cluster.ts'
 import { failure } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
 // Goal: `synod replicate sql --url` keeps the rules that the command has with `--endpoints`.
