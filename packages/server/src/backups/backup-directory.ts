@@ -1,6 +1,6 @@
 import { accessSync, constants, mkdirSync } from 'node:fs'
-import { mkdir, readdir, rename, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
 import { syncDirectoryAsync } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../base/exit.ts'
 
@@ -36,6 +36,8 @@ export class BackupDirectory {
   private readonly pendingPath: string
   /** The beginning of the names of this member's files. */
   private readonly prefix: string
+  /** The file that says whose history the backups are of. */
+  private readonly ownerPath: string
   private readonly now: () => number
   /** The file that is being written. */
   readonly partial: string
@@ -45,6 +47,7 @@ export class BackupDirectory {
     this.path = path
     this.pendingPath = join(path, 'pending')
     this.prefix = `${member}-${cluster}-`
+    this.ownerPath = join(path, `.${this.prefix}owner`)
     this.partial = join(this.pendingPath, `${this.prefix}next.part`)
   }
 
@@ -97,22 +100,45 @@ export class BackupDirectory {
 
   /**
    * Protects the backups of a cluster that has lost its data and started again under the same ID. New backups of the
-   * nearly empty store would otherwise displace the only copies of that data.
+   * nearly empty store would otherwise displace the only copies of that data, even if its revision is higher by then.
    *
-   * The loss shows when an existing backup has a higher revision than the new one, whose revision is `revision`. All
-   * successful backups then move to a subdirectory that is never pruned, and its path is returned. Otherwise this
-   * returns undefined.
+   * `owner` stays the same as long as the member's history certainly does. The backups of another owner are set aside,
+   * and their new place is returned. Those without a recorded owner are from Synod 0.5.0 or earlier, and are adopted.
+   */
+  async claim(owner: string): Promise<string | undefined> {
+    const recorded = await readFile(this.ownerPath, 'utf8').catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return undefined
+      throw error
+    })
+    if (recorded === owner) return undefined
+
+    const setAsideIn = recorded === undefined ? undefined : await this.setAside()
+    await writeFile(this.ownerPath, owner, { mode: 0o600, flush: true })
+    await syncDirectoryAsync(this.path)
+    return setAsideIn
+  }
+
+  /**
+   * A data directory that was replaced by an older copy keeps its owner. The loss shows when an existing backup has a
+   * higher revision than the new one. All backups are then set aside, and their new place is returned.
    */
   async setAsideIfAhead(revision: number): Promise<string | undefined> {
     const backups = await this.list(this.path)
-    if (backups.every((backup) => backup.revision <= revision)) return undefined
+    return backups.some((backup) => backup.revision > revision) ? this.setAside() : undefined
+  }
+
+  /** Moves all backups to a subdirectory that is never pruned. Returns its path, or undefined if there are none. */
+  private async setAside(): Promise<string | undefined> {
+    const pending = (await this.listPending()).map(({ name }) => join(this.pendingPath, name))
+    // Move the highest revision last. If the process crashes halfway, the next backup still finds that file, detects
+    // the loss again, and moves the rest.
+    const successful = (await this.list(this.path)).toReversed().map(({ name }) => join(this.path, name))
+    const files = [...pending, ...successful]
+    if (files.length === 0) return undefined
 
     const earlier = join(this.path, 'earlier')
     await mkdir(earlier, { recursive: true, mode: 0o700 })
-    // Move the highest revision last. If the process crashes halfway, the next backup still finds that file, detects
-    // the loss again, and moves the rest.
-    for (const { name } of backups.toSorted((a, b) => a.revision - b.revision))
-      await rename(join(this.path, name), join(earlier, name))
+    for (const file of files) await rename(file, join(earlier, basename(file)))
     await syncDirectoryAsync(earlier)
     return earlier
   }

@@ -31,14 +31,34 @@ test('backups follow the interval across restarts, and only the oldest own files
   expect(fixture.errors).toEqual([])
 })
 
-test('a cluster that has lost its data never deletes its earlier backups', async () => {
+test('a cluster that has begun anew never deletes the earlier backups, even at a higher revision', async () => {
+  const fixture = new BackupFixture(await startedNode())
+  await fixture.checkAt(0)
+  fixture.restart('exit 1')
+  await fixture.checkAt(hour)
+  expect(fixture.times('pending')).toEqual(['0100'])
+
+  // A new node has the same cluster ID.
+  fixture.node = await startedNode()
+  await runCommandInProcess(['put', 'k', 'v', '--endpoints', fixture.node.url])
+  fixture.restart()
+  for (const hours of [2, 3, 4]) await fixture.checkAt(hours * hour)
+
+  expect(fixture.times()).toEqual(['0300', '0400'])
+  expect(fixture.times('earlier')).toEqual(['0000', '0100'])
+  expect(fixture.warnings).toEqual([expect.stringContaining('from another data directory')])
+})
+
+test('an older copy of the data directory never deletes the backups that are ahead of it', async () => {
   const fixture = new BackupFixture(await startedNode())
   await fixture.checkAt(0)
   await runCommandInProcess(['put', 'k', 'v', '--endpoints', fixture.node.url])
   await fixture.checkAt(hour)
 
-  // A new node has the same cluster ID, but starts again at the first revision.
+  // The copy has the same IDs, but is at the first revision.
+  const { diskId } = fixture.node.replica
   fixture.node = await startedNode()
+  Object.assign(fixture.node.replica, { diskId })
   fixture.restart()
   for (const hours of [2, 3, 4]) await fixture.checkAt(hours * hour)
 

@@ -203,6 +203,7 @@ export class ScheduledBackups {
     const prepared = this.fileWork.run(async () => {
       await this.mount.check()
       await this.directory.prepare()
+      await this.claimDirectory()
     })
     if (await finishesWithin(stalledMs, prepared)) return
 
@@ -210,6 +211,21 @@ export class ScheduledBackups {
     this.lastError = `--backup-dir ${this.directory.path} does not respond: check its mount`
     this.log.error(`the backup is waiting, because ${this.lastError}`)
     await prepared
+  }
+
+  /**
+   * A data directory holds one history, until the cluster recovers from a reverted majority. Comparing the files
+   * themselves would prove less, because a compaction removes the evidence.
+   */
+  private async claimDirectory(): Promise<void> {
+    const { replica, snapshotOrigin } = this.member
+    const setAsideIn = await this.directory.claim(`${replica.diskId} ${snapshotOrigin.generation}\n`)
+    if (setAsideIn === undefined) return
+
+    this.log.warn(
+      `the older backups are from another data directory, or from before a recovery, and are now in ${setAsideIn}: ` +
+        'delete them once you are sure that the cluster has lost no data',
+    )
   }
 
   /** Writes a file, runs `--backup-command` on it, records it as successful, and deletes the backups it supersedes. */

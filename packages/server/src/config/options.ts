@@ -30,6 +30,8 @@ export interface Setting {
    * value is then the option `noX`.
    */
   readonly independent?: boolean
+  /** It may be given several times. Its value is then the list of all arguments. */
+  readonly repeatable?: boolean
   /** The help does not list it. */
   readonly hidden?: boolean
   /** The command cannot run without it. */
@@ -59,6 +61,8 @@ export function addSettings(command: Command, settings: readonly Setting[]): Com
     if (fallback !== undefined) option.default(fallback)
     if (choices !== undefined) option.choices([...choices])
     if (parse !== undefined) option.argParser(parse)
+    if (setting.repeatable === true)
+      option.argParser((text, earlier: string[] | undefined) => [...(earlier ?? []), text])
 
     command.addOption(option)
     // A boolean flag also gets a `--no-…` form, unless it is such a form itself (`negate`).

@@ -15,6 +15,8 @@ export interface OpenedMember {
       /** `isQuorumLost` says that no leader has confirmed a read for this member for several election timeouts. */
       readonly own?: { readonly isQuorumLost: boolean }
     }
+    /** The random ID that the data directory got when it was created. */
+    readonly diskId?: string | undefined
     /** Carries lease renewals from a follower to the leader. */
     readonly renewalLink?: Pick<RenewalLink, 'forward' | 'renewer'>
     /** Asks the leader to renew a lease, or for a lease's remaining time, without writing to the log. */

@@ -99,7 +99,8 @@ export function forgetForcedStart(directory: string): void {
 async function salvageOwnData(config: ServerConfig): Promise<SalvagedData> {
   const { directory, engine } = config
 
-  const { protocol, self } = await memberOnDisk(directory)
+  const member = await memberOnDisk(directory)
+  const { protocol, self } = member
   if (protocol !== engine)
     throw new CommandError(`--data-dir ${directory} was written by ${protocol}: add --engine ${protocol}`)
 
@@ -110,7 +111,7 @@ async function salvageOwnData(config: ServerConfig): Promise<SalvagedData> {
     )
   }
 
-  const data = await salvageDirectory(directory, engine)
+  const data = await salvageDirectory(directory, member)
   if (data.damage.length > 0) {
     throw new CommandError(
       `--data-dir ${directory} is damaged: ${data.damage.join('; ')}. Use another member's directory, or save what is ` +

@@ -41,9 +41,9 @@ test.each(['new', '.'])('Ctrl-C undoes an import into the directory %j', async (
 
   // 130 is the usual exit code after SIGINT.
   expect(interrupted).toMatchObject({ code: 130, stderr: expect.stringContaining('nothing was restored') })
-  expect(readdirSync(parent).filter((file) => !file.startsWith('.lock'))).toEqual([])
+  expect(readdirSync(join(parent, name)).filter((file) => !file.startsWith('.lock'))).toEqual(['restoring'])
 
-  // Nothing is left that would block another attempt.
+  // The marker keeps a member from starting empty, but does not block another attempt.
   expect(await restore(directory)).toMatchObject({ code: 0 })
 })
 

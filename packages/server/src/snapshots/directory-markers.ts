@@ -1,11 +1,11 @@
-import { existsSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { syncDirectory } from 'synod/internal/runtime'
 
 // Two marker files keep a data directory from being misread. This module writes them, and detects the problems that
 // they are meant to prevent.
 
-/** Marks an unfinished `synod snapshot restore`. It exists from before the first write until the last is durable. */
+/** Marks an unfinished `synod snapshot restore`. It exists from before the source is read until all is durable. */
 export const restoringFile = 'restoring'
 /** etcd keeps its data in a subdirectory of this name. If a plain file has the name instead, etcd does not start. */
 const etcdName = 'member'
@@ -33,7 +33,25 @@ export function markRestored(directory: string): void {
   syncDirectory(directory)
 }
 
+/** Leaves out hidden files and `lost+found`, which an otherwise empty volume may have. */
+export function filesIn(directory: string): string[] {
+  if (!existsSync(directory)) return []
+  return readdirSync(directory).filter((name) => name !== 'lost+found' && !name.startsWith('.'))
+}
+
+/** Whether a restore has left nothing but its marker, so that it can simply be repeated. */
+export function hasOnlyRestoreMark(directory: string): boolean {
+  return existsSync(join(directory, restoringFile)) && filesIn(directory).length === 1
+}
+
 export function findUnfinishedRestore(directory: string): DirectoryProblem | undefined {
+  if (hasOnlyRestoreMark(directory)) {
+    return {
+      found: `${directory} has an incomplete import: \`synod snapshot restore\` has failed, or is still running`,
+      advice: `run it again, or delete ${join(directory, restoringFile)} to start without its data`,
+    }
+  }
+
   if (!existsSync(join(directory, restoringFile))) return undefined
   return {
     found: `${directory} has an incomplete import: \`synod snapshot restore\` was interrupted, or is still running`,

@@ -44,7 +44,7 @@ test.each([
   expect(code).toBe(1)
   // The next line of the message has the advice.
   expect(stderr).toMatch(new RegExp(`${message}.*\nStart etcd`))
-  expect(readdirSync(target)).toEqual([])
+  expect(readdirSync(target).filter((name) => !name.startsWith('.lock'))).toEqual(['restoring'])
 })
 
 const recordTypes = { entry: 2, state: 3, crc: 4 }

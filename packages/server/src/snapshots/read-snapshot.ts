@@ -5,6 +5,7 @@ import { nativeChecksum } from 'synod/internal/runtime'
 import { ReplicatedStore } from 'synod/internal/store'
 import { messageOf } from '../base/exit.ts'
 import { BboltFile } from './bbolt/bbolt-reader.ts'
+import { readOrigin, type Origin } from './origin.ts'
 import { SnapshotUnusable } from './snapshot-unusable.ts'
 import { StateReader, type RevisionOptions } from './state-reader.ts'
 
@@ -47,6 +48,17 @@ export async function readSnapshot(path: string, options: ReadOptions): Promise<
   } catch (error) {
     if (!(error instanceof Malformed)) throw error
     throw new SnapshotUnusable(`${path} is damaged: ${error.message}. Copy or save it again`)
+  } finally {
+    file.close()
+  }
+}
+
+/** Verifies a saved snapshot's checksum, and returns where the file comes from. Throws `SnapshotUnusable`. */
+export async function readVerifiedOrigin(path: string): Promise<Origin> {
+  const file = open(path)
+  try {
+    await checkedDigest(file, /* skipHashCheck */ false)
+    return readOrigin(file)
   } finally {
     file.close()
   }

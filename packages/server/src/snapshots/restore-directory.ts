@@ -1,35 +1,40 @@
-import { existsSync, readdirSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { isError } from 'synod/internal/core'
 import type { DiskError } from 'synod/internal/core'
 import { createDirectory, lockDirectory, NodeDisk, StartFailed } from 'synod/internal/runtime'
 import { CommandError, exitCodes } from '../base/exit.ts'
-import { markRestored, markRestoring, restoringFile } from './directory-markers.ts'
+import { filesIn, markRestored, markRestoring, restoringFile } from './directory-markers.ts'
 import { writeRestoredFiles, type RestoredDirectory } from './restored-files.ts'
+
+/** Marks an empty directory, so that no member starts there until `restoreDirectory` has filled it. */
+export async function reserveDirectory(directory: string): Promise<void> {
+  await inEmptyDirectory(directory, async () => markRestoring(directory))
+}
 
 /**
  * Creates an initial member's data directory with the given state. Throws a `CommandError` if it is not empty. After a
- * failure, or if `isInterrupted` returns true, the files that were written are removed.
+ * failure, or if `isInterrupted` returns true, only the marker of an unfinished restore is left.
  */
 export async function restoreDirectory(
   restored: RestoredDirectory,
   isInterrupted: () => boolean = () => false,
 ): Promise<void> {
-  const { directory } = restored
+  await inEmptyDirectory(restored.directory, async () => fillDirectory(restored, isInterrupted))
+}
+
+async function inEmptyDirectory(directory: string, write: () => Promise<void>): Promise<void> {
   try {
     mustBeEmpty(directory)
-    const isNew = !existsSync(directory)
     createDirectory(directory)
 
     const lock = await lockDirectory(directory)
     try {
       // Another process may have written here before the lock was taken, and its files must not be removed.
       mustBeEmpty(directory)
-      await fillDirectory(restored, isInterrupted)
+      await write()
     } finally {
       lock.release()
-      // The directory is still empty only after a failure. If this call has created it, remove it again.
-      if (isNew && filesIn(directory).length === 0) rmSync(directory, { recursive: true })
     }
   } catch (error) {
     // A directory that cannot be created, locked or written is the operator's problem, and needs no stack trace.
@@ -57,21 +62,17 @@ async function fillDirectory(restored: RestoredDirectory, isInterrupted: () => b
       throw new CommandError(`interrupted: nothing was restored into ${directory}`, exitCodes.interrupted)
     markRestored(directory)
   } catch (error) {
-    // Remove the marker last, so that it remains if this cleanup is interrupted too.
-    const names = [...filesIn(directory).filter((name) => name !== restoringFile), restoringFile]
-    for (const name of names) rmSync(join(directory, name), { force: true })
+    for (const name of dataFilesIn(directory)) rmSync(join(directory, name), { force: true })
     throw error
   }
 }
 
-/** Leaves out hidden files and `lost+found`, which an otherwise empty volume may have. */
-function filesIn(directory: string): string[] {
-  if (!existsSync(directory)) return []
-  return readdirSync(directory).filter((name) => name !== 'lost+found' && !name.startsWith('.'))
+function dataFilesIn(directory: string): string[] {
+  return filesIn(directory).filter((name) => name !== restoringFile)
 }
 
 function mustBeEmpty(directory: string): void {
-  const names = filesIn(directory)
+  const names = dataFilesIn(directory)
   if (names.length === 0) return
 
   const namedMax = 3

@@ -4,8 +4,8 @@ import { Incompatible, isByzantineEngine, isError } from 'synod/internal/core'
 import { engines, neverStarted } from 'synod/internal/assembly'
 import { isEngineName, type EngineName } from 'synod/internal/assembly/names'
 import type { Command, LogEngine } from 'synod/internal/core'
-import { Directory, salvageMember } from 'synod/internal/member'
-import type { Identity, Salvaged } from 'synod/internal/member'
+import { Directory, salvageMember, survivorOf } from 'synod/internal/member'
+import type { Identity, Salvaged, Survivor } from 'synod/internal/member'
 import { nativeChecksum, nativeDigest, ReadOnlyDisk } from 'synod/internal/runtime'
 import { Budget, ReplicatedStore } from 'synod/internal/store'
 import { CommandError } from '../base/exit.ts'
@@ -27,6 +27,8 @@ export interface SalvagedData {
   readonly omittedEntries: number
   /** Describes each damaged part of the directory. */
   readonly damage: readonly string[]
+  /** Where the log ends. Undefined with PBFT, whose logs are not compared. */
+  readonly survivor: Survivor | undefined
 }
 
 /**
@@ -65,14 +67,16 @@ function missingIdentityError(directory: string): CommandError {
 }
 
 /** Rebuilds the store from a stopped member's snapshot and journal. It changes nothing in the directory. */
-export async function salvageDirectory(directory: string, engine: EngineName): Promise<SalvagedData> {
+export async function salvageDirectory(directory: string, member: MemberOnDisk): Promise<SalvagedData> {
+  const { faultModel } = engines[member.protocol]
   // With a Byzantine engine, the store enforces fixed size limits (a `Budget`). It must do so here too, so that each
   // command has the same outcome as on the running member.
-  const budget = engines[engine].faultModel.isByzantine ? new Budget() : undefined
+  const budget = faultModel.isByzantine ? new Budget() : undefined
   const defaultKeysPerStep = undefined
   const machine = new ReplicatedStore(nativeChecksum, defaultKeysPerStep, budget)
 
-  const { snapshotIndex, commands, decided, omitted, damage } = await readSnapshotAndJournal(directory, engine, machine)
+  const log = await readSnapshotAndJournal(directory, member.protocol, machine)
+  const { snapshotIndex, commands, decided, omitted, damage } = log
   if (snapshotIndex + commands.length === 0) {
     const why = damage.length > 0 ? damage.join('; ') : 'its member never received any'
     throw new CommandError(`--data-dir ${directory} has no data to recover: ${why}. Use another member's directory`)
@@ -85,7 +89,8 @@ export async function salvageDirectory(directory: string, engine: EngineName): P
   const committedRevision = machine.store.revision
   applyCommands(directory, machine, decided, later)
 
-  return { machine, committedRevision, laterEntries: later.length, omittedEntries: omitted, damage }
+  const survivor = survivorOf(member, faultModel, log)
+  return { machine, committedRevision, laterEntries: later.length, omittedEntries: omitted, damage, survivor }
 }
 
 /** Installs the directory's snapshot in `machine`, and returns the commands of the log entries after it. */
@@ -122,13 +127,17 @@ async function readSnapshotAndJournal(
 }
 
 /** Describes for the operator what a recovery included. */
-export function describeSalvaged({ machine, committedRevision, laterEntries, omittedEntries }: SalvagedData): string[] {
+export function describeSalvaged(data: SalvagedData): string[] {
+  const { machine, committedRevision, laterEntries, omittedEntries, survivor } = data
   const { tree, revision } = machine.store
   const entries = (count: number): string => `${count} later log ${count === 1 ? 'entry' : 'entries'}`
   const unconfirmed = laterEntries === 0 ? '' : ', which the old cluster may or may not have committed'
   return [
     `Recovered ${tree.count} ${tree.count === 1 ? 'key' : 'keys'} at revision ${revision}.`,
     `The last revision known to be committed is ${committedRevision}. Included ${entries(laterEntries)}${unconfirmed}.`,
+    ...(survivor === undefined
+      ? []
+      : [`An election would compare its log at term ${survivor.term}, index ${survivor.index}.`]),
     ...(omittedEntries === 0 ? [] : [`Left out ${entries(omittedEntries)} after a gap in the log.`]),
     'Writes that never reached this member are missing.',
   ]

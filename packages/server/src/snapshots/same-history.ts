@@ -12,13 +12,15 @@ import { readCompaction } from './state-reader.ts'
  * describes `existing` for the user. Throws `SnapshotUnusable` if a file is damaged.
  */
 export function describeUnlessEarlier(existing: BboltFile, fresh: BboltFile): string | undefined {
-  const [existingOrigin, freshOrigin] = [readOrigin(existing), readOrigin(fresh)]
+  const existingOrigin = readOrigin(existing)
+  const freshOrigin = readOrigin(fresh)
   if (areKnownToDiffer(existingOrigin.cluster, freshOrigin.cluster))
     return 'a snapshot of another cluster, or one from before a restore'
   if (areKnownToDiffer(existingOrigin.generation, freshOrigin.generation))
     return 'a snapshot from the other side of a recovery'
 
-  const [existingRevision, freshRevision] = [revisionOf(existing), revisionOf(fresh)]
+  const existingRevision = revisionOf(existing)
+  const freshRevision = revisionOf(fresh)
   if (existingRevision > freshRevision)
     return `a snapshot at revision ${existingRevision}, but the new one is only at revision ${freshRevision}`
 

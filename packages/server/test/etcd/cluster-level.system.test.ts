@@ -88,7 +88,8 @@ test.each([
   expect(halt).toMatchObject({ code: 'incompatible', message: expect.stringContaining(tooNew) })
   expect(snapshots()).toEqual(files)
   // Disaster recovery, which salvages the state from a stopped member's directory, refuses the level too.
-  await expect(thisSalvage.salvageDirectory(directory, 'raft')).rejects.toThrow(tooNew)
+  const stopped = await thisSalvage.memberOnDisk(directory)
+  await expect(thisSalvage.salvageDirectory(directory, stopped)).rejects.toThrow(tooNew)
 
   await member.start(nextRelease)
   await expect.poll(() => member.local.store.revision).toBe(revision)
@@ -127,6 +128,7 @@ test('under PBFT, a faulty member can neither halt a member of this release nor 
   // Disaster recovery replays the log. It must refuse the early raises and admit the last one, as the members did.
   await new Promise((resolve) => behind.local.replica.recordCommitIndex(resolve))
   await behind.stop()
-  const { machine } = await nextSalvage.salvageDirectory(behind.options.dataDir, 'pbft')
+  const { dataDir } = behind.options
+  const { machine } = await nextSalvage.salvageDirectory(dataDir, await nextSalvage.memberOnDisk(dataDir))
   expect(machine.store).toMatchObject({ level: 4, revision: revision + 3 })
 })

@@ -29,6 +29,7 @@ export type {
   Protocol,
   ReadId,
   Reorganizes,
+  LogEnd,
   SalvagedLog,
   SnapshotId,
   TakesSnapshots,

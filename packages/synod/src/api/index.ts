@@ -48,6 +48,7 @@ export type {
   StorageProgress,
 } from '../machine/contract/storage.ts'
 export { versioned, type VersionedDefinition } from '../machine/plain/versioned.ts'
+export type { SurvivorChoice } from '../member/index.ts'
 export type { DirectoryBackup } from '../replicate/backup/log-replay.ts'
 export type { DirectoryBackupOptions } from '../replicate/backup/recover.ts'
 export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../replicate/backup/offline.ts'

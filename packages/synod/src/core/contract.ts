@@ -326,6 +326,17 @@ export interface SalvagedLog {
   readonly decided: Index
   /** How many uncommitted entries were left out because an entry before them is missing. */
   readonly omitted: number
+  /** Lets a recovery compare this log with those of other members. It is not set if members may lie about their logs. */
+  readonly end?: LogEnd
+}
+
+/** Up to `index`, a log is decided, or equals that of the leader of `term`. */
+export interface LogEnd {
+  /** The highest term among the entries up to `index`, or 0 if it is unknown. */
+  readonly term: Term
+  readonly index: Index
+  /** How many entries the member has accepted after `index`. Only Multi-Paxos accepts entries out of order. */
+  readonly unordered: number
 }
 
 /** The state of an engine, in terms that are common to all protocols. */

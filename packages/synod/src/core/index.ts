@@ -48,6 +48,7 @@ export type {
   RecoveryStage,
   Reorganizes,
   SlowSyncs,
+  LogEnd,
   SalvagedLog,
   SnapshotId,
   EngineStatus,

@@ -7,6 +7,7 @@ import { clusterOf, column, directoryOnReplay, open, patiently } from '../../tes
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
 import { exportDatabase } from '../sqlite/transfer/export.ts'
+import { importFile } from './admin/import-file.ts'
 import type { Client } from './create-client.ts'
 import { restoreFromBackup } from './offline.ts'
 import { today } from '../runtime/creation-consent.ts'
@@ -115,6 +116,18 @@ test('a file is imported a second time only with the consent', async () => {
 
   await expect(refused.execute('SELECT v FROM t')).rejects.toThrow('has been imported before')
   expect(await column(open({ url, data: folder(), create: today() }), 'SELECT v FROM t')).toEqual(['tea'])
+})
+
+test('a file that the command has imported gets its receipt at the first start that names it', async () => {
+  const source = createFile(application)
+  const data = folder()
+  await importFile({ source, config: { data }, acceptsLoss: false, converted: async () => {}, warn: () => {} })
+  const url = `file:${source}`
+  await open({ url, data, create: undefined }).execute("UPDATE t SET v = 'coffee'")
+
+  const withoutDirectory = open({ url, data: folder(), create: undefined })
+
+  await expect(withoutDirectory.execute('SELECT v FROM t')).rejects.toThrow('has been imported before')
 })
 
 test('the founders of one cluster share a file, and need no consent for it', async () => {

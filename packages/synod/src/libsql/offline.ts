@@ -5,39 +5,61 @@
  * @module
  */
 import type { DirectoryBackup } from '../replicate/backup/log-replay.ts'
+import type { SurvivorChoice } from '../replicate/backup/offline.ts'
 import * as offline from '../replicate/backup/offline.ts'
 import { readConfig, type Config } from './config.ts'
 import { loadReplayCode } from './replay-code.ts'
 
 /**
+ * Given the backups that `backupFromDirectory` has written on several survivors, restores the one that an election would
+ * choose, and says why. Throws if they are from different clusters.
+ */
+export function restoreFromBackup(
+  config: Config,
+  files: readonly string[],
+  settings?: { readonly acceptLoss?: boolean | undefined },
+): Promise<SurvivorChoice>
+/**
  * Creates the data directory of one member of a new cluster from a backup. Call it once for each member, with the same
  * file and the options that the member will pass to `createClient`. The members may differ from those of the old cluster.
  *
- * Throws if the backup is damaged or of another kind, or if the directory is not empty, and then changes nothing.
+ * Throws if the backup is damaged or of another kind, or if the directory is not empty. After a failure, no member
+ * starts in the empty directory until a restore succeeds, or you delete `.import` in it.
  *
  * With the option `archive`, it also throws if the archive has newer writes than the backup, or cannot be read. Set
  * `acceptLoss` to skip that check.
  */
-export async function restoreFromBackup(
+export function restoreFromBackup(
   config: Config,
   file: string,
+  settings?: { readonly acceptLoss?: boolean | undefined },
+): Promise<void>
+export async function restoreFromBackup(
+  config: Config,
+  files: string | readonly string[],
   settings: { readonly acceptLoss?: boolean | undefined } = {},
-): Promise<void> {
+): Promise<SurvivorChoice | void> {
   await loadReplayCode()
-  await offline.restoreFromBackup(readConfig(config).member, file, settings)
+  const { restore } = await import('../replicate/backup/restore.ts')
+  return restore(readConfig(config).member, files, settings)
 }
 
 /**
  * Writes a backup from the directory of a stopped member, after a quorum is lost for good. Transactions that never
- * reached this member are missing. With `skipDamaged`, it saves the newest intact state of a damaged directory.
+ * reached this member are missing. With `skipDamaged`, it saves the newest intact state of a damaged directory. With
+ * the directories of `otherSurvivors`, it takes the one that an election would choose.
  */
 export async function backupFromDirectory(
-  { skipDamaged = false, ...config }: Config & { readonly skipDamaged?: boolean },
+  {
+    skipDamaged = false,
+    otherSurvivors,
+    ...config
+  }: Config & { readonly skipDamaged?: boolean; readonly otherSurvivors?: readonly string[] | undefined },
   file: string,
 ): Promise<DirectoryBackup> {
   const { data, machine } = readConfig(config).member
   await loadReplayCode()
-  return offline.backupFromDirectory({ data, machine, skipDamaged }, file)
+  return offline.backupFromDirectory({ data, machine, skipDamaged, otherSurvivors }, file)
 }
 
 /**

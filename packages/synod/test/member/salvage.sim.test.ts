@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { EngineName } from '../../src/assembly/names/index.ts'
+import { faultModels, type EngineName } from '../../src/assembly/names/index.ts'
 import { crc32, present, seeded, type NodeId } from '../../src/core/index.ts'
 import { salvageMember, type Salvaged } from '../../src/member/disk/salvage.ts'
+import { chooseSurvivor, survivorOf } from '../../src/member/disk/survivors.ts'
 import { VirtualDisk } from '../../src/simulator/index.ts'
 import { TallyMachine } from '../../src/testing/tally-machine.ts'
 import { engineParts, numbersFromTo, TallyCluster } from '../fixtures/member/tally-cluster.ts'
@@ -130,6 +131,38 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     // The snapshot has the first numbers without a gap. How many depends on when it was taken.
     expect(all.length).toBeGreaterThan(20)
     expect(all).toEqual(numbersFromTo(1, all.length))
+  })
+})
+
+test.each(['raft', 'multi-paxos'] as const)('with %s, a deposed leader with a longer log is not chosen', (engine) => {
+  const cluster = startWithWrites(engine, 3)
+  cluster.run(500)
+
+  // The isolated leader logs ten numbers, while the others elect a leader and commit one.
+  const deposed = present(cluster.leader(), 'there is a leader')
+  cluster.isolate(deposed)
+  for (const number of numbersFromTo(101, 110)) {
+    cluster.act(deposed, () => void cluster.startPut(deposed, number))
+    cluster.run(10)
+  }
+  cluster.kill(deposed)
+  cluster.run(5000)
+  cluster.puts(4, 4)
+  const other = present(cluster.leader(), 'there is a new leader')
+  cluster.kill(other)
+
+  const logs = new Map([deposed, other].map((id) => [id, salvage(cluster, id, engine)]))
+  const candidates = [...logs].map(([self, log]) => {
+    const identity = { cluster: 'one', self, diskId: self, protocol: engine }
+    return { path: self, survivor: survivorOf(identity, faultModels[engine], log) }
+  })
+
+  expect(logs.get(deposed)?.all.length).toBeGreaterThan(4)
+  expect(logs.get(other)?.all).toEqual([1, 2, 3, 4])
+  expect(chooseSurvivor(candidates)).toMatchObject({
+    chosen: other,
+    reason: expect.stringContaining('latest term'),
+    warnings: [],
   })
 })
 

@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { createClient } from 'synod/libsql'
 import { expect, onTestFinished, test } from 'vitest'
@@ -92,6 +92,32 @@ test('a failed import leaves only its mark', async () => {
     readdirSync(cluster.path(node)).filter((name) => !name.startsWith('.lock'))
   expect(visibleIn('a')).toEqual(['.import'])
   expect(visibleIn('b')).toEqual(['precious'])
+})
+
+test('backup and import take the newest of several survivors', async () => {
+  const cluster = await Cluster.withPortsFor(1)
+  const run = async (...args: string[]): Promise<Ended> => runCommandInProcess(['replicate', ...args])
+  const newest = cluster.path('newest')
+  const lagging = cluster.path('lagging')
+  const write = async (sql: string): Promise<void> => {
+    const client = createClient({ data: newest })
+    await client.execute(sql)
+    await client.close()
+  }
+  // An earlier copy stands in for a member that has lagged.
+  await write('CREATE TABLE t (v)')
+  cpSync(newest, lagging, { recursive: true })
+  await write('INSERT INTO t VALUES (7)')
+
+  await run('backup', `${lagging}.backup`, '--data', lagging)
+  const saved = await run('backup', `${newest}.backup`, '--data', newest, '--data', lagging)
+  const imported = await run('import', `${lagging}.backup`, `${newest}.backup`, '--data', cluster.path('new'))
+
+  expect(saved.stdout).toContain(`Chose ${newest}, because`)
+  expect(imported.stdout).toContain(`Chose ${newest}.backup, because`)
+  const restored = createClient({ data: cluster.path('new') })
+  onTestFinished(async () => restored.close())
+  expect((await restored.execute('SELECT v FROM t')).rows[0]?.[0]).toBe(7)
 })
 
 test('a stopped member is repaired beside a quorum, and its backup starts a new cluster', async () => {

@@ -4,9 +4,11 @@
 import { statSync } from 'node:fs'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { backupFromDirectory, importFile, repairFromPeers, type FileImport } from 'synod/internal/libsql/admin'
+import type { SurvivorChoice } from 'synod/internal/member'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { size } from '../../base/size.ts'
 import { printWarning } from '../../terminal/output.ts'
+import { reportChoice } from '../survivor-choice.ts'
 import { credentialsOf, type AdminOptions } from './admin-session.ts'
 import { requireSqlite } from './data-calls.ts'
 import { countOf } from './data-text.ts'
@@ -33,15 +35,16 @@ export interface ImportOptions extends MemberOptions {
 }
 
 export interface DirectoryBackupOptions {
-  readonly data: string
+  readonly data: readonly [string, ...string[]]
   readonly skipDamaged?: boolean
   readonly json?: boolean
 }
 
-export async function importInto(source: string, options: ImportOptions): Promise<number> {
+export async function importInto(sources: readonly [string, ...string[]], options: ImportOptions): Promise<number> {
+  const [source, ...otherSurvivors] = sources
   const { data, applied, acceptLoss: acceptsLoss = false } = options
   requireSqlite('import')
-  refuseUrl(source, 'the source')
+  for (const path of sources) refuseUrl(path, 'the source')
 
   const config = { ...configOf(options), extensions: options.extensions?.split(',') }
   const machine = await machineOf(options)
@@ -53,6 +56,7 @@ export async function importInto(source: string, options: ImportOptions): Promis
   let tables: number | undefined
   const counted = (count: number): void => void (tables = count)
 
+  let choice: SurvivorChoice | undefined
   await runLongOperation('nothing was imported', async ({ step, signal }) => {
     const converted = async (): Promise<void> => {
       // The conversion blocks the event loop, so a Ctrl-C may still be waiting.
@@ -61,26 +65,30 @@ export async function importInto(source: string, options: ImportOptions): Promis
       step(`writing ${data}`)
     }
 
-    step(`checking and converting ${source}`)
-    const request = { source, config, machine, applied, acceptsLoss, converted, counted, warn, signal }
-    await importFile(request).catch(throwAsFailure)
+    step(`checking and converting ${sources.join(', ')}`)
+    const request = { source, otherSurvivors, config, machine, applied, acceptsLoss, converted, counted, warn, signal }
+    choice = await importFile(request).catch(throwAsFailure)
   })
   for (const warning of warnings) printWarning(warning)
+  reportChoice(choice, options)
+  const file = choice?.chosen ?? source
 
   const hasPeers = Object.keys(config.members ?? {}).length > 1
   const advice = hasPeers ? '. Import the same file for each of the other members, and then start them all' : ''
   const contents = tables === undefined ? '' : `, with ${countOf(tables, 'table')}`
-  printResult(options, { file: source, data, tables }, `Imported ${source} into ${data}${contents}${advice}`)
+  printResult(options, { file, data, tables, choice }, `Imported ${file} into ${data}${contents}${advice}`)
   return exitCodes.ok
 }
 
 export async function backupDirectory(file: string, options: DirectoryBackupOptions): Promise<number> {
-  const { data, skipDamaged = false } = options
+  const { skipDamaged = false } = options
+  const [data, ...otherSurvivors] = options.data
   requireSqlite('backup --data')
   if (file === '') throw new UsageError('the name of the backup file is empty')
-  requireDirectory(data)
+  for (const directory of options.data) requireDirectory(directory)
 
-  const contents = await backupFromDirectory({ data, skipDamaged }, file).catch(throwAsFailure)
+  const contents = await backupFromDirectory({ data, otherSurvivors, skipDamaged }, file).catch(throwAsFailure)
+  reportChoice(contents.choice, options)
   for (const damage of contents.damage) printWarning(`left out because it is damaged: ${damage}`)
 
   const bytes = statSync(file).size

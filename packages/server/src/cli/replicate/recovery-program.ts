@@ -37,6 +37,9 @@ The source is a SQLite file, a SQL dump, a backup, or the data directory of a
 stopped member. A file may be compressed with gzip. A dump must be complete,
 from BEGIN to COMMIT, or be an export of Cloudflare D1.
 
+Given the backups that \`backup --data\` has written on several survivors, it
+imports the one that an election would choose, and says why.
+
 Run it once for each member of the new cluster, with the same source, an empty
 --data, and the member's own options and credentials. It contacts no member.
 
@@ -45,7 +48,12 @@ Example:
     --members a=127.0.0.1:7001,b=127.0.0.1:7002,c=127.0.0.1:7003`
 
 const backupSettings: readonly Setting[] = [
-  { flag: '--data', argument: 'directory', description: 'Read the directory of a stopped member instead of a cluster' },
+  {
+    flag: '--data',
+    argument: 'directory',
+    repeatable: true,
+    description: 'Read the directory of a stopped member instead of a cluster. Repeat it for each survivor',
+  },
   { flag: '--skip-damaged', description: 'With --data: save the newest intact state of a damaged directory' },
 ]
 
@@ -55,8 +63,8 @@ verified, it replaces an earlier backup of the same history, but no other file.
 Restore it with \`import\`, or for replicate(), with restoreFromBackup().
 
 --data needs no quorum, and is for \`serve\` and synod/libsql. Writes that never
-reached that member are missing. Of several such backups, restore the one with
-the most commands.
+reached that member are missing. Of several directories, it takes the one that an
+election would choose, and says why. \`import\` does the same with their backups.
 
 Examples:
   synod replicate backup shop.backup --endpoints 127.0.0.1:7101
@@ -93,10 +101,10 @@ export function addRecoveryCommands(group: Command, common: readonly Setting[], 
     ...flagsOnly([...memberSettings, ...importSettings]),
     ...credentials,
   ])
-    .argument('<source>')
+    .argument('<source...>')
     .addHelpText('after', importHelp)
-    .action(async (source: string, options: Commands.ImportOptions) =>
-      done(await (await loadCommands()).importInto(source, options)),
+    .action(async (sources: [string, ...string[]], options: Commands.ImportOptions) =>
+      done(await (await loadCommands()).importInto(sources, options)),
     )
 
   addCommand(group, 'repair', "Set a stopped member's state aside, so that it gets that of its peers.", [

@@ -67,7 +67,8 @@ test.each([
 
 test('a link is not replaced', async () => {
   const node = await startedNode()
-  const [target, link] = [newPath(), newPath()]
+  const target = newPath()
+  const link = newPath()
   await save(node, target)
   symlinkSync(target, link)
 
@@ -75,7 +76,8 @@ test('a link is not replaced', async () => {
 })
 
 test("a cluster that has begun anew does not replace the lost one's snapshot, even at a higher revision", async () => {
-  const [lost, fresh] = [await startedNode(), await startedNode()]
+  const lost = await startedNode()
+  const fresh = await startedNode()
   const file = newPath()
   await run(lost, 'put a 1', 'put b old')
   await save(lost, file)
@@ -98,7 +100,8 @@ test.each<[Origin, string]>([
 })
 
 test("etcd's snapshot, which names no cluster, is replaced by one of the same history", async () => {
-  const [file, freshFile] = [newPath(), newPath()]
+  const file = newPath()
+  const freshFile = newPath()
   writeFileSync(file, savedByEtcd)
   const { machine } = await readSnapshot(file, { skipHashCheck: false, bumpRevision: 0 })
   writeSnapshot(machine.store, freshFile, { cluster: 'any' })

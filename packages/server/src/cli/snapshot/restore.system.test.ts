@@ -2,6 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { startServer } from '../../member/server.ts'
+import { refuseForeignData } from '../../snapshots/foreign-directory.ts'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import { configFor, silent } from '../../../test/fixtures/one-node.ts'
 import { despiteSpawns, freePorts } from '../../../test/fixtures/ports.ts'
@@ -106,7 +107,6 @@ describe('a restore', () => {
     const restore = async (...flags: readonly string[]): Promise<unknown> =>
       runCommandInProcess(['snapshot', 'restore', file, '--data-dir', dataDir, ...flags])
 
-    expect(await restore()).toMatchObject({ code: 1, stderr: expect.stringContaining('is not a snapshot') })
     expect(await restore('--bump-revision', '0', '--mark-compacted')).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('cannot be used with --mark-compacted'),
@@ -115,6 +115,22 @@ describe('a restore', () => {
     const others = ['--initial-cluster', 'a=http://127.0.0.1:1,b=http://127.0.0.1:2']
     expect(await restore(...others)).toMatchObject({ code: 2, stderr: expect.stringContaining('does not contain') })
     expect(existsSync(dataDir)).toBe(false)
+  })
+
+  test('that has failed keeps a member from starting empty, and can be repeated', async () => {
+    const dataDir = join(emptyFolder(), 'm1')
+    const file = join(emptyFolder(), 'file')
+    const restore = ['snapshot', 'restore', file, '--data-dir', dataDir]
+    writeFileSync(file, 'no snapshot')
+
+    const failed = await runCommandInProcess(restore)
+
+    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('is not a snapshot') })
+    expect(() => refuseForeignData(dataDir, {})).toThrow('has failed, or is still running; run it again')
+
+    writeFileSync(file, savedByEtcd)
+    expect(await runCommandInProcess(restore)).toMatchObject({ code: 0 })
+    expect(() => refuseForeignData(dataDir, {})).not.toThrow()
   })
 
   test('takes the member from --config-file, and flags override the file', async () => {

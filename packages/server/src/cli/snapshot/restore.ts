@@ -7,12 +7,14 @@ import { resolveInitialMember } from '../../config/initial-members.ts'
 import type { InitialMemberOptions } from '../../config/initial-members.ts'
 import { publicKeysIn } from '../../config/signers.ts'
 import { initialMemberIdentity } from '../../member/member-identity.ts'
+import { hasOnlyRestoreMark } from '../../snapshots/directory-markers.ts'
 import type { EtcdData } from '../../snapshots/etcd-directory.ts'
-import { restoreDirectory } from '../../snapshots/restore-directory.ts'
+import { reserveDirectory, restoreDirectory } from '../../snapshots/restore-directory.ts'
 import { printLine, printWarning } from '../../terminal/output.ts'
 import { refuseForeignData } from '../../snapshots/foreign-directory.ts'
 import { Interruption } from '../../terminal/interruption.ts'
-import { describeWal, readSource } from './source.ts'
+import { reportChoice } from '../survivor-choice.ts'
+import { chooseSource, describeWal, readSource } from './source.ts'
 
 // `synod snapshot restore`. To help with a migration, it also accepts the data directory of a stopped etcd member in
 // place of a snapshot file. A boolean flag arrives as a string if it was set in the environment, so such flags are read
@@ -30,7 +32,10 @@ export interface SnapshotRestoreOptions extends InitialMemberOptions {
 }
 
 /** Creates the data directory for one member of a new cluster. The operator runs this once for each member. */
-export async function snapshotRestore(file: string, options: SnapshotRestoreOptions): Promise<number> {
+export async function snapshotRestore(
+  files: readonly [string, ...string[]],
+  options: SnapshotRestoreOptions,
+): Promise<number> {
   const { name, engine, bumpRevision } = options
   const skipHashCheck = isYes(options.skipHashCheck)
 
@@ -40,8 +45,14 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
   const signersFile = signersFileFor(options)
   const initial = resolveInitialMember(options)
   const directory = options.dataDir ?? `synod-data/${name}`
-  refuseForeignData(directory, options)
+  if (!hasOnlyRestoreMark(directory)) refuseForeignData(directory, options)
 
+  // From here on, a failure must not leave a directory in which a start would begin an empty store.
+  await reserveDirectory(directory)
+
+  const choice = await chooseSource(files)
+  const file = choice?.chosen ?? files[0]
+  reportChoice(choice)
   const source = await readSource(file, { skipHashCheck, bumpRevision }, options.etcdWalDir)
 
   const signing = signersFile === undefined ? undefined : { publicKeys: publicKeysIn(signersFile, initial.cluster) }
@@ -50,7 +61,7 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
   // different IDs, and cannot form one cluster by mistake.
   const clusterId = restoredCluster(initial.cluster, source.digest, String(source.bumpRevision))
 
-  // So far nothing was written, and Ctrl-C could simply end the process. From here on it is caught, so that
+  // So far only the mark was written, and Ctrl-C could simply end the process. From here on it is caught, so that
   // `restoreDirectory` can remove its unfinished files.
   const interruption = new Interruption()
   const contents = { directory, engine, cluster: clusterId, self, membership, state: source.machine }

@@ -1,5 +1,7 @@
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { isError } from 'synod/internal/core'
+import { chooseSurvivor, type Candidate, type SurvivorChoice } from 'synod/internal/member'
 import { lockDirectory, StartFailed, syncDirectory, type DirectoryLock } from 'synod/internal/runtime'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { isYes } from '../../config/options.ts'
@@ -10,6 +12,7 @@ import type { SalvagedData } from '../../snapshots/salvage-directory.ts'
 import { writeSnapshot } from '../../snapshots/write-snapshot.ts'
 import { printJson, printLine, printWarning } from '../../terminal/output.ts'
 import { Interruption } from '../../terminal/interruption.ts'
+import { reportChoice } from '../survivor-choice.ts'
 import { checkDestination, checkReplaceable } from './destination.ts'
 import { downloadSnapshot } from './snapshot-download.ts'
 import type { Download, DownloadOptions } from './snapshot-download.ts'
@@ -18,15 +21,15 @@ import type { Download, DownloadOptions } from './snapshot-download.ts'
 // with `isYes`.
 
 export interface SnapshotSaveOptions extends DownloadOptions {
-  /** Read this directory of a stopped member, instead of downloading from the cluster. */
-  readonly dataDir?: string
+  /** Read the newest of these directories of stopped members, instead of downloading from the cluster. */
+  readonly dataDir?: readonly [string, ...string[]]
   /** Accept a `dataDir` that has lost data, and save what is left. */
   readonly skipDamaged?: boolean | string
 }
 
 /** Saves the data of a running cluster, or of a stopped member, in a snapshot file. */
 export async function snapshotSave(file: string, options: SnapshotSaveOptions): Promise<number> {
-  if (options.dataDir !== undefined) return saveFromDirectory(file, options.dataDir, options)
+  if (options.dataDir !== undefined) return saveFromDirectories(file, options.dataDir, options)
   if (isYes(options.skipDamaged)) throw new UsageError('--skip-damaged needs --data-dir')
 
   const { bytes, endpoint, staleRevision } = await writeAtomically(file, async (partFile) =>
@@ -60,33 +63,52 @@ async function downloadUnlessInterrupted(partFile: string, options: DownloadOpti
   return downloadSnapshot(partFile, options).finally(interruption.release)
 }
 
-async function saveFromDirectory(file: string, dataDir: string, options: SnapshotSaveOptions): Promise<number> {
-  checkDataDir(dataDir)
+async function saveFromDirectories(
+  file: string,
+  directories: readonly [string, ...string[]],
+  options: SnapshotSaveOptions,
+): Promise<number> {
+  for (const directory of directories) checkDataDir(directory)
   const skipDamaged = isYes(options.skipDamaged)
-  const saved = await writeAtomically(file, async (partFile) => writeSalvagedData(partFile, dataDir, skipDamaged))
 
+  const { bytes, choice, ...saved } = await writeAtomically(file, async (partFile) => {
+    const newest = directories.length > 1 ? await chooseDirectory(directories, skipDamaged) : undefined
+    const { cluster, ...data } = await readDirectory(newest?.chosen ?? directories[0], skipDamaged)
+    return { ...data, choice: newest, bytes: writeSalvagedData(partFile, data, cluster) }
+  })
+
+  reportChoice(choice, options)
   for (const damage of saved.damage) printWarning(`${damage}: committed writes may be missing`)
 
-  const { machine, bytes, ...salvageDetails } = saved
+  const { machine, ...salvageDetails } = saved
   if (options.json === true) {
     const { revision, tree } = machine.store
     // A single member cannot know whether the others have newer writes, so this snapshot may always be stale.
-    printJson({ file, bytes, possiblyStale: true, keys: tree.count, revision, ...salvageDetails })
+    printJson({ file, bytes, possiblyStale: true, keys: tree.count, revision, ...salvageDetails, choice })
   } else {
     printLine([`Snapshot saved at ${file} (${size(bytes)})`, ...describeSalvaged(saved)].join('\n'))
   }
   return exitCodes.ok
 }
 
-/** Reads as much as possible from a stopped member's directory, and writes that data to `file` as a snapshot. */
-async function writeSalvagedData(
-  file: string,
+/** Only a full read shows how much of a directory is intact. Each store is dropped again, because it may be large. */
+async function chooseDirectory(directories: readonly string[], skipDamaged: boolean): Promise<SurvivorChoice> {
+  const candidates: Candidate[] = []
+  for (const path of directories) candidates.push({ path, survivor: (await readDirectory(path, skipDamaged)).survivor })
+
+  const choice = chooseSurvivor(candidates)
+  if (isError(choice)) throw new CommandError(choice.message)
+  return choice
+}
+
+/** Reads as much as possible from a stopped member's directory. */
+async function readDirectory(
   directory: string,
   skipDamaged: boolean,
-): Promise<SalvagedData & { readonly bytes: number }> {
-  const { protocol, cluster } = await memberOnDisk(directory)
+): Promise<SalvagedData & { readonly cluster: string }> {
+  const member = await memberOnDisk(directory)
   const lock = await lockIfWritable(directory)
-  const salvaged = await salvageDirectory(directory, protocol).finally(() => lock?.release())
+  const salvaged = await salvageDirectory(directory, member).finally(() => lock?.release())
 
   if (salvaged.damage.length > 0 && !skipDamaged) {
     throw new CommandError(
@@ -94,10 +116,13 @@ async function writeSalvagedData(
         `${salvaged.machine.store.revision}. Use another member's directory, or add --skip-damaged to save what is left`,
     )
   }
+  return { ...salvaged, cluster: member.cluster }
+}
 
+/** Returns the size of the file. */
+function writeSalvagedData(file: string, { machine, survivor }: SalvagedData, cluster: string): number {
   try {
-    const bytes = writeSnapshot(salvaged.machine.store, file, { cluster })
-    return { ...salvaged, bytes }
+    return writeSnapshot(machine.store, file, { cluster, survivor })
   } catch (error) {
     throw new CommandError(`${file} cannot be written: ${messageOf(error)}`)
   }

@@ -26,6 +26,9 @@ const etcdWalDir: Setting = {
 
 const sourceDescription = "Snapshot saved by synod or etcdctl, or a stopped etcd's data directory"
 
+const survivorsHelp = `Given the snapshots that save --data-dir has written on several survivors, it
+takes the one that an election would choose, and says why.`
+
 /** The flags of `synod start` that `restore` needs too, because they determine the restored member's identity. */
 const identityFlags = new Set([
   '--config-file',
@@ -65,7 +68,9 @@ const saveSettings: readonly Setting[] = [
   {
     flag: '--data-dir',
     argument: 'directory',
-    description: "Read a stopped member's files instead of connecting to --endpoints. Needs no quorum and no login",
+    description:
+      "Read a stopped member's files instead of connecting to --endpoints. Needs no quorum and no login. Repeat it for each survivor",
+    repeatable: true,
     environment: false,
   },
   {
@@ -96,6 +101,8 @@ The file has etcd's database format, so etcdctl snapshot status and etcdutl
 snapshot restore can read it too. It is named <file>.part until it is complete.
 It then replaces an earlier snapshot of the same history, but no other file.
 
+Of several --data-dir, it saves the one that an election would choose.
+
 Examples:
   synod snapshot save backup.db --endpoints 10.0.0.1:2379
   synod snapshot save rescued.db --data-dir /var/lib/synod`,
@@ -112,22 +119,27 @@ function addStatus(snapshot: Command, done: Done): void {
     { flag: '--json', description: 'Print JSON' },
     format,
   ])
-    .argument('<file>', sourceDescription)
-    .addHelpText('after', '\nExample:\n  synod snapshot status backup.db')
-    .action(async (file: string, options: SnapshotStatusOptions) =>
-      done(await (await import('./status.ts')).snapshotStatus(file, options)),
+    .argument('<file...>', sourceDescription)
+    .addHelpText(
+      'after',
+      `\n${survivorsHelp}\n\nExamples:\n  synod snapshot status backup.db\n  synod snapshot status rescued-a.db rescued-b.db`,
+    )
+    .action(async (files: [string, ...string[]], options: SnapshotStatusOptions) =>
+      done(await (await import('./status.ts')).snapshotStatus(files, options)),
     )
 }
 
 function addRestore(snapshot: Command, done: Done): void {
   const description = "Create a member's data directory from a snapshot. The restored members form a new cluster."
   addCommand(snapshot, 'restore', description, restoreSettings)
-    .argument('<file>', sourceDescription)
+    .argument('<file...>', sourceDescription)
     .addHelpText(
       'after',
       `
 Run it once for each member, with the same file and with the settings that you
 will start that member with.
+
+${survivorsHelp}
 
 Given etcd's data directory, it also replays etcd's write-ahead log. Each member
 then imports its own directory, which is left unchanged.
@@ -141,7 +153,7 @@ Examples:
     )
     // Before the action runs, fill in the options that come from `--config-file`.
     .hook('preAction', async (command) => (await import('./member-config-file.ts')).applyMemberConfigFile(command))
-    .action(async (file: string, options: SnapshotRestoreOptions) =>
-      done(await (await import('./restore.ts')).snapshotRestore(file, options)),
+    .action(async (files: [string, ...string[]], options: SnapshotRestoreOptions) =>
+      done(await (await import('./restore.ts')).snapshotRestore(files, options)),
     )
 }

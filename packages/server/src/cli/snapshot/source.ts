@@ -1,9 +1,11 @@
 import { statSync } from 'node:fs'
-import { UsageError } from '../../base/exit.ts'
+import { isError } from 'synod/internal/core'
+import { chooseSurvivor, type Candidate, type SurvivorChoice } from 'synod/internal/member'
+import { CommandError, UsageError } from '../../base/exit.ts'
 import { defaultRevisionBump } from '../../config/start-settings.ts'
 import { findEtcdFiles, readEtcdFiles, type EtcdData } from '../../snapshots/etcd-directory.ts'
 import { v2KeysWarning } from '../../snapshots/etcd-v2-keys.ts'
-import { readSnapshot, type ReadOptions, type ReadSnapshot } from '../../snapshots/read-snapshot.ts'
+import { readSnapshot, readVerifiedOrigin, type ReadOptions, type ReadSnapshot } from '../../snapshots/read-snapshot.ts'
 import { digestOf } from '../../snapshots/restored-files.ts'
 import { printWarning } from '../../terminal/output.ts'
 
@@ -27,6 +29,25 @@ interface SourceOptions {
   readonly skipHashCheck: boolean
   /** Undefined selects the default, which depends on the kind of source. */
   readonly bumpRevision: number | undefined
+}
+
+/** Given the snapshots of several survivors, returns the one that an election would choose. */
+export async function chooseSource(paths: readonly string[]): Promise<SurvivorChoice | undefined> {
+  if (paths.length === 1) return undefined
+
+  const candidates: Candidate[] = []
+  for (const path of paths) {
+    if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true)
+      throw new UsageError(
+        `${path} is a directory, but only snapshots are compared here: save one with ` +
+          '`synod snapshot save FILE --data-dir DIRECTORY`, which also accepts several directories',
+      )
+    candidates.push({ path, survivor: (await readVerifiedOrigin(path)).survivor })
+  }
+
+  const choice = chooseSurvivor(candidates)
+  if (isError(choice)) throw new CommandError(choice.message)
+  return choice
 }
 
 /** Reads `path`, which is a snapshot file, etcd's data directory, or the database file inside that directory. */

@@ -130,11 +130,16 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
 
 /** Returns a source without a log for the state machine's own files, if it has any, and for each snapshot. */
 function snapshotOnlySources(files: SnapshotFiles, storedIndex: Index): Source[] {
-  // The state machine's files are never loaded, so their term does not matter.
+  // The state machine's files do not record their term.
   const storedState = storedIndex === 0 ? [] : [{ index: storedIndex, term: 0 }]
   return [...storedState, ...files.positions].map((snapshot) => ({
     snapshot,
-    log: { commands: [], decided: snapshot.index, omitted: 0 },
+    log: {
+      commands: [],
+      decided: snapshot.index,
+      omitted: 0,
+      end: { term: snapshot.term, index: snapshot.index, unordered: 0 },
+    },
   }))
 }
 

@@ -1,7 +1,9 @@
-import type { Command, SalvagedLog } from '../../core/index.ts'
+import type { Command, LogEnd, SalvagedLog } from '../../core/index.ts'
+import { isSame } from './ballot.ts'
 import { connectLogToSnapshot } from './durable.ts'
 import { acceptedAt, isVoid, positionOf } from './log.ts'
 import { firstLostSlot } from './lost-slots.ts'
+import type { Accepted } from './messages.ts'
 import type { MultiPaxosState } from './state.ts'
 
 /**
@@ -33,5 +35,30 @@ export function salvage(state: MultiPaxosState): SalvagedLog {
   const valuesAfterGap = slots.slice(commands.length).filter((accepted) => accepted !== undefined)
   // `claimed` is the last slot that the journal records as decided. The commands after it may never have been chosen.
   const decidedInJournal = state.claimed
-  return { commands, decided: decidedInJournal, omitted: valuesAfterGap.length }
+  const end = comparableEnd(state, usable, valuesAfterGap.length)
+  return { commands, decided: decidedInJournal, omitted: valuesAfterGap.length, end }
+}
+
+/**
+ * Finds the part of the log that can be compared as Raft's logs are. `usable` has the values after the snapshot.
+ *
+ * The last value alone proves nothing: a member may accept it from a new leader while earlier slots still hold the
+ * proposals of a deposed one. So after the decided slots, only an unbroken run of one ballot counts. And it counts only
+ * once the log has a value of that ballot's own term, which follows all values that its leader has adopted.
+ */
+function comparableEnd(state: MultiPaxosState, usable: readonly Accepted[], omitted: number): LogEnd {
+  const base = positionOf(state.snapshot)
+  const endAfter = (count: number): LogEnd => ({
+    term: usable.slice(0, count).reduce((term, { value }) => Math.max(term, value.term), base.term),
+    index: base.index + count,
+    unordered: usable.length - count + omitted,
+  })
+
+  const decidedCount = Math.min(state.claimed - base.index, usable.length)
+  const ballot = usable[decidedCount]?.ballot
+  if (ballot === undefined) return endAfter(decidedCount)
+
+  const firstOther = usable.findIndex((accepted, i) => i > decidedCount && !isSame(accepted.ballot, ballot))
+  const endOfRun = endAfter(firstOther < 0 ? usable.length : firstOther)
+  return endOfRun.term === ballot.round ? endOfRun : endAfter(decidedCount)
 }

@@ -40,7 +40,10 @@ export function salvage(state: RaftState): SalvagedLog {
   // As at a normal start, first make the log continue from the snapshot.
   connectLogToSnapshot(state)
   // `state.log` begins after `compacted`, which may be earlier than the snapshot.
-  const entries = state.log.slice(positionOf(state.snapshot).index - state.compacted.index)
+  const base = positionOf(state.snapshot)
+  const entries = state.log.slice(base.index - state.compacted.index)
+  const end = { term: entries.at(-1)?.term ?? base.term, index: base.index + entries.length, unordered: 0 }
+
   // A Raft log has no empty slots, so no command has to be omitted.
-  return { commands: entries.map(({ command }) => command), decided: recordedCommitIndex(state), omitted: 0 }
+  return { commands: entries.map(({ command }) => command), decided: recordedCommitIndex(state), omitted: 0, end }
 }

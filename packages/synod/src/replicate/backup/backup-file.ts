@@ -12,7 +12,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isError, Malformed, messageOf, present, simpleMembership } from '../../core/index.ts'
 import type { Digest, SnapshotId, SnapshotSource } from '../../core/index.ts'
 import { MachineSink, snapshotCheck, StorageFailure, type Head } from '../../machine/index.ts'
-import { readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
+import { chooseSurvivor, parseSurvivor, readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
+import type { Candidate, Survivor, SurvivorChoice } from '../../member/index.ts'
 import { nativeChecksum, nativeDigest, ReadOnlyDisk, syncDirectoryAsync } from '../../runtime/index.ts'
 import { reportingErrors } from '../base/reporting-errors.ts'
 import { Destination } from './destination.ts'
@@ -30,6 +31,39 @@ const partialName = 'backup'
 const memberFileName =
   /^(?:identity|peers|openings|watermarks|removed|outcomes|diverged|damaged|state\.sqlite(?:-wal|-shm)?|journal-\d{10}|snapshot-\d+-\d+)$/
 
+/** The state to back up. */
+export interface BackupSource extends SnapshotSource {
+  /** Set if the state is from a stopped member's directory. */
+  readonly survivor?: Survivor | undefined
+}
+
+/**
+ * The header of a survivor's backup lists that member, with the end of its log as the contact. Releases that do not
+ * compare survivors ignore the membership, and so can still restore the file.
+ */
+function headerFor(survivor: Survivor | undefined): SnapshotId {
+  if (survivor === undefined) return backupHeader
+
+  const { member } = survivor
+  return { ...backupHeader, membership: simpleMembership([member], { [member]: JSON.stringify(survivor) }) }
+}
+
+/** Verifies the backups of several survivors, and returns the one that an election would choose. */
+export async function chooseBackup(files: readonly string[]): Promise<SurvivorChoice> {
+  if (files.length === 0) throw new TypeError('the list of backups is empty')
+
+  const candidates: Candidate[] = []
+  for (const path of files) {
+    const { index, membership } = await readState(path, () => undefined)
+    const [json] = index === backupHeader.index ? Object.values(membership.contacts) : []
+    candidates.push({ path, survivor: json === undefined ? undefined : parseSurvivor(json) })
+  }
+
+  const choice = chooseSurvivor(candidates)
+  if (isError(choice)) throw choice
+  return choice
+}
+
 /**
  * Writes a backup to `file`. It replaces only an earlier backup of the same history, and only once the new backup is
  * durable, and has been read back and verified. All file access is asynchronous, so that a hanging mount does not block
@@ -41,7 +75,7 @@ const memberFileName =
  */
 export async function writeBackup(
   file: string,
-  open: (scratch: string) => Promise<SnapshotSource>,
+  open: (scratch: string) => Promise<BackupSource>,
   signal?: AbortSignal,
   approve?: () => Promise<void>,
 ): Promise<void> {
@@ -136,7 +170,7 @@ async function exists(path: string): Promise<boolean> {
   return status === 'fulfilled'
 }
 
-async function writeAndClose(source: SnapshotSource, scratch: string, signal: AbortSignal | undefined): Promise<void> {
+async function writeAndClose(source: BackupSource, scratch: string, signal: AbortSignal | undefined): Promise<void> {
   try {
     await writeSource(source, scratch, signal)
   } finally {
@@ -145,7 +179,7 @@ async function writeAndClose(source: SnapshotSource, scratch: string, signal: Ab
 }
 
 /** Writes the chunks of `source` to the file `partialName` in `scratch`, and makes that file durable. */
-async function writeSource(source: SnapshotSource, scratch: string, signal: AbortSignal | undefined): Promise<void> {
+async function writeSource(source: BackupSource, scratch: string, signal: AbortSignal | undefined): Promise<void> {
   // `SnapshotWriter` produces the file format, and passes its output to a synchronous `write`. Our file is written
   // asynchronously, so the output is collected in `pending`. The writer reuses its buffer, so `pending` must be flushed
   // to the file before the writer is called again.
@@ -158,7 +192,7 @@ async function writeSource(source: SnapshotSource, scratch: string, signal: Abor
   const file = await openFile(join(scratch, partialName), 'w', 0o600)
   const flushPending = (): Promise<void> => writeFile(file, pending.splice(0))
   try {
-    writer.head(backupHeader)
+    writer.head(headerFor(source.survivor))
     await flushPending()
 
     // Each chunk is written before the next one is requested, so the source may use one buffer for all chunks.

@@ -15,7 +15,7 @@ import type { StartWaits } from '../../runtime/start-waits.ts'
 import type { FoundingMark } from '../joining/founding-mark.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { readBackup } from './backup-file.ts'
-import { dataFilesIn, writeRestoredMember } from './restore.ts'
+import { writeRestoredMember } from './restored-member.ts'
 
 export interface ImportSource {
   /** The paths that the import reads. They may be inside the data directory. */
@@ -72,7 +72,26 @@ export async function importOnce<State, Command, Result, Piece, Effect>(
   source: ImportSource,
   waits?: StartWaits,
 ): Promise<boolean> {
-  const { data } = options
+  const fill = async (scratch: string): Promise<void> => {
+    const file = join(scratch, 'backup')
+    const origin = await source.writeBackup(file)
+    const digest = await readBackup(file, () => undefined)
+    const { needsArchiveCheck = false, foundingMark } = source
+    await writeRestoredMember(options, { file, digest, origin, needsArchiveCheck, foundingMark })
+  }
+  return fillOnce(options.data, source.files, fill, waits)
+}
+
+/**
+ * Locks and marks the directory, and lets `fill` write a member into it. Returns false if it belongs to one already.
+ * Apart from `sourceFiles`, it must be empty.
+ */
+export async function fillOnce(
+  data: string,
+  sourceFiles: readonly string[],
+  fill: (scratch: string) => Promise<void>,
+  waits?: StartWaits,
+): Promise<boolean> {
   const scratch = scratchIn(data)
 
   createDirectory(data)
@@ -80,15 +99,11 @@ export async function importOnce<State, Command, Result, Piece, Effect>(
   try {
     await discardScratch(data)
     if (belongsToMember(data)) return false
-    await checkEmpty(data, source)
+    await checkEmpty(data, sourceFiles)
 
     createDirectory(scratch)
     try {
-      const file = join(scratch, 'backup')
-      const origin = await source.writeBackup(file)
-      const digest = await readBackup(file, () => undefined)
-      const { needsArchiveCheck = false, foundingMark } = source
-      await writeRestoredMember(options, { file, digest, origin, needsArchiveCheck, foundingMark })
+      await fill(scratch)
     } finally {
       await discardScratch(data)
     }
@@ -115,7 +130,7 @@ async function discardScratch(data: string): Promise<void> {
   syncDirectory(data)
 }
 
-async function checkEmpty(data: string, { files }: ImportSource): Promise<void> {
+async function checkEmpty(data: string, files: readonly string[]): Promise<void> {
   const sourcePaths = new Set(files.map((file) => resolve(file)))
   // The member would overwrite a source that has the name of one of its own files.
   const isOwnName = (name: string): boolean => name.startsWith('state.sqlite') || restoredFile.test(name)
@@ -124,6 +139,11 @@ async function checkEmpty(data: string, { files }: ImportSource): Promise<void> 
   const obstacle = names.find((name) => isOwnName(name) || !sourcePaths.has(resolve(data, name)))
   if (obstacle !== undefined)
     throw new TypeError(
-      `data: ${data} contains ${obstacle}, but an import needs an empty directory: choose another one`,
+      `data: ${data} contains ${obstacle}, but a restore or an import needs an empty directory: choose another one`,
     )
+}
+
+/** Lists a directory, without the hidden files and `lost+found` that even an unused volume may have. */
+export async function dataFilesIn(directory: string): Promise<string[]> {
+  return (await readdir(directory)).filter((name) => name !== 'lost+found' && !name.startsWith('.'))
 }

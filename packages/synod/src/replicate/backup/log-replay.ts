@@ -1,11 +1,10 @@
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import { engines, neverStarted } from '../../assembly/index.ts'
-import type { EngineName } from '../../assembly/names/index.ts'
 import { isByzantineEngine, isError, Malformed } from '../../core/index.ts'
 import type { Halt, LogEngine, SnapshotSink } from '../../core/index.ts'
 import { notesIn, ReplicatedMachine, StorageFailure, type MachineCode } from '../../machine/index.ts'
-import { salvageMember, type Salvaged } from '../../member/index.ts'
+import { salvageMember, survivorOf, type Salvaged, type Survivor, type SurvivorChoice } from '../../member/index.ts'
 import { nativeChecksum, nativeDigest, ReadOnlyDisk, type NodeDisk } from '../../runtime/index.ts'
 import { OutcomeGuard } from '../agreement/outcome-guard.ts'
 import { withInputs } from '../ambient/command-scope.ts'
@@ -25,12 +24,21 @@ import type { StoppedMember } from './stopped-member.ts'
 
 /** The result of `backupFromDirectory`. */
 export interface DirectoryBackup {
-  /** Number of commands in the backup, as in `metrics()`. If several directories survive, restore the highest. */
+  /** Number of commands in the backup, as in `metrics()`. It does not show which survivor is the newest. */
   readonly commands: number
   /** Number of included log entries that the member did not know to be committed. They may have been acknowledged. */
   readonly uncommittedEntries: number
   /** Describes each damaged part that `skipDamaged` has left out. */
   readonly damage: readonly string[]
+  /** Set if several directories were given: which of them the backup is from, and why. */
+  readonly choice?: SurvivorChoice
+}
+
+/** What `Recovery.rebuild` has found in a directory. */
+export interface Rebuilt {
+  /** The description of the backup, for the user. */
+  readonly result: DirectoryBackup
+  readonly survivor: Survivor | undefined
 }
 
 /**
@@ -43,8 +51,7 @@ const enter = (call: () => void): void => call()
 export class Recovery {
   readonly machine: ReplicatedMachine
   private readonly data: string
-  private readonly protocol: EngineName
-  private readonly diskId: string
+  private readonly member: StoppedMember
   /**
    * Keeps each command applied or rejected as it was the first time, even if `apply` has changed since. The guard knows
    * the original outcomes from a file of its own, and from votes on them that the members have put into the log.
@@ -58,7 +65,7 @@ export class Recovery {
 
   /** `data` is the member's directory, which stays unchanged. The machine and `disk` write to `copy` instead. */
   constructor(data: string, copy: string, disk: NodeDisk, member: StoppedMember, code: MachineCode) {
-    const { self, diskId, protocol, cluster } = member
+    const { self, protocol, cluster } = member
     const { isByzantine } = engines[protocol].faultModel
     // Only the first reason is kept.
     const halt = (reason: Halt): void => {
@@ -66,8 +73,7 @@ export class Recovery {
     }
 
     this.data = data
-    this.protocol = protocol
-    this.diskId = diskId
+    this.member = member
 
     const ports = { disk, checksum: nativeChecksum, log: silent, clock: performance }
     const contradicted = (message: string): void => halt({ code: 'diverged', message })
@@ -87,8 +93,8 @@ export class Recovery {
   }
 
   /** Loads the newest state that the directory has, and replays the rest of the log. */
-  async rebuild(skipDamaged: boolean): Promise<DirectoryBackup> {
-    const { data, guard, machine } = this
+  async rebuild(skipDamaged: boolean): Promise<Rebuilt> {
+    const { data, guard, machine, member } = this
 
     // Commands must get the same values from functions such as `crypto.randomUUID` as in the running member.
     if (!machine.state.code.isLibsql) wrapPlatform({ crypto, syncBuiltinESMExports })
@@ -105,12 +111,14 @@ export class Recovery {
     // A member whose state has diverged from the others' saves it in a separate file. If that is newer than the
     // snapshot, start from there. `loadedIndex` is the last log index that the machine's state now includes.
     const loadedIndex = await loadKeptState(data, log.snapshotIndex, this.install)
+    const applied = Math.max(loadedIndex, machine.stored?.index ?? 0)
+    const end = survivorOf(member, engines[member.protocol].faultModel, log, applied)
 
     // Start the guard as a member would: it reads its file (`load`, which reports any reason to halt), learns how many
     // commands the loaded state contains (`snapshotAt`), and learns where the member's log ends (`opened`).
     this.haltReason ??= await new Promise<Halt | undefined>((done) => guard.load(done))
     guard.snapshotAt(machine.state.commands)
-    if (this.engine !== undefined) guard.opened({ status: this.engine.status, diskId: this.diskId })
+    if (this.engine !== undefined) guard.opened({ status: this.engine.status, diskId: member.diskId })
 
     await this.replay(log, loadedIndex)
     this.throwIfHalted()
@@ -119,7 +127,8 @@ export class Recovery {
     const lastIndex = log.snapshotIndex + log.commands.length
     const committedIndex = log.decided
     const uncommittedEntries = lastIndex - committedIndex
-    return { commands: machine.state.commands, uncommittedEntries, damage: log.damage }
+    const survivor = end === undefined ? undefined : { ...end, founding: machine.state.founding?.lineage }
+    return { result: { commands: machine.state.commands, uncommittedEntries, damage: log.damage }, survivor }
   }
 
   /** Throws if the machine or the guard has halted. */
@@ -138,7 +147,7 @@ export class Recovery {
   /** Loads the newest intact snapshot into the machine, and returns the entries after it. */
   private async readLog(): Promise<Salvaged> {
     const { data, install, machine } = this
-    const { codec, create } = engines[this.protocol]
+    const { codec, create } = engines[this.member.protocol]
     const parts = { disk: new ReadOnlyDisk(data), checksum: nativeChecksum, codec, install, stored: machine.stored }
     // The engine only reads the journal and never runs, so it gets placeholder settings.
     const settings = neverStarted({ digest: nativeDigest })

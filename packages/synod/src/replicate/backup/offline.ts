@@ -4,9 +4,12 @@
  *
  * @module
  */
+import type { SurvivorChoice } from '../../member/index.ts'
 import type { ReplicateOptions } from '../options.ts'
 import type { DirectoryBackup } from './log-replay.ts'
 import type { DirectoryBackupOptions } from './recover.ts'
+
+export type { SurvivorChoice }
 
 /**
  * Writes a backup from the directory of a stopped member, for disaster recovery after a quorum is lost for good. It
@@ -24,22 +27,37 @@ export async function backupFromDirectory<State, Command, Result, Piece = unknow
 }
 
 /**
+ * Given the backups that `backupFromDirectory` has written on several survivors, restores the one that an election would
+ * choose, and says why. Throws if they are from different clusters.
+ */
+export function restoreFromBackup<State, Command, Result, Piece = unknown, Effect = never>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+  files: readonly string[],
+  settings?: { readonly acceptLoss?: boolean | undefined },
+): Promise<SurvivorChoice>
+/**
  * Creates the data directory of one member of a new cluster from a backup. Call it once for each member, with the same
  * file and the options that the member will pass to `replicate`. The members and the engine may differ from those of
  * the old cluster, whose members are refused as peers. Effects that were pending at the backup are performed again.
  *
- * Throws if the backup is damaged, the machine cannot load it, or the directory is not empty, and then changes nothing.
+ * Throws if the backup is damaged, the machine cannot load it, or the directory is not empty. After a failure, no
+ * member starts in the empty directory until a restore succeeds, or you delete `.import` in it.
  *
  * With the option `archive`, it also throws if the archive has newer writes than the backup, or cannot be read. Set
  * `acceptLoss` to skip that check.
  */
-export async function restoreFromBackup<State, Command, Result, Piece = unknown, Effect = never>(
+export function restoreFromBackup<State, Command, Result, Piece = unknown, Effect = never>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
   file: string,
+  settings?: { readonly acceptLoss?: boolean | undefined },
+): Promise<void>
+export async function restoreFromBackup<State, Command, Result, Piece, Effect>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+  files: string | readonly string[],
   settings: { readonly acceptLoss?: boolean | undefined } = {},
-): Promise<void> {
+): Promise<SurvivorChoice | void> {
   const { restore } = await import('./restore.ts')
-  return restore(options, file, settings)
+  return restore(options, files, settings)
 }
 
 /**

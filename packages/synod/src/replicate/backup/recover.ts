@@ -1,12 +1,13 @@
-import { readdir } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { present, readSwitch, type SnapshotSource } from '../../core/index.ts'
+import { isError, present, readSwitch } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
-import { lockDirectory, NodeDisk, StartFailed } from '../../runtime/index.ts'
+import { chooseSurvivor, type Candidate, type SurvivorChoice } from '../../member/index.ts'
+import { lockDirectory, NodeDisk, StartFailed, type DirectoryLock } from '../../runtime/index.ts'
 import { requireMachine } from '../setup/check-options.ts'
 import { checkKind } from '../setup/kind-marker.ts'
 import type { ReplicateOptions } from '../options.ts'
-import { writeBackup } from './backup-file.ts'
+import { writeBackup, type BackupSource } from './backup-file.ts'
 import { Recovery, type DirectoryBackup } from './log-replay.ts'
 import { copyStorageFiles, memberIn, type StoppedMember } from './stopped-member.ts'
 
@@ -15,6 +16,8 @@ export interface DirectoryBackupOptions<State, Command, Result, Piece, Effect> e
   ReplicateOptions<State, Command, Result, Piece, Effect>,
   'data' | 'machine'
 > {
+  /** The directories of further survivors. The backup is then from the one that an election would choose. */
+  readonly otherSurvivors?: readonly string[] | undefined
   /** Set this to save the newest intact state of a damaged directory, instead of throwing. Default: false. */
   readonly skipDamaged?: boolean
 }
@@ -35,26 +38,68 @@ export async function recover<State, Command, Result, Piece, Effect>(
 ): Promise<DirectoryBackup> {
   requireMachine(options.machine)
   const skipDamaged = readSwitch('skipDamaged', options.skipDamaged)
-  const member = await memberIn(options.data)
   const code = new MachineCode(options.machine)
-  // Throw if the directory was written by another kind of machine.
-  checkKind(options.data, await readdir(options.data), code)
+  const { otherSurvivors = [] } = options
+  if (!Array.isArray(otherSurvivors)) throw new TypeError('otherSurvivors must be an array of directories')
 
-  const lock = await lockDirectory(options.data).catch(throwWithOnlineAdvice)
-  let result: DirectoryBackup | undefined
+  const directories: StoppedDirectory[] = []
+  const locks: DirectoryLock[] = []
   try {
-    // `writeBackup` first calls back with a scratch directory, and then writes the bytes of the source that it gets in
-    // return. It returns nothing itself, so the callback passes the backup's description out through `result`.
-    await writeBackup(file, async (scratch) => {
-      const rebuilt = await rebuildState({ data: options.data, skipDamaged }, member, code, scratch)
-      result = rebuilt.result
-      return rebuilt.source
-    })
+    for (const data of new Set([options.data, ...otherSurvivors])) {
+      directories.push({ data, member: await memberIn(data), skipDamaged })
+      // Throw if the directory was written by another kind of machine.
+      checkKind(data, await readdir(data), code)
+      locks.push(await lockDirectory(data).catch(throwWithOnlineAdvice))
+    }
+    return await backUpNewest(directories, code, file)
   } finally {
-    lock.release()
+    for (const lock of locks) lock.release()
+  }
+}
+
+/** A directory that this process has locked. */
+interface StoppedDirectory {
+  readonly data: string
+  readonly member: StoppedMember
+  readonly skipDamaged: boolean
+}
+
+async function backUpNewest(
+  directories: readonly StoppedDirectory[],
+  code: MachineCode,
+  file: string,
+): Promise<DirectoryBackup> {
+  // `writeBackup` first calls back with a scratch directory, and then writes the bytes of the source that it gets in
+  // return. It returns nothing itself, so the callback passes the backup's description out through `result`.
+  let result: DirectoryBackup | undefined
+  await writeBackup(file, async (scratch) => {
+    const choice = directories.length > 1 ? await compare(directories, code, scratch) : undefined
+    const chosen = choice === undefined ? directories[0] : directories.find(({ data }) => data === choice.chosen)
+
+    const rebuilt = await rebuildState(present(chosen, 'a directory was chosen'), code, scratch)
+    result = { ...rebuilt.result, ...(choice !== undefined && { choice }) }
+    return rebuilt.source
+  })
+  return present(result, 'the state was rebuilt')
+}
+
+/** Only a rebuild shows how much of a directory is intact. One at a time needs the space for only one copy. */
+async function compare(
+  directories: readonly StoppedDirectory[],
+  code: MachineCode,
+  scratch: string,
+): Promise<SurvivorChoice> {
+  const candidates: Candidate[] = []
+  for (const directory of directories) {
+    const { source } = await rebuildState(directory, code, scratch)
+    source.close()
+    for (const name of await readdir(scratch)) await rm(join(scratch, name), { recursive: true })
+    candidates.push({ path: directory.data, survivor: source.survivor })
   }
 
-  return present(result, 'the state was rebuilt')
+  const choice = chooseSurvivor(candidates)
+  if (isError(choice)) throw choice
+  return choice
 }
 
 /** The lock's own advice is for a member that is about to start. */
@@ -72,13 +117,12 @@ interface RebuiltState {
   /** The description of the backup, for the user. */
   readonly result: DirectoryBackup
   /** The backup's bytes. Closing this source closes the machine that holds the state. */
-  readonly source: SnapshotSource
+  readonly source: BackupSource
 }
 
 /** Copies the machine's files into `scratch`, and replays the stopped member's snapshot and log on those copies. */
 async function rebuildState(
-  { data, skipDamaged }: { readonly data: string; readonly skipDamaged: boolean },
-  member: StoppedMember,
+  { data, member, skipDamaged }: StoppedDirectory,
   code: MachineCode,
   scratch: string,
 ): Promise<RebuiltState> {
@@ -91,14 +135,15 @@ async function rebuildState(
   let recovery: Recovery | undefined
   try {
     recovery = new Recovery(data, copy, disk, member, code)
-    const result = await recovery.rebuild(skipDamaged)
+    const { result, survivor } = await recovery.rebuild(skipDamaged)
 
     // Given a directory, the machine compacts its database there first. That is left out with `skipDamaged`, because
     // SQLite may be unable to compact a damaged database.
     const compactIn = skipDamaged ? undefined : scratch
     const bytes = recovery.machine.backup(compactIn)
     // Pass the chunks through, but close the whole machine at the end.
-    const source: SnapshotSource = {
+    const source: BackupSource = {
+      survivor,
       next: (isBorrowed) => bytes.next(isBorrowed),
       close: () => recovery?.machine.close(),
     }

@@ -1,197 +1,48 @@
-import { randomBytes } from 'node:crypto'
-import { mkdir, readdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { engines } from '../../assembly/index.ts'
-import { defaultEngine } from '../../assembly/names/index.ts'
-import { encodeUtf8, messageOf, present, readSwitch, sha256 } from '../../core/index.ts'
-import type { Digest, DiskError, Halt } from '../../core/index.ts'
-import { MachineCode, ReplicatedMachine } from '../../machine/index.ts'
-import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../member/index.ts'
-import { snapshotName, SnapshotWriter } from '../../member/index.ts'
-import { createDirectory, lockDirectory, nativeChecksum, NodeDisk } from '../../runtime/index.ts'
-import { checkBackupAgainstArchive, uncheckedMark } from './archive-check.ts'
-import { initialIdentity, needsRandomId } from '../setup/identity.ts'
-import { restoredMarker } from '../base/lineage.ts'
-import { withMark, type FoundingMark } from '../joining/founding-mark.ts'
+import { readSwitch } from '../../core/index.ts'
+import type { SurvivorChoice } from '../../member/index.ts'
+import type { ReplicateOptions } from '../options.ts'
 import { checkOptions } from '../setup/check-options.ts'
 import { checkDataPath } from '../setup/data-path.ts'
 import { readJoin } from '../setup/join-option.ts'
-import type { ReplicateOptions } from '../options.ts'
-import { reportingErrors } from '../base/reporting-errors.ts'
-import { readBackup } from './backup-file.ts'
+import { checkBackupAgainstArchive } from './archive-check.ts'
+import { chooseBackup, readBackup } from './backup-file.ts'
+import { fillOnce } from './import-once.ts'
+import { writeRestoredMember } from './restored-member.ts'
 
 /**
  * Implements `restoreFromBackup`. It checks that the machine can load the backup, copies it into the empty directory as
- * a snapshot, and formats a journal that begins after that snapshot.
+ * a snapshot, and formats a journal that begins after that snapshot. Returns the choice if it was given a list.
  */
 export async function restore<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-  file: string,
+  files: string | readonly string[],
   { acceptLoss }: { readonly acceptLoss?: boolean | undefined },
-): Promise<void> {
+): Promise<SurvivorChoice | undefined> {
   const acceptsLoss = readSwitch('acceptLoss', acceptLoss)
   checkOptions(options)
   checkDataPath(options.data)
   if (readJoin(options.join) === true)
     throw new TypeError('join: a joining member gets its data from its peers, not from a backup')
 
-  // Read the whole file once without using its chunks. This verifies the file, and computes its digest.
-  const digest = await readBackup(file, () => undefined)
+  const { data, archive } = options
+  let choice: SurvivorChoice | undefined
 
-  const { archive } = options
-  if (archive !== undefined && !acceptsLoss) await checkBackupAgainstArchive(archive, file)
-
-  const backup = { file, digest, origin: digest, needsArchiveCheck: archive === undefined && !acceptsLoss }
-  await inEmptyDirectory(options.data, async () => writeRestoredMember(options, backup))
-}
-
-/** A backup that `readBackup` has accepted. */
-interface VerifiedBackup {
-  readonly file: string
-  readonly digest: Digest
-  /** A hash that all members of the new cluster must share. */
-  readonly origin: string
-  /** Set if the member's archive is unknown, so that its first start must look for newer writes there. */
-  readonly needsArchiveCheck: boolean
-  readonly foundingMark?: FoundingMark
-}
-
-/** Writes the files of a member whose state is the backup. The caller has locked the directory, which is empty. */
-export async function writeRestoredMember<State, Command, Result, Piece, Effect>(
-  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-  { file, digest: backupDigest, origin, needsArchiveCheck, foundingMark }: VerifiedBackup,
-): Promise<void> {
-  const { urls } = checkOptions(options)
-  const { node, data, engine = defaultEngine } = options
-
-  // The ID and the membership that a cluster with these options would have if it started empty.
-  const freshCluster = initialIdentity({ node, engine, urls, publicKeys: options.signing?.publicKeys })
-
-  // The cluster ID includes the backup's origin. Members of the old cluster, and members that were restored from
-  // another backup, thus have another ID, and are refused as peers.
-  const derivedId = sha256(encodeUtf8(`${freshCluster.cluster} ${origin}`)).slice(0, 16)
-  const sharedId = withMark(derivedId, foundingMark)
-  const cluster = needsRandomId(readJoin(options.join), urls) ? randomBytes(8).toString('hex') : sharedId
-
-  // The backup becomes the snapshot at index 1 and term 1, as if the first log entry had produced it. Each consensus
-  // engine has its own way to start from there, so `restored` returns the snapshot's final ID and the journal's first
-  // record. It asks for the digest of the state only if the engine needs one.
-  const { codec, restored, faultModel } = engines[engine]
-  const firstSnapshotId = restoredSnapshot(present(freshCluster.membership, 'there are members'))
-  const initialLog = restored(firstSnapshotId, () => backupDigest)
-
-  await withDisk(data, async (disk) => {
-    await checkLoadable(file, new MachineCode(options.machine), join(data, 'trial'), faultModel.isByzantine)
-
-    // Each effect (work outside the state that a command requests) has an ID. The old cluster may have used further IDs
-    // after the backup. This file tells the new cluster that it was restored, so that it skips those IDs.
-    throwIfError(disk.write(restoredMarker, 0, encodeUtf8(needsArchiveCheck ? uncheckedMark : '')))
-    await completed((done) => disk.sync(restoredMarker, done))
-
-    // Copy the backup into a snapshot file. `head`, `piece` and `end` each write a part, and return an error or
-    // undefined. After the first error, `??=` skips the remaining writes.
-    const writer = new SnapshotWriter(disk, snapshotName(initialLog.snapshot), nativeChecksum)
-    let failure = writer.head(initialLog.snapshot)
-    const copiedDigest = await readBackup(file, (chunk) => {
-      failure ??= writer.piece(chunk)
-    })
-    if (copiedDigest !== backupDigest) throw new Error(`${file} was replaced during the restore: try again`)
-    throwIfError(failure ?? writer.end())
-    await completed((done) => disk.sync(writer.name, done))
-
-    // Write the member's identity, and a journal that begins after the snapshot.
-    const identity = {
-      cluster,
-      self: freshCluster.self,
-      diskId: randomBytes(16).toString('hex'),
-      protocol: codec.protocol,
+  // The files are read only in here, so that the directory keeps the mark of a failure.
+  const wasFilled = await fillOnce(data, [], async () => {
+    let file = files
+    if (typeof file !== 'string') {
+      choice = await chooseBackup(file)
+      file = choice.chosen
     }
-    const journalOptions = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
-    const restoredMember = { ...initialLog, ...journalOptions, disk, checksum: nativeChecksum, identity }
-    await completed((done) => formatRestored(restoredMember, done))
+
+    // Read the whole file once without using its chunks. This verifies the file, and computes its digest.
+    const digest = await readBackup(file, () => undefined)
+    if (archive !== undefined && !acceptsLoss) await checkBackupAgainstArchive(archive, file)
+
+    const needsArchiveCheck = archive === undefined && !acceptsLoss
+    await writeRestoredMember(options, { file, digest, origin: digest, needsArchiveCheck })
   })
-}
-
-/** The disk's operations return their errors instead of throwing them. */
-function throwIfError(error: Error | undefined): void {
-  if (error !== undefined) throw error
-}
-
-/** Starts a disk operation that takes a callback, waits for it, and throws if it has failed. */
-async function completed(start: (done: (error: DiskError | undefined) => void) => void): Promise<void> {
-  throwIfError(await new Promise<DiskError | undefined>(start))
-}
-
-/**
- * Loads a backup into the machine, and throws if that fails. `directory` is created for its files, and removed again.
- */
-async function checkLoadable(file: string, code: MachineCode, directory: string, isByzantine: boolean): Promise<void> {
-  const options = { directory, isByzantine, checksum: nativeChecksum }
-  const halt = ({ cause }: Halt): never => {
-    throw cause
-  }
-  const explain = (error: unknown): string => `${file} cannot be restored with this machine: ${messageOf(error)}`
-
-  let machine: ReplicatedMachine | undefined
-  await mkdir(directory)
-  try {
-    // No member runs this machine. So a halt just throws, and `enter` runs the storage's callbacks directly.
-    machine = new ReplicatedMachine({ code, options, halt, enter: (call) => call() })
-    // The sink takes the bytes of a snapshot, and makes them the machine's state in `finish`.
-    const sink = reportingErrors(machine.install(), explain)
-    await readBackup(file, (bytes) => sink.write(bytes))
-    while (sink.prepare?.() === true) await sleep(0)
-    sink.finish()
-
-    // A backup of an older version of the machine must be migrated before the new cluster can serve. Try that now,
-    // while a failure is still harmless.
-    const { state } = machine
-    const failure = state.awaitsMigration ? state.tryMigration(Date.now()) : undefined
-    if (failure !== undefined) throw new Error(explain(failure.message))
-  } finally {
-    machine?.close()
-    await rm(directory, { recursive: true })
-  }
-}
-
-/** Locks the directory, and calls `write` if it is empty. Leaves it empty again if `write` fails. */
-async function inEmptyDirectory(directory: string, write: () => Promise<void>): Promise<void> {
-  createDirectory(directory)
-  const lock = await lockDirectory(directory)
-  try {
-    const [firstFile] = await dataFilesIn(directory)
-    if (firstFile !== undefined)
-      throw new TypeError(
-        `data: ${directory} contains ${firstFile}, but a restore needs an empty directory: move it away`,
-      )
-
-    try {
-      await write()
-    } catch (error) {
-      for (const name of await dataFilesIn(directory)) await rm(join(directory, name))
-      throw error
-    }
-  } finally {
-    lock.release()
-  }
-}
-
-async function withDisk(directory: string, write: (disk: NodeDisk) => Promise<void>): Promise<void> {
-  // No member is running here, so the disk's callbacks are called directly. Its syncs run in the background, and not on
-  // the caller's main thread.
-  const enter = (call: () => void): void => call()
-  const mayBlock = (): boolean => false
-
-  const disk = new NodeDisk(directory, enter, mayBlock)
-  try {
-    await write(disk)
-  } finally {
-    await disk.close()
-  }
-}
-
-/** Lists a directory, without the hidden files and `lost+found` that even an unused volume may have. */
-export async function dataFilesIn(directory: string): Promise<string[]> {
-  return (await readdir(directory)).filter((name) => name !== 'lost+found' && !name.startsWith('.'))
+  if (!wasFilled)
+    throw new TypeError(`data: ${data} belongs to a member, but a restore needs an empty directory: move it away`)
+  return choice
 }

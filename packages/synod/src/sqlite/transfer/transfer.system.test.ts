@@ -89,7 +89,9 @@ test('a file that is cut off within its last page is refused by both kinds of im
 test('both kinds of import warn of a file that has left its WAL behind, each time, and of no other', async () => {
   const script = 'CREATE TABLE t (v)'
   const original = createFile(`${script}; PRAGMA journal_mode = WAL; INSERT INTO t VALUES (1)`)
-  const [withoutWal, link, whole] = [newPath(), newPath(), newPath()]
+  const withoutWal = newPath()
+  const link = newPath()
+  const whole = newPath()
   copyFileSync(original, withoutWal)
   symlinkSync(original, link)
   using db = new DatabaseSync(original)

@@ -1,4 +1,4 @@
-import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { present } from '../../../src/core/index.ts'
@@ -56,7 +56,7 @@ async function stoppedMemberWithBackup() {
   return { cluster, old, file, snapshotFiles: snapshotNames().map((name) => join(old.data, name)) }
 }
 
-test('a wrong file or directory is refused, and nothing is created', async () => {
+test('a wrong file or directory is refused', async () => {
   const { cluster, old, file, snapshotFiles } = await stoppedMemberWithBackup()
   const fresh = cluster.options('a', 'a')
   const snapshot = present(snapshotFiles[0], 'the member has taken a snapshot')
@@ -69,11 +69,22 @@ test('a wrong file or directory is refused, and nothing is created', async () =>
   await expect(restoreFromBackup(fresh, snapshot)).rejects.toThrow("a member's snapshot")
   await expect(restoreFromBackup(fresh, `${file}-missing`)).rejects.toThrow('cannot read the backup')
   await expect(backupFromDirectory(fresh, truncated)).rejects.toThrow('is not the directory of a member')
-  expect(existsSync(fresh.data)).toBe(false)
 
   // A read-only backup is fine. Only the directory is refused.
   chmodSync(file, 0o400)
   await expect(restoreFromBackup(old, file)).rejects.toThrow('a restore needs an empty directory')
+})
+
+test('a failed restore keeps a member from starting empty, and can be repeated', async () => {
+  const { cluster, file } = await stoppedMemberWithBackup()
+  const fresh = cluster.options('a', 'a')
+
+  await expect(restoreFromBackup(fresh, `${file}-missing`)).rejects.toThrow('cannot read the backup')
+
+  await expect(cluster.start(fresh)).rejects.toThrow('has failed or was interrupted')
+  await restoreFromBackup(fresh, file)
+  const restored = await cluster.start(fresh)
+  expect(await restored.read((total) => total)).toBeGreaterThan(0)
 })
 
 test('options without a machine are refused with a pointer to synod/libsql', async () => {

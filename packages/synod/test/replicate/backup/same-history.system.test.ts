@@ -31,7 +31,8 @@ test('a cluster that has begun anew with the same options does not replace the b
 // `holdUpgrade` keeps the first cluster at a lower level, as an import does. The restored one raises that level.
 test.each([false, true])('a restored cluster replaces only its own backups (holdUpgrade: %s)', async (holdUpgrade) => {
   const cluster = await LocalCluster.create()
-  const [before, after] = [join(cluster.root, 'before'), join(cluster.root, 'after')]
+  const before = join(cluster.root, 'before')
+  const after = join(cluster.root, 'after')
   const old = await cluster.start({ ...cluster.options('a', 'a', 'old'), holdUpgrade })
   await old.propose(5)
   await old.backup(before)
