@@ -1,4 +1,6 @@
 import { archiveVersion, seal, unseal } from '../../../packages/synod/src/replicate/archive/envelope.ts'
+import { keepKeyOf } from '../../../packages/synod/src/replicate/archive/keep.ts'
+import { leaseKeyOf } from '../../../packages/synod/src/replicate/archive/leases.ts'
 import { keyOf, latestKeyOf, parseKey, type ObjectName } from '../../../packages/synod/src/replicate/archive/layout.ts'
 import {
   decodeLatest,
@@ -12,6 +14,7 @@ import {
   type SnapshotHeader,
 } from '../../../packages/synod/src/replicate/archive/objects.ts'
 import { parentKeyOf, parseParentKey } from '../../../packages/synod/src/replicate/archive/parents.ts'
+import { decodePlaceMessage, encodePlaceMessage } from '../../../packages/synod/src/replicate/base/place-message.ts'
 import type { Format, Sample } from '../format.ts'
 
 const lineage = '20270101T120000Z-0123456789ab'
@@ -90,6 +93,25 @@ const parentKey: Sample = {
   decode: (bytes) => parseParentKey(Buffer.from(bytes).toString()),
 }
 
+const place = '0123456789abcdef'
+const placeMessage = { wantsResponse: true, places: [place] }
+const leaseSamples: Sample[] = [
+  {
+    name: 'key of a branch',
+    value: parentRecord,
+    encode: () => Buffer.from(parentKeyOf(parentRecord, 'branches')),
+    decode: (bytes) => parseParentKey(Buffer.from(bytes).toString(), 'branches'),
+  },
+  { name: 'key of a lease', value: place, encode: () => Buffer.from(leaseKeyOf(lineage, place)) },
+  { name: 'key of a keep', value: 60_000, encode: () => Buffer.from(keepKeyOf(lineage, 60_000)) },
+  { name: 'places', value: placeMessage, encode: () => encodePlaceMessage(placeMessage), decode: decodePlaceMessage },
+]
+
 export const formats: readonly Format[] = [
-  { name: 'archive', version: archiveVersion, isExtensible: true, samples: [...keys, ...objects, parentKey] },
+  {
+    name: 'archive',
+    version: archiveVersion,
+    isExtensible: true,
+    samples: [...keys, ...objects, parentKey, ...leaseSamples],
+  },
 ]

@@ -217,7 +217,7 @@ function buildUpgradeParts(
   const { isByzantine } = engines[parts.engine].faultModel
 
   const offer = { code, description, runtime: host.runtime, holdUpgrade, keyRetention: keyRetentionOf(parts) }
-  const advertisement = new Advertisement({ ...shared, ...offer })
+  const advertisement = new Advertisement({ ...shared, ...offer, hasArchive: parts.archive !== undefined })
 
   // A cluster that was restored from a backup would reuse the IDs of effects until the feature `lineages` is on, so
   // raising its level is urgent.

@@ -176,3 +176,21 @@ test('verify says that a new archive needs its first snapshot', async () => {
 
   expect(await archive('verify', url)).toMatchObject(failure(1, 'wait for its first snapshot'))
 })
+
+test('keep replaces the longer time that a member has recorded, and refuses a wrong time or URL', async () => {
+  const cluster = await Cluster.withPortsFor(1)
+  const directory = newFolder(cluster, 'archive')
+  const url = pathToFileURL(directory).href
+  expect(await archive('keep', url, '2h')).toMatchObject(failure(1, 'is empty'))
+
+  const client = createClient({ data: cluster.path('a'), archive: { url }, create: today(), log: silent })
+  onTestFinished(async () => client.close())
+  await client.execute('CREATE TABLE t (v)')
+  const { lineage } = await archived(cluster, url, [])
+  const recorded = (): string[] => readdirSync(join(directory, lineage, 'keep'))
+  await vi.waitFor(() => expect(recorded()).toEqual(['604800000']), longTimeout)
+
+  expect(await archive('keep', url, '2')).toMatchObject(failure(2, 'is not a time'))
+  expect(await archive('keep', url, '2h')).toMatchObject({ code: 0 })
+  expect(recorded()).toEqual(['7200000'])
+})

@@ -169,6 +169,24 @@ export async function restore(url: string, file: string, options: RestoreOptions
   return exitCodes.ok
 }
 
+export async function keep(url: string, time: string, options: ArchiveOptions): Promise<number> {
+  const keepMs = archive.keepMsOf(time)
+  if (Number.isNaN(keepMs) || keepMs < 1000)
+    throw new UsageError(`${JSON.stringify(time)} is not a time of at least one second, such as 30m, 12h or 2d`)
+
+  const consequence = 'the time may not have changed. Run the command again'
+  await withStore(url, options, consequence, async (store, { signal }) => {
+    const lineages = await archive.listLineages(store, { signal })
+    if (lineages.length === 0) throw new CommandError(`the archive ${store.url} is empty: check its URL`)
+
+    for (const lineage of lineages) await archive.shortenKeep(store, lineage, keepMs, { signal })
+  })
+
+  const summary = `The archive keeps ${time} of history, unless the leader's \`keep\` is longer`
+  printResult(options, { keepSeconds: keepMs / 1000 }, summary)
+  return exitCodes.ok
+}
+
 export async function remove(url: string, lineage: string, options: DeleteOptions): Promise<number> {
   const consequence = 'the lineage may be partly deleted. Run the command again'
 

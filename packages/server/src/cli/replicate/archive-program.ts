@@ -89,6 +89,14 @@ when \`verify\` reports a damaged log. It waits until the upload is complete.
 Example:
   synod replicate archive snapshot --endpoints 127.0.0.1:7101`
 
+const keepHelp = `
+The archive remembers the longest \`keep\` that its members have had, so that a
+copy or a typing error deletes no history. After you have shortened that option
+on all members, run this to let the leader delete the older history for good.
+
+Example:
+  synod replicate archive keep s3://bucket/shop 2d`
+
 const deleteHelp = `
 Without --force, it deletes only a lineage that another one has superseded, and
 that has not grown in the last 10 minutes. This cannot be undone.
@@ -128,6 +136,14 @@ export function addArchiveCommands(parent: Command, common: readonly Setting[], 
   addCommand(group, 'snapshot', 'Make the leader upload a snapshot now.', common)
     .addHelpText('after', snapshotHelp)
     .action(async (options: AdminOptions) => done(await (await import('./archive-snapshot.ts')).snapshot(options)))
+
+  addCommand(group, 'keep', 'Confirm a shorter time for which history is kept.', [optionsFile, json])
+    .argument('<url>', urlHelp)
+    .argument('<time>', 'The new value of `archive.keep`, such as 12h or 2d')
+    .addHelpText('after', keepHelp)
+    .action(async (url: string, time: string, options: Commands.ArchiveOptions) =>
+      done(await (await loadCommands()).keep(url, time, options)),
+    )
 
   addCommand(group, 'delete', 'Delete an old lineage.', [force, optionsFile, json])
     .argument('<url>', urlHelp)

@@ -14,6 +14,11 @@ export function lineagesIn({ objects }: MemoryStore): string[] {
   return [...new Set(folders)].filter(isLineageName).toSorted()
 }
 
+/** Whether the object says only who uses the archive and how, and nothing about its history. */
+export function isUpkeepKey(key: string): boolean {
+  return key === 'clock' || /^[^/]+\/(?:leases|keep)\//.test(key)
+}
+
 /** Returns what a restore would find in the lineage, which is by default the newest one. */
 export function surveyOf(store: MemoryStore, lineage: string = lineagesIn(store).at(-1) ?? ''): Survey {
   const listed = [...store.objects.keys()].toSorted().flatMap((key): Listed<ObjectName>[] => {

@@ -2,6 +2,7 @@ import { MemoryStore } from '../../replicate/archive/stores/memory-store.ts'
 import { chunksOf, StoreError } from '../../replicate/archive/stores/store.ts'
 import type { ArchiveStore, ListOptions, ObjectBody } from '../../replicate/archive/stores/store.ts'
 import type { StoreCallOptions, StoredObject } from '../../replicate/archive/stores/store.ts'
+import { isUpkeepKey } from './contents.ts'
 
 /**
  * - `down`: every call fails.
@@ -39,12 +40,13 @@ export class SimulatedStore implements ArchiveStore {
   msPerChunk = 0
   /** The objects, without delays or faults. */
   readonly contents: MemoryStore = new MemoryStore()
-  /** The number of calls so far, including those that have failed. */
-  calls = 0
+  /** The number of puts and deletes so far, including those that have failed, but not those of the lease. */
+  uploads = 0
   /** Is called for each change, and must call `apply` to make it. */
   aroundChange: (change: StoreChange, apply: () => void) => void = (_, apply) => apply()
+  /** When each object was written. */
+  readonly modifiedAt: Map<string, number> = new Map()
   private readonly world: () => StoreWorld
-  private readonly modifiedAt = new Map<string, number>()
 
   /** `world` is a function, because the store must exist before the cluster does. */
   constructor(world: () => StoreWorld) {
@@ -103,6 +105,8 @@ export class SimulatedStore implements ArchiveStore {
     signal: AbortSignal | undefined,
     apply: () => void,
   ): Promise<void> {
+    if (!isUpkeepKey(key)) this.uploads++
+
     const world = this.world()
     const takeEffect = (isLate: boolean): void => this.aroundChange({ type, key, isLate }, apply)
 
@@ -120,7 +124,6 @@ export class SimulatedStore implements ArchiveStore {
   /** Runs `serve` after a delay. An abort ends only the caller's wait. */
   private async call(signal: AbortSignal | undefined, serve: () => void): Promise<void> {
     signal?.throwIfAborted()
-    this.calls++
 
     return new Promise((resolve, reject) => {
       const abort = (): void => reject(signal?.reason as Error)

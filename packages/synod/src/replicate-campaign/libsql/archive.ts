@@ -55,7 +55,14 @@ export class ArchiveTrial {
     this.stream = new Draws(seed).for('archive')
     this.store = new SimulatedStore(() => trial().replicas)
     this.store.aroundChange = (change, apply) => this.checkChange(change, apply)
-    this.settings = { store: this.store, keepMs: plan.keepMs, ...(plan.hasLittleMemory && { limits: smallLimits }) }
+
+    // With one place for all members, no crash begins a lineage. The short runs give each member its own.
+    this.settings = {
+      store: this.store,
+      keepMs: plan.keepMs,
+      place: 'cluster',
+      ...(plan.hasLittleMemory && { limits: smallLimits }),
+    }
   }
 
   /** Changes the store's condition every few seconds, until `finish` is called. */
@@ -118,10 +125,10 @@ export class ArchiveTrial {
 
     // A snapshot or a pass of retention may still follow the last write.
     await replicas.sleep(recoveryMs)
-    const { calls } = this.store
+    const { uploads } = this.store
     await replicas.sleep(3_600_000)
-    const idleCalls = this.store.calls - calls
-    checks.demand('an idle cluster uploads nothing', idleCalls === 0, () => `it has made ${idleCalls} calls in an hour`)
+    const idleUploads = this.store.uploads - uploads
+    checks.demand('an idle cluster uploads nothing', idleUploads === 0, () => `it has made ${idleUploads} in an hour`)
 
     this.final = await replicas.replica().read(readDatabase)
     if (this.violation !== undefined) throw this.violation

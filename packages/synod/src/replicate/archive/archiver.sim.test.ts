@@ -59,26 +59,26 @@ test('a write is restorable within five seconds, and so is the time before it', 
 
 test('an idle cluster uploads nothing, despite comparisons, restarts and a pending timer', async () => {
   const cluster = new ArchivedCluster()
-  let idleCalls = 0
+  let idleUploads = 0
 
   await cluster.play(async () => {
     const leader = await beginWithLargeSnapshot(cluster)
     await cluster.call('remind', 2 * dayMs)
     await cluster.caughtUp()
     await cluster.pass(200)
-    const { calls } = cluster.store
+    const { uploads } = cluster.store
 
     const [follower = ''] = othersThan(cluster, leader)
     cluster.replicas.crash(follower)
     cluster.replicas.start(follower)
     await cluster.replicas.sleep(dayMs)
-    idleCalls = cluster.store.calls - calls
+    idleUploads = cluster.store.uploads - uploads
 
     await cluster.replicas.sleep(dayMs + 10_000)
     await cluster.caughtUp()
   })
 
-  expect(idleCalls).toBe(0)
+  expect(idleUploads).toBe(0)
   expect(await restoredNotes(cluster.store.contents)).toEqual([large, 'reminder'])
 })
 
@@ -411,6 +411,8 @@ test.each([0, 3])(
         await cluster.caughtUp()
       }
 
+      // Otherwise the first pass of retention may notice the loss.
+      await cluster.pass(1000)
       cluster.store.contents.objects.clear()
       await cluster.add('last')
       await cluster.pass(10_000)

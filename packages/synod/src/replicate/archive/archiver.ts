@@ -2,9 +2,12 @@ import { isError, present, type Index, type Term } from '../../core/index.ts'
 import { handlersOf, type EndedEntry } from '../../machine/index.ts'
 import { withResolvers } from '../../platform/with-resolvers.ts'
 import type { Alarm } from '../base/alarm.ts'
+import { recordedKeep } from './keep.ts'
+import { LeaseKeeper } from './lease-keeper.ts'
 import { survey, type Cut, type LineageWriter } from './lineage-writer.ts'
-import { currentLineage, leaveIfShared, openLineage, submit } from './lineages.ts'
+import { currentLineage, isLeasedByOther, leaveIfShared, openLineage, submit } from './lineages.ts'
 import { defaultLimits, type ArchiveParts, type ArchiveSettings } from './parts.ts'
+import { Places } from './places.ts'
 import { RecentEntries } from './recent-entries.ts'
 import type { Point } from './restore/points.ts'
 import { deleteExpired } from './retention.ts'
@@ -36,18 +39,22 @@ export interface ArchiveStatus {
 }
 
 /** A replica is given this function, and does not import the archiver, because that would keep it out of browsers. */
-export type BuildArchiver = (parts: Omit<ArchiveParts, keyof ArchiveSettings>) => Archiver
+export type BuildArchiver = (parts: Omit<ArchiveParts, keyof ArchiveSettings | 'places'>) => Archiver
 
 export function archiverWith(settings: ArchiveSettings): BuildArchiver {
-  return (parts) => new Archiver({ limits: defaultLimits, ...settings, ...parts })
+  return (parts) => {
+    const places = new Places({ ...parts, place: settings.place })
+    return new Archiver({ limits: defaultLimits, ...settings, ...parts, places })
+  }
 }
 
 /**
- * Decides when the leader uploads. No command ever waits for it. It has three tasks, which run side by side:
+ * Decides when the leader uploads. No command ever waits for it. It has four tasks, which run side by side:
  *
  * - A _round_ uploads the log. It follows a change, so an idle cluster has none.
  * - A snapshot follows a round, if the log needs one.
  * - Retention follows a round, now and then.
+ * - The lease is renewed periodically, even if the cluster is idle.
  */
 export class Archiver {
   private readonly parts: ArchiveParts
@@ -56,6 +63,7 @@ export class Archiver {
   private readonly rounds: Task
   private readonly snapshots: Task
   private readonly retention: Task
+  private readonly lease: LeaseKeeper
   private readonly damagedSnapshots = new Set<string>()
   private readonly ended = withResolvers<void>()
   /** The term in which this member has last led. Undefined once it has uploaded the entries of that term. */
@@ -68,6 +76,7 @@ export class Archiver {
   private nextSnapshotAt = -Infinity
   private nextRetentionAt = -Infinity
   private snapshotAdvancedAt = -Infinity
+  private reportedKeepMs: number | undefined
   private hasHadLastRound = false
   /** From then on, only `finish` begins a round. */
   private isStopping = false
@@ -79,6 +88,7 @@ export class Archiver {
     this.rounds = new Task(parts, 'upload the log', roundEveryMs, this.alarm.soon)
     this.snapshots = new Task(parts, 'upload a snapshot', 30_000, this.alarm.soon)
     this.retention = new Task(parts, 'delete expired objects', 0, this.alarm.soon)
+    this.lease = new LeaseKeeper(parts, (lineage) => this.leave(lineage))
 
     // The engine takes a peer's snapshot first, and the machine usually installs it afterward.
     signals.opened.on(() => this.entries.restartAfter(member.applied))
@@ -89,6 +99,10 @@ export class Archiver {
     signals.ticked.on(() => this.rounds.reportIfStalled())
 
     signals.statusChanged.on(this.alarm.soon)
+    signals.healthChanged.on(() => {
+      const hasOpenLineage = this.writer !== undefined && this.term === member.status.term
+      if (hasOpenLineage && this.isLeading && !this.isStopping) this.lease.renewIfDue()
+    })
     state.changed.on(() => {
       if (!state.allows.calls) this.snapshots.abort()
       // A state that may be wrong would put wrong checks into a segment.
@@ -104,7 +118,8 @@ export class Archiver {
       url: store.url,
       lineage: currentLineage(this.parts) ?? null,
       lagSeconds: this.isLeading ? Math.ceil(lagMs) / 1000 : null,
-      problem: this.rounds.problem ?? this.snapshots.problem ?? this.retention.problem ?? null,
+      problem:
+        this.rounds.problem ?? this.snapshots.problem ?? this.retention.problem ?? this.lease.task.problem ?? null,
     }
   }
 
@@ -204,9 +219,20 @@ export class Archiver {
     this.term = undefined
     this.writer = undefined
     this.behindSince = undefined
-    for (const task of this.tasks) task.reset()
+    for (const task of [...this.tasks, this.lease.task]) task.reset()
   }
 
+  /** Another cluster has the lease. The next round finds that too, and begins a new lineage. */
+  private leave(lineage: string): void {
+    if (this.writer?.lineage !== lineage) return
+
+    this.abortAll()
+    this.writer = undefined
+    this.behindSince ??= this.parts.member.now()
+    this.alarm.soon()
+  }
+
+  /** The tasks that change the lineage's history. */
   private get tasks(): readonly Task[] {
     return [this.rounds, this.snapshots, this.retention]
   }
@@ -277,6 +303,7 @@ export class Archiver {
     const writer = await openLineage(parts, entries, signal)
     signal.throwIfAborted()
     this.writer = writer
+    if (this.isLeading && !this.isStopping) this.lease.begin(writer.lineage)
     return writer
   }
 
@@ -373,8 +400,11 @@ export class Archiver {
 
     this.nextRetentionAt = this.nextTimeFor('retention')
     await this.retention.start(async (signal) => {
-      const { store, keepMs } = parts
+      const { store } = parts
       const { lineage } = writer
+      if (await isLeasedByOther(parts, lineage, signal)) return this.leave(lineage)
+
+      const keepMs = await this.effectiveKeep(lineage, signal)
       const now = await checkedTime(parts, signal)
       await deleteExpired({
         store,
@@ -387,6 +417,21 @@ export class Archiver {
       })
       await this.checkRestorable(writer, signal)
     })
+  }
+
+  private async effectiveKeep(lineage: string, signal: AbortSignal): Promise<number> {
+    const { store, keepMs, log } = this.parts
+    const recordedMs = await recordedKeep(store, lineage, { signal })
+    if (recordedMs <= Math.ceil(keepMs)) return keepMs
+
+    if (recordedMs !== this.reportedKeepMs)
+      log.warn(
+        '`archive.keep` is shorter than before, so the archive still keeps its history for the longer time. To delete ' +
+          `the older history, run \`synod replicate archive keep ${store.url} ${keepMs / 1000}s\``,
+        { lineage, keepSeconds: recordedMs / 1000 },
+      )
+    this.reportedKeepMs = recordedMs
+    return recordedMs
   }
 
   /** Notices if someone has deleted or damaged objects. Without a new snapshot, all further uploads would be useless. */
@@ -461,6 +506,7 @@ export class Archiver {
       await stop()
     } finally {
       await this.finish(deadline)
+      await this.releaseLease()
     }
   }
 
@@ -478,6 +524,12 @@ export class Archiver {
     isOver = true
     this.abortAll()
     this.warnIfBehind()
+  }
+
+  private async releaseLease(): Promise<void> {
+    const timeout = new AbortController()
+    await this.waitAtClose(closeWaitMs.stopped, this.lease.release(timeout.signal))
+    timeout.abort()
   }
 
   /** Called when this member is about to go away. */
@@ -502,6 +554,7 @@ export class Archiver {
   /** Called when the member has stopped for good. */
   end(): void {
     this.resign()
+    this.lease.task.abort()
     this.ended.resolve()
   }
 }

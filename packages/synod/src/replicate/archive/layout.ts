@@ -95,7 +95,7 @@ export function keyOf(lineage: string, name: ObjectName): string {
   }
 }
 
-/** The key of the one object that is ever replaced. It says how far the lineage is known to reach. */
+/** The key of the object that says how far the lineage is known to reach. Each upload replaces it. */
 export function latestKeyOf(lineage: string): string {
   return `${lineage}/latest`
 }

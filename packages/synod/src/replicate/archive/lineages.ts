@@ -7,13 +7,21 @@ import { generationOf, isError, type Index } from '../../core/index.ts'
 import { backupIndexOf, type Operation } from '../../machine/index.ts'
 import { findForks } from './forks.ts'
 import { newLineageName, type Position } from './layout.ts'
+import { readLeases, touchClock, unexpired, type Lease } from './leases.ts'
 import { LineageWriter, survey, type Survey } from './lineage-writer.ts'
-import { listParents, putParent, type Parting } from './parents.ts'
+import { listBranches, listParents, putBranch, putParent, type Parting } from './parents.ts'
 import type { ArchiveParts } from './parts.ts'
 import { listLineages } from './reading.ts'
 import type { RecentEntries } from './recent-entries.ts'
 import { recordedLibraries } from './snapshot-libraries.ts'
-import { checkedTime } from './waiting.ts'
+import { checkedTime, sleep } from './waiting.ts'
+
+/** How long a leader waits for its peers to say that a lease is from one of this cluster's members. */
+const placesWaitMs = 1000
+
+const copyText =
+  'another cluster writes to the lineage that this one has left, so one of them is a copy. Stop the copy, or give it ' +
+  'another `archive.url`'
 
 function originOf({ cluster, member }: ArchiveParts): string {
   return `${cluster}/${generationOf(member.status.term)}`
@@ -25,7 +33,7 @@ export function currentLineage(parts: ArchiveParts): string | undefined {
   return archiveLineage?.origin === originOf(parts) ? archiveLineage.name : undefined
 }
 
-/** Finds where the current lineage ends. Begins a new one if there is none, or if it holds another history. */
+/** Finds where the current lineage ends. Begins a new one if there is none, or if it is another cluster's. */
 export async function openLineage(
   parts: ArchiveParts,
   entries: RecentEntries,
@@ -39,7 +47,15 @@ export async function openLineage(
     }
 
     const found = await survey(parts.store, lineage, signal)
-    if (found.head === undefined || (await isOwnHistory(parts, entries, found.head))) {
+    const isOwn = found.head === undefined || (await isOwnHistory(parts, entries, found.head))
+    if (isOwn && (await isLeasedByOther(parts, lineage, signal))) {
+      if (!parts.member.status.leading) throw new Error('this member no longer leads')
+
+      await beginLineage(parts, { parent: lineage, index: found.head?.index ?? 0 }, signal)
+      continue
+    }
+
+    if (isOwn) {
       if (found.head === undefined) await warnIfUnrelated(parts, lineage, signal)
       else await reviveIfParent(parts, lineage, signal)
 
@@ -56,11 +72,70 @@ export async function openLineage(
   }
 }
 
+/** Whether a cluster other than this one holds the lineage's lease, as far as this member can tell. */
+export async function isLeasedByOther(parts: ArchiveParts, lineage: string, signal: AbortSignal): Promise<boolean> {
+  const { leases } = await readLeases(parts.store, lineage, { signal })
+  return hasForeignLease(parts, leases, signal)
+}
+
+/** Whether one of these leases has not expired, and is from a place that none of this cluster's members knows. */
+export async function hasForeignLease(
+  parts: ArchiveParts,
+  leases: readonly Lease[],
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { store, places } = parts
+  const isUnknown = ({ holder }: Lease): boolean => !places.has(holder)
+
+  const unknown = await unexpired(store, leases.filter(isUnknown), { signal })
+  if (unknown.some(isUnknown) && places.exchange()) await sleep(parts, placesWaitMs)
+
+  signal.throwIfAborted()
+  return unknown.some(isUnknown)
+}
+
+/**
+ * Gives each branch in the lineage's ancestry its parent, if the parent's lease has expired without another renewal.
+ * Its holder was then this cluster, before a crash. Returns whether a branch must be looked at again.
+ */
+export async function settleBranches(
+  { store, log }: ArchiveParts,
+  lineage: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const branches = await listBranches(store, { signal })
+  if (branches.size === 0) return false
+
+  const partings = await listParents(store, { signal })
+  let isOpen = false
+
+  // A set also visits the names that are added to it.
+  const ancestry = new Set([lineage])
+  for (const name of ancestry) {
+    const branch = branches.get(name)
+    const parting = partings.get(name) ?? branch
+    if (parting !== undefined) ancestry.add(parting.parent)
+    if (branch === undefined || partings.has(name)) continue
+
+    const { leases, lastUsedAt } = await readLeases(store, branch.parent, { signal })
+    const isHeld = (await unexpired(store, leases, { signal })).length > 0
+    if (lastUsedAt > branch.recordedAt) {
+      if (isHeld) log.error(copyText, { url: store.url, lineage: name, otherLineage: branch.parent })
+    } else if (isHeld) {
+      isOpen = true
+    } else {
+      await putParent(store, branch, { signal })
+      log.info('the lease of the earlier lineage has expired, so this one replaces it', { lineage: name })
+    }
+  }
+  return isOpen
+}
+
 /**
  * If a rollback is abandoned, the cluster returns to a lineage that the rollback may have superseded. It records a write
  * that changes nothing, so that this lineage is alive and the last written, even if the cluster stays idle.
  */
-async function reviveIfParent(parts: ArchiveParts, lineage: string, signal: AbortSignal): Promise<void> {
+export async function reviveIfParent(parts: ArchiveParts, lineage: string, signal: AbortSignal): Promise<void> {
   const partings = await listParents(parts.store, { signal })
   const isParent = [...partings.values()].some(({ parent }) => parent === lineage)
   if (!isParent || !parts.member.status.leading) return
@@ -117,7 +192,7 @@ async function warnIfUnrelated({ store, log }: ArchiveParts, lineage: string, si
   if (others.length === 0) return
 
   const partings = await listParents(store, { signal })
-  if (partings.has(lineage)) return
+  if (partings.has(lineage) || (await listBranches(store, { signal })).has(lineage)) return
 
   log.warn(
     'the archive has lineages that this cluster does not descend from, so a restore will have to name one. If they ' +
@@ -136,12 +211,32 @@ async function beginLineage(parts: ArchiveParts, parting: Parting | undefined, s
   const name = newLineageName(await checkedTime(parts, signal), parts.host.seed())
 
   // The record comes first, because the state forgets the parent once it has the new name.
-  if (parting !== undefined) await putParent(parts.store, { lineage: name, ...parting }, { signal })
+  // Even without one, something is written first: from then on, a directory that looks unused has lost its volume.
+  if (parting === undefined) await touchClock(parts.store, { signal })
+  else await recordParting(parts, name, parting, signal)
   await submit(parts, { type: 'beginLineage', lineage: { name, origin: originOf(parts) }, replaces: parting?.parent })
 
   // Another leader's name may have come first.
   if (currentLineage(parts) === name)
     parts.log.info('the archive begins a lineage', { url: parts.store.url, lineage: name })
+}
+
+async function recordParting(
+  parts: ArchiveParts,
+  lineage: string,
+  parting: Parting,
+  signal: AbortSignal,
+): Promise<void> {
+  const { store, log } = parts
+  const record = { lineage, ...parting }
+  if (!(await isLeasedByOther(parts, parting.parent, signal))) return putParent(store, record, { signal })
+
+  await putBranch(store, record, { signal })
+  log.warn(
+    "the archive's lease is held elsewhere, by the original of this copy, or by a member that has just crashed: this " +
+      'cluster writes to a new lineage, which replaces the old one only if that lease expires',
+    { url: store.url, lineage: parting.parent, newLineage: lineage },
+  )
 }
 
 async function isOwnHistory({ member }: ArchiveParts, entries: RecentEntries, head: Position): Promise<boolean> {

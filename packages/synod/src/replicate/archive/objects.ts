@@ -8,6 +8,7 @@ import { readTexts, writeTexts } from '../../machine/index.ts'
 import type { LibraryInUse } from '../upgrade/libraries.ts'
 import { DamagedObject, seal, unseal } from './envelope.ts'
 import { linkOf, type Position } from './layout.ts'
+import type { ArchiveStore, StoreCallOptions } from './stores/store.ts'
 
 /**
  * The `commands` and the `stamp` of a `MachineState`. A replay that has gone wrong skips all later runs without an
@@ -159,4 +160,9 @@ export function decodeLatest(key: string, bytes: Uint8Array): Latest {
 /** A gap's key says everything, so its envelope is empty. */
 export function encodeGap(key: string): Uint8Array {
   return seal(key, new Uint8Array())
+}
+
+/** Stores an object whose key and time say everything. */
+export async function putEmpty(store: ArchiveStore, key: string, options: StoreCallOptions): Promise<void> {
+  await store.put(key, seal(key, new Uint8Array()), options)
 }

@@ -24,7 +24,7 @@ export interface ArchiveOptions extends S3Options {
   readonly url: string
   /**
    * How far back a restore can go: a number with the unit `s`, `m`, `h` or `d`, or milliseconds. `Infinity` deletes
-   * nothing. Default: `'7d'`.
+   * nothing. A shorter time than before takes effect only with `synod replicate archive keep`. Default: `'7d'`.
    */
   readonly keep?: string | number | undefined
   /**

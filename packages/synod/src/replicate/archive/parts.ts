@@ -7,12 +7,15 @@ import type { MemberHost } from '../base/member-host.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
 import type { LibraryWatch } from '../upgrade/library-watch.ts'
+import type { Places } from './places.ts'
 import type { ArchiveStore } from './stores/store.ts'
 
 /** What a process or a simulation supplies for the option `archive`. */
 export interface ArchiveSettings {
   readonly store: ArchiveStore
   readonly keepMs: number
+  /** Names where the member runs, as part of a key. It survives a restart of the process, and differs for any copy. */
+  readonly place: string
   /** Returns the free space in the data directory, in bytes. A simulation omits it. */
   readonly freeBytes?: () => number
   /** Keeps the process alive until the returned function is called, which the host's timers do not. */
@@ -43,6 +46,7 @@ export interface ArchiveParts extends ArchiveSettings {
   /** The cluster's ID. */
   readonly cluster: string
   readonly member: LocalMember
+  readonly places: Places
   readonly machine: Pick<ReplicatedMachine, 'state' | 'snapshot'>
   readonly comparison: Pick<Comparison, 'isPendingFor'>
   readonly clock: Pick<ClusterClock, 'estimate' | 'checkedNow'>

@@ -3,15 +3,21 @@
  *
  * @module
  */
+import { createHash } from 'node:crypto'
+import { existsSync, readFileSync, statSync } from 'node:fs'
+import { hostname } from 'node:os'
 import type { Logger } from '../../core/index.ts'
 import { volumeOf } from '../../runtime/index.ts'
 import type { Replica } from '../replica.ts'
 import type { BuildArchiver } from '../archive/archiver.ts'
 import { keepMsOf, type ArchiveOptions } from '../archive/options.ts'
 import { openStore } from '../archive/stores/open-store.ts'
+import { ArchiveRecord } from './archive-record.ts'
 
 /** One hour. A shorter `keep` is probably in the wrong unit. */
 const usualKeepMsMin = 3_600_000
+
+const bootIdFile = '/proc/sys/kernel/random/boot_id'
 
 /** Opens the store without contacting it. Throws if it needs a package or a variable that is missing. */
 export async function openArchive(archive: ArchiveOptions, dataDirectory: string, log: Logger): Promise<BuildArchiver> {
@@ -23,10 +29,26 @@ export async function openArchive(archive: ArchiveOptions, dataDirectory: string
     )
 
   const freeBytes = (): number => volumeOf(dataDirectory).freeBytes
-  const store = await openStore(archive.url, { ...archive, isBackground: true })
+  const record = new ArchiveRecord(dataDirectory, log)
+  const store = await openStore(archive.url, { ...archive, isBackground: true, memory: record })
 
   const { archiverWith } = await import('../archive/archiver.ts')
-  return archiverWith({ store, keepMs, freeBytes, holdProcess })
+
+  // The data directory exists, and is locked, only when the replica is built.
+  return (parts) => {
+    record.open(store.url, parts.machine)
+    return archiverWith({ store, keepMs, place: placeOf(dataDirectory), freeBytes, holdProcess })(parts)
+  }
+}
+
+/**
+ * Identifies this directory on this running machine. Only one process can lock it, so a lease from the same place is
+ * that of a process that has ended. A clone of a volume has the same inodes, and in Kubernetes also the same host name.
+ */
+function placeOf(directory: string): string {
+  const machine = existsSync(bootIdFile) ? readFileSync(bootIdFile, 'utf8') : hostname()
+  const { dev, ino } = statSync(directory, { bigint: true })
+  return createHash('sha256').update(`${machine} ${dev} ${ino}`).digest('hex').slice(0, 16)
 }
 
 function holdProcess(): () => void {

@@ -21,6 +21,7 @@ import {
   checkSeparate,
   checkUnused,
   lineageToRestore,
+  reasonToWait,
   restoreTogether,
   type Founder,
 } from '../archive/restore/founding-state.ts'
@@ -52,7 +53,7 @@ export async function startOverArchive(
   try {
     const choose = source === store ? chooseOwnLineage : chooseOtherLineage
     const { family, chosen, lineages } = await pauses.untilAvailable(async () =>
-      choose({ store, source, request, signal }),
+      choose({ store, source, request, signal }, pauses),
     )
     for (const warning of passedOverLineages(family, chosen)) log.warn(warning)
 
@@ -89,10 +90,15 @@ interface Choice extends Pick<Founder, 'lineages'> {
   readonly chosen: Lineage | undefined
 }
 
-async function chooseOwnLineage({ store, request, signal }: Archives): Promise<Choice> {
-  const family = await readFamily(store, { signal })
-  const chosen = await lineageToRestore(store, family, request, { signal })
-  return { family, chosen, lineages: withData(family).map(({ name }) => name) }
+async function chooseOwnLineage({ store, request, signal }: Archives, pauses: Pauses): Promise<Choice> {
+  for (;;) {
+    const family = await readFamily(store, { signal })
+    const chosen = await lineageToRestore(store, family, request, { signal })
+
+    const reason = chosen && (await reasonToWait(store, family, { signal }))
+    if (reason === undefined) return { family, chosen, lineages: withData(family).map(({ name }) => name) }
+    await pauses.pause({ reason, limit: Infinity, warnAfter: 0, period: 2000 })
+  }
 }
 
 async function chooseOtherLineage({ store, source, request, signal }: Archives): Promise<Choice> {

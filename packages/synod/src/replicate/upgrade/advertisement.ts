@@ -19,6 +19,7 @@ interface AdvertisementParts {
   readonly keyRetention: number
   /** The option with which an operator keeps the cluster at its level, so that members can still be downgraded. */
   readonly holdUpgrade: boolean
+  readonly hasArchive: boolean
 }
 
 /**
@@ -91,13 +92,13 @@ export class Advertisement {
   }
 
   private publish(): void {
-    const { member, code, machine, description, runtime, keyRetention } = this.parts
+    const { member, code, machine, description, runtime, keyRetention, hasArchive } = this.parts
     this.publishedAtVersion = machine.version
 
     // Level 0 is the lowest, so consenting to it allows no raise. A member that is not holding consents to the highest
     // level that all its peers support.
     const consentedLevel = this.isHolding ? 0 : commonLevelOf(member.status.membership, member.self)
-    const features = featuresOf(code, { versions: this.versions, consentedLevel, runtime, keyRetention })
+    const features = featuresOf(code, { versions: this.versions, consentedLevel, runtime, keyRetention, hasArchive })
     if (features.join() === this.lastPublished) return
 
     this.lastPublished = features.join()

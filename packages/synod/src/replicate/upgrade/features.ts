@@ -5,6 +5,7 @@
  * @module
  */
 import { handlersOf, reservedVersion, type MachineCode } from '../../machine/index.ts'
+import { placesFeature } from '../base/place-message.ts'
 import { releaseFeatures } from '../base/release-features.ts'
 import { commandsFeature, leaderExecutionFeature, retentionFeature } from './published.ts'
 import { consentFeaturesUpTo, levelSupport } from './level-support.ts'
@@ -21,16 +22,19 @@ interface Offer {
   readonly runtime: string
   /** For how many milliseconds the member wants idempotency keys to be kept. */
   readonly keyRetention: number
+  readonly hasArchive?: boolean
 }
 
 /** Returns everything that a member with this code publishes. */
-export function featuresOf(code: MachineCode, { versions, consentedLevel, runtime, keyRetention }: Offer): string[] {
+export function featuresOf(code: MachineCode, offer: Offer): string[] {
+  const { versions, consentedLevel, runtime, keyRetention, hasArchive = false } = offer
   const { library } = code.machine
   return [
     // What the Synod release supports, and which raise of the level the member agrees to.
     ...releaseFeatures,
     levelSupport.feature,
     ...consentFeaturesUpTo(consentedLevel),
+    ...(hasArchive ? [placesFeature] : []),
 
     // The versions of the machine, how each stores its state, and their migrations. `reservedVersion` is not a real
     // version. It is listed because a raise of the cluster level is recorded as a switch to it (see level-support.ts).

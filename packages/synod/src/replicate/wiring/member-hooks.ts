@@ -8,6 +8,7 @@ import type { Archiver } from '../archive/archiver.ts'
 import type { ClusterClock } from '../base/cluster-clock.ts'
 import { lineageOf } from '../base/lineage.ts'
 import type { MachineMember } from '../base/local-member.ts'
+import { isPlaceMessage } from '../base/place-message.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
 import type { ByzantineFilter } from '../byzantine/filter.ts'
@@ -93,7 +94,7 @@ export function hooksOf(
 
     decided,
     received: (from, bytes) => {
-      outer.onLeader?.received(from, bytes)
+      if (!isPlaceMessage(bytes)) outer.onLeader?.received(from, bytes)
       signals.received.emit({ from, bytes })
     },
     proposing: () => outer.onLeader?.endTick(),

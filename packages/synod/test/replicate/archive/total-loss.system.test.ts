@@ -6,6 +6,7 @@ import type { Config } from '../../../src/api/libsql.ts'
 import { listLineages } from '../../../src/replicate/archive/reading.ts'
 import { surveyLineage } from '../../../src/replicate/archive/restore/survey.ts'
 import { openStore } from '../../../src/replicate/archive/stores/open-store.ts'
+import { today } from '../../../src/runtime/creation-consent.ts'
 import { clusterOf, open, runScript } from '../../fixtures/libsql/members.ts'
 
 // @module-tag slow
@@ -59,7 +60,9 @@ test.runIf(hasGarage)(
 
     const url = `s3://${garage.bucket}/shop`
     const configs = Object.values(await clusterOf('a', 'b', 'c'))
-    const writers = configs.map((config) => runScript({ ...config, ...timeouts, archive: { url } }, writeUntilKilled))
+    const writers = configs.map((config) =>
+      runScript({ ...config, ...timeouts, archive: { url }, create: today() }, writeUntilKilled),
+    )
 
     // The writes that must survive come after the first snapshot, so that the restore needs the log too.
     await Promise.all(writers.map(async (writer) => writer.said(/^1$/m)))

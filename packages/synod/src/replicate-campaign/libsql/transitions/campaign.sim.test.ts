@@ -19,6 +19,7 @@ test.each([
   { kind: 'switch', check: 'the cluster switches to pages once all members agree' },
   { kind: 'import', check: 'a cluster begins with the state that it was given' },
   { kind: 'lineage', check: 'a recovery finds the lineage with all writes' },
+  { kind: 'lease', check: 'a recovery finds the lineage with all writes' },
 ] as const)('a fresh seed with only one $kind violates no guarantee', async ({ kind, check }) => {
   const plan = freshPlan(kind)
 

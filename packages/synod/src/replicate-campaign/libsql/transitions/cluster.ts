@@ -33,6 +33,7 @@ const faultsMsMax = 6000
 /** It is longer than a call's timeout, and than the archive's pause after a failed snapshot. */
 const recoveryMsMax = 60_000
 const callsMax = 14
+const keepMs = 86_400_000
 const maintenancePeriodMs = 250
 
 /** A ledger has the entries of several clusters, so each has its own IDs. */
@@ -62,6 +63,9 @@ export class Cluster {
     const slowStatements = plan.hasThreads ? new SlowStatements(() => trial) : undefined
     const statementOptions = { startThread: slowStatements?.startThread, ...plan.limits.storage }
 
+    const number = clusters.length + 1
+    const placeOf = (member: string): string => `${number}-${Buffer.from(member).toString('hex')}`
+
     const replicas: LibsqlReplicas = campaignReplicas(
       {
         machine: fullMachine(statementOptions),
@@ -73,7 +77,9 @@ export class Cluster {
         keepsLog: plan.keepsLog,
         snapshotChunkBytes: transition.isLarge ? 256 * 1024 : 8192,
         writeBackup: backups.write,
-        archive: archive && archiverWith({ store: archive.store, keepMs: 86_400_000 }),
+        archive:
+          archive &&
+          ((parts) => archiverWith({ store: archive.store, keepMs, place: placeOf(parts.member.self) })(parts)),
         observer: { disturbed: timeline.noteFault, warned: timeline.noteWarning },
       },
       choose(stream, 2 ** 31),
@@ -85,7 +91,7 @@ export class Cluster {
     clusters.push(replicas)
 
     const trial = new NumberedTrial({ plan, replicas, backups, checks, slowStatements, noteFault: timeline.noteFault })
-    trial.prefix = String(clusters.length)
+    trial.prefix = String(number)
 
     this.site = site
     this.replicas = replicas
@@ -213,6 +219,11 @@ export class Cluster {
     // A call with an unknown outcome may still be on its way into the log.
     if (this.trial.calls.some(({ outcome }) => outcome === 'unknown')) await replicas.sleep(1000)
     await replicas.heal()
+  }
+
+  /** Sleeps in short steps, because the simulator would skip the time of an idle cluster, and with it the lease. */
+  async pass(milliseconds: number): Promise<void> {
+    for (let passed = 0; passed < milliseconds; passed += 200) await this.replicas.sleep(200)
   }
 
   /** Waits for a condition that must come true without faults. */

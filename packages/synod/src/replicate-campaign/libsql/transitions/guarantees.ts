@@ -9,6 +9,7 @@ export const transitionGuarantees = [
   'a recovery finds the lineage with all writes',
   'only a lineage whose writes another has may be deleted',
   'no new cluster hides the archive',
+  "a copy or a rehearsal leaves production's lineage alone",
 ] as const
 
 const situations = [
@@ -17,6 +18,9 @@ const situations = [
   'clusters that were founded by an import',
   'clusters that were restored from the archive',
   'copies of a cluster that used its archive',
+  'copies that ran beside production',
+  'clusters that moved while their lease was held',
+  'rehearsals that ran beside production',
   'faults while a directory was filled',
   'lineages that were deleted',
   'lineages with a fork',

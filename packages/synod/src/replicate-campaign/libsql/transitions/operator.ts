@@ -7,7 +7,12 @@ import { dirname, join } from 'node:path'
 import { choose, messageOf, present } from '../../../core/index.ts'
 import { deleteLineage, signOfUse } from '../../../replicate/archive/restore/delete-lineage.ts'
 import { aliveIn, readFamily, restoreAdvice, withData } from '../../../replicate/archive/restore/family.ts'
-import { lineageToRestore, restoreTogether, type Founder } from '../../../replicate/archive/restore/founding-state.ts'
+import {
+  lineageToRestore,
+  reasonToWait,
+  restoreTogether,
+  type Founder,
+} from '../../../replicate/archive/restore/founding-state.ts'
 import type { RestoreRequest } from '../../../replicate/archive/restore/option.ts'
 import { surveyLineage } from '../../../replicate/archive/restore/survey.ts'
 import type { MemoryStore } from '../../../replicate/archive/stores/memory-store.ts'
@@ -56,6 +61,14 @@ export async function restoreArchive(
 
   site.checks.count('clusters that were restored from the archive')
   return { directories: { ...directories, hasTables: ledger.length > 0, requiredIds: [] }, ledger }
+}
+
+/** Whether an empty member would wait before it restores into this archive. */
+export async function restoreWouldWait(site: Site, archive: SharedArchive): Promise<boolean> {
+  archive.handTo({ world: { sleep: async () => undefined, choose: () => 0, timeOfDay: foundingTime(site) } })
+
+  const { store } = archive
+  return (await reasonToWait(store, await readFamily(store, {}), {})) !== undefined
 }
 
 /** The operator tries `restore: true`, the advice, or a time, and becomes more specific after each refusal. */

@@ -18,7 +18,7 @@ export type FaultKind = (typeof faultKinds)[number]
 
 /** A short run about one of the things that happen only once in a cluster's life. */
 export interface TransitionPlan {
-  readonly kind: 'switch' | 'import' | 'restore' | 'lineage'
+  readonly kind: 'switch' | 'import' | 'restore' | 'lineage' | 'lease'
   /** The size of the cluster that makes the transition. */
   readonly members: 1 | 3 | 5
   readonly hasArchive: boolean
@@ -34,6 +34,7 @@ const kindTexts: Readonly<Record<TransitionPlan['kind'], string>> = {
   import: 'only an import',
   restore: 'only a restore from the archive',
   lineage: 'only the start of a lineage',
+  lease: 'only a start while the lease is held',
 }
 
 /** Returns undefined for the seeds of other runs. */
@@ -50,13 +51,15 @@ export function transitionPlanOf(seed: number): TransitionPlan | undefined {
     'restore',
     'lineage',
     'lineage',
+    'lease',
+    'lease',
   ] as const)
   const someFaults = faultKinds.filter(() => chance(stream, 0.4))
 
   return {
     kind,
     members: pick(stream, [1, 3, 3, 3, 3, 3, 3, 5] as const),
-    hasArchive: kind === 'restore' || kind === 'lineage' || chance(stream, 0.25),
+    hasArchive: kind === 'restore' || kind === 'lineage' || kind === 'lease' || chance(stream, 0.25),
     isLarge: kind === 'switch' && chance(stream, 0.04),
     shareOfSteps: pick(stream, [0.15, 0.3, 0.6]),
     faults: someFaults.length > 0 ? someFaults : faultKinds,

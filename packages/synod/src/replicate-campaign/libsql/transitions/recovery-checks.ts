@@ -37,6 +37,7 @@ export class RecoveryChecks {
       const family = await readFamily(moment.store, {})
 
       this.checkChoice(moment, family, holdings)
+      this.checkProduction(moment, family)
       await this.checkDeletion(moment, holdings)
       await this.checkRefusals(moment, family, holdings)
       if (holdings.size > 1) this.site.checks.count('choices among several lineages')
@@ -110,6 +111,15 @@ export class RecoveryChecks {
     }
   }
 
+  /** Production's next write would be hidden by any lineage that a recovery takes instead. */
+  private checkProduction({ store, change, production }: Moment, family: readonly Lineage[]): void {
+    if (production === undefined) return
+
+    const choice = chosenIn(store, family) ?? production
+    const details = (): string => `after ${change}, a restore chooses ${choice}`
+    this.site.checks.demand("a copy or a rehearsal leaves production's lineage alone", choice === production, details)
+  }
+
   private async checkDeletion({ store, change }: Moment, holdings: Holdings): Promise<void> {
     for (const [lineage, ledger] of holdings) {
       const isProtected = (await signOfUse(store, lineage, Infinity, {})) !== undefined
@@ -136,11 +146,11 @@ export class RecoveryChecks {
     demandRefusal('a start with empty directories', (await outcomeOf(undefined)) === 'refused')
     demandRefusal('an import', (await newerWritesIn(store, undefined, {})) !== undefined)
 
-    const successor = [...holdings.keys()].find((lineage) => restore?.lineages.includes(lineage) === false)
-    if (restore === undefined || successor === undefined) return
+    const successors = [...holdings.keys()].filter((lineage) => restore?.lineages.includes(lineage) === false)
+    if (restore === undefined || successors.length === 0) return
 
     const repeated = await outcomeOf(restore.request)
-    demandRefusal('a repetition of the last restore', repeated === 'refused' || repeated === successor)
+    demandRefusal('a repetition of the last restore', repeated === 'refused' || successors.includes(repeated ?? ''))
   }
 }
 

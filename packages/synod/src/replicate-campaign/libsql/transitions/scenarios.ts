@@ -1,4 +1,6 @@
 import { choose, present } from '../../../core/index.ts'
+import { leaseMs, renewEveryMs } from '../../../replicate/archive/leases.ts'
+import { aliveIn, readFamily } from '../../../replicate/archive/restore/family.ts'
 import { chance, pick } from '../../../simulator/index.ts'
 import { lineagesIn, surveyOf } from '../../archive/contents.ts'
 import { memberNames } from '../../run.ts'
@@ -8,7 +10,7 @@ import { changeBulk, write } from '../lone-calls.ts'
 import { Cluster } from './cluster.ts'
 import type { Directories } from './directories.ts'
 import { importFile } from './import.ts'
-import { deleteUnusedLineage, restoreArchive } from './operator.ts'
+import { deleteUnusedLineage, restoreArchive, restoreWouldWait } from './operator.ts'
 import { RecoveryChecks } from './recovery-checks.ts'
 import type { SharedArchive } from './shared-archive.ts'
 import { isPrefix, type Ledger, type Site } from './site.ts'
@@ -19,6 +21,13 @@ import { hasOwnBytes, hasPages } from './steps.ts'
 interface Origin {
   readonly directories: Directories
   readonly ledger?: Ledger
+}
+
+interface Fate {
+  /** Whether the cluster loses the archive for good, at a random put. */
+  readonly isLost: boolean
+  /** Whether it runs until a lease from before its start would have expired. */
+  readonly outlastsLease?: boolean
 }
 
 /** A new lineage has its first snapshot after about this many puts. */
@@ -163,8 +172,55 @@ export class Scenarios {
     await this.start({ directories: present(directories, 'the directories were copied') }, { isLost: false })
   }
 
+  /**
+   * A cluster starts while an idle one has the lease. It is a copy, or a rehearsal that has got past the wait for the
+   * lease. Or the idle cluster has crashed, and its directories have moved to other machines.
+   */
+  async lease(): Promise<void> {
+    const { site, archive, members } = this
+    const { stream, checks } = site
+    const original = new Cluster(site, { members: pick(stream, [['a'], members]) })
+    let directories: Directories | undefined
+    let lineage: string | undefined
+
+    await this.playToEnd(original, undefined, async () => {
+      await original.work(2)
+      await original.settle()
+      await original.untilArchived()
+      await original.pass(1000)
+      lineage = await original.untilArchived()
+      directories = original.copyDirectories()
+      archive.cutOff()
+    })
+
+    const copy = { directories: present(directories, 'the directories were copied') }
+    const newcomer = pick(stream, ['copy', 'rehearsal', 'move'] as const)
+    if (newcomer === 'move') return this.move(copy)
+
+    const guarantee = "a copy or a rehearsal leaves production's lineage alone"
+    archive.learn({ isOneHistory: false, production: present(lineage, 'the archive has caught up') })
+    checks.demand(guarantee, await restoreWouldWait(site, archive), () => 'a restore into its archive does not wait')
+
+    checks.count(newcomer === 'copy' ? 'copies that ran beside production' : 'rehearsals that ran beside production')
+    const origin = newcomer === 'copy' ? copy : await restoreArchive(site, archive, members)
+    await this.start(origin, { isLost: false, outlastsLease: true })
+    checks.demand(guarantee, archive.intrusions.length === 0, () => `it has had ${archive.intrusions[0]}`)
+  }
+
+  /** Once the old lease has expired, a recovery must again find one lineage. */
+  private async move(origin: Origin): Promise<void> {
+    const { site, archive } = this
+    site.checks.count('clusters that moved while their lease was held')
+    archive.pauseMs = 0
+    await this.start(origin, { isLost: false, outlastsLease: true })
+
+    const alive = aliveIn(await readFamily(archive.simulated.contents, {}))
+    const details = (): string => `${alive.length} lineages are alive after the lease has expired`
+    site.checks.demand('a recovery finds the lineage with all writes', alive.length === 1, details)
+  }
+
   /** Starts a cluster under faults, which last until it serves, and has a lineage that can be restored. */
-  private async start(origin: Origin | undefined, { isLost }: { readonly isLost: boolean }): Promise<void> {
+  private async start(origin: Origin | undefined, { isLost, outlastsLease = false }: Fate): Promise<void> {
     const { site } = this
     const { stream, archive } = site
     const members = origin === undefined ? this.members : [...origin.directories.files.keys()]
@@ -186,6 +242,12 @@ export class Scenarios {
       await cluster.underFaults(async () => cluster.createTables(), isDone, { isIdle })
       if (isLost) site.checks.count('restored clusters that were lost')
       if (isLost) archive?.cutOff()
+      if (!outlastsLease) return
+
+      await cluster.settle()
+      await cluster.untilArchived()
+      await cluster.replicas.sleep(leaseMs)
+      await cluster.pass(renewEveryMs + 2000)
     })
   }
 

@@ -1,11 +1,12 @@
 import { overlay, present } from '../../../core/index.ts'
 import { latestKeyOf, parseKey } from '../../../replicate/archive/layout.ts'
+import { leaseKeyOf, renewEveryMs } from '../../../replicate/archive/leases.ts'
 import { watchedSegments } from '../../../replicate/archive/lineage-writer.ts'
 import { parseParentKey } from '../../../replicate/archive/parents.ts'
 import type { RestoreRequest } from '../../../replicate/archive/restore/option.ts'
 import type { MemoryStore } from '../../../replicate/archive/stores/memory-store.ts'
 import type { ArchiveStore } from '../../../replicate/archive/stores/store.ts'
-import { surveyOf } from '../../archive/contents.ts'
+import { isUpkeepKey, surveyOf } from '../../archive/contents.ts'
 import { SimulatedStore } from '../../archive/simulated-store.ts'
 import type { StoreChange, StoreCondition, StoreWorld } from '../../archive/simulated-store.ts'
 import type { Timeline } from '../../timeline.ts'
@@ -19,6 +20,8 @@ export interface Knowledge {
   /** Whether copies of one cluster's directories have run. */
   readonly hasCopies: boolean
   readonly deletedLineage?: string
+  /** The lineage of an idle cluster that is still running beside the present one. */
+  readonly production?: string
   /** The restore with which the running cluster has begun, and the lineages that the archive had before. */
   readonly restore?: { readonly request: RestoreRequest; readonly lineages: readonly string[] } | undefined
 }
@@ -37,7 +40,7 @@ interface User {
 
 /** The archive that the clusters of a run use one after another. It keeps a copy of itself after every change. */
 export class SharedArchive {
-  readonly simulated: SimulatedStore = new SimulatedStore(() => present(this.user, 'the archive has a user').world)
+  readonly simulated: SimulatedStore = new SimulatedStore(() => this.world)
   /** The same store, as the product gets it. */
   readonly store: ArchiveStore = this.reportingSteps()
   /** Those that have not been checked yet. */
@@ -49,6 +52,12 @@ export class SharedArchive {
   private landedKey: string | undefined
   /** The last put of a lost cluster, which is still on its way. */
   straggler: { readonly key: string; readonly apply: () => void } | undefined
+  /** The time that passes before the next user begins. Even a quick operator needs some minutes. */
+  pauseMs = 180_000
+  /** The puts and deletes that have reached production's lineage since it became idle. */
+  readonly intrusions: string[] = []
+  /** Each user's time begins anew, but the store's goes on. */
+  private clockOffsetMs = 0
   private readonly checks: LibsqlChecks
   private readonly timeline: Timeline
   private user: User | undefined
@@ -61,6 +70,26 @@ export class SharedArchive {
     this.simulated.aroundChange = (change, apply) => this.change(change, apply)
   }
 
+  private get world(): StoreWorld {
+    const { world } = present(this.user, 'the archive has a user')
+    return {
+      sleep: async (milliseconds) => world.sleep(milliseconds),
+      choose: (alternatives) => world.choose(alternatives),
+      timeOfDay: world.timeOfDay + this.clockOffsetMs,
+    }
+  }
+
+  /** Production's simulation has ended, so this does what its leader would. */
+  private renewProductionLease(): void {
+    const { production } = this.knowledge
+    if (production === undefined) return
+
+    const { modifiedAt } = this.simulated
+    const now = this.world.timeOfDay
+    for (const [key, time] of modifiedAt)
+      if (key.startsWith(leaseKeyOf(production, ''))) modifiedAt.set(key, now - ((now - time) % renewEveryMs))
+  }
+
   private reportingSteps(): ArchiveStore {
     const { simulated } = this
 
@@ -71,7 +100,8 @@ export class SharedArchive {
         await simulated.put(key, body, options)
       },
       list: (prefix, options) => {
-        this.user?.onStep?.('the leader lists the archive')
+        this.renewProductionLease()
+        if (!isUpkeepKey(prefix)) this.user?.onStep?.('the leader lists the archive')
         return simulated.list(prefix, options)
       },
     }
@@ -80,6 +110,7 @@ export class SharedArchive {
 
   /** The calls of the previous user never end, because its time has stopped. */
   handTo(user: User): void {
+    if (this.user !== undefined) this.clockOffsetMs = this.world.timeOfDay + this.pauseMs - user.world.timeOfDay
     this.user = user
     this.isCutOff = false
     this.changesUntilLoss = Infinity
@@ -146,6 +177,15 @@ export class SharedArchive {
 
   private change({ type, key }: StoreChange, apply: () => void): void {
     if (this.isCutOff) return
+
+    const { production } = this.knowledge
+    const isProposal = key.includes('/restores/')
+    if (production !== undefined && key.startsWith(`${production}/`) && !isProposal)
+      this.intrusions.push(`the ${type} of ${key}`)
+    if (isUpkeepKey(key)) return apply()
+
+    // Until the lease of a crashed leader has expired, nobody can tell whether the history has branched.
+    if (parseParentKey(key, 'branches') !== undefined) this.learn({ isOneHistory: false })
 
     if (this.changesUntilLoss-- === 0) {
       this.straggler = { key, apply }

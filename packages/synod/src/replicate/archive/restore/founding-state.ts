@@ -5,6 +5,7 @@
  * @module
  */
 import type { Index } from '../../../core/index.ts'
+import { findLeased, leaseMs } from '../leases.ts'
 import type { ArchiveStore, StoreCallOptions } from '../stores/store.ts'
 import { chooseLineage, lastWrittenAt, restoreAdvice, withData, type Lineage } from './family.ts'
 import type { RestoreRequest } from './option.ts'
@@ -38,6 +39,23 @@ export async function lineageToRestore(
     `\`archive.restore\` is out of date: lineage ${chosen.name} was restored with it before, and lineage ` +
       `${successor.name} has been written since. ${restoreAdvice(family)}. To restore ${chosen.name} again on ` +
       'purpose, also give a `time` that no earlier restore has used',
+  )
+}
+
+/** Returns why a restore into this archive must wait, or undefined if no cluster is using it. */
+export async function reasonToWait(
+  store: ArchiveStore,
+  family: readonly Lineage[],
+  options: StoreCallOptions,
+): Promise<string | undefined> {
+  const names = family.map(({ name }) => name)
+  const leased = await findLeased(store, names, options)
+  if (leased === undefined) return undefined
+
+  return (
+    `waiting for the cluster that writes lineage ${leased} of the archive ${store.url} to stop. If it has crashed, its ` +
+    `lease expires within ${leaseMs / 1000} s. For a rehearsal or a copy, set another \`archive.url\`, and name this ` +
+    'archive in `archive.restore.from`'
   )
 }
 

@@ -3,7 +3,9 @@
  *
  * @module
  */
-export { checkArchiveOptions, type ArchiveOptions } from '../options.ts'
+export { shortenKeep } from '../keep.ts'
+export { checkArchiveOptions, keepMsOf, type ArchiveOptions } from '../options.ts'
+export { listLineages } from '../reading.ts'
 export { openStore } from '../stores/open-store.ts'
 export type { ArchiveStore } from '../stores/store.ts'
 export { deleteLineage, signOfUse } from './delete-lineage.ts'

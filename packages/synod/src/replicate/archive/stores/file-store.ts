@@ -3,7 +3,8 @@
  *
  * A volume that is not mounted must not look like an empty archive. Therefore the store never creates its directory,
  * so a directory inside such a volume is reported as missing. The mount point itself does exist, but it lacks the
- * folder `.uploads`, which the first `put` creates. A store that has seen that folder fails while it is gone.
+ * folder `.uploads`, which the first `put` creates. A store that has seen that folder, or whose member says
+ * that the archive is in use, fails while it is gone.
  *
  * @module
  */
@@ -37,16 +38,26 @@ const syncEveryBytes = 16 * 1024 * 1024
 /** Makes a call to the file system in its turn, and turns its failure into a `StoreError`. */
 type Run = <Result>(call: () => Promise<Result>) => Promise<Result>
 
+/** What a member remembers about its archive's directory across restarts. */
+export interface DirectoryMemory {
+  /** Whether the member's cluster has written to this directory. */
+  wasUsed(): boolean
+  /** Called when the store first finds that something was written to the directory. */
+  noteUse(): void
+}
+
 export class FileStore implements ArchiveStore {
   readonly url: string
   private readonly root: string
   /** Objects are written here, and then renamed into place. */
   private readonly uploads: string
   private readonly calls = new CallQueue()
+  private readonly memory: DirectoryMemory | undefined
   private hasSeenUploads = false
   private nextSweepAt = 0
 
-  constructor(directory: string) {
+  constructor(directory: string, memory?: DirectoryMemory) {
+    this.memory = memory
     this.url = pathToFileURL(directory).href
     this.root = directory
     this.uploads = join(directory, '.uploads')
@@ -137,26 +148,28 @@ export class FileStore implements ArchiveStore {
   /** Throws if the directory is missing, or is no longer the one that this store has used. */
   private async checkMounted(): Promise<void> {
     const uploads = await unlessMissing(stat(this.uploads))
-    if (uploads !== undefined) {
-      this.hasSeenUploads = true
-      return
-    }
+    if (uploads !== undefined) return this.noteUploads()
 
     const root = await unlessMissing(stat(this.root))
     if (root === undefined) {
       throw new Error(`the directory does not exist. Mount its volume, or create ${this.root} if this is a new archive`)
     }
-    if (this.hasSeenUploads) {
+    if (this.hasSeenUploads || this.memory?.wasUsed() === true) {
       throw new Error(
-        `its folder .uploads has disappeared. Mount the volume again, or create ${this.uploads} if you have emptied the archive on purpose`,
+        `its folder .uploads has disappeared. Mount the volume again, or create ${this.uploads} if the archive is empty on purpose`,
       )
     }
+  }
+
+  private noteUploads(): void {
+    if (!this.hasSeenUploads) this.memory?.noteUse()
+    this.hasSeenUploads = true
   }
 
   private async prepareUploads(): Promise<void> {
     await this.checkMounted()
     if (!this.hasSeenUploads) await createFolder(this.uploads)
-    this.hasSeenUploads = true
+    this.noteUploads()
 
     if (Date.now() < this.nextSweepAt) return
     this.nextSweepAt = Date.now() + abandonedAfter

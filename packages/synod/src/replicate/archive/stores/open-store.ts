@@ -1,4 +1,4 @@
-import { FileStore } from './file-store.ts'
+import { FileStore, type DirectoryMemory } from './file-store.ts'
 import type { S3Options } from './s3/settings.ts'
 import { parseStoreUrl } from './store-url.ts'
 import type { ArchiveStore } from './store.ts'
@@ -10,10 +10,10 @@ import type { ArchiveStore } from './store.ts'
  */
 export async function openStore(
   url: string,
-  options: S3Options & { readonly isBackground?: boolean } = {},
+  options: S3Options & { readonly isBackground?: boolean; readonly memory?: DirectoryMemory } = {},
 ): Promise<ArchiveStore> {
   const location = parseStoreUrl(url)
-  if (location.kind === 'file') return new FileStore(location.directory)
+  if (location.kind === 'file') return new FileStore(location.directory, options.memory)
 
   // Importing `node:http` also loads all of `fetch`, which a member without S3 should not pay for.
   const { openS3Store } = await import('./s3/s3-store.ts')
