@@ -32,3 +32,12 @@ export const signature: Uint8Array = encodeUtf8('signed')
 export function digest(first: number): string {
   return Buffer.from(Array.from({ length: 32 }, (_, i) => first + i)).toString('hex')
 }
+
+export const logSummary = {
+  spans: [
+    { first: 1, term: 1, hasBatches: false, checksum: undefined },
+    { first: 2, term: 1, hasBatches: true, checksum: 0xfe_dc_ba_98 },
+  ],
+  decided: 2 ** 40,
+  lastIndex: 2 ** 40 + 3,
+}

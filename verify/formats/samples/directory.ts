@@ -3,7 +3,7 @@ import { Directory } from '../../../packages/synod/src/member/disk/directory.ts'
 import { readSnapshot, SnapshotWriter } from '../../../packages/synod/src/member/snapshots/snapshot-file.ts'
 import { fileFormat } from '../file-format.ts'
 import type { Format } from '../format.ts'
-import { snapshot } from '../values.ts'
+import { logSummary, snapshot } from '../values.ts'
 
 const identity = { cluster: '00000000000000c1', self: 'a', diskId: 'disk-a', protocol: 'raft' }
 const peers = { confirmed: true, disks: { b: 'disk-b', c: 'disk-c' }, removed: ['x'], introducers: { b: 'there' } }
@@ -43,6 +43,10 @@ export const formats: readonly Format[] = [
   fileFormat('watermarks', watermarks, {
     write: (disk) => directory(disk).writeWatermarks(watermarks, check),
     read: (disk, done) => directory(disk).readWatermarks('disk-a', done),
+  }),
+  fileFormat('log-summary', logSummary, {
+    write: (disk) => directory(disk).writeLogSummary(identity, logSummary, check),
+    read: (disk, done) => directory(disk).readLogSummary(identity, done),
   }),
   fileFormat('removed', removed, {
     write: (disk) => directory(disk).writeRemoved(removed, check),

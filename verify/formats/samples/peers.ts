@@ -20,7 +20,7 @@ import { FrameReader } from '../../../packages/synod/src/runtime/transport/frame
 import * as handshake from '../../../packages/synod/src/runtime/transport/handshake.ts'
 import { encodeIntroduction, readIntroduction } from '../../../packages/synod/src/runtime/transport/introduction.ts'
 import { codecSamples, valuesOf, versionAt, type Format, type Sample } from '../format.ts'
-import { command, membership } from '../values.ts'
+import { logSummary, command, membership } from '../values.ts'
 
 const changes = valuesOf<MembershipChange>({
   addVoter: [{ id: 'd', contact: 'there' }],
@@ -112,6 +112,7 @@ const messages = codecSamples<PeerMessage<string>>(
     signOfLife: [{ term: 3, round: 2 ** 40 }],
     logReport: [{ isRepairing: true, lastIndex: 9, decided: 7, decidedTerm: 3, voters: ['a', 'b'] }],
     logEnd: [{ index: 9, term: 3, newestTerm: 4 }],
+    logSummary: [{ summary: logSummary }],
     restoreReport: [{ name: '2027-01-01', progress: 'recovered' }],
     hosted: [{ bytes: Uint8Array.of(1, 2, 3) }],
     healthQuery: [{ survey: 2 ** 40 }],
@@ -203,6 +204,12 @@ const handshakes = [
   greeting('with peer URLs', {
     versions,
     hello: { ...hello, lastSeen: watermark, peerUrls: ['http://a:2380'] },
+    channel: 'urgent',
+    process: 'p1',
+  }),
+  greeting('with a log summary', {
+    versions,
+    hello: { ...hello, lastSeen: watermark, peerUrls: ['http://a:2380'], logSummary },
     channel: 'urgent',
     process: 'p1',
   }),

@@ -53,7 +53,7 @@ async function setOldFilesAside(directory: string, log: Logger): Promise<void> {
 /** The files of a member, except for its identity and its lock. Other files are the operator's, and stay. */
 function memberFilesIn(directory: string): string[] {
   const memberFile =
-    /^(?:peers|openings|watermarks|removed|forced|diverged|journal-\d+|(?:snapshot|increment)(?:-\d+)+)$/
+    /^(?:peers|openings|watermarks|log-summary|removed|forked|forced|diverged|journal-\d+|(?:snapshot|increment)(?:-\d+)+)$/
   return readdirSync(directory).filter((name) => memberFile.test(name))
 }
 

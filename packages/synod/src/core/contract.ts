@@ -192,6 +192,11 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
    * `start`. The engine cannot be used afterwards.
    */
   salvage?(): SalvagedLog
+  /**
+   * @internal Returns the entries after the last decided one. An engine has this method if it takes two logs to be
+   * equal up to an index at which their terms are, because the member must then check that this is true.
+   */
+  undecidedEntries?(): readonly { readonly term: Term; readonly command?: Command | undefined }[]
   /** Proposes a command. Returns false if it was rejected, in which case it will never be decided. */
   propose(command: Command): boolean
   /**

@@ -131,6 +131,7 @@ export { hasGivenUp, type Caller } from './caller.ts'
 export { Queue } from './queue.ts'
 export { Slab } from './slab.ts'
 export { finish, sortedInSteps, type RunSteps, type Steps } from './steps.ts'
+export { readLogSummary, writeLogSummary, type LogSpan, type LogSummary } from './log-summary.ts'
 export { noWatermark, readWatermark, writeWatermark } from './watermark.ts'
 export type { ApplyControl, Blocker } from './ports.ts'
 export {

@@ -1,6 +1,7 @@
 import { recognizeInAllCopies } from './copies.ts'
 import type { Index, Membership, LinkDelays, Milliseconds, NodeId } from './contract.ts'
 import type { Failure } from './errors.ts'
+import type { LogSummary } from './log-summary.ts'
 
 // The interfaces around a _member_, which is one node of a cluster. The member calls `Ports` for time, disk and
 // network, and the ports call the member back through `Host`. The application is the member's `StateMachine`.
@@ -70,7 +71,7 @@ export interface Halt {
     | 'diverged'
     /** The data directory is an older copy. The peers repair the member when it is started again. */
     | 'reverted'
-    /** This member has committed entries that conflict with the leader's, because the others were reverted. */
+    /** This member has committed entries that conflict with a quorum's, because one side was reverted. */
     | 'forked'
   readonly message: string
   readonly cause?: unknown
@@ -326,6 +327,8 @@ export interface Hello {
   readonly contact: string
   /** The latest watermark of the receiver that the sender remembers. Earlier releases do not send it. */
   readonly lastSeen?: Watermark | undefined
+  /** @internal What the sender has decided, which reveals a fork. Releases up to 0.5.0 do not send it. */
+  readonly logSummary?: LogSummary | undefined
   /**
    * The sender's peer URLs according to its settings, if those name any. They give away a copy of a member's data
    * directory that runs at another address.
@@ -384,6 +387,8 @@ export interface Host {
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void
   /** @internal Returns the refusal that `greeted` would give because of who the sender is. It has no effects. */
   screen?(hello: Hello): Refusal | undefined
+  /** @internal Returns what the links send as `Hello.logSummary`. */
+  logSummary?(): LogSummary | undefined
   /** Returns the peer's latest watermark, which the links send to it in each handshake. */
   lastSeen?(peer: NodeId): Watermark | undefined
   /** Called when a peer has refused this member's handshake. */

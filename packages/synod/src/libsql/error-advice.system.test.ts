@@ -2,10 +2,10 @@ import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { clusterOf, open } from '../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
 import { archivedThrough } from '../../test/fixtures/replicate/archived.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
-import { restoreFromBackup, type Config } from '../api/libsql.ts'
+import { backupFromDirectory, restoreFromBackup, type Config } from '../api/libsql.ts'
 import { libsqlMachine } from './machine.ts'
 
 // Goal: a member that cannot start or has stopped gives a code, names the library's page of the manual, and advises
@@ -25,6 +25,12 @@ async function usedDirectory(): Promise<string> {
   await client.execute('CREATE TABLE t (v)')
   await client.close()
   return data
+}
+
+function onCopyOfDirectory(member: Config): Config {
+  const data = folder()
+  cpSync(member.data, data, { recursive: true })
+  return { ...member, data }
 }
 
 test.for(['identity', 'peers', 'openings'])('a damaged file %s fails the start as corrupt', async (name) => {
@@ -89,6 +95,37 @@ test('a member on an older copy names the option for a restore, and no flag', as
   expect(reason?.message).toContain("`acceptRevertedMajority: 'NAME'`")
   expect(reason?.message).toContain(page)
   expect(reason?.message).not.toMatch(/--|replicate\(\)/)
+})
+
+test('a member with another history than the others stays out, and its writes can be saved', async () => {
+  const { a, b, c } = await clusterOf('a', 'b', 'c')
+  const run = async (sql: string, members: readonly Config[]): Promise<void> => {
+    const clients = members.map(open)
+    await clients[0]?.execute(sql)
+    await Promise.all(clients.map(async (client) => client.execute('SELECT * FROM t')))
+    await Promise.all(clients.map(async (client) => client.close()))
+  }
+  await run('CREATE TABLE t (v)', [a, b, c])
+  const copies = [b, c].map(onCopyOfDirectory)
+  await run("INSERT INTO t VALUES ('lost')", [a, b, c])
+  const [restored = expect.unreachable()] = copies.map(open)
+  await restored.execute("INSERT INTO t VALUES ('new')")
+
+  const reason = await open(a).member.then(
+    async (member) => member.closed,
+    (error: unknown) => error as Error,
+  )
+
+  expect(reason).toMatchObject({ code: 'forked' })
+  expect(reason?.message).toContain('docs/replicate/troubleshooting.md#if-the-history-has-forked')
+  await expect(open(a).member).rejects.toMatchObject({ code: 'forked' })
+  expect(await column(restored, 'SELECT v FROM t')).toEqual(['new'])
+
+  const backup = join(folder(), 'a.backup')
+  const rescued = { data: folder() }
+  await backupFromDirectory(a, backup)
+  await restoreFromBackup(rescued, backup)
+  expect(await column(open(rescued), 'SELECT v FROM t')).toEqual(['lost'])
 })
 
 test('a SQLite file in place of a backup leads to the import', async () => {

@@ -12,6 +12,7 @@ import { Replay } from './disk/replay.ts'
 import { StartupSlices } from './disk/startup-slices.ts'
 import { SyncWatch } from './disk/sync-watch.ts'
 import { Watermarks } from './disk/watermarks.ts'
+import { ForkCheck } from './forks/fork-check.ts'
 import { Failover } from './leadership/failover.ts'
 import { Health } from './health/health.ts'
 import { Leadership } from './leadership/leadership.ts'
@@ -96,6 +97,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   private readonly recovery: Recovery | undefined
   /** Halts a non-voting member whose entries such a recovery may have discarded. */
   private readonly learnerCheck: LearnerCheck
+  /** Keeps this member apart from peers that have decided other entries. */
+  private readonly forks: ForkCheck
   private readonly router: PeerRouter<Message>
   private readonly gracefulStop: GracefulStop
   /** Reads the journal in short slices at startup, so that the event loop is not blocked. */
@@ -144,7 +147,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const durable = (count: number): void => this.journalSynced(count)
     this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable })
     const { journal } = this.disk
-    const snapshots = new Snapshots(core, journal, leadership)
+    this.forks = new ForkCheck(core)
+    const snapshots = new Snapshots(core, journal, leadership, this.forks)
     this.journal = journal
     this.snapshots = snapshots
 
@@ -180,10 +184,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.recovery = Recovery.ifAccepted(core, this.membership.selfDescription)
     this.learnerCheck = new LearnerCheck(core)
 
-    const { disk, membership, applyLoop, learnerCheck, recovery } = this
+    const { disk, membership, applyLoop, learnerCheck, recovery, forks } = this
     const watermarks = (): Watermarks | undefined => this.watermarks
     const sharedParts = { proposals, reads, health, leadership, disk, snapshots, membership, learnerCheck, recovery }
-    this.router = new PeerRouter(core, { ...sharedParts, codec, watermarks })
+    this.router = new PeerRouter(core, { ...sharedParts, codec, forks, watermarks })
     this.gracefulStop = new GracefulStop(core, { ...sharedParts, requests, applyLoop, space, watermarks })
     this.startupSlices = new StartupSlices(ports.clock, core.timers)
   }
@@ -236,9 +240,9 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     return this.repairProgress.waitsFor
   }
 
-  /** @internal What keeps the cluster from recovering from a reverted majority, if this member accepts that. */
+  /** @internal A peer with another history, or else what keeps the cluster from a recovery that this member accepts. */
   get recoveryObstacle(): string | undefined {
-    return this.recovery?.obstacle
+    return this.forks.difference ?? this.recovery?.obstacle
   }
 
   /** @internal The slowest of the journal's recent syncs, or 0 if none was slow. */
@@ -295,6 +299,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
     state.diskId = opened.identity.diskId
     this.applyLoop.startAfter(opened.snapshot)
+    this.forks.opened(opened.snapshot, opened.logSummary)
     this.replay.opened(this.status, this.applied)
 
     const writeFirstRecord = (): void => {
@@ -554,9 +559,13 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     // First remember the peer's disk. Then check what the peer has seen of this member's writes, which reveals whether
     // the local data directory is an older copy.
     this.membership.knownDisks.greeted(hello, (diskProblem) => {
-      if (diskProblem === undefined) this.core.links.greeted(hello)
+      if (diskProblem !== undefined) return answer(diskProblem)
+      this.core.links.greeted(hello)
 
-      answer(diskProblem ?? this.watermarks?.greeted(hello))
+      // A peer with another history has seen writes that this directory lacks, but no repair can bring those back.
+      this.forks.greeted(hello.from, hello.logSummary)
+      const isForked = this.core.links.forked.has(hello.from)
+      answer(isForked ? undefined : this.watermarks?.greeted(hello))
     })
   }
 
@@ -564,6 +573,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   screen(hello: Hello): Refusal | undefined {
     if (!this.state.isOpen) return { code: 'busy', message: `member ${this.options.self} is not ready` }
     return this.membership.knownDisks.check(hello) ?? checkAddress(hello, this.core)
+  }
+
+  /** @internal */
+  logSummary(): Hello['logSummary'] {
+    return this.forks.summary
   }
 
   /** Returns how far the peer's journal had got when it last reported. The handshake tells that peer. */
@@ -596,6 +610,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.core.effects.dropHeld(to)
     this.membership.knownDisks.handshakeAccepted(to)
 
+    this.forks.connected(to)
     this.watermarks?.report()
     this.health.ask(to)
     this.failover.connected(to)
@@ -606,6 +621,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
     this.core.links.disconnected(from)
     this.watermarks?.disconnected(from)
+    this.forks.disconnected(from)
     this.health.disconnected(from)
     this.core.silence.disconnected(from)
     this.failover.disconnected(from)
@@ -631,7 +647,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   arrived(from: NodeId, frame: Uint8Array, version?: number): void {
     const message = this.state.runsEngine ? this.core.links.read(from, frame, version) : undefined
-    if (message === undefined) return
+    if (message === undefined || this.core.links.forked.has(from)) return
 
     this.health.peers.heard(from)
     // In a Byzantine cluster, the sender may lie, so messages that cannot be verified are ignored.
@@ -723,7 +739,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       this.engine.receive(message, this.options.self)
     if (effects.outputs.length === 0) return
 
-    this.applyLoop.accept(effects.takeOutputs())
+    const outputs = effects.takeOutputs()
+    this.forks.checkOutputs(outputs)
+    if (state.isHalted) return
+
+    this.applyLoop.accept(outputs)
     // The outputs may have changed the membership, and with it the peers to connect to.
     this.membership.peerSet.refresh()
   }

@@ -1,10 +1,10 @@
 import { Forked, type Codec, type NodeId } from '../core/index.ts'
 import type { DiskManager } from './disk/disk-manager.ts'
 import type { Watermarks } from './disk/watermarks.ts'
+import type { ForkCheck } from './forks/fork-check.ts'
 import type { Health } from './health/health.ts'
 import type { Leadership } from './leadership/leadership.ts'
 import type { LearnerCheck } from './repair/learner-check.ts'
-import { manualOf } from './base/manual.ts'
 import type { MemberCore } from './base/member-core.ts'
 import type { MembershipManager } from './membership/membership-manager.ts'
 import type { PeerMessage } from './base/peer-messages.ts'
@@ -13,10 +13,7 @@ import type { Reads } from './requests/reads.ts'
 import type { Recovery } from './repair/recovery.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
 
-type Core<Message> = Pick<
-  MemberCore<unknown, Message>,
-  'options' | 'engine' | 'status' | 'syncTimes' | 'hooks' | 'halt'
->
+type Core<Message> = Pick<MemberCore<unknown, Message>, 'engine' | 'status' | 'syncTimes' | 'hooks'>
 
 /** The parts of the member that handle messages from peers. */
 interface Parts<Message> {
@@ -29,6 +26,7 @@ interface Parts<Message> {
   readonly snapshots: Snapshots<Message>
   readonly membership: MembershipManager
   readonly learnerCheck: LearnerCheck
+  readonly forks: ForkCheck
   /** Exists only if the cluster may recover after a majority has lost data. */
   readonly recovery: Recovery | undefined
   /** Returns undefined until the data directory has been read. */
@@ -46,7 +44,7 @@ export class PeerRouter<Message> {
   }
 
   dispatch(from: NodeId, message: PeerMessage<Message>): void {
-    const { proposals, reads, health, leadership, snapshots, membership } = this.parts
+    const { proposals, reads, health, leadership, snapshots, membership, forks } = this.parts
     switch (message.type) {
       // Messages for the consensus engine
       case 'protocol':
@@ -79,6 +77,8 @@ export class PeerRouter<Message> {
       case 'fetch':
         // Commits may have to wait for this transfer, so the leader must not blame itself for the delay.
         leadership.snapshotRequested()
+        // The peer will not see the entries that the snapshot covers, so it needs their summary.
+        if (message.offset === 0) forks.tell(from)
         return snapshots.server.serve(from, message)
       case 'chunk':
         return snapshots.fetcher.handleChunk(from, message)
@@ -96,7 +96,10 @@ export class PeerRouter<Message> {
       // Reports that help to detect lost data, and to recover from the loss
       case 'watermark':
         return this.parts.watermarks()?.received(from, message.watermark)
+      case 'logSummary':
+        return forks.handleSummary(from, message.summary)
       case 'logReport':
+        if (forks.compareReport(from, message)) return
         this.parts.learnerCheck.handleReport(from, message)
         return this.parts.recovery?.handleReport(from, message)
       case 'logEnd':
@@ -152,16 +155,6 @@ export class PeerRouter<Message> {
     // After most voters have lost data, the cluster may recover by discarding entries. A learner notices that from a
     // jump in the term, and must halt if it may have applied those entries.
     if (core.status.term !== termBefore) learnerCheck.check(termBefore, decidedBefore)
-    if (fork !== undefined) this.haltAsForked(from, fork)
-  }
-
-  private haltAsForked(peer: NodeId, cause: Forked): void {
-    const { disasterRecovery } = manualOf(this.core.options)
-    const message =
-      `this member has committed other entries than member ${peer}, as happens if the others were restored from ` +
-      'older copies and went on without it. Keep its directory, which may have writes that they lack. To keep their ' +
-      'history, remove this member and add it again with an empty directory. To keep its own, stop all members and ' +
-      `recover from this one (${disasterRecovery}). If no volume was restored, report this as a bug`
-    this.core.halt({ code: 'forked', message, cause })
+    if (fork !== undefined) this.parts.forks.haltForConflict(from, fork)
   }
 }

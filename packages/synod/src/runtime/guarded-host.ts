@@ -113,6 +113,15 @@ export class GuardedHost implements Host {
     return refusal
   }
 
+  /** @internal */
+  logSummary(): Hello['logSummary'] {
+    let summary: Hello['logSummary']
+    this.enter(() => {
+      summary = this.boundMember().logSummary?.()
+    })
+    return summary
+  }
+
   lastSeen(peer: NodeId): Watermark | undefined {
     let watermark: Watermark | undefined
     this.enter(() => {

@@ -113,6 +113,7 @@ export class Handshakes<Simulated extends SimulatedNode> {
     // that runs a standalone protocol, such as a blockchain, and a member in a replay file that predates this field.
     const lastSeen = member.lastSeen?.(peer.id)
     const hello = { cluster, from: node.id, to: peer.id, diskId, protocol, contact, lastSeen }
+    const summaryAtStart = member.logSummary?.()
 
     // The peer calls this later, when the hello has arrived.
     const respond = (refusal: Refusal | undefined): void => {
@@ -123,7 +124,9 @@ export class Handshakes<Simulated extends SimulatedNode> {
     }
     world.schedule.at(world.arrivalTime(node, linkToPeer), () => {
       if (!bothLive()) return
-      world.runAt(peer, peerLife, node, () => peer.member?.greeted(hello, respond))
+      // A process that has just opened its directory starts its engine before a real connection could be established.
+      const logSummary = summaryAtStart ?? member.logSummary?.()
+      world.runAt(peer, peerLife, node, () => peer.member?.greeted({ ...hello, logSummary }, respond))
     })
   }
 

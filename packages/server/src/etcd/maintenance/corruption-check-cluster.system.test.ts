@@ -59,7 +59,7 @@ test('a member with a flipped bit stops while the others go on, and returns once
 
   // The damage is still there after the first restart, as if it were in a snapshot.
   flipBitAtNextStart()
-  await expect(stopped.start()).rejects.toThrow('its data is corrupt')
+  await expect(stopped.start()).rejects.toThrow('its data differs from')
 
   // The second restart rebuilds the store from the intact disk.
   await stopped.start()

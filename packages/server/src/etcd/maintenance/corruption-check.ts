@@ -239,7 +239,11 @@ export class CorruptionCheck implements StoreObserver {
       log.error(`cannot record the failed corruption check, so do not restart this member: ${messageOf(error)}`)
     }
 
-    halt({ code: 'diverged', message: `its data is corrupt: ${finding}. Replace this member: ${advice}` })
+    // A fork that the members could not compare, as beside release 0.5.0, looks the same as corruption.
+    const message =
+      `its data differs from the majority's: ${finding}. Keep its directory until you know why. If the others were ` +
+      `restored from older copies, it may have writes that they lack: ${advice}`
+    halt({ code: 'diverged', message })
   }
 }
 

@@ -4,6 +4,8 @@ export interface Manual {
   readonly disasterRecovery: string
   /** The page on how to accept that all volumes were restored. */
   readonly restoredVolumes: string
+  /** The section on how to choose between two histories. */
+  readonly forks: string
   readonly haltedMember: string
   /** The setting that accepts a restore, with `NAME` as its value. */
   readonly restoreSetting: string
@@ -16,6 +18,7 @@ export interface Manual {
 const serverManual: Manual = {
   disasterRecovery: 'docs/operate/disaster-recovery.md',
   restoredVolumes: 'docs/operate/disaster-recovery.md',
+  forks: 'docs/operate/disaster-recovery.md#if-the-history-has-forked',
   haltedMember: 'docs/operate/troubleshooting.md#a-member-has-halted',
   restoreSetting: '--accept-reverted-majority=NAME',
   peersSetting: '--initial-cluster',

@@ -17,6 +17,8 @@ import {
  * with a `current` release silently skips the types that it does not know.
  */
 export class PeerLinks<Message> {
+  /** The peers that have another history than this member. They are sent only its summary, and are not listened to. */
+  readonly forked: Set<NodeId> = new Set()
   private readonly ports: Ports
   private readonly codec: Codec<Message, unknown>
   /** The buffer in which each outgoing frame is built. */
@@ -66,6 +68,7 @@ export class PeerLinks<Message> {
   transmit(to: NodeId, message: PeerMessage<Message>): boolean {
     const { ports } = this
     if (!isSafeForEarlierReleases(message) && this.releaseOf(to) !== 'current') return false
+    if (this.forked.has(to) && message.type !== 'logSummary') return false
 
     // A link has separate channels, so that urgent messages such as votes never wait behind large ones. A `protocol`
     // message belongs to the consensus engine, whose codec chooses the channel.

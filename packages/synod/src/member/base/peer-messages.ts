@@ -7,12 +7,15 @@ import {
   Malformed,
   readOptional,
   writeOptional,
+  readLogSummary,
+  writeLogSummary,
   readWatermark,
   writeWatermark,
   type Codec as ProtocolCodec,
   type Channel,
   type Command,
   type Index,
+  type LogSummary,
   type MembershipChange,
   type Milliseconds,
   type NodeId,
@@ -114,6 +117,8 @@ export type PeerMessage<Message> =
   | LogReport
   | LogEnd
   | RestoreReport
+  /** What the sender has decided. It accompanies a snapshot, or updates the summary in the sender's handshake. */
+  | { readonly type: 'logSummary'; readonly summary: LogSummary }
   /** A message between the programs that host the two members. The members only carry it. */
   | { readonly type: 'hosted'; readonly bytes: Uint8Array }
   /**
@@ -222,6 +227,7 @@ const bytes: Field<Uint8Array> = { write: (value, out) => out.bytes(value), read
 const command: Field<Command> = { write: (value, out) => out.command(value), read: (input) => input.command() }
 const changes: Field<readonly MembershipChange[]> = { write: writeChanges, read: readChanges }
 const watermark: Field<Watermark> = { write: writeWatermark, read: readWatermark }
+const summary: Field<LogSummary> = { write: writeLogSummary, read: readLogSummary }
 const report: Field<HealthReport> = { write: writeHealthReport, read: readHealthReport }
 const reason = oneOf(['overloaded', 'no-space'])
 const progress = oneOf(['new', 'recovered', 'recorded'])
@@ -334,6 +340,7 @@ export const messageTypes: { readonly [Type in MemberMessage['type']]: MessageTy
   },
   leaseRenewed: { code: 26, channel: 'urgent', needsTrust: true, fields: { id: u53, response } },
   logEnd: { code: 27, channel: 'urgent', needsTrust: true, fields: { index: u53, term: u53, newestTerm: u53 } },
+  logSummary: { code: 28, channel: 'urgent', needsTrust: true, fields: { summary } },
 }
 
 const protocolCode = 0

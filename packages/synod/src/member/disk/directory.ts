@@ -5,6 +5,7 @@
  * - `peers` has what this member knows about the others, beyond the membership.
  * - `openings` counts how often the member has started.
  * - `watermarks` has how far this member and each of its peers have written their journals.
+ * - `log-summary` describes the entries that snapshots have replaced, so that a fork among them is still found.
  * - `removed` is written when the member is removed from its cluster.
  * - `rules` has the options of a blockchain that decide which blocks are valid. Only its nodes have this file.
  *
@@ -23,11 +24,14 @@ import {
   isError,
   Malformed,
   Reader,
+  readLogSummary,
   recognizeInAllCopies,
   Writer,
+  writeLogSummary,
   type Checksum,
   type Disk,
   type Halt,
+  type LogSummary,
   type NodeId,
   type OptionValues,
 } from '../../core/index.ts'
@@ -44,6 +48,9 @@ export interface Identity {
   /** The protocol that wrote the journal. */
   readonly protocol: string
 }
+
+/** Named in the files that an earlier release leaves behind when it makes a directory that of a new cluster. */
+export type Owner = Pick<Identity, 'cluster' | 'diskId'>
 
 /** What this member knows about the others, beyond the membership. */
 export interface Peers {
@@ -97,6 +104,8 @@ const identityFile: MetadataFile = { name: 'identity', magic: 'SYNODDIR', versio
 const peersFile: MetadataFile = { name: 'peers', magic: 'SYNODPRS', version: directoryVersion }
 const openingsFile: MetadataFile = { name: 'openings', magic: 'SYNODOPN', version: openingsVersion }
 const watermarksFile: MetadataFile = { name: 'watermarks', magic: 'SYNODWMK', version: directoryVersion }
+export const logSummaryName = 'log-summary'
+const logSummaryFile: MetadataFile = { name: logSummaryName, magic: 'SYNODSUM', version: directoryVersion }
 const removedFile: MetadataFile = { name: 'removed', magic: 'SYNODRMV', version: directoryVersion }
 const rulesFile: MetadataFile = { name: 'rules', magic: 'SYNODRUL', version: directoryVersion }
 
@@ -171,6 +180,26 @@ export class Directory {
     const out = new Writer()
     writeStoredWatermarks(stored, out)
     this.replace(watermarksFile, out, done)
+  }
+
+  /** @internal A file with another owner counts as missing. */
+  readLogSummary(owner: Owner, done: (outcome: LogSummary | undefined | DirectoryUnusable | DiskError) => void): void {
+    const parse = (input: Reader): LogSummary | undefined => {
+      const cluster = input.text()
+      const diskId = input.text()
+      const summary = readLogSummary(input)
+      return cluster === owner.cluster && diskId === owner.diskId ? summary : undefined
+    }
+    this.read<LogSummary | undefined>(logSummaryFile, parse, done)
+  }
+
+  /** @internal */
+  writeLogSummary(owner: Owner, summary: LogSummary, done: (error: DiskError | undefined) => void): void {
+    const out = new Writer()
+    out.text(owner.cluster)
+    out.text(owner.diskId)
+    writeLogSummary(summary, out)
+    this.replace(logSummaryFile, out, done)
   }
 
   readRemoved(done: (outcome: Removed | undefined | DirectoryUnusable | DiskError) => void): void {

@@ -12,15 +12,16 @@
  *   then `repairing`: it will get the data from its peers.
  */
 import { DiskError, isError, Malformed, membersOf } from '../../core/index.ts'
-import type { Codec, Halt, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
+import type { Codec, Halt, LogSummary, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
 import { isSegmentFileName, JournalUnreadable, UnknownFormat, type Journal, type Scan } from '../../journal/index.ts'
 import type { MemberCore } from '../base/member-core.ts'
+import { readVerdict } from '../forks/verdict.ts'
 import { removedHalt } from '../membership/removal.ts'
 import type { MemberOptions } from '../base/options.ts'
 import { fetchingFile } from '../snapshots/snapshot-fetcher.ts'
 import { isFullFile } from '../snapshots/snapshot-files.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
-import { runOpening, writeIdentityFiles } from './directory.ts'
+import { logSummaryName, runOpening, writeIdentityFiles } from './directory.ts'
 import type { Directory, Identity, Openings, Peers, Removed } from './directory.ts'
 import { extentOfJournal } from './journal-extent.ts'
 import { manualOf } from '../base/manual.ts'
@@ -57,7 +58,11 @@ export interface Opened {
 }
 
 /** The result of a startup, plus `history`, which says how far the member's earlier incarnations wrote the journal. */
-export type OpenedWithHistory = Opened & { readonly history: StoredWatermarks }
+export type OpenedWithHistory = Opened & {
+  readonly history: StoredWatermarks
+  /** The file `log-summary`, if it is usable. */
+  readonly logSummary: LogSummary | undefined
+}
 
 /**
  * Opens a member's data directory. It formats an empty directory, and rejects one that belongs to another cluster or
@@ -113,7 +118,8 @@ function* open(parts: StartupParts, isSetAside: boolean): Task<OpenedWithHistory
 
   const epoch = yield* countStartup(parts, lastEpoch(watermarks))
   const history = historyBefore(watermarks, { diskId: identity.diskId, epoch }, scan)
-  return { identity, peers, snapshot, epoch, history }
+  const logSummary = yield* readLogSummary(parts, claimed)
+  return { identity, peers, snapshot, epoch, history, logSummary }
 }
 
 function logRepair({ core }: StartupParts, isSetAside: boolean, watermarks: StoredWatermarks | undefined): void {
@@ -161,6 +167,10 @@ function* claimDirectory(parts: StartupParts): Task<Claimed | Halt> {
   // A removed member halts again with the same reason, even if no peer is left to report the removal.
   const removed = yield* waitOrThrow<Removed | undefined>((done) => directory.readRemoved(done))
   if (removed !== undefined) return removedHalt(removed.reason)
+
+  // So does a member with another history than its cluster, before it changes any file.
+  const forked = yield* readVerdict(disk, names, identity)
+  if (forked !== undefined) return forked
 
   // Delete the temporary files of interrupted writes, whose names end in "-aside", and that of an interrupted download.
   // They may take as much space as all other files together.
@@ -291,6 +301,21 @@ function* readWatermarks({ core, directory }: StartupParts, { diskId }: Identity
   if (!isError(found)) return found
 
   core.ports.log.warn('the file "watermarks" is damaged, and will be written again: check the disk')
+  return undefined
+}
+
+/** Without this file, the entries in the snapshot are not compared with those of the peers. */
+function* readLogSummary(
+  { core, directory }: StartupParts,
+  { identity, names }: Claimed,
+): Task<LogSummary | undefined> {
+  if (!names.includes(logSummaryName)) return undefined
+  const found = yield* waitFor<LogSummary | Error | undefined>((done) => directory.readLogSummary(identity, done))
+
+  if (found instanceof DiskError) throw found
+  if (!isError(found)) return found
+
+  core.ports.log.warn(`the file "${logSummaryName}" is damaged, and will be written again: check the disk`)
   return undefined
 }
 

@@ -18,8 +18,6 @@ type Finding =
   | { readonly type: 'reverted'; readonly logs: ReadonlyMap<NodeId, LogReport> }
   /** As `reverted`, but this member knows of an entry at the position `lost`, and no voter's log has got that far. */
   | { readonly type: 'damaged'; readonly lost: LogPosition }
-  /** This peer has committed an entry that contradicts one of this member's. */
-  | { readonly type: 'forked'; readonly peer: NodeId }
 
 const checksPerElectionTimeout = 4
 /** A report expires after this many checks. */
@@ -52,7 +50,6 @@ const reportWaitTimeouts = 10
  * | `reverted`, not confirmed yet           | `waiting` | none                              |
  * | `reverted`, confirmed                   | `due`     | only recovery elections           |
  * | `damaged`                               | undefined | none, as it is under repair       |
- * | `forked`                                | undefined | ordinary ones                     |
  *
  * The member votes in a peer's recovery election unless the stage is undefined. "A reverted majority" in Raft's README
  * explains why all this is safe.
@@ -131,7 +128,7 @@ export class Recovery {
   /** What keeps the cluster from recovering, as text for an operator. Undefined if nothing does. */
   get obstacle(): string | undefined {
     const type = this.streak?.type
-    const isBlocked = type === 'incomplete' || type === 'damaged' || type === 'forked'
+    const isBlocked = type === 'incomplete' || type === 'damaged'
     return isBlocked ? this.loggedText : undefined
   }
 
@@ -300,7 +297,6 @@ export class Recovery {
       const report = this.reports.get(id)?.report
       // A voter with another name consents to another restore.
       if (report === undefined || this.restore?.otherNameOf(id) !== undefined) missing.push(id)
-      else if (this.contradictsOwnLog(report)) return { type: 'forked', peer: id }
       else logs.set(id, report)
     }
     if (missing.length > 0) return { type: 'incomplete', missing }
@@ -352,18 +348,6 @@ export class Recovery {
       return report.voters.includes(id) && !isLaterPosition(known, end)
     })
     return isLeftOnVoter ? undefined : known
-  }
-
-  /** Whether the reporting peer has committed entries that differ from this member's. */
-  private contradictsOwnLog({ decided, decidedTerm }: LogReport): boolean {
-    const { status } = this.core
-    // If the peer has committed further, its last committed entry comes after this member's. Terms never decrease along
-    // one log, so a lower term there means that the two logs differ.
-    if (decided > status.decided) return decidedTerm < this.termAt(status.decided)
-
-    // This member has committed the same index, so the terms must match, unless a snapshot has replaced that entry.
-    const isStillInLog = decided >= (status.snapshot?.index ?? 0)
-    return isStillInLog && this.termAt(decided) !== decidedTerm
   }
 
   /** Returns the term of a committed entry. */
@@ -426,8 +410,7 @@ export class Recovery {
       case 'reverted':
         return isConfirmed ? 'due' : 'waiting'
       case 'damaged':
-      case 'forked':
-        // No election can bring back lost entries, or reconcile two histories. The operator has to choose a member.
+        // No election can bring back lost entries. The operator has to choose a member.
         return undefined
     }
   }
@@ -445,8 +428,7 @@ export class Recovery {
     this.loggedText = text
 
     const { log } = this.core.ports
-    const isRefusal = finding.type === 'damaged' || finding.type === 'forked'
-    if (isRefusal) log.error(text)
+    if (finding.type === 'damaged') log.error(text)
     else log.warn(text)
   }
 
@@ -470,11 +452,6 @@ export class Recovery {
           `this member is damaged rather than reverted: its log had reached index ${finding.lost.index} in term ` +
           `${finding.lost.term}, and no voter has all entries up to there. It refuses a recovery, which would discard ` +
           `them: save what is intact on every member, and restore the newest of those or a backup (${disasterRecovery})`
-        )
-      case 'forked':
-        return (
-          `member ${finding.peer} has committed other entries than this member, so the cluster cannot continue ` +
-          `from both: recover from one of them (${disasterRecovery})`
         )
     }
   }

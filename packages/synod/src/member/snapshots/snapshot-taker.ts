@@ -6,6 +6,8 @@ import { pauseAfterFailure, type SnapshotHost, type SnapshotStore } from './snap
 import { StateDigest } from './state-digest.ts'
 
 interface TakerEvents {
+  /** The snapshot is about to become durable. It waits for `done`, so that whatever belongs to it is saved first. */
+  publishing(done: () => void): void
   /** The snapshot is durable. */
   taken(snapshot: SnapshotId): void
   /** The snapshot could not be saved for lack of space or file descriptors. It will be tried again. */
@@ -178,6 +180,10 @@ export class SnapshotTaker {
   private syncOwnFiles(snapshot: SnapshotId): void {
     this.publishing = true
     this.isSyncCancelled = false
+    this.events.publishing(() => this.adoptOwnFiles(snapshot))
+  }
+
+  private adoptOwnFiles(snapshot: SnapshotId): void {
     this.store.adoptStored(snapshot, (outcome) => {
       this.publishing = false
       if (!isError(outcome)) {
@@ -249,13 +255,14 @@ export class SnapshotTaker {
 
   private endFile(taking: Taking): void {
     const failure = taking.writer.end()
-    if (failure === undefined) this.publish(taking)
-    else this.abandon(failure)
+    if (failure !== undefined) return this.abandon(failure)
+
+    this.publishing = true
+    this.events.publishing(() => this.publish(taking))
   }
 
   /** Makes the complete file durable under its final name, and reports the snapshot. */
   private publish(taking: Taking): void {
-    this.publishing = true
     this.store.publish(temporaryFile, taking.name, (error) => {
       this.publishing = false
       if (this.taking !== taking) return

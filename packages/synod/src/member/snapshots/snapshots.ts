@@ -8,6 +8,7 @@ import {
 } from '../../core/index.ts'
 import type { Leadership } from '../leadership/leadership.ts'
 import type { MemberCore } from '../base/member-core.ts'
+import type { ForkCheck } from '../forks/fork-check.ts'
 import { LogCompaction, type CompactedJournal } from './log-compaction.ts'
 import { SnapshotFetcher } from './snapshot-fetcher.ts'
 import { SnapshotServer } from './snapshot-server.ts'
@@ -56,11 +57,13 @@ export class Snapshots<Message> {
     core: MemberCore<unknown, Message>,
     journal: CompactedJournal,
     leadership: Pick<Leadership, 'snapshotSaved' | 'snapshotFailed'>,
+    forks: Pick<ForkCheck, 'save'>,
   ) {
     this.core = core
     this.store = new SnapshotStore(core)
-    // Both events may call the engine.
     this.taker = new SnapshotTaker(core, this.store, {
+      publishing: (done) => forks.save(done),
+      // The next two events may call the engine.
       taken: (snapshot) => {
         leadership.snapshotSaved()
         this.compaction.snapshotTaken(snapshot)

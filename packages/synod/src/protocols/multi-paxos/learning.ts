@@ -1,4 +1,4 @@
-import { assert, Forked, isInTransit, present, type Index, type NodeId } from '../../core/index.ts'
+import { Forked, isInTransit, present, type Index, type NodeId } from '../../core/index.ts'
 import { areRivals, highest, isLower, isSame } from './ballot.ts'
 import { activeMembership, electorsOf, noOpsThrough, openElectorates } from './configuration.ts'
 import { hardState } from './durable.ts'
@@ -146,6 +146,8 @@ export function learnFrom(paxos: MultiPaxosContext, peer: NodeId): void {
 /**
  * Whether a follower also requests its last decided slot, in order to compare it. It gives up once several requests
  * have timed out, because the leader may have compacted exactly that slot.
+ *
+ * Members compare summaries of their logs before they talk, but a leader of release 0.5.0 sends none.
  */
 function asksForLastSlot({ mayHaveForked, leader, role, decided, learnBackoff = 0 }: MultiPaxosState): boolean {
   const isFollowing = role === 'follower' && leader !== undefined
@@ -269,7 +271,7 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
     if (slot <= state.decided) continue
     const existing = acceptedAt(state, slot)
     const isStored = existing !== undefined && !isLower(existing.ballot, ballot)
-    if (isStored && !isSameValue(existing.value, value)) assert(false, `one value a slot: ${slot} is chosen already`)
+    if (isStored && !isSameValue(existing.value, value)) throw new Forked(`one value a slot: ${slot} is chosen already`)
     if (!isStored) accepted.push({ slot, ballot, value })
   }
   if (accepted.length > 0) record(paxos, { type: 'accepted', ...hardState(state), accepted })

@@ -31,7 +31,7 @@ import {
   suspectLeader,
 } from './election.ts'
 import { entryBytes, isVoter, lastIndex, mayCampaign, membershipOf, newestMembership, positionOf } from './log.ts'
-import type { AppendEntries, Durable, InstallSnapshot, Message } from './messages.ts'
+import type { AppendEntries, Durable, Entry, InstallSnapshot, Message } from './messages.ts'
 import { checkOptions, type RaftOptions } from './options.ts'
 import { isConfirmedBy, proceedWithReads, read } from './reads.ts'
 import {
@@ -128,6 +128,13 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
 
   salvage(): SalvagedLog {
     return salvage(this.state)
+  }
+
+  /** @internal */
+  undecidedEntries(): readonly Entry[] {
+    const { log, commitIndex, compacted } = this.state
+    // If the snapshot is lost, the log does not continue from the commit index.
+    return commitIndex < compacted.index ? [] : log.slice(commitIndex - compacted.index)
   }
 
   start(): void {

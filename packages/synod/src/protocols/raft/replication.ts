@@ -6,6 +6,7 @@ import {
   membersOf,
   present,
   rememberCommit,
+  type Command,
   type Index,
   type Membership,
   type NodeId,
@@ -374,6 +375,13 @@ function checkCommitted({ state }: RaftContext, index: Index, leaderTerm: Term):
   if (differs) throw new Forked('leader completeness: a leader has everything that is committed (§5.4)')
 }
 
+/** Throws `Forked` unless our entry at `index`, which has the term of the leader's, also has its command. */
+function checkSameCommand({ state }: RaftContext, index: Index, command: Command | undefined): void {
+  const own = entryAt(state, index).command
+  const differs = own?.origin !== command?.origin || own?.sequence !== command?.sequence
+  if (differs) throw new Forked('log matching: an index and a term identify an entry (§5.3)')
+}
+
 /**
  * Appends the entries that are new. The log is truncated only where an entry conflicts. Truncating it at the end of the
  * message would be wrong: a delayed message could then delete later entries that were already acknowledged.
@@ -384,7 +392,10 @@ function mergeEntries(raft: RaftContext, { prevLogIndex, prevLogTerm, entries }:
   let skipped = Math.max(0, Math.min(entries.length, state.commitIndex - prevLogIndex))
   const lastSkipped = skipped > 0 ? entries[skipped - 1] : undefined
   if (lastSkipped !== undefined) checkCommitted(raft, prevLogIndex + skipped, lastSkipped.term)
-  while (skipped < entries.length && termAt(state, prevLogIndex + 1 + skipped) === entries[skipped]?.term) skipped++
+  while (skipped < entries.length && termAt(state, prevLogIndex + 1 + skipped) === entries[skipped]?.term) {
+    checkSameCommand(raft, prevLogIndex + 1 + skipped, entries[skipped]?.command)
+    skipped++
+  }
   if (skipped === entries.length) return
 
   const prevIndex = prevLogIndex + skipped

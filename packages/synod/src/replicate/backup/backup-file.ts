@@ -29,7 +29,7 @@ const bytesPerSync = 4 * 1024 * 1024
 const partialName = 'backup'
 /** Matches the names of the files in a member's data directory. A backup must never replace one of those files. */
 const memberFileName =
-  /^(?:identity|peers|openings|watermarks|removed|outcomes|diverged|damaged|state\.sqlite(?:-wal|-shm)?|journal-\d{10}|snapshot-\d+-\d+)$/
+  /^(?:identity|peers|openings|watermarks|log-summary|removed|forked|outcomes|diverged|damaged|state\.sqlite(?:-wal|-shm)?|journal-\d{10}|snapshot-\d+-\d+)$/
 
 /** The state to back up. */
 export interface BackupSource extends SnapshotSource {

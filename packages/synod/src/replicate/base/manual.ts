@@ -6,6 +6,7 @@ import { isFailure } from './failures.ts'
 export const libraryManual: NonNullable<MemberOptions['manual']> = {
   disasterRecovery: 'docs/replicate/troubleshooting.md#disaster-recovery-from-one-directory',
   restoredVolumes: 'docs/replicate/troubleshooting.md#restore-all-volumes',
+  forks: 'docs/replicate/troubleshooting.md#if-the-history-has-forked',
   haltedMember: 'docs/replicate/troubleshooting.md#when-a-member-stops',
   restoreSetting: "`acceptRevertedMajority: 'NAME'`",
   peersSetting: '`members`',

@@ -75,5 +75,6 @@ export function helloTo(to: NodeId, { identity, host, contact, advertisedUrls }:
   // The greeting tells the peer how far its disk had progressed when this member last heard from it. From that, the
   // peer can notice that it has lost data.
   const lastSeen = host.lastSeen(to)
-  return { cluster, from, to, diskId, protocol, contact: contact(), lastSeen, peerUrls: advertisedUrls }
+  const logSummary = host.logSummary()
+  return { cluster, from, to, diskId, protocol, contact: contact(), lastSeen, peerUrls: advertisedUrls, logSummary }
 }

@@ -99,6 +99,7 @@ test('unknown trailing fields are ignored', () => {
       contact: '{"v":1}',
       lastSeen: { diskId: 'e', epoch: 1, run: 2, position: 3 },
       peerUrls: ['http://a:1'],
+      logSummary: { spans: [{ first: 1, term: 2, hasBatches: true, checksum: 3 }], decided: 4, lastIndex: 5 },
     },
     channel: 'bulk',
     process: 'p',

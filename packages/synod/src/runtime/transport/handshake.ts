@@ -5,11 +5,13 @@ import {
   Malformed,
   Reader,
   readList,
+  readLogSummary,
   readWatermark,
   type Refusal,
   type VersionRange,
   writeList,
   Writer,
+  writeLogSummary,
   writeWatermark,
 } from '../../core/index.ts'
 
@@ -32,6 +34,7 @@ import {
  *   lastSeen   optional: a _watermark_, which says how far the receiver's disk had progressed when the sender last
  *              heard from it. If that disk is now behind, the receiver runs on an old copy of its directory.
  *   peerUrls   optional: the sender's addresses according to its settings, followed by three constant fields
+ *   logSummary optional: what the sender has decided. If the receiver has decided otherwise, the cluster has forked.
  *
  * Versions and lengths are little-endian u32, and a string begins with its length. These layouts are the same in every
  * version, so that any two versions can refuse each other with a reason. A later version may append to a body.
@@ -110,7 +113,7 @@ export function encodeGreeting(greeting: Greeting): Uint8Array {
 }
 
 /** Each of these fields needs the ones before it. */
-function writeOptionalFields({ process, hello: { lastSeen, peerUrls = [] } }: Greeting, out: Writer): void {
+function writeOptionalFields({ process, hello: { lastSeen, peerUrls = [], logSummary } }: Greeting, out: Writer): void {
   if (process === undefined) return
   out.text(process)
 
@@ -128,6 +131,8 @@ function writeOptionalFields({ process, hello: { lastSeen, peerUrls = [] } }: Gr
   out.flag(isRepairing)
   out.u32(settledEpoch)
   out.u32(runCount)
+
+  if (logSummary !== undefined) writeLogSummary(logSummary, out)
 }
 
 export function encodeAnswer(answer: Answer): Uint8Array {
@@ -194,7 +199,7 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   const protocol = readId(input, 'engine')
   const greeting = { versions: head.versions, hello: { cluster, from, to, diskId, protocol, contact }, channel }
 
-  // Three optional fields follow, which earlier releases lack: the process ID, the watermark and the peer URLs.
+  // The optional fields follow, which earlier releases lack.
   const bodyLength = head.length - greetingHeadLength
   const isAtEnd = (): boolean => input.at === bodyLength
   if (isAtEnd()) return greeting
@@ -208,7 +213,18 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   // An empty text takes the 4 bytes of its length.
   const urlBytesMin = 4
   const peerUrls = readList(input, urlBytesMin, () => input.text())
-  return { ...greeting, hello: { ...hello, peerUrls }, process }
+  skipJournalAccount(input)
+  if (isAtEnd()) return { ...greeting, hello: { ...hello, peerUrls }, process }
+
+  return { ...greeting, hello: { ...hello, peerUrls, logSummary: readLogSummary(input) }, process }
+}
+
+/** Skips a flag, an epoch and a list of runs, which only release 0.5.0 fills in. A run takes 4 + 4 + 8 bytes. */
+function skipJournalAccount(input: Reader): void {
+  const runBytes = 16
+  input.flag()
+  input.u32()
+  readList(input, runBytes, () => [input.u32(), input.u32(), input.u53()])
 }
 
 /** Returns undefined if more bytes are needed. Throws `Malformed` as soon as the bytes cannot be an answer. */

@@ -17,6 +17,8 @@ export interface RestoreChecks {
   readonly salvagesPrefix: Check
   /** A member whose history has forked from the cluster's does not continue it with the cluster's entries. */
   readonly keepsForksApart: Check
+  /** No member is stopped or ignored as forked if it agrees with a quorum. */
+  readonly haltsOnlyIfForked: Check
 }
 
 /** What a subject needs to run a restore. */
@@ -35,5 +37,6 @@ export function declareRestoreChecks(context: CheckContext): RestoreChecks {
     losesNothingToDamage: declareCheck(context, 'damaged voters elect no stale one'),
     salvagesPrefix: declareCheck(context, 'a salvage keeps a prefix of the history'),
     keepsForksApart: declareCheck(context, 'no member mixes forked histories'),
+    haltsOnlyIfForked: declareCheck(context, 'only a forked member halts as forked'),
   }
 }

@@ -92,22 +92,6 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.missingAt('a', cluster.acknowledged)).toEqual([])
   })
 
-  test('members that have committed different entries do not continue', () => {
-    const cluster = started(engine)
-    cluster.copyVolumes(['a', 'b'], { apartMs: 0 })
-    cluster.operate(6000)
-    cluster.restoreVolumes()
-    // Only c knows watermarks beyond the copies. Without c, a and b cannot notice their revert, and commit new writes.
-    cluster.start('a')
-    cluster.start('b')
-    cluster.operate(1500)
-
-    cluster.startAccepting()
-
-    expect(cluster.takesWrites(4000)).toBe(false)
-    expect(cluster.hasLogged('has committed other entries than this member')).toBe(true)
-  })
-
   test('members that have all lost their snapshots do not continue with an empty state', () => {
     const cluster = started(engine)
     cluster.operate(4000)

@@ -48,11 +48,13 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.startAccepting(['a', 'b', 'c', 'd'])
     // d's copy has writes that no voter has. It must halt now, and again after a restart.
-    for (let starts = 0; starts < 2; starts++) {
-      cluster.operate(2000)
-      expect(cluster.node('d').halted?.message).toContain('may have discarded writes that this learner has applied')
-      cluster.restart('d')
-    }
+    cluster.operate(2000)
+    expect(cluster.node('d').halted?.message).toContain('may have discarded writes that this learner has applied')
+
+    // By now, the voters have decided other entries in place of d's.
+    cluster.restart('d')
+    cluster.operate(2000)
+    expect(cluster.node('d').halted?.code).toBe('forked')
 
     expect(cluster.takesWrites(1000)).toBe(true)
   })

@@ -29,6 +29,7 @@ export const checkMeanings: ReadonlyMap<string, string> = new Map(
       'no member steps down or turns clients away for a problem that all share',
     'a salvage keeps a prefix of the history': 'a disaster recovery from one volume lacks no write before its last one',
     'no member mixes forked histories': 'a member that returns with lost writes appends none of the later ones to them',
+    'only a forked member halts as forked': 'a member that agrees with a quorum is never stopped for its history',
     'a restored cluster continues': 'it accepts writes again once the operator has allowed a recovery',
     'a recovery keeps a prefix of the history': 'no acknowledged write survives without the earlier ones',
     'damaged voters elect no stale one': 'a majority that loses snapshots or records loses no acknowledged write',

@@ -9,6 +9,7 @@ describe.each([raft, multiPaxos])('$name', (subject) => {
     { seed: 171_700_965, loss: 'copies', check: 'a recovery keeps a prefix of the history' },
     { seed: 128_211_946, loss: 'snapshots', check: 'damaged voters elect no stale one' },
     { seed: 653_617_080, loss: 'fork', check: 'no member mixes forked histories' },
+    { seed: 10, loss: 'fork', check: 'only a forked member halts as forked' },
   ] as const)('$check', ({ seed, loss, check }) => {
     const empty = drawPlan(subject, 1, { nodes: 1, duration: 1, without: 'all' })
     const restores = [{ seed, loss, change: 'none' }] as const

@@ -42,17 +42,23 @@ export function runRestore<Message, Durable>(
 
   const play = { copies: restoreOlderCopies, snapshots: damageMajority, fork: forkHistory }[restore.loss]
   play(cluster, stream, checks)
+
+  checks.haltsOnlyIfForked.markInForce()
+  const alarm = cluster.logs.find((line) => line.includes('has committed other entries'))
+  const halted = cluster.voters.find((id) => cluster.node(id).halted?.code === 'forked')
+  if (restore.loss !== 'fork' && (alarm ?? halted) !== undefined)
+    checks.haltsOnlyIfForked.fail(alarm ?? `without a fork, ${cluster.describeVoters()}`)
 }
 
-function memberOptionsFor({ loss }: Restore, drawn: Partial<MemberOptions>): Partial<MemberOptions> {
+function memberOptionsFor({ loss, seed }: Restore, drawn: Partial<MemberOptions>): Partial<MemberOptions> {
   const { proposals, snapshots } = { ...defaultMemberOptions, ...drawn }
   return {
     ...drawn,
     ...optionsForAdminOperations(drawn),
     // A leader that is cut off then fills several slots with proposals that are never decided.
     proposals: { ...proposals, undecided: 8 },
-    // With watermarks, the members would notice most of these reverts, and the history would not fork.
-    watermarks: loss !== 'fork',
+    // In some forks, the members do not compare their logs, so only the engines can find the conflict.
+    watermarks: loss !== 'fork' || seed % 4 !== 0,
     snapshots: loss === 'snapshots' ? { ...snapshots, entries: entriesPerSnapshot } : snapshots,
   }
 }

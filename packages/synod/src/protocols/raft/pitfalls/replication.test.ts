@@ -32,6 +32,25 @@ describe('pitfall B3: only a conflict truncates the log', () => {
     expect(world.member('b').durable.log).toHaveLength(3)
   })
 
+  test('another command with the same index and term is a fork, and is not acknowledged', () => {
+    const world = new World({ members: ['a', 'b', 'c'] })
+    world.startAll()
+    const append = {
+      type: 'appendEntries',
+      term: 1,
+      prevLogIndex: 0,
+      prevLogTerm: 0,
+      leaderCommit: 0,
+      round: 1,
+    } as const
+    const command = { origin: 'a', sequence: 1, checksum: 0, bytes: new Uint8Array() }
+    world.raft('b').receive({ ...append, entries: [{ term: 1, command }] }, 'a')
+
+    const entries = [{ term: 1, command: { ...command, sequence: 2 } }]
+
+    expect(() => world.raft('b').receive({ ...append, entries }, 'a')).toThrow('log matching')
+  })
+
   test('a conflict truncates the entry and all that follow it', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.startAll()
