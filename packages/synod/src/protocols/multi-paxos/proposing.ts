@@ -287,7 +287,10 @@ export function sendAccept(
   if (waitsForDisk) env.send(to, message)
   else env.sendAhead(to, message, deferrable)
 
-  progressOf(paxos, to).toldDecided = decided
+  const progress = progressOf(paxos, to)
+  progress.toldDecided = decided
+  // If values are still queued on the link (`isInTransit`), a heartbeat overtakes them. `mayBeSyncing` must know.
+  if (proposals.length === 0 && isInTransit(env, to)) progress.overtakingRound = round
 }
 
 export function progressOf({ state }: MultiPaxosContext, id: NodeId): Progress {
@@ -333,12 +336,8 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
   for (const follower of followers(paxos)) {
     sendAccept(paxos, follower, [])
 
-    // If values are still queued on the link (`isInTransit`), this heartbeat overtakes them. `mayBeSyncing` must know.
-    const progress = progressOf(paxos, follower)
-    if (isInTransit(paxos.env, follower)) progress.overtakingRound = state.round
-
     // Copies would be wasted on a member that does not respond at all, and on a link that is still busy.
-    if (!isActive(progress) || isInTransit(paxos.env, follower)) continue
+    if (!isActive(progressOf(paxos, follower)) || isInTransit(paxos.env, follower)) continue
 
     const toResend: Index[] = []
     for (const slot of late) {

@@ -42,8 +42,8 @@ export function isAppendLost(raft: RaftContext, follower: NodeId, progress: Prog
  * appends that are queued on a slow link.
  *
  * `isInTransit` says whether appends are on the link right now. That is not enough, because the link may have drained
- * while the response waited for the follower's disk. `overtakingRound` therefore remembers the last round that began
- * while appends were queued.
+ * while the response waited for the follower's disk. `overtakingRound` therefore remembers the last round in which a
+ * heartbeat was sent while appends were queued.
  */
 function mayHaveOvertaken(raft: RaftContext, follower: NodeId, progress: Progress, round: number): boolean {
   return isInTransit(raft.env, follower) || round <= (progress.overtakingRound ?? 0)

@@ -231,6 +231,10 @@ function sendAppend(
  */
 export function sendHeartbeat(raft: RaftContext, to: NodeId, deferrable = false): void {
   const progress = progressOf(raft, to)
+  // If appends are still queued on the link, this heartbeat overtakes them. Note that, so that `isAppendLost` does not
+  // take them for lost when the response to the heartbeat comes first.
+  if (isInTransit(raft.env, to)) progress.overtakingRound = raft.state.round
+
   const isMatchInLog = termAt(raft.state, progress.matchIndex) !== undefined
   if (isMatchInLog) {
     sendAppend(raft, to, progress, progress.matchIndex, [], deferrable)
@@ -251,10 +255,6 @@ export function sendHeartbeats(raft: RaftContext): void {
   for (const follower of followers(raft)) {
     sendHeartbeat(raft, follower)
     const progress = progressOf(raft, follower)
-
-    // If appends are still queued on the link, this heartbeat overtakes them. Note that, so that `isAppendLost` does
-    // not take them for lost when the response to the heartbeat comes first.
-    if (isInTransit(raft.env, follower)) progress.overtakingRound = raft.state.round
     if (progress.mode === 'snapshot') offerSnapshot(raft, follower, progress)
 
     // Note the first round whose heartbeat tells a removed member that its removal is committed. Once the member has

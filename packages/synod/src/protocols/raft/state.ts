@@ -40,7 +40,7 @@ export interface Progress {
   inflight: Inflight[]
   inflightBytes: number
   /**
-   * Heartbeats overtake appends that are queued on a slow link. This is the latest round that began while appends were
+   * Heartbeats overtake appends that are queued on a slow link. This is the latest round with a heartbeat while any were
    * queued, so a response to it does not show that they were lost.
    */
   overtakingRound?: number

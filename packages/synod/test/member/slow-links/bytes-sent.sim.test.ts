@@ -64,6 +64,21 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     const copiesSent = (bytesSent['a>b'] ?? 0) / (2 * 70_000)
     expect(copiesSent).toBeLessThan(1.1)
   })
+
+  test('a value that the rounds of reads have overtaken is not sent again either', () => {
+    const { cluster, timeWrites, bytesSent } = startLedByA(engine, { links: { roundTrip: 60, megabits: 1 } })
+    for (const id of ['b', 'c']) cluster.node(id).disk.faults.syncTime = 700
+
+    // Each read begins a round of its own, so one does after the last regular heartbeat that finds the link busy.
+    const ignored = { applied: () => undefined, failed: () => undefined, readable: () => undefined }
+    for (let at = 0; at < 1500; at += 10)
+      cluster.schedule.after(at, () => cluster.act('a', () => cluster.runningMember('a').read(ignored)))
+    const latencies = timeWrites(['a'], { bytes: 70_000, count: 2, interval: 1 })
+
+    expect(latencies).not.toContain(Infinity)
+    const copiesSent = (bytesSent['a>b'] ?? 0) / (2 * 70_000)
+    expect(copiesSent).toBeLessThan(1.2)
+  })
 })
 
 test('a distant Raft follower that restarts during writes is sent the missing entries once', () => {
