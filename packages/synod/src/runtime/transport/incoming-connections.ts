@@ -84,13 +84,21 @@ export class IncomingConnections {
     for (const incoming of [...this.awaitingAcceptance, ...this.accepted.values()]) incoming.destroy()
   }
 
-  /** The connection replaces any older one of the same peer and channel. */
+  /**
+   * The connection replaces any older one of the same peer and channel. It also ends all connections of that peer's
+   * earlier processes, so that none of their messages arrives after one from the new process. The engines' repair
+   * relies on that.
+   */
   private markAccepted(incoming: IncomingConnection): void {
     this.awaitingAcceptance.delete(incoming)
     const key = connectionKey(incoming)
     const older = this.accepted.get(key)
     this.accepted.set(key, incoming)
     older?.destroy()
+
+    for (const other of this.accepted.values()) {
+      if (other.from === incoming.from && other.process !== incoming.process) other.destroy()
+    }
 
     const { from, channel } = incoming
     if (from !== undefined && channel !== undefined) this.options.onAccepted(from, channel)
