@@ -98,6 +98,8 @@ const messages = codecSamples<PeerMessage<string>>(
         credentials: { user: undefined, revision: undefined, session: 'h' },
       },
     ],
+    historyQuery: [{ term: 1_000_000_000, decided: 40 }],
+    historyEntry: [{ index: 40, term: 3 }],
     leaseRenewed: [
       { id: 9, response: 60 },
       { id: 9, response: 'declined' },

@@ -45,6 +45,8 @@ export class PeerRouter<Message> {
 
   dispatch(from: NodeId, message: PeerMessage<Message>): void {
     const { proposals, reads, health, leadership, snapshots, membership, forks } = this.parts
+    if (this.parts.learnerCheck.holdsBack(from, message)) return
+
     switch (message.type) {
       // Messages for the consensus engine
       case 'protocol':
@@ -102,6 +104,10 @@ export class PeerRouter<Message> {
         if (forks.compareReport(from, message)) return
         this.parts.learnerCheck.handleReport(from, message)
         return this.parts.recovery?.handleReport(from, message)
+      case 'historyQuery':
+        return this.parts.learnerCheck.handleQuery(from, message)
+      case 'historyEntry':
+        return this.parts.learnerCheck.handleEntry(message)
       case 'logEnd':
         return this.parts.recovery?.handleLogEnd(from, message)
       case 'restoreReport':
@@ -155,6 +161,9 @@ export class PeerRouter<Message> {
     // After most voters have lost data, the cluster may recover by discarding entries. A learner notices that from a
     // jump in the term, and must halt if it may have applied those entries.
     if (core.status.term !== termBefore) learnerCheck.check(termBefore, decidedBefore)
-    if (fork !== undefined) this.parts.forks.haltForConflict(from, fork)
+    if (fork === undefined) return
+
+    learnerCheck.haltIfInDoubt()
+    this.parts.forks.haltForConflict(from, fork)
   }
 }

@@ -119,6 +119,8 @@ export type PeerMessage<Message> =
   | RestoreReport
   /** What the sender has decided. It accompanies a snapshot, or updates the summary in the sender's handshake. */
   | { readonly type: 'logSummary'; readonly summary: LogSummary }
+  | HistoryQuery
+  | HistoryEntry
   /** A message between the programs that host the two members. The members only carry it. */
   | { readonly type: 'hosted'; readonly bytes: Uint8Array }
   /**
@@ -162,6 +164,17 @@ export type LogEnd = {
   /** The highest term of any entry that the sender has, even after a missing one. */
   readonly newestTerm: Term
 }
+
+/** A learner asks whether a recovery has kept the entries that it has committed. `LearnerCheck` explains why. */
+export type HistoryQuery = {
+  readonly type: 'historyQuery'
+  /** The learner's current term, which began with the recovery or after it. */
+  readonly term: Term
+  readonly decided: Index
+}
+
+/** The response: the committed entry at the index `decided`, or the nearest one whose term the sender knows. */
+export type HistoryEntry = { readonly type: 'historyEntry'; readonly index: Index; readonly term: Term }
 
 /** The restore that the sender's `acceptRevertedMajority` names. `NamedRestore` explains the progress. */
 export type RestoreReport = {
@@ -341,6 +354,8 @@ export const messageTypes: { readonly [Type in MemberMessage['type']]: MessageTy
   leaseRenewed: { code: 26, channel: 'urgent', needsTrust: true, fields: { id: u53, response } },
   logEnd: { code: 27, channel: 'urgent', needsTrust: true, fields: { index: u53, term: u53, newestTerm: u53 } },
   logSummary: { code: 28, channel: 'urgent', needsTrust: true, fields: { summary } },
+  historyQuery: { code: 29, channel: 'urgent', needsTrust: true, fields: { term: u53, decided: u53 } },
+  historyEntry: { code: 30, channel: 'urgent', needsTrust: true, fields: { index: u53, term: u53 } },
 }
 
 const protocolCode = 0

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { EngineName } from '../../../src/assembly/names/index.ts'
+import { generationOf } from '../../../src/core/index.ts'
 import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 
 // Voters that are _reverted_ to older copies of their volumes recover without their learners. A learner then follows
@@ -39,6 +40,54 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     expect(cluster.hasRecovered).toBe(true)
     expect(cluster.machines.get('d')?.operations).toEqual(cluster.machines.get('a')?.operations)
+  })
+
+  // The voters report their logs until the recovery election, and a restart forgets those reports.
+  const isElectionOver = (cluster: VolumeCluster): boolean => cluster.leader() !== undefined
+  const hasLearnerStoredTerm = (cluster: VolumeCluster): boolean =>
+    generationOf(cluster.member('d')?.status.term ?? 0) > 0
+  const stops = [
+    { when: 'before the election', isDue: () => true },
+    { when: 'at the election', isDue: isElectionOver },
+    { when: 'once it knows the new term', isDue: hasLearnerStoredTerm },
+  ]
+
+  /** Restores copies that were made in this order, and stops the learner from some moment until the recovery is over. */
+  function withRestartedLearner(order: readonly string[], isDue: (cluster: VolumeCluster) => boolean): VolumeCluster {
+    const cluster = withLearner(engine)
+    cluster.copyVolumes(order, { apartMs: 400 })
+    cluster.restoreVolumes()
+    cluster.startNaming('restore', ['a', 'b', 'c', 'd'])
+    // Members that notice their revert are restarted meanwhile.
+    cluster.operate(200)
+
+    expect(cluster.run(5000, () => isDue(cluster))).toBe(true)
+    // The learner gets no entry any more, but has the time to store its term.
+    for (const id of ['a', 'b', 'c']) cluster.cut.add(`${id}>d`)
+    cluster.run(20)
+    cluster.kill('d')
+    cluster.cut.clear()
+    expect(cluster.takesWrites(5000)).toBe(true)
+
+    // Only voters need the consent.
+    cluster.restoreNames.delete('d')
+    cluster.start('d')
+    cluster.operate(2000)
+    cluster.run(1000)
+    return cluster
+  }
+
+  test.for(stops)('a learner with an older copy follows although it is stopped $when', ({ isDue }) => {
+    const cluster = withRestartedLearner(['d', 'a', 'b', 'c'], isDue)
+
+    expect(cluster.node('d').halted).toBeUndefined()
+    expect(cluster.machines.get('d')?.operations).toEqual(cluster.machines.get('a')?.operations)
+  })
+
+  test.for(stops)('a learner with discarded writes halts although it is stopped $when', ({ isDue }) => {
+    const cluster = withRestartedLearner(['a', 'b', 'c', 'd'], isDue)
+
+    expect(cluster.node('d').halted?.message).toContain('may have discarded writes that this learner has applied')
   })
 
   test('a learner with the newest copy halts at each start, and the voters continue', () => {
