@@ -14,7 +14,7 @@ import { Services } from './services.ts'
 
 const usage = `Upgrades clusters from each recent release to this source and back, one member at a time, under load.
 In each cluster, a member of each release falls behind and installs a snapshot from the other release.
-A server of each release also loses the end of its journal, and is repaired by the other release.
+A server of each release also loses the end of its journal, and is repaired by the other release, also while idle.
 A cluster of replicate() then finalizes the upgrade, after which a release with a lower level must refuse its data.
 The service clusters add commands on the leader, keys, timers, effects, a client of the old release, and a new member.
 Those that are named automatic have no holdUpgrade, and do not go back.
@@ -146,9 +146,8 @@ async function run({ chosen, artifacts, port }: Options): Promise<number> {
       const isOldRepairable = !release.lacks.includes('repair by the leader')
       const addsLevel = release.hasNewestLevel !== true
       const cluster = scenario.create({ folder, port })
-      await new RollingUpgrade(cluster, { old, current, oldFinalizes, isOldRepairable, addsLevel }, report).run(
-        scenario,
-      )
+      const builds = { old, current, oldFinalizes, isOldRepairable, repairsWhenIdle: isOldRepairable, addsLevel }
+      await new RollingUpgrade(cluster, builds, report).run(scenario)
       rmSync(folder, { recursive: true })
     } catch (error) {
       failed++

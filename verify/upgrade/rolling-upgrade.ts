@@ -14,6 +14,8 @@ interface Builds {
   readonly oldFinalizes: boolean
   /** Whether `current` can repair a member of `old`. With Raft, 0.1.0 waits for reports that only a leader sends now. */
   readonly isOldRepairable: boolean
+  /** Whether `old` needs no write to repair a member. With Raft, 0.1.0 does. */
+  readonly repairsWhenIdle: boolean
   /** Whether `current` has a higher cluster level than `old`. Otherwise there is nothing to finalize. */
   readonly addsLevel: boolean
 }
@@ -171,17 +173,26 @@ export class RollingUpgrade {
     await this.writers.underLoad(async () => member.stop(signal))
   }
 
-  /** The member's peers all run the other release, and have to repair it. */
+  /** The member's peers all run the other release, and have to repair it: once during writes, and once without any. */
   private async restartDamaged(member: Member, build: Programs): Promise<void> {
-    if (this.cluster.damageJournal === undefined) return
+    const { cluster, writers } = this
+    if (cluster.damageJournal === undefined) return
+
+    const awaitRepair = async (): Promise<void> => {
+      cluster.damageJournal?.(member)
+      const before = member.timesLogged(repairComplete)
+      await member.start(build)
+      await until(`${member.name} is repaired`, () => member.timesLogged(repairComplete) > before)
+    }
 
     await this.stop(member, 'SIGKILL')
-    this.cluster.damageJournal(member)
-
-    const before = member.timesLogged(repairComplete)
-    await member.start(build)
-    await until(`${member.name} is repaired`, () => member.timesLogged(repairComplete) > before)
+    await awaitRepair()
     await this.check(`${member.name} has lost the end of its journal, and the other release has repaired it`)
+    if (!this.builds.repairsWhenIdle) return
+
+    await this.stop(member, 'SIGKILL')
+    await writers.whileIdle(awaitRepair)
+    await this.check(`the other release has repaired ${member.name} again, in an idle cluster`)
   }
 
   private async restartFromSnapshot(member: Member, build: Programs): Promise<void> {

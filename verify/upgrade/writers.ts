@@ -11,6 +11,7 @@ export class Writers {
   private readonly loops: Promise<void>[] = []
   private count = 0
   private pauseMs = pauseMs.usual
+  private isIdle = false
   private isStopped = false
 
   /** Begins to write through the caller. */
@@ -21,7 +22,7 @@ export class Writers {
   private async write(caller: Caller): Promise<void> {
     while (!this.isStopped) {
       const key = `written/${caller.name}/${this.count++}`
-      if (await caller.write(key)) this.acknowledged.push(key)
+      if (!this.isIdle && (await caller.write(key))) this.acknowledged.push(key)
       await sleep(this.pauseMs)
     }
   }
@@ -33,6 +34,15 @@ export class Writers {
     await sleep(pauseMs.usual)
     await step()
     this.pauseMs = pauseMs.usual
+  }
+
+  /** Runs a step without starting any write. */
+  async whileIdle(step: () => Promise<unknown>): Promise<void> {
+    this.isIdle = true
+    // The writes in flight finish.
+    await sleep(pauseMs.usual)
+    await step()
+    this.isIdle = false
   }
 
   /** Waits until the caller has acknowledged another write. */

@@ -12,7 +12,7 @@ import { raftRepair, type Bounds as RaftBounds } from './raft-specification.ts'
 // `mistake`), which must violate an invariant. A mistake that needs five voters comes with its counterexample, which
 // is replayed instead of searched for.
 //
-// In both models, one member may lose records at any time. It asks its peers for _reports_ of their state, fetches what
+// In both models, one member may lose records at any time. It asks a leader for a _report_ of its log, fetches what
 // it may have acknowledged, and is then repaired. `elections` and `ballots` limit how many follow the first one, and
 // `entries` limits the entries that leaders append.
 
@@ -42,8 +42,8 @@ function violatedAfter(space: Space, actions: readonly string[]): string[] {
   return violated.map(({ name }) => name)
 }
 
-/** The model of Multi-Paxos drops the reports one by one, once the member has stopped asking. */
-const dropped = (reports: number): string[] => Array.from({ length: reports }, () => 'a report is dropped')
+/** The model of Multi-Paxos drops the acceptances of the new value one by one, once the member has stopped waiting. */
+const dropped = (count: number): string[] => Array.from({ length: count }, () => 'the new value is dropped')
 
 /** The whole model was searched, no invariant was violated, and a repair can finish. */
 const safe = { complete: true, violated: [], reached: ['repaired'] }
@@ -83,9 +83,8 @@ describe('Raft', () => {
 
 describe('Multi-Paxos', () => {
   const searches: PaxosBounds[] = [
-    { voters: 2, ballots: 2 },
     { voters: 3, ballots: 2 },
-    { voters: 4, ballots: 1 },
+    { voters: 4, ballots: 2 },
     { voters: 5, ballots: 1 },
   ]
 
@@ -95,36 +94,66 @@ describe('Multi-Paxos', () => {
     })
   }
 
-  // The member must wait for the reports of all peers. Raft's shortcut, which is to see something new committed, is not
-  // safe here. Member 0 promises 1's ballot, forgets that, and stops asking before 1 has reported. It then helps to
-  // choose the values of both ballots.
-  test.each([
-    { mistake: 'a quorum of reports is enough', endOfAsking: '0 has all reports' },
-    { mistake: 'a new value in the same round is enough', endOfAsking: '0 sees a new value chosen' },
-  ] as const)('chooses two values with this mistake: $mistake', ({ mistake, endOfAsking }) => {
-    const loss = ['1 campaigns in round 2', '0 promises ballot 1', '0 loses its promises and its value']
-    const asking = ['2 reports', '3 reports', '4 reports', endOfAsking, ...dropped(3)]
-    const election = ['2 promises ballot 1', 'ballot 1 proposes 1']
-    const oldValue = ['0 accepts ballot 0', '3 accepts ballot 0', '4 accepts ballot 0']
-    const newValue = ['0 accepts ballot 1', '1 accepts ballot 1', '2 accepts ballot 1']
-    const space = multiPaxosRepair({ voters: 5, ballots: 1, mistake })
-
-    const violated = violatedAfter(space, [...loss, ...asking, ...election, ...oldValue, ...newValue])
-
-    expect(violated).toEqual(['one value a slot'])
-  })
-
-  // The member must adopt the highest promise in the reports.
-  test('chooses two values with this mistake: forgets the reported promises', () => {
-    const space = multiPaxosRepair({ voters: 3, ballots: 1, mistake: 'forgets the reported promises' })
+  test('chooses two values if the member accepts values during its repair', () => {
+    const space = multiPaxosRepair({ voters: 3, ballots: 1, mistake: 'accepts values during its repair' })
 
     expect(outcomeOf(space)).toMatchObject({ violated: ['one value a slot'] })
   })
 
-  // The member has taken that promise from a report. Before its loss, it may have promised a rival in the same round.
-  test('elects two leaders in one round if a member repeats a promise that it has only adopted', () => {
-    const space = multiPaxosRepair({ voters: 3, ballots: 2, mistake: 'repeats a promise that it has only adopted' })
+  // The report of the deposed ballot 0 makes 0 trust ballot 2, although it has helped ballot 3 to choose a value.
+  test('chooses two values if the member does not wait for a new value', () => {
+    const space = multiPaxosRepair({ voters: 3, ballots: 3, mistake: 'the chosen value need not be new' })
+    const elections = [
+      ['1 campaigns in round 2', '0 promises ballot 1'],
+      ['1 campaigns in round 3', '2 promises ballot 2', 'ballot 2 proposes 2'],
+      ['1 campaigns in round 4', '0 promises ballot 3', 'ballot 3 proposes 3'],
+    ].flat()
+    const loss = ['0 accepts ballot 3', '1 accepts ballot 3', '0 loses its promises and its value']
+    const repair = ['ballot 0 reports', '0 demands round 3', '0 is repaired by ballot 2']
 
-    expect(outcomeOf(space)).toMatchObject({ violated: ['one leader a round'] })
+    const violated = violatedAfter(space, [
+      ...elections,
+      ...loss,
+      ...repair,
+      '0 accepts ballot 2',
+      '2 accepts ballot 2',
+    ])
+
+    expect(violated).toEqual(['one value a slot'])
+  })
+
+  // In both runs, 0 forgets its promise for 1's ballot, and the others choose a new value without 1.
+  const forgetting = (round: number): string[] => [
+    `1 campaigns in round ${round}`,
+    '0 promises ballot 1',
+    '0 loses its promises and its value',
+    'ballot 0 reports',
+    ...[2, 3, 4].map((id) => `${id} accepts the new value`),
+  ]
+  /** 0 helps to choose the value of the ballot that has repaired it. Then 1 wins, and does not find that value. */
+  const choosingTwice = (ballot: number): string[] => [
+    `0 is repaired by ballot ${ballot}`,
+    ...[0, 3, 4].map((id) => `${id} accepts ballot ${ballot}`),
+    '2 promises ballot 1',
+    'ballot 1 proposes 1',
+    ...[0, 1, 2].map((id) => `${id} accepts ballot 1`),
+  ]
+
+  test("chooses two values with Raft's rule alone, under which the new value is enough", () => {
+    const space = multiPaxosRepair({ voters: 5, ballots: 1, mistake: 'a new value in the same round is enough' })
+
+    const violated = violatedAfter(space, [...forgetting(2), '0 demands round 1', ...dropped(3), ...choosingTwice(0)])
+
+    expect(violated).toEqual(['one value a slot'])
+  })
+
+  test('chooses two values if the member demands only the next round', () => {
+    const space = multiPaxosRepair({ voters: 5, ballots: 2, lead: 2, mistake: 'the next round is enough' })
+    const demand = ['0 demands round 2', ...dropped(3)]
+    const election = ['3 campaigns in round 2', '2 promises ballot 2', '4 promises ballot 2', 'ballot 2 proposes 2']
+
+    const violated = violatedAfter(space, [...forgetting(3), ...demand, ...election, ...choosingTwice(2)])
+
+    expect(violated).toEqual(['one value a slot'])
   })
 })

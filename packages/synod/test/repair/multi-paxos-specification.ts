@@ -3,25 +3,27 @@ import type { Model, ModelState, Space, Take } from '../../src/explorer/index.ts
 import { SpaceWithInterchangeable } from './interchangeable.ts'
 import { remembered } from './remembered.ts'
 
-// A model of how Multi-Paxos repairs a member that has lost records (see protocols/multi-paxos/README.md), for one
-// slot. arguments.sim.test.ts checks it. Member 0 may lose its promises and its value at any time. It then asks its
-// peers for reports, learns the chosen value if there may be one, and is repaired.
+// A model of how Multi-Paxos repairs a member that has lost records (see protocols/repair.md), for one slot.
+// arguments.sim.test.ts checks it. Member 0 may lose its promises and its value at any time. It then gets a report from
+// any ballot that has ever led, waits until that ballot has chosen a _new value_ in another slot, demands a later round,
+// and is repaired by a leader of such a round.
 //
 // There are no messages: a request stays available forever, and a response counts forever, even if its sender has
-// forgotten it. A candidate may be only one round ahead of a quorum here, which stands for the margin of the real code.
-// Each function that takes a `Step` is an action, and calls `take` for every transition that it allows.
+// forgotten it. Each function that takes a `Step` is an action, and calls `take` for every transition that it allows.
 
 /** A rule that can be left out, to show that it is needed. */
 export type Mistake =
-  | 'a quorum of reports is enough'
+  | 'accepts values during its repair'
+  | 'the chosen value need not be new'
   | 'a new value in the same round is enough'
-  | 'forgets the reported promises'
-  | 'repeats a promise that it has only adopted'
+  | 'the next round is enough'
 
 export interface Bounds {
   readonly voters: number
   /** Ballots after the first one. */
   readonly ballots: number
+  /** How many rounds a candidate may be ahead of a quorum, which stands for the 200 of the real code. Default: 1. */
+  readonly lead?: number
   readonly mistake?: Mistake
 }
 
@@ -32,7 +34,8 @@ interface Member {
   readonly promised: BallotNumber
   /** The ballot whose value it has accepted. */
   readonly accepted: BallotNumber | undefined
-  readonly hasReported: boolean
+  /** Whether it has accepted the new value for which the repair is waiting. */
+  readonly hasNewValue: boolean
   /** Its messages, which no loss takes back. A promise contains `accepted`. */
   readonly promises: readonly { readonly ballot: BallotNumber; readonly accepted: BallotNumber | undefined }[]
   readonly acceptances: readonly BallotNumber[]
@@ -47,8 +50,9 @@ interface Ballot {
 }
 
 type Repair =
-  | { readonly stage: 'intact' | 'repaired' }
-  | { readonly stage: 'asking' | 'learning'; readonly promised: BallotNumber; readonly hasValue: boolean }
+  | { readonly stage: 'intact' | 'asking' | 'repaired' }
+  | { readonly stage: 'waiting'; readonly reported: BallotNumber }
+  | { readonly stage: 'demanding'; readonly round: number }
 
 interface Shared {
   readonly ballots: readonly Ballot[]
@@ -67,7 +71,7 @@ interface Step extends State {
 const damaged = 0
 
 export function multiPaxosRepair(bounds: Bounds): Space {
-  const member: Member = { promised: 0, accepted: undefined, hasReported: false, promises: [], acceptances: [] }
+  const member: Member = { promised: 0, accepted: undefined, hasNewValue: false, promises: [], acceptances: [] }
   const processes = Array.from({ length: bounds.voters }, () => member)
   const shared: Shared = { ballots: [{ round: 1, value: 0, endsWithLoss: false }], repair: { stage: 'intact' } }
 
@@ -88,34 +92,35 @@ const rememberedLocalActions = remembered<Member, Shared, Step>(takeLocalActions
 function takeActions(step: Step): void {
   const { stage } = step.shared.repair
 
-  // Once the reports have served their purpose, dropping them before anything else saves most of the states.
-  if (stage !== 'asking' && step.processes.some(({ hasReported }) => hasReported)) {
-    dropReports(step)
+  // Once the new value has served its purpose, dropping it before anything else saves most of the states.
+  if (stage !== 'waiting' && step.processes.some(({ hasNewValue }) => hasNewValue)) {
+    dropNewValue(step)
     return
   }
 
   for (const [id, member] of step.processes.entries()) {
     if (!isRepairing(step, id)) campaign(step, id, member)
     rememberedLocalActions(step, id, member)
-    if (id !== damaged) report(step, id, member)
   }
 
   propose(step)
-  stopAsking(step)
+  getReport(step)
+  demandRound(step)
   endRepair(step)
 }
 
 /** The actions that read no member other than their own. */
 function takeLocalActions(step: Step, id: number, member: Member): void {
-  const isAsking = id === damaged && step.shared.repair.stage === 'asking'
+  const mayAccept = !isRepairing(step, id) || step.bounds.mistake === 'accepts values during its repair'
 
   if (!isRepairing(step, id)) promise(step, id, member)
-  if (!isAsking) accept(step, id, member)
+  if (mayAccept) accept(step, id, member)
+  if (mayAccept) acceptNewValue(step, id, member)
   if (id === damaged) lose(step, member)
 }
 
 function isRepairing({ shared: { repair } }: State, id: number): boolean {
-  return id === damaged && (repair.stage === 'asking' || repair.stage === 'learning')
+  return id === damaged && repair.stage !== 'intact' && repair.stage !== 'repaired'
 }
 
 // Paxos
@@ -126,7 +131,10 @@ function campaign(step: Step, id: number, member: Member): void {
   if (ballot > bounds.ballots) return
 
   const endsWithLoss = id === damaged && shared.repair.stage === 'intact'
-  const isSupported = (round: number): boolean => isQuorum(step, ({ promised }) => roundOf(step, promised) >= round - 1)
+  // The demanded round is reached in one step. The real supporters first store the round before it, and so refuse more.
+  const demanded = shared.repair.stage === 'demanding' ? shared.repair.round : 0
+  const isSupported = (round: number): boolean =>
+    round <= demanded || isQuorum(step, ({ promised }) => roundOf(step, promised) >= round - (bounds.lead ?? 1))
   for (let round = roundOf(step, member.promised) + 1; isSupported(round); round++) {
     take(`${id} campaigns in round ${round}`, {
       process: [id, withPromise(member, ballot)],
@@ -136,10 +144,8 @@ function campaign(step: Step, id: number, member: Member): void {
 }
 
 function promise(step: Step, id: number, member: Member): void {
-  const repeatsAdopted = step.bounds.mistake === 'repeats a promise that it has only adopted'
-
   for (const [ballot, { round, value }] of step.shared.ballots.entries()) {
-    const isFree = round > roundOf(step, member.promised) || (repeatsAdopted && ballot === member.promised)
+    const isFree = round > roundOf(step, member.promised)
     const isNew = value === undefined && member.promises.every((sent) => sent.ballot !== ballot)
     if (isFree && isNew) step.take(`${id} promises ballot ${ballot}`, { process: [id, withPromise(member, ballot)] })
   }
@@ -190,71 +196,74 @@ function lose({ shared, take }: Step, member: Member): void {
 
   take(`${damaged} loses its promises and its value`, {
     process: [damaged, { ...member, promised: 0, accepted: undefined }],
-    shared: { ...shared, repair: { stage: 'asking', promised: 0, hasValue: false } },
+    shared: { ...shared, repair: { stage: 'asking' } },
   })
 }
 
-function report(step: Step, id: number, member: Member): void {
-  const { repair } = step.shared
-  if (repair.stage !== 'asking' || member.hasReported) return
+/** The report may come from a leader that was deposed long ago. */
+function getReport({ shared, take }: Step): void {
+  if (shared.repair.stage !== 'asking') return
 
-  // A leader has accepted its own proposal, but the model does not say which member leads.
-  const hasValue = repair.hasValue || step.processes.some(({ acceptances }) => acceptances.length > 0)
-  const promised = isLower(step, repair.promised, member.promised) ? member.promised : repair.promised
-  step.take(`${id} reports`, {
-    process: [id, { ...member, hasReported: true }],
-    shared: { ...step.shared, repair: { stage: 'asking', promised, hasValue } },
-  })
-}
-
-function dropReports({ processes, take }: Step): void {
-  for (const [id, member] of processes.entries()) {
-    if (member.hasReported) take('a report is dropped', { process: [id, { ...member, hasReported: false }] })
+  for (const [reported, { value }] of shared.ballots.entries()) {
+    if (value === undefined) continue
+    take(`ballot ${reported} reports`, { shared: { ...shared, repair: { stage: 'waiting', reported } } })
   }
 }
 
-/** The first way: with the reports of all peers, the member may accept values again. */
-function stopAsking(step: Step): void {
-  const { processes, shared, bounds, take } = step
-  const { repair } = shared
-  const needed = bounds.mistake === 'a quorum of reports is enough' ? majority(bounds.voters) : bounds.voters - 1
-  if (repair.stage !== 'asking' || processes.filter(({ hasReported }) => hasReported).length < needed) return
+function acceptNewValue(step: Step, id: number, member: Member): void {
+  const { repair } = step.shared
+  if (repair.stage !== 'waiting' || member.hasNewValue || isLower(step, repair.reported, member.promised)) return
 
-  const member = present(processes[damaged], 'the member')
-  const promised = bounds.mistake === 'forgets the reported promises' ? member.promised : repair.promised
-  take(`${damaged} has all reports`, {
-    process: [damaged, { ...member, promised }],
-    shared: { ...shared, repair: { ...repair, stage: 'learning' } },
+  step.take(`${id} accepts the new value`, {
+    process: [id, { ...member, promised: repair.reported, hasNewValue: true }],
   })
 }
 
+function dropNewValue({ processes, take }: Step): void {
+  for (const [id, member] of processes.entries()) {
+    if (member.hasNewValue) take('the new value is dropped', { process: [id, { ...member, hasNewValue: false }] })
+  }
+}
+
+/** Step 1 ends when a quorum has accepted the new value. */
+function demandRound(step: Step): void {
+  const { shared, bounds, take } = step
+  const { mistake, lead = 1 } = bounds
+  if (shared.repair.stage !== 'waiting') return
+  if (mistake !== 'the chosen value need not be new' && !isQuorum(step, ({ hasNewValue }) => hasNewValue)) return
+
+  let skipped = lead + 1
+  if (mistake === 'the next round is enough') skipped = 1
+  if (mistake === 'a new value in the same round is enough') skipped = 0
+
+  const round = roundOf(step, shared.repair.reported) + skipped
+  take(`${damaged} demands round ${round}`, { shared: { ...shared, repair: { stage: 'demanding', round } } })
+}
+
+/**
+ * Step 2 ends when the member has decided the first value of such a round, and all slots before it. Those include the
+ * model's slot if phase 1 has found a value there. Otherwise it may come later, and the member learns nothing of it.
+ */
 function endRepair(step: Step): void {
   const { processes, shared, take } = step
-  const { repair } = shared
-  if (repair.stage !== 'asking' && repair.stage !== 'learning') return
+  if (shared.repair.stage !== 'demanding') return
   const member = present(processes[damaged], 'the member')
   const repaired: Shared = { ...shared, repair: { stage: 'repaired' } }
 
-  if (repair.stage === 'learning' && !repair.hasValue) take(`${damaged} has nothing to learn`, { shared: repaired })
+  for (const [ballot, { round, value }] of shared.ballots.entries()) {
+    if (round < shared.repair.round || value === undefined) continue
+    const following = { ...member, promised: isLower(step, member.promised, ballot) ? ballot : member.promised }
 
-  // The second way: a quorum has reported, and a leader beyond every possible promise has been elected.
-  const hasQuorum = isQuorum(step, ({ hasReported }) => hasReported)
-  for (const [ballot, { round }] of shared.ballots.entries()) {
-    const isBeyond = hasQuorum && round > roundOf(step, repair.promised) + 1
-    if (!isChosen(step, ballot) || (repair.stage === 'asking' && !isBeyond)) continue
+    const hasFoundNoValue = value === ballot
+    if (hasFoundNoValue)
+      take(`${damaged} is repaired by ballot ${ballot}`, { process: [damaged, following], shared: repaired })
 
-    const promised = isLower(step, member.promised, ballot) ? ballot : member.promised
-    const accepted = isLower(step, member.accepted, ballot) ? ballot : member.accepted
+    if (!isChosen(step, ballot)) continue
     take(`${damaged} learns the value of ballot ${ballot}`, {
-      process: [damaged, { ...member, promised, accepted }],
+      process: [damaged, { ...following, accepted: ballot }],
       shared: repaired,
     })
   }
-
-  // Raft's second way. The other members have chosen a value in another slot, in the ballot that they reported.
-  if (step.bounds.mistake !== 'a new value in the same round is enough' || repair.hasValue) return
-  if (isQuorum(step, ({ hasReported, promised }) => hasReported && promised === 0))
-    take(`${damaged} sees a new value chosen`, { shared: repaired })
 }
 
 // Properties

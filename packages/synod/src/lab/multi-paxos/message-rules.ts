@@ -1,4 +1,4 @@
-import { isRecoveryTerm, voteResult, type NodeId, type Term } from '../../core/index.ts'
+import { isRecoveryTerm, type Index, type NodeId, type Term } from '../../core/index.ts'
 import {
   acceptedAt,
   electorsOf,
@@ -23,8 +23,10 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
   private readonly promises = new Map<string, NodeId>()
   /** The ballots that have won, each as "member round". */
   private readonly winners = new Set<string>()
-  /** The rounds that members under repair have rightly demanded, each as "member incarnation round". */
-  private readonly demands = new Set<string>()
+  /** The highest slot that any sender so far had decided. */
+  private highestDecided: Index = 0
+  /** The value of `highestDecided` at each member's last message before any repair that it is in. */
+  private readonly decidedBeforeLoss = new Map<NodeId, Index>()
   /** For each member's timer, its number of starts when that member last sent a part of a promise. */
   private readonly unfinishedPromises = new Map<ElectionTimer, number>()
   /** The member that is handling a message, as it was when the message arrived. */
@@ -41,6 +43,8 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
   allowed(utterance: Utterance<Message, MultiPaxosNode>): string | undefined {
     const { message, from, to, cause, isSyncSlow, electionTimer } = utterance
     const { id, state } = from
+    this.highestDecided = Math.max(this.highestDecided, state.decided)
+    if (state.repair === undefined) this.decidedBeforeLoss.set(id, this.highestDecided)
     if (message.type === 'accept') this.winners.add(`${id} ${message.ballot.round}`)
     if (message.type === 'promise' && message.through !== undefined && to !== id)
       this.unfinishedPromises.set(electionTimer, electionTimer.starts)
@@ -50,7 +54,8 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
     if (message.type === 'prepare' && cause?.type === 'support') return stepTooLarge(message.ballot.round, cause.round)
     if (message.type === 'promise') return this.whyNoPromise(from, message, to, cause) ?? omittedValue(state, message)
     if (message.type === 'accepted' && cause?.type === 'accept') return whyNoAcceptance(state, message, cause)
-    if (message.type === 'refused' && cause === undefined) return this.whyNoDemand(from, message)
+    const isDemand = message.type === 'refused' && message.promised.round === state.demandedRound
+    if (isDemand && state.repair !== undefined) return this.whyNoDemand(id)
     return undefined
   }
 
@@ -61,23 +66,10 @@ export class MultiPaxosMessageRules implements MessageRules<Message, MultiPaxosN
     return timer.allowsForSyncs ? undefined : 'supports a candidate, but leaves it no time to store its ballot'
   }
 
-  /** A member under repair may demand a round beyond its forgotten promises only on the word of a quorum. */
-  private whyNoDemand(
-    { id, incarnation, state, alpha }: MultiPaxosNode,
-    { promised }: Of<'refused'>,
-  ): string | undefined {
-    // It repeats its demand, although the members that have reported may no longer be a quorum by then. After a restart
-    // it needs new reports, because it may have lost later promises too.
-    const demand = `${id} ${incarnation} ${promised.round}`
-    if (this.demands.has(demand)) return undefined
-
-    // Only the voters of the undecided slots can have elected the candidate that holds a forgotten promise.
-    const reporters = Object.fromEntries(Object.keys(state.reports ?? {}).map((peer) => [peer, true]))
-    const hasQuorum = openElectorates(state, alpha).every((electorate) => voteResult(electorate, reporters) === 'won')
-    if (!hasQuorum) return 'bounds its forgotten promises without the reports of a quorum'
-
-    this.demands.add(demand)
-    return undefined
+  /** A member under repair may demand a round only once a quorum of the others has shown that it is in the leader's. */
+  private whyNoDemand(id: NodeId): string | undefined {
+    const hasNewDecision = this.highestDecided > (this.decidedBeforeLoss.get(id) ?? 0)
+    return hasNewDecision ? undefined : 'bounds its forgotten promises, although nothing was decided since its loss'
   }
 
   private whyNoPromise(
@@ -182,7 +174,7 @@ function whyNoAcceptance(
     accepted?.ballot.round === ballot.round && accepted.ballot.id !== ballot.id
   if (state.log.some(isFromRival)) return `follows ${ballot.id} as the second leader of round ${ballot.round}`
 
-  const mayHaveForgotten = state.repair?.known === false && !isRecoveryTerm(ballot.round)
+  const mayHaveForgotten = state.repair !== undefined && !isRecoveryTerm(ballot.round)
   return slots.length > 0 && mayHaveForgotten ? 'accepts values, although it may have forgotten a promise' : undefined
 }
 

@@ -84,39 +84,26 @@ const aRestarted = [...aLeads, fires('a', 'heartbeat'), loseAllBut('accept', 'a'
 /** d prepares ballot 2, and has the promise of b. Its request to c is still in flight. */
 const dHasPromiseOfB = [...campaigns('d', 'b', 'c'), gets('b', 'prepare', 'd'), gets('d', 'promise', 'b')]
 
-/** a decides the removal of d with b and c, which have not learned that yet. */
-const dRemoved = [
-  asked('a', 'remove d'),
-  gets('b', 'accept', 'a'),
-  gets('c', 'accept', 'a'),
-  gets('a', 'accepted', 'a'),
-  gets('a', 'accepted', 'b'),
-  gets('a', 'accepted', 'c'),
-]
-
-/** a and c tell b what they have promised. Only then does c promise the ballot of d, which thereby wins. */
-const dWinsAfterTheReports = [
-  gets('a', 'askPromise', 'b'),
-  gets('c', 'askPromise', 'b'),
-  gets('b', 'tellPromise', 'a'),
-  gets('b', 'tellPromise', 'c'),
-  gets('c', 'prepare', 'd'),
-  gets('d', 'promise', 'c'),
-]
-
 /**
- * b has lost a record, and may have forgotten a promise. To repair that, it asks its peers what they have promised, and
- * asks again whenever its `repair` timer fires. All but d respond. In the end b gives up on d, and instead demands a
- * ballot that is higher than any that it can have promised.
+ * b is under repair, and asks a for a report after a heartbeat. a then decides a new value with these voters, and
+ * announces that. Afterwards, b's demand for a later round is in flight.
  */
-const bGivesUpOnD = [
-  exchange('a', 'b', 'c', 'e'),
-  fires('b', 'repair'),
-  exchange('a', 'b', 'c', 'e'),
-  fires('b', 'repair'),
-  // The repair's remaining messages are lost. `Promise"` matches the end of both `"askPromise"` and `"tellPromise"`.
-  { each: [' is lost', 'Promise"'] },
-]
+function bDemandsOfA(...voters: readonly NodeId[]): Step[] {
+  return [
+    fires('a', 'heartbeat'),
+    gets('b', 'accept', 'a', '"round":2'),
+    gets('a', 'askPromise', 'b'),
+    gets('b', 'tellPromise', 'a'),
+    gets('a', 'learn', 'b'),
+    gets('b', 'chosen', 'a'),
+    exchange('a', ...voters),
+    fires('a', 'heartbeat'),
+    gets('b', 'accept', 'a', '"round":3'),
+    exchange('a', ...voters),
+    // The new value itself, which b would ignore.
+    { each: [' is lost', '"type":"accept"'] },
+  ]
+}
 
 /**
  * The deliveries of a leader's first heartbeat, which only announces the leader and its decisions. A heartbeat is an
@@ -162,8 +149,22 @@ export const beginnings: readonly Beginning[] = [
   // --begin 6
   {
     what: 'lost value: a has decided a command with b, and c, which lacks it, may campaign',
-    events: decidedWithB,
-    excluded: [fires('a'), fires('b'), timeouts('learn'), announcements],
+    // A repair begins with a heartbeat, so one is on its way to b.
+    events: [...decidedWithB, fires('a', 'heartbeat'), loseAllBut('accept', 'a', 'b')],
+    excluded: [
+      fires('a'),
+      fires('b'),
+      fires('c', 'heartbeat'),
+      timeouts('learn'),
+      announcements,
+      // c hears only a's values, and campaigns only with b.
+      gets('c', 'accept', 'a', '"proposals":[],'),
+      gets('a', 'canvass', 'c'),
+      gets('a', 'prepare', 'c'),
+      gets('a', 'accept', 'c'),
+      gets('a', 'learn', 'c'),
+      ['c is asked'],
+    ],
   },
   // --begin 7
   {
@@ -179,35 +180,8 @@ export const beginnings: readonly Beginning[] = [
   },
   // --begin 9
   {
-    what: 'removed candidate: of four servers, d is removed, which only a knows; b has forgotten its promise to d, with which d wins',
-    events: [
-      ...aLeads,
-      ...dRemoved,
-      ...dHasPromiseOfB,
-      losesNewest('b', 1),
-      ...dWinsAfterTheReports,
-      // b needs one message of a to end its repair, and responds only to the next one.
-      fires('a', 'heartbeat'),
-    ],
-    excluded: [
-      ...noElections,
-      timeouts('learn'),
-      // Each leader proposes nothing more until the new voters have decided the removal, in slot 2. So the search needs
-      // the announcements of that slot. To end its repair, b also needs that of slot 3, the first of the new ballot.
-      ...['a', 'c', 'd'].map((id) => announcements.concat(`${id} receives `, '"decided":3,')),
-      ...[4, 5].map((slot) => announcements.concat(`"decided":${slot},`)),
-      ...links('a', 'c'),
-      // b is under repair, so d needs a only as the second new voter that has decided the removal.
-      ...(['accept', 'refused', 'learn'] as const).map((type) => gets('d', type, 'a')),
-      gets('a', 'prepare', 'd'),
-      gets('a', 'accept', 'd', '"slot":'),
-      ['d is asked'],
-    ],
-  },
-  // --begin 10
-  {
     what: 'silent candidate: of five servers, d can reach only c; b has forgotten its promise to d, and demands a later ballot',
-    events: [...aLeads, ...dHasPromiseOfB, losesNewest('b', 1), ...bGivesUpOnD],
+    events: [...aLeads, ...dHasPromiseOfB, losesNewest('b', 1), ...bDemandsOfA('c', 'e'), fires('c', 'lease')],
     excluded: [
       ...noElections,
       timeouts('learn'),

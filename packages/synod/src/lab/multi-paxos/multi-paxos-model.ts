@@ -4,6 +4,7 @@ import {
   defaultMultiPaxosOptions,
   isIrrelevant,
   MultiPaxos,
+  skippedRounds,
   type MultiPaxosEnvironment,
   type MultiPaxosOptions,
   type MultiPaxosState,
@@ -81,6 +82,9 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
   // The ways in which a disk may lose records. Undefined if the bounds allow no damage.
   const damage = damageOf(nodes, bounds)
 
+  // A repair ends only with an election beyond the rounds that it skips.
+  const canEndRepair = ballots > skippedRounds
+
   const make = (env: MultiPaxosEnvironment): MultiPaxos => {
     // If the bounds have `distant` (one of the `EngineFeatures`), the server is told that its links are slow.
     const envWithLinks = withLinks(env, bounds)
@@ -99,16 +103,15 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
     sync: lateDisk ? 'event' : 'at once',
     history: enginePast,
     // `properties` are checked in each state, and `steps` compare a server before and after each event.
-    properties: [...multiPaxosProperties(alpha), ...engineProperties(make, bounds)],
+    properties: [...multiPaxosProperties(alpha), ...engineProperties(make, bounds, { canEndRepair })],
     steps: multiPaxosSteps(alpha),
     bounds: {
       crashes,
       duplicates,
       ...(damage && { damage }),
       ...(excluded && { excluded }),
-      // How often each timer may fire. On its `repair` timer, a damaged server asks its peers again for what it has
-      // lost.
-      timeouts: { election: elections, repair: bounds.retries ?? 0 },
+      // How often each timer may fire.
+      timeouts: { election: elections },
       // The requests from outside: proposals, reads, leadership transfers and membership changes.
       inputs: engineInputs(nodes, bounds),
       // `within` keeps the search from states beyond the bounds, and `fires` from timeouts that cannot matter. Each has

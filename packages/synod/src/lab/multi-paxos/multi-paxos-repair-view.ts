@@ -9,14 +9,10 @@ import type { RepairView } from '../log-engine/checks/repair-view.ts'
 
 /**
  * Tells the repair invariants of simulated runs how to read the state of Multi-Paxos. A member needs a repair when its
- * disk has lost records. It first asks its peers what it may have promised, and then fetches the values that it lost.
+ * disk has lost records. It accepts nothing until the repair is over, so it has no separate stage of `fetching`.
  */
 export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> = {
-  stage: ({ repair }) => {
-    if (repair === undefined) return 'intact'
-    // `known` is true once the peers' reports have told the member what it may have promised.
-    return repair.known ? 'fetching' : 'asking'
-  },
+  stage: ({ repair }) => (repair === undefined ? 'intact' : 'asking'),
   // The peers that have responded to the member's questions.
   reporters: ({ reports = {} }) => Object.keys(reports),
   // The servers to which this member may have made a promise. A leader may propose in the next `alpha` slots, whose
@@ -28,7 +24,8 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
   compacted: ({ compacted }) => compacted,
   lastIndex: ({ compacted, log }) => compacted + log.length,
   lostThrough: ({ repair }) => repair?.through,
-  finalBound: ({ repair }) => (repair?.known === true ? repair.through : undefined),
+  // The repair ends with a value of a later round, and never concludes where the lost log ended.
+  finalBound: () => undefined,
   // The slot up to which the log is known to be complete.
   recovered: ({ decided }) => decided,
   // A text that identifies the value in a slot.

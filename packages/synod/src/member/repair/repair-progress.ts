@@ -50,8 +50,9 @@ export class RepairProgress {
     }
 
     // The repair ends once the new log is as long as the lost one. But the lost log may have ended with entries that
-    // were never committed, so the cluster's log can be shorter. To make it grow even in an idle cluster, propose an
-    // empty batch, and set the retry timer so that this method runs again.
+    // were never committed, so the cluster's log can be shorter. A Multi-Paxos leader of 0.5.0 also needs a command, or
+    // it decides no new entry. To make the log grow even in an idle cluster, propose an empty batch,
+    // and set the retry timer so that this method runs again.
     this.parts.proposals.proposeNothing()
     this.parts.requests.scheduleRepeat()
 

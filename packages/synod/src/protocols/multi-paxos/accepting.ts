@@ -1,12 +1,12 @@
 import { assert, Forked, generationOf, type Index, type NodeId } from '../../core/index.ts'
 import { areRivals, isLower, isSame, startOfRound } from './ballot.ts'
 import { hardState } from './durable.ts'
-import { awaitElection, recognizeLeader } from './following.ts'
+import { recognizeLeader } from './following.ts'
 import { decideThrough, isChanging, learnFrom, reportDecided } from './learning.ts'
 import { acceptedAt, isSameValue } from './log.ts'
 import type { Accept, Ballot, Placed } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
-import { askAgainIfUnheard, mayAccept } from './repair.ts'
+import { continueRepair, mayAccept } from './repair.ts'
 
 // The acceptor's side of phase 2. The leader sends `accept` messages, which propose values for slots (positions in the
 // log) and announce how far the leader has decided. An `accept` without proposals is a heartbeat.
@@ -23,16 +23,6 @@ import { askAgainIfUnheard, mayAccept } from './repair.ts'
 export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId): void {
   const { state, env } = paxos
   const { ballot, decided } = message
-
-  // A member under repair that does not know its latest promise might break that promise by accepting. All it can do
-  // is to ask its peers again what it has promised, and to fetch the values that are already decided.
-  if (!mayAccept(paxos)) {
-    if (isHeartbeat(message)) askAgainIfUnheard(paxos, from)
-    // An election timeout would end the backoff of its requests, and fill a slow link with copies of the values.
-    awaitElection(paxos)
-    if (decided > state.decided) learnFrom(paxos, from)
-    return
-  }
 
   // This member may have promised a higher ballot since the sender completed phase 1.
   if (isLower(ballot, state.promised)) {
@@ -52,6 +42,13 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
   const missedRecovery = isAfterRecovery(ballot, state.promised)
   recognizeLeader(paxos, ballot, from)
   if (missedRecovery) return
+
+  // A member under repair might break a forgotten promise by accepting, and so only fetches the decided values.
+  if (!mayAccept(paxos)) {
+    if (isHeartbeat(message)) continueRepair(paxos, message, from)
+    if (decided > state.decided) learnFrom(paxos, from)
+    return
+  }
 
   const accepted = newlyAccepted(paxos, message)
   if (accepted.length > 0) record(paxos, { type: 'accepted', ...hardState(state), accepted })
@@ -86,7 +83,7 @@ function isSecondLeaderOfRound({ state }: MultiPaxosContext, ballot: Ballot): bo
   if (areRivals(promised, ballot) && hasRivalWon) return true
 
   // The promise need not name the rival. A member may have learned the rival's values after it promised the sender's
-  // ballot, or have adopted that ballot in a repair.
+  // ballot.
   return log.some((accepted) => accepted !== undefined && areRivals(accepted.ballot, ballot))
 }
 

@@ -19,8 +19,8 @@ export const noBallot: Ballot = { round: 0, id: '' }
 export const roundStepMax = 100
 
 /**
- * If a member has forgotten its promise and cannot reach all its peers, it skips this many rounds. That is well above
- * twice `roundStepMax`, so the new round is beyond the forgotten promise.
+ * If a member has forgotten its promise, it makes the cluster skip this many rounds. That is well above twice
+ * `roundStepMax`, so the new round is beyond the forgotten promise.
  */
 export const skippedRounds: number = 10 * roundStepMax
 

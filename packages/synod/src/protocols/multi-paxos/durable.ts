@@ -16,9 +16,9 @@ import { initialState, type MultiPaxosState } from './state.ts'
 // - `decided`: how far the running member has decided. It may be ahead of `claimed`, and is 0 during startup.
 //
 // A member that has lost records is _under repair_ until it has recovered them from its peers. Meanwhile,
-// `state.repair` has the last slot in which it may have accepted a value (`through`), and the peers to ask (`members`).
+// `state.repair` has the last slot in which it may have accepted a value (`through`).
 
-/** A repair in which no peer has been asked yet. The fields that this file never sets track the peers' responses. */
+/** The record format has more fields than `through`, which only 0.5.0 and earlier used. */
 const blankRepair: Repair = { through: 0, known: false, round: undefined, awaiting: [], told: [], members: [] }
 
 /** Applies a record to the state. Records older than the state occur only when replaying the journal. */
@@ -38,7 +38,7 @@ export function fold(state: MultiPaxosState, record: Durable): void {
     case 'checkpoint':
       foldCheckpoint(state, record)
       break
-    // This record saves the progress of a repair.
+    // This record notes that earlier ones were lost.
     case 'repairing':
       state.repair = record.repair
       break
@@ -122,11 +122,7 @@ function foldCheckpoint(state: MultiPaxosState, checkpoint: CheckpointRecord): v
 /** Discards the log that earlier records have built, and continues with the checkpoint's log and its repair. */
 function startOverAt(state: MultiPaxosState, { last, snapshot }: CheckpointRecord, repair: Repair): void {
   giveUpLog(state)
-  state.repair = {
-    ...blankRepair,
-    through: Math.max(state.repair?.through ?? 0, repair.through),
-    members: repair.members,
-  }
+  state.repair = { ...blankRepair, through: Math.max(state.repair?.through ?? 0, repair.through) }
   state.snapshot = snapshot
   state.compacted = last
 }
@@ -153,14 +149,11 @@ export function restore(state: MultiPaxosState, record: Durable): void {
   // record that failed the test above is applied as a `hard` one, for the sake of its promise.
   fold(state, record.type === 'repaired' ? { ...record, type: 'hard' } : record)
 
-  // `fold` may have replaced the repair with one that an earlier run had saved in the record. This run must ask the
-  // peers anew, so it keeps only two things: whom to ask, and the highest slot that anything so far has mentioned.
+  // `fold` may have replaced the repair with one that an earlier run had saved in the record. Keep the highest slot that
+  // anything so far has mentioned.
   const repairAfter = state.repair ?? repairBefore
-  state.repair = {
-    ...blankRepair,
-    through: Math.max(repairBefore.through, repairAfter.through, record.decided, lastIndex(state)),
-    members: repairAfter.members,
-  }
+  const through = Math.max(repairBefore.through, repairAfter.through, record.decided, lastIndex(state))
+  state.repair = { ...blankRepair, through }
 }
 
 /**
@@ -173,7 +166,7 @@ function hasSlotsThrough(state: MultiPaxosState, through: Index): boolean {
   return true
 }
 
-/** The last slot that a record shows the log to have reached. A repair's `through` may come from peers instead. */
+/** The last slot that a record shows the log to have reached. A repair's `through` may come from peers of 0.5.0. */
 export function lastIndexIn(record: Durable): Index {
   if (record.type === 'accepted')
     return record.accepted.reduce((last, { slot }) => Math.max(last, slot), record.decided)

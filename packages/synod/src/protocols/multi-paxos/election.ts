@@ -132,8 +132,8 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
   const granted = round > state.promised.round && decided >= state.compacted && !isFormerVoter(paxos, from, decided)
 
   // A member supports a round at most `roundStepMax` (100) above the promise on its disk, and a candidate goes at most
-  // that far beyond the supported round. So a member under repair can ask a quorum for their rounds, and then knows how
-  // high its forgotten promise to a candidate can have been.
+  // that far beyond the supported round. So a member under repair that learns the round of a quorum knows how high its
+  // forgotten promise to a candidate can have been.
   //
   // For example, a member that has promised round 5 is asked to support round 2,000. It first records a promise for the
   // lowest ballot of round 1,999, which belongs to no candidate. A recovery election (`isRecoveryTerm`) needs no such
@@ -152,8 +152,8 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
 
 /**
  * Whether the candidate has been removed from the voters, in a slot that it has not decided yet. Such a candidate must
- * be refused. A member under repair does not ask removed members what it has promised them, so the candidate might win
- * with a promise that was forgotten.
+ * be refused. A member of 0.5.0 or earlier does not ask removed members during its repair what it has promised them, so
+ * the candidate might win with a promise that was forgotten.
  */
 function isFormerVoter({ state, options }: MultiPaxosContext, candidate: NodeId, candidateDecided: Index): boolean {
   return candidateDecided < state.decided && !electorsOf(openElectorates(state, options.alpha)).includes(candidate)
@@ -253,9 +253,9 @@ export function onPrepare(paxos: MultiPaxosContext, message: Prepare, candidate:
 /** Handles a `prepare` for the ballot that is already promised. The candidate is asking again, or for the next part. */
 function repeatPromise(paxos: MultiPaxosContext, { ballot, from: firstSlot }: Prepare, candidate: NodeId): void {
   const { state } = paxos
-  // `state.promised` does not prove that the promise went to this candidate. A member that has lost its records copies
-  // the ballot from a peer, and its forgotten promise may have gone to a rival in the same round. So respond only if
-  // the promise was made since this member started (`promisedRound`), or if the candidate has already won.
+  // `state.promised` does not prove that the promise went to this candidate. A repair by 0.5.0 or earlier copied the
+  // ballot from a peer, and the forgotten promise may have gone to a rival in the same round. So respond only if the
+  // promise was made since this member started (`promisedRound`), or if the candidate has already won.
   if (state.promisedRound !== ballot.round && state.leader !== candidate) return
 
   respondToPrepare(paxos, candidate, firstSlot)
@@ -388,6 +388,10 @@ export function onRefused(paxos: MultiPaxosContext, promised: Ballot): void {
   // does such a refusal concern a canvass, which is for the next round.
   const isSameRound = promised.round === state.promised.round
   if (isSameRound && state.role !== 'leader') return
+
+  // A ballot without a candidate skips rounds for a repair, and this canvass is the response to that. Further refusals
+  // of the old ballot's messages must not end it, or writes would wait for an election timeout.
+  if (state.role === 'canvasser' && promised.id === '') return
 
   const wasLeader = state.role === 'leader'
   if (state.role !== 'follower') becomeFollower(paxos, undefined)

@@ -352,7 +352,7 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
       // as it starts, with fewer decided slots.
       const isMadeAgain = isLower(durable.promised, state.promised) && state.decided < (lastPromise?.through ?? 0)
 
-      // A member under repair promises only in a recovery election. Otherwise it has lost its ballot or adopted a peer's,
+      // A member under repair promises only in a recovery election. Otherwise it has lost its ballot or follows a leader's,
       // and a candidate may still count the promise that it made before.
       const mayHavePromised = state.repair === undefined || promisedRecoveryRound(state) === state.promised.round
 

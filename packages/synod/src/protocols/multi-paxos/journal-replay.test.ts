@@ -20,7 +20,7 @@ const membership = simpleMembership(['a', 'b', 'c'])
 const memberships = [{ index: 0, membership }]
 /** The fields that every record has: the promised ballot, and the last decided slot. */
 const hardState = { promised: { round: 1, id: 'b' }, decided: 0 }
-/** A repair of the slots up to 6. It is not yet `known` what else was lost, because no peer has responded. */
+/** A repair of the slots up to 6. The other fields are unused. */
 const repairThrough6 = { through: 6, known: false, round: undefined, awaiting: [], told: [], members: [] }
 
 /** The head of a segment that begins with an empty log, on a member that is not under repair. */
@@ -113,7 +113,7 @@ test('a segment head restores the length of a discarded log', () => {
   loseRecords(state)
   restore(state, { ...emptyHead, repair: repairThrough6 })
 
-  expect(state.repair).toMatchObject({ known: false, through: 6 })
+  expect(state.repair).toMatchObject({ through: 6 })
 })
 
 // A head is written ahead of the records that are still waiting for the disk. Here it says that slot 2 is decided, but

@@ -61,7 +61,7 @@ test('an election does not wait for the backoff', () => {
   expect(timeoutOf(member)).toBe(0.5)
 })
 
-test('a member under repair backs off too, although it follows no leader', () => {
+test('a member under repair backs off too', () => {
   const member = new OneMember()
   member.prepare('b', 1)
   const lostRecords = 1

@@ -170,9 +170,7 @@ function checkDecided(state: MultiPaxosState, slot: Index, value: Value): void {
  */
 export function onLearnTimeout({ state }: MultiPaxosContext): void {
   state.learning = false
-  // A member under repair follows no leader until it knows its promise, but its election timeout ends the backoff too.
-  const mayHearLeader = state.heardFromLeader || state.repair?.known === false
-  if (state.role === 'follower' && mayHearLeader)
+  if (state.role === 'follower' && state.heardFromLeader)
     state.learnBackoff = Math.min((state.learnBackoff ?? 0) + 1, learnBackoffMax)
 }
 

@@ -172,7 +172,7 @@ export interface InstallSnapshot {
   readonly snapshot: SnapshotId
 }
 
-/** A member that has lost records asks what its peers have promised and accepted (README, "Repair"). */
+/** A member that has lost records asks the leader for its ballot and its last slot (README, "Repair"). */
 export interface AskPromise {
   readonly type: 'askPromise'
 }
@@ -184,8 +184,8 @@ export interface TellPromise {
   /** The last slot in which the sender has, or may have had, a value. */
   readonly lastIndex: Index
   /**
-   * The members that the sender knows of, so that the asking member learns whom else it must ask. The first list is of
-   * a decided membership. Later ones may only have been accepted.
+   * The members that the sender knows of, for an asking member of 0.5.0 or earlier, which asks those too. The first list
+   * is of a decided membership. Later ones may only have been accepted.
    */
   readonly memberships: readonly PlacedMembers[]
 }
@@ -221,24 +221,15 @@ export interface HardState {
 
 /**
  * The state of a repair. Some of this member's records are unreadable, so it may have forgotten promises and accepted
- * values. It asks all its peers with `AskPromise`, to find an upper bound for each: `round` for the promises, and
- * `through` for the slots of the values.
+ * values. Only `through` is used. In the other fields, 0.5.0 and earlier recorded the reports of their peers.
  */
 export interface Repair {
-  /** The last slot in which this member may have accepted a value, as far as it knows yet. */
+  /** The last slot in which this member may have accepted a value, according to its readable records. */
   readonly through: Index
-  /** True once all peers have responded. `through` is then final, and the member knows how high its promise can be. */
   readonly known: boolean
-  /**
-   * No forgotten promise is above this round. It is set once all peers have responded, or once a quorum has responded
-   * and the member has given up on the rest. Until then it is undefined.
-   */
   readonly round: Term | undefined
-  /** The peers that have not responded yet. */
   readonly awaiting: readonly NodeId[]
-  /** The peers that have responded. */
   readonly told: readonly NodeId[]
-  /** The members according to the readable records. These are asked first, and their responses may name others. */
   readonly members: readonly PlacedMembers[]
 }
 
@@ -271,7 +262,7 @@ export interface CheckpointRecord extends HardState {
   readonly repair: Repair | undefined
 }
 
-/** The member has found at startup that records were lost, or has since made progress in recovering them. */
+/** The member has found at startup that records were lost. */
 export interface RepairingRecord extends HardState {
   readonly type: 'repairing'
   readonly repair: Repair

@@ -60,7 +60,8 @@ import { checkOptions, type MultiPaxosOptions } from './options.ts'
 import { canPropose, onAccepted, proposeRequiredValues, proposeNew, sendHeartbeats, trackMembers } from './proposing.ts'
 import { isConfirmedBy, onSignOfLife, proceedWithReads, read } from './reads.ts'
 import { change, proceedWithMembership } from './reconfiguration.ts'
-import { askPromises, beginRepair, endRepairIfComplete, isRepairing, onAskPromise, onTellPromise } from './repair.ts'
+import { onAskPromise } from './repair-report.ts'
+import { beginRepair, endRepairIfComplete, isRepairing, onTellPromise } from './repair.ts'
 import { salvage } from './salvage.ts'
 import { compact, snapshotAt } from './snapshot.ts'
 import { initialState, type MultiPaxosState } from './state.ts'
@@ -194,9 +195,6 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
           break
         case 'transfer':
           endTransfer(this)
-          break
-        case 'repair':
-          askPromises(this)
           break
         default:
           assert(false, `Multi-Paxos sets no timer named ${timer}`)

@@ -136,15 +136,15 @@ test('a member under repair does not report its decisions', () => {
   const unreadableRecords = 1
   member.restart(unreadableRecords)
 
-  // Both peers tell a what they have promised (`known`), so it may accept values again. But their logs reach slot 9,
-  // and a may have lost values up to there, so its repair is not over.
-  for (const id of ['b', 'c'])
-    member.receive(id, { type: 'tellPromise', promised: { round: 1, id: 'b' }, lastIndex: 9, memberships: [] })
-  expect(member.state.repair).toMatchObject({ known: true })
+  // a promises in a recovery election, so it may accept values again. Its repair is not over until it has decided a
+  // value of that round.
+  const round = recoveryTermAfter(1)
+  member.paxos.setRecovery('due')
+  member.prepare('b', round)
 
   member.take('accepted') // Discards the responses so far.
-  member.accept('b', 1, proposals, 0)
-  member.accept('b', 1, {}, 3)
+  member.accept('b', round, proposals, 0)
+  member.accept('b', round, {}, 3)
   // a has decided slot 3, but neither of its two responses says so.
   expect(member.state.decided).toBe(3)
   expect(member.take('accepted')).toMatchObject([{ decided: 0 }, { decided: 0 }])

@@ -3,7 +3,7 @@ import { learnNextSlot } from '../../../test/fixtures/multi-paxos/learn-next-slo
 import { ballotOf, OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 import { simpleMembership, type NodeId } from '../../core/index.ts'
 
-// A member that has lost its promise asks its peers for reports (`askPromise`). Each report names the members that may
+// A member of 0.5.0 that has lost its promise asks its peers for reports (`askPromise`). Each names the members that may
 // have received that promise, and that must therefore be asked too.
 //
 // Goal: a removed voter is left out of the reports only once it can no longer win an election. Method: the test plays
@@ -32,21 +32,6 @@ describe('a removed member', () => {
     expect(namedBy(afterRemovalOfD({ decided: 8 }))).toContain('d')
     expect(namedBy(afterRemovalOfD({ decided: 17 }))).toContain('d')
     expect(namedBy(afterRemovalOfD({ decided: 18 }))).not.toContain('d')
-  })
-
-  test('is awaited by a repair while a peer does not know of the removal', () => {
-    const member = new OneMember(['a', 'b', 'c', 'd'])
-    member.prepare('d', 2)
-    const unreadableRecords = 1
-    member.restart(unreadableRecords)
-    const report = { type: 'tellPromise', promised: ballotOf(1, 'b'), lastIndex: 2 } as const
-    const before = { index: 0, members: ['a', 'b', 'c', 'd'] }
-    const after = { index: 2, members: ['a', 'b', 'c'] }
-
-    member.receive('b', { ...report, memberships: [before, after] })
-    member.receive('c', { ...report, memberships: [before] })
-
-    expect(member.state.repair?.awaiting).toEqual(['d'])
   })
 
   test('gets no promise from a peer that has omitted it, even after that peer restarts', () => {
@@ -78,21 +63,6 @@ describe('a second leader of a round', () => {
     const member = new OneMember()
     member.prepare('c', 5)
     learnNextSlot(member, ballotOf(5, 'b'), { term: 5 })
-
-    member.accept('c', 5, {})
-
-    expect(member.take('refused')).toMatchObject([{ to: 'c', promised: { round: 6 } }])
-  })
-
-  test('is refused by a member that has adopted its ballot in a repair', () => {
-    const member = new OneMember()
-    member.accept('b', 5, { 1: { term: 5 } })
-    member.accept('b', 5, { 2: { term: 5 } })
-    const unreadableRecords = 1
-    member.restart(unreadableRecords)
-    const memberships = [{ index: 0, members: ['a', 'b', 'c'] }]
-    for (const peer of ['b', 'c'])
-      member.receive(peer, { type: 'tellPromise', promised: ballotOf(5, peer), lastIndex: 2, memberships })
 
     member.accept('c', 5, {})
 

@@ -82,16 +82,16 @@ describe('the voters a, b and c have grown by p and q, but only a has decided th
     world.run(5 * electionTimeout)
   }
 
-  test('a learns of p and q from an acceptor that has not decided the change', () => {
+  test('a is not repaired by the peers that have not decided the change', () => {
     const { world, recordsOfA } = grown()
 
     damageAfterWrite(world, recordsOfA)
 
-    expect(world.engine('a').state.repair).toMatchObject({ known: false, round: undefined, awaiting: ['p', 'q'] })
+    expect(world.engine('a').status.repairing).toBe(true)
     expect(commandsAfterRepair(world, 'a')).toContain('p1')
   })
 
-  test('a gets no report from an acceptor that has lost the change, and has not recovered it yet', () => {
+  test('a is not repaired by a peer that has lost the change, and has not recovered it yet', () => {
     const { world, recordsOfA, recordsOfB } = grown()
     world.partition(['a', 'b', 'c', 'p', 'q'])
     world.slow = ({ from, to, message }) => {
@@ -100,16 +100,16 @@ describe('the voters a, b and c have grown by p and q, but only a has decided th
     }
     restartWithRecords(world, 'b', recordsOfB)
     world.run(2 * electionTimeout)
-    expect(world.engine('b').state.repair).toMatchObject({ known: true })
+    expect(world.engine('b').status.repairing).toBe(true)
 
     damageAfterWrite(world, recordsOfA)
 
-    expect(world.engine('a').state.repair).toMatchObject({ known: false, awaiting: ['b'] })
+    expect(world.engine('a').status.repairing).toBe(true)
     expect(commandsAfterRepair(world, 'a')).toContain('p1')
   })
 })
 
-describe('a leader that has removed itself, and that no report names any more', () => {
+describe('a leader that has removed itself, and that its peers no longer know', () => {
   test('does not choose a value with an acceptance that a repaired member has forgotten', () => {
     const alpha = 4
     const world = startedWith('d', ['a', 'b', 'c', 'd'], alpha)
@@ -136,7 +136,6 @@ describe('a leader that has removed itself, and that no report names any more', 
     world.partition(['a', 'b', 'c'])
     restartWithRecords(world, 'a', recordsOfA)
     world.run(10)
-    expect(world.engine('a').state.reports).toHaveProperty('c')
 
     // The delayed messages arrive, and b's acceptance completes the quorum.
     world.partition(['b', 'd'], ['a', 'c'])
@@ -168,7 +167,7 @@ describe('new voters that have learned of their promotion from a snapshot', () =
     expect(world.engine(id).status.leading).toBe(true)
   }
 
-  test('name the old voters, which alone know the round in which it was chosen', () => {
+  test('do not repair a member that has forgotten the round in which it was chosen', () => {
     const world = startedWith('b', ['a', 'b', 'c'], 1)
     for (const id of ['p', 'q']) world.add(id)
     world.startAll()
@@ -204,6 +203,6 @@ describe('new voters that have learned of their promotion from a snapshot', () =
     world.deliver()
 
     expect(world.engine('a').status.decided).toBeLessThan(world.engine('b').status.decided)
-    expect(world.engine('c').state.repair).toMatchObject({ known: false, awaiting: ['b'] })
+    expect(world.engine('c').status.repairing).toBe(true)
   })
 })

@@ -3,7 +3,7 @@ import { ballotOf, OneMember } from '../../../test/fixtures/multi-paxos/one-memb
 import { skippedRounds } from './ballot.ts'
 
 // A member that has forgotten its promise in a disk failure must get past any round that it may have promised. So it
-// asks a quorum for their rounds, and demands that the cluster skip `skippedRounds` (1,000) more.
+// learns the round of a quorum, and demands that the cluster skip `skippedRounds` (1,000) more.
 //
 // That is safe only if no candidate is ever far ahead of what a quorum has on disk. The skip itself must not break this
 // rule, so a candidate goes from round 1 to round 1,001 in three steps:
@@ -39,6 +39,25 @@ describe('a step beyond skipped rounds', () => {
     member.receive('b', { type: 'support', round: 1, granted: true, promised: ballotOf(0, ''), decided: 0 })
 
     expect(member.take('prepare')).toEqual([])
+  })
+
+  test('is taken at once by a deposed leader, although the demand arrives twice', () => {
+    const member = new OneMember(['a', 'b', 'c'])
+    member.campaign()
+    member.promise('b')
+    member.take('prepare') // Discards the requests of round 1.
+
+    member.receive('c', demand)
+    member.receive('c', demand)
+    member.receive('b', {
+      type: 'support',
+      round: skippedRounds + 1,
+      granted: true,
+      promised: demand.promised,
+      decided: 0,
+    })
+
+    expect(member.take('prepare')[0]).toMatchObject({ ballot: ballotOf(skippedRounds + 1, 'a') })
   })
 
   test('is not taken in a leadership transfer, which has no canvass', () => {

@@ -57,7 +57,7 @@ export interface Progress {
    */
   resentBefore?: Index
   /**
-   * The latest heartbeat round that began while values were still queued for the member. Such a heartbeat can arrive
+   * The latest round in which a heartbeat was sent while values were still queued for the member. Such a heartbeat can arrive
    * before those values, so a response to it does not show that they were lost.
    */
   overtakingRound?: number
@@ -175,16 +175,16 @@ export interface MultiPaxosState {
   largePromise?: { readonly round: Term; readonly first: Index }
   /**
    * The last ballot round in which this member has granted a `prepare` since it started. `promised` does not prove such
-   * a promise, because a repair may have copied that field from a peer.
+   * a promise, because a repair by 0.5.0 or earlier may have copied that field from a peer.
    */
   promisedRound?: Term
-  /** After a start with lost records: each peer's report of what it has promised and accepted. */
+  /** After a start with lost records: the first report that each leader has sent in its latest ballot. */
   reports?: Record<NodeId, TellPromise>
   /**
-   * After a start with lost records: the number of timeouts that have passed since a quorum reported, while some peer
-   * stays silent. After a few, the member stops waiting for that peer.
+   * After a start with lost records: a round beyond every forgotten promise. A restart forgets it, because the member
+   * may have lost later promises by then.
    */
-  silentTimeouts?: number
+  demandedRound?: Term
 
   // Volatile, on canvassers and candidates.
 

@@ -13,7 +13,7 @@ import { acceptedAt, lastIndex } from './log.ts'
 import { firstLostSlot } from './lost-slots.ts'
 import type { PlacedMembership } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
-import { isRepairing, isUnrepairable, repairWaitsFor } from './repair.ts'
+import { isRepairing, repairWaitsFor } from './repair.ts'
 
 /**
  * A live, read-only view of the engine's state for its host. `EngineStatus` documents the properties. The host reads
@@ -145,7 +145,6 @@ export class MultiPaxosStatus implements EngineStatus {
     return this.paxos.state.repair?.through
   }
 
-  get unrepairable(): boolean {
-    return isUnrepairable(this.paxos)
-  }
+  /** Never true: even a member that has no log and knows no peer is repaired once a leader contacts it. */
+  readonly unrepairable = false
 }

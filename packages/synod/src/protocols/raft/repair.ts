@@ -5,7 +5,7 @@ import { hardState, record, type RaftContext } from './raft-context.ts'
 import type { RaftState } from './state.ts'
 
 // The repair of a Raft member that has lost journal records. Such a member may have forgotten a term, a vote, or
-// entries that it had acknowledged. "Repair" in the README explains why the procedure below is safe.
+// entries that it had acknowledged. ../repair.md explains why the procedure below is safe.
 //
 // The member sends `askTerm` to the leader, which responds with a _report_ (`tellTerm`) of its term and the length of
 // its log (repair-report.ts). The repair has three steps, which `state.repair` tracks. The member skips the first two

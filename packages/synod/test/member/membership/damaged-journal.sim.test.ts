@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
+import { PbftStatus } from '../../../src/protocols/pbft/status.ts'
 import type { VirtualDisk } from '../../../src/simulator/index.ts'
 import { addVoterAndWait, startWithFiveWrites } from '../../fixtures/member/membership-changes.ts'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
@@ -16,26 +17,32 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 const segment = 'journal-0000000001'
 const recordHeaderBytes = 40
-const controlLengthOffset = 8
 
-function segmentOf(disk: VirtualDisk): Buffer {
-  return Buffer.from(disk.files.get(segment)?.bytes ?? [])
+function segmentOf(disk: VirtualDisk, name: string): Buffer {
+  return Buffer.from(disk.files.get(name)?.bytes ?? [])
 }
 
-/** The offsets of the records in the first segment. Each record begins with the letters SYNR. */
-function recordsOf(disk: VirtualDisk): number[] {
-  return [...segmentOf(disk).toString('latin1').matchAll(/SYNR/g)].map(({ index }) => index)
+/** The offsets of the records in a segment. Each record begins with the letters SYNR. */
+function recordsOf(disk: VirtualDisk, name: string = segment): number[] {
+  return [...segmentOf(disk, name).toString('latin1').matchAll(/SYNR/g)].map(({ index }) => index)
 }
 
-/** Corrupts all records, but in the last one only the payload. Its header proves that the earlier ones were synced. */
+/**
+ * Corrupts all records of each segment, but in the last one only the control. Its header proves that the earlier ones
+ * were synced.
+ */
 function corruptAllButLastHeader(disk: VirtualDisk): void {
-  const records = recordsOf(disk)
-  const first = records.at(0) ?? 0
-  const last = records.at(-1) ?? 0
-  const controlBytes = segmentOf(disk).readUInt32LE(last + controlLengthOffset)
+  const segments = [...disk.files.keys()].filter((name) => name.startsWith('journal-'))
 
-  disk.corrupt(segment, first, last - first)
-  disk.corrupt(segment, last + recordHeaderBytes + controlBytes, 1)
+  for (const name of segments) {
+    const records = recordsOf(disk, name)
+    const first = records.at(0)
+    const last = records.at(-1)
+    if (first === undefined || last === undefined) continue
+
+    disk.corrupt(name, first, last - first)
+    disk.corrupt(name, last + recordHeaderBytes, 1)
+  }
 }
 
 describe('a joined member that has lost its membership records', () => {
@@ -77,13 +84,14 @@ describe('a joined member that has lost its membership records', () => {
   })
 })
 
-describe('problems that waiting cannot fix are reported', () => {
-  it('a joined member of Multi-Paxos that may have voted has lost its whole journal', () => {
-    const cluster = new TallyCluster({ engine: 'multi-paxos' })
+describe('a member that may have voted, and has lost its whole journal', () => {
+  /** Restarts d without its records. With Multi-Paxos it has joined, and with PBFT it is one of four initial members. */
+  function afterLoss(engine: 'multi-paxos' | 'pbft'): TallyCluster {
+    const cluster = new TallyCluster({ engine })
     cluster.startAll()
-    addVoterAndWait(cluster, 'd')
+    if (engine === 'multi-paxos') addVoterAndWait(cluster, 'd')
 
-    // Kill d before it writes a mark, so that its last record has a payload to corrupt. No entry then stays readable.
+    // Kill d before it writes a mark, so that its last record has contents to corrupt. No entry then stays readable.
     cluster.puts(6, 9)
     expect(cluster.run(1_000, () => cluster.runningMember('d').applied === cluster.runningMember('a').applied)).toBe(
       true,
@@ -95,7 +103,27 @@ describe('problems that waiting cannot fix are reported', () => {
 
     cluster.start('d')
     cluster.run(100)
+    return cluster
+  }
 
+  it('is repaired by the leader with Multi-Paxos', () => {
+    const cluster = afterLoss('multi-paxos')
+
+    expect(cluster.run(10_000, () => cluster.logs.some((line) => line.startsWith('d info repair complete')))).toBe(true)
+    expect(cluster.read('d')).toEqual([6, 7, 8, 9])
+  })
+
+  it('halts with PBFT if the engine knows no voters, because waiting cannot help', () => {
+    // The segment's head still names the voters here, so the test plays the verdict of a replica that has lost it too.
+    using verdict = vi.spyOn(PbftStatus.prototype, 'unrepairable', 'get').mockImplementation(function (
+      this: PbftStatus,
+    ) {
+      return this.repairing
+    })
+
+    const cluster = afterLoss('pbft')
+
+    expect(verdict).toHaveBeenCalled()
     expect(cluster.node('d').halted).toMatchObject({
       code: 'corrupt',
       message: expect.stringMatching(/does not name the other members: remove this member and add it again/),

@@ -49,7 +49,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.start(damaged)
     cluster.run(5000)
 
-    const cause = engine === 'raft' ? 'a leader, ' : `a response from ${absent}, or `
+    const cause = 'a leader, '
     expect(cluster.runningMember(damaged).status.repairWaitsFor).toMatch(cause)
     const warnings = cluster.logs.filter((line) => line.includes('the repair is waiting'))
     expect(warnings).toEqual([expect.stringContaining(`${damaged} warn the repair is waiting for ${cause}`)])

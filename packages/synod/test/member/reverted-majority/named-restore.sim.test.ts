@@ -134,7 +134,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.startNaming('second')
     expect(cluster.takesWrites(5000)).toBe(true)
-    cluster.operate(1000)
+    cluster.operate(2000)
     expect(recordedAt(cluster, 'a')).toEqual(['first', 'second'])
   })
 

@@ -13,19 +13,24 @@ import { changingVoters, type Bounds } from './specification.ts'
 // "ab+p" is a membership with the voters a and b, and the learner p.
 
 const searches: Readonly<Record<string, Bounds>> = {
-  'two voters join at once': { memberships: ['abc', 'abcpq'], damaged: ['b'], snapshots: true },
-  'voters join one at a time': { memberships: ['ab', 'abp', 'abpq'], damaged: ['b'] },
-  'only the leader has decided a change': { memberships: ['ab', 'apq'], damaged: ['a'], elections: 1 },
-  'both members that chose a change are damaged': { memberships: ['ab', 'apq'], damaged: ['a', 'b'] },
-  'two of three voters are damaged while one is replaced': { memberships: ['abc', 'bcp'], damaged: ['b', 'c'] },
-  'the leader removes itself': { memberships: ['abcd', 'bcd'], damaged: ['b'], commands: 1, snapshots: true },
-  'most voters are replaced': { memberships: ['abc', 'cp'], damaged: ['c'], elections: 1, snapshots: true },
-  'the replaced voters are a quorum of the old ones': { memberships: ['abc', 'apq'], damaged: ['a'], elections: 1 },
-  'one of two voters demotes the other': { memberships: ['ab', 'a+b', 'ap+b'], damaged: ['a'], elections: 1 },
-  'the only voter promotes a learner, and replaces it': {
-    memberships: ['a+p', 'ap', 'aq'],
-    damaged: ['a'],
+  'a deposed leader reports': { memberships: ['abc'], damaged: ['b'], elections: 2, commands: 1 },
+  'two voters join at once': { memberships: ['abc', 'abcpq'], damaged: ['b'], elections: 1 },
+  'voters join one at a time': { memberships: ['ab', 'abp', 'abpq'], damaged: ['b'], elections: 1 },
+  'only the leader has decided a change': { memberships: ['ab', 'apq'], damaged: ['a'], elections: 2 },
+  'both members that chose a change are damaged': { memberships: ['ab', 'apq'], damaged: ['a', 'b'], elections: 2 },
+  'two of three voters are damaged while one is replaced': {
+    memberships: ['abc', 'bcp'],
+    damaged: ['b', 'c'],
     elections: 1,
+  },
+  'the leader removes itself': { memberships: ['abcd', 'bcd'], damaged: ['b'], commands: 1, elections: 1 },
+  'most voters are replaced': { memberships: ['abc', 'cpq'], damaged: ['c'], elections: 1 },
+  'the replaced voters are a quorum of the old ones': { memberships: ['abc', 'apq'], damaged: ['a'], elections: 2 },
+  'one of two voters demotes the other': { memberships: ['ab', 'a+b', 'apq+b'], damaged: ['a'], elections: 2 },
+  'the only voter promotes a learner, and replaces it': {
+    memberships: ['a+p', 'ap', 'aqr'],
+    damaged: ['a'],
+    elections: 2,
   },
 }
 

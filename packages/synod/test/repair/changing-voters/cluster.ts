@@ -6,7 +6,7 @@ import {
   type NodeId,
   type Term,
 } from '../../../src/core/index.ts'
-import type { PlacedMembership, Repair } from '../../../src/protocols/multi-paxos/messages.ts'
+import type { PlacedMembership } from '../../../src/protocols/multi-paxos/messages.ts'
 
 // The state of the model in specification.ts.
 
@@ -20,6 +20,12 @@ export interface Value {
   /** The round in which the value was first proposed. */
   readonly term: Term
   readonly roles: Roles | undefined
+}
+
+export interface Repair {
+  /** A leader's round, and its last slot when it was asked. */
+  readonly report: { readonly round: Term; readonly lastIndex: Index } | undefined
+  readonly demandedRound: Term | undefined
 }
 
 export interface Member {
@@ -73,11 +79,6 @@ export function havingDecided(member: Member, slot: Index): Member {
 
 export function termAt({ log }: Cluster, slot: Index): Term {
   return log[slot - 1]?.term ?? 0
-}
-
-/** The round in which a slot's value was chosen. */
-export function roundAt({ elections }: Cluster, slot: Index): Term {
-  return elections.findLast((election) => election.slot <= slot)?.round ?? 1
 }
 
 /** The memberships that are chosen up to this slot, oldest first. */

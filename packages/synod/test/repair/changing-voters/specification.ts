@@ -1,4 +1,4 @@
-import { majority, present, type Index, type NodeId } from '../../../src/core/index.ts'
+import { majority, present, type Index, type NodeId, type Term } from '../../../src/core/index.ts'
 import { ModelSpace, type Space } from '../../../src/explorer/index.ts'
 import { skippedRounds } from '../../../src/protocols/multi-paxos/ballot.ts'
 import { noOpsThrough } from '../../../src/protocols/multi-paxos/configuration.ts'
@@ -18,28 +18,26 @@ import {
   type Roles,
   type Value,
 } from './cluster.ts'
-import { afterAsking, afterLoss, afterRepair } from './engine-rules.ts'
+import { afterHeartbeat, afterRepair } from './engine-rules.ts'
 
 // A model of Multi-Paxos whose voters change, and whose members may lose records. The repair is not modeled: it is the
 // engine's own code (engine-rules.ts). The two invariants say what Paxos needs of its acceptors, and mention no report.
 //
 // Members know as little as the protocol allows. Each step involves a bare quorum, an acceptor may have any gaps, and
-// nobody decides a slot until a rule demands it, or until it reports.
+// nobody decides a slot until a rule demands it.
 //
-// There are no messages. An election is one step, before which the candidate has caught up, and a member gets all its
-// reports in one step too. multi-paxos-specification.ts has the delayed candidates and reports, with fixed voters.
+// There are no messages. An election is one step, before which the candidate has caught up. A deposed leader may still
+// report. multi-paxos-specification.ts has the delayed candidates, with fixed voters.
 
 export interface Bounds {
   /** The first one is the initial membership, and its first voter leads. A change may go to any later one. */
   readonly memberships: readonly Roles[]
   /** The members that may lose records, once each. */
   readonly damaged: readonly NodeId[]
-  /** Elections after the first one. Default: 0. */
-  readonly elections?: number
+  /** Elections after the first one. The last one is held only once a repair has demanded it. */
+  readonly elections: number
   /** Values besides the memberships and the no-ops. Default: 0. */
   readonly commands?: number
-  /** Whether a peer may have caught up from a snapshot, which hides the earlier memberships. Default: false. */
-  readonly snapshots?: boolean
 }
 
 /** The arguments of every action. It calls `take` with each cluster that it can lead to. */
@@ -116,6 +114,11 @@ function propose({ cluster, bounds, take }: Step, leader: NodeId): void {
     return
   }
 
+  // A report makes an idle leader propose a no-op.
+  const isAwaited = ({ repair: ownRepair }: Member): boolean =>
+    ownRepair?.report?.round === round && ownRepair.report.lastIndex === log.length
+  if (Object.values(cluster.members).some(isAwaited)) take(`${leader} proposes a no-op`, proposing(cluster))
+
   // A removed leader takes commands too, until it hears that the change is complete.
   if (cluster.commands < (bounds.commands ?? 0))
     take(`${leader} proposes a command`, proposing({ ...cluster, commands: cluster.commands + 1 }))
@@ -158,11 +161,11 @@ function accept({ cluster, bounds, take }: Step, leader: NodeId, proposal: NonNu
       return { ...member, promised: cluster.round, accepted: { ...member.accepted, [slot]: value } }
     })
 
-  const isWilling = (id: NodeId): boolean => id !== leader && !acceptors.includes(id) && mayAccept(cluster, id)
+  const isWilling = (id: NodeId): boolean => id !== leader && !acceptors.includes(id) && isIntact(cluster, id)
   const willing = idsIn(rolesAt(cluster, slot)).filter(isWilling)
 
-  // An early acceptance matters only if it can be forgotten, or if it adds names to a report.
-  const early = willing.filter((id) => bounds.damaged.includes(id) || value.roles !== undefined)
+  // An early acceptance matters only if it can be forgotten.
+  const early = willing.filter((id) => bounds.damaged.includes(id))
   if (acceptors.length === 0) {
     for (const id of early) take(`${id} accepts`, { ...accepting([id]), proposal: { value, acceptors: [id] } })
   }
@@ -178,7 +181,9 @@ function accept({ cluster, bounds, take }: Step, leader: NodeId, proposal: NonNu
 
 /** The earlier leader has not stored its proposal. The winner proposes it again if a promise reports it. */
 function elect({ cluster, bounds, take }: Step): void {
-  if (cluster.elections.length >= (bounds.elections ?? 0)) return
+  const electionsLeft = bounds.elections - cluster.elections.length
+  const isDemanded = Object.values(cluster.members).some((member) => member.repair?.demandedRound !== undefined)
+  if (electionsLeft === 0 || (electionsLeft === 1 && !isDemanded)) return
 
   const slot = cluster.log.length + 1
   const round = cluster.round + roundsPerElection
@@ -201,36 +206,35 @@ function elect({ cluster, bounds, take }: Step): void {
 
 // Damage and repair
 
-/** A member keeps its log up to some membership, or up to its decided slot. One that has joined may keep nothing. */
+/** No rule reads the memberships, so it is enough to consider a member that loses everything. */
 function lose({ cluster, bounds, take }: Step, id: NodeId, member: Member): void {
   if (member.wasDamaged || !bounds.damaged.includes(id) || member.promised === 0) return
 
-  const kept = new Set([...chosenMemberships(cluster, member.decided).map(({ index }) => index), member.decided])
-  if (!votersAt(cluster, 2).includes(id)) kept.add(0)
-
   const stopped = id === cluster.leader ? { ...cluster, leader: undefined, proposal: undefined } : cluster
-  for (const slot of kept) {
-    const damaged = afterLoss(stopped, id, slot)
-    take(
-      `${id} loses all after slot ${slot}`,
-      withMembers(stopped, [id], () => damaged),
-    )
-  }
+  const ownRepair = { report: undefined, demandedRound: undefined }
+  const damaged = { promised: 0, decided: 0, accepted: {}, repair: ownRepair, wasDamaged: true }
+  take(
+    `${id} loses its records`,
+    withMembers(stopped, [id], () => damaged),
+  )
 }
 
-function repair({ cluster, bounds, take }: Step, id: NodeId, member: Member): void {
+function repair({ cluster, take }: Step, id: NodeId, member: Member): void {
   const becomes = (action: string, next: Member): void =>
     take(
       action,
       withMembers(cluster, [id], () => next),
     )
 
-  if (member.repair?.round === undefined) {
-    for (const { index } of chosenMemberships(cluster)) {
-      if (index > member.decided) becomes(`${id} learns slot ${index}`, havingDecided(member, index))
+  if (member.repair?.demandedRound === undefined) {
+    for (const { round, decided, lastIndex } of leadersSoFar(cluster)) {
+      const reportedRound = member.repair?.report?.round ?? 0
+      const informed = { ...member, repair: { report: { round, lastIndex }, demandedRound: undefined } }
+      if (round > reportedRound) becomes(`${id} gets the report of round ${round}`, informed)
+
+      const demanding = afterHeartbeat(cluster, id, round, decided)
+      if (demanding !== undefined) becomes(`${id} demands a round beyond ${round}`, demanding)
     }
-    for (const informed of afterAsking(cluster, id, bounds.snapshots === true))
-      becomes(informed.repair?.known === true ? `${id} has all reports` : `${id} demands a round`, informed)
     return
   }
 
@@ -241,12 +245,24 @@ function repair({ cluster, bounds, take }: Step, id: NodeId, member: Member): vo
   }
 }
 
-function isIntact(cluster: Cluster, id: NodeId): boolean {
-  return memberOf(cluster, id).repair === undefined
+interface Leader {
+  readonly round: Term
+  readonly decided: Index
+  readonly lastIndex: Index
 }
 
-function mayAccept(cluster: Cluster, id: NodeId): boolean {
-  return memberOf(cluster, id).repair?.known !== false
+/** The running leader, and the deposed ones, which have decided the slots before their successors' first ones. */
+function leadersSoFar({ elections, leader, round, log, proposal }: Cluster): Leader[] {
+  const deposed = elections.map(({ slot }, i) => {
+    return { round: elections[i - 1]?.round ?? 1, decided: slot - 1, lastIndex: slot - 1 }
+  })
+  if (leader === undefined) return deposed
+
+  return [...deposed, { round, decided: log.length, lastIndex: log.length + (proposal === undefined ? 0 : 1) }]
+}
+
+function isIntact(cluster: Cluster, id: NodeId): boolean {
+  return memberOf(cluster, id).repair === undefined
 }
 
 /** All choices of `count` of the IDs. If none is needed, there is one choice. */
@@ -272,7 +288,7 @@ function overlookedValue(cluster: Cluster): string | undefined {
 function brokenPromise(cluster: Cluster): string | undefined {
   for (const { round, slot } of cluster.elections) {
     const wouldAccept = ({ repair: ownRepair, promised, decided }: Member): boolean =>
-      ownRepair?.known !== false && promised < round && decided < slot
+      ownRepair === undefined && promised < round && decided < slot
 
     if (isQuorum(cluster, slot, wouldAccept)) return `a quorum of slot ${slot} accepts rounds before ${round}`
   }

@@ -15,7 +15,7 @@ export function boundsCoverDecided<State, Node extends RepairNode<State>>(
 ): Invariant<Node> {
   return {
     name: 'a repair covers what its member had decided',
-    precondition: ({ state }) => view.finalBound(state) !== undefined,
+    precondition: ({ state }) => view.stage(state) !== 'intact',
     watch: () => {
       /** The highest index that each member has ever decided, with the entry on its disk. */
       const stored = new Map<NodeId, Index>()
@@ -56,7 +56,7 @@ export function repairsRecoverTerms<State, Node extends RepairNode<State>>(
 ): Invariant<Node> {
   return {
     name: 'a repair recovers the term that its member had followed',
-    precondition: ({ state }) => view.stage(state) === 'fetching',
+    precondition: ({ state }) => view.stage(state) !== 'intact',
     watch: () => {
       /** The term below which each member must never act again. */
       const floors = new Map<NodeId, Term>()

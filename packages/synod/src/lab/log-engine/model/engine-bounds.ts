@@ -19,11 +19,6 @@ export interface EngineFeatures {
   /** If true, that server may instead lose records in the middle of its journal. */
   readonly gaps?: boolean
   /**
-   * How often a timer may make the damaged server repeat the requests with which it repairs itself. Raft has no such
-   * timer, and repeats its request after each message from a leader.
-   */
-  readonly retries?: number
-  /**
    * The highest index in any log, or 0 for no limit. A search with a repair needs this limit, because the repair's
    * requests can make a leader append entries.
    */
@@ -39,7 +34,6 @@ export const featureBounds: Flags<EngineFeatures> = {
   distant: toggle('1: servers are far apart, so the rounds of reads overlap'),
   damaged: integer('The server that may once restart without its newest records. 0: none; 1: a; 2: b', 0, 0, 5),
   gaps: toggle('1: the damaged server may instead lose records in the middle of its journal'),
-  retries: integer('Number of timeouts after which a damaged server of Multi-Paxos repeats its requests', 0, 0, 7),
   entries: integer('Highest index in any log, which a search with --damaged needs; 0: no limit', 0, 0, 99),
 }
 

@@ -26,6 +26,7 @@ interface DiskInvariant<State> {
 export function engineProperties<State>(
   make: (env: never) => ModeledEngine<State>,
   { followerReads = 0, damaged = 0 }: EngineFeatures,
+  { canEndRepair }: { readonly canEndRepair: boolean } = { canEndRepair: true },
 ): SystemProperty<State, unknown, EnginePast>[] {
   const engineOf = enginesFrom(make)
   const properties: SystemProperty<State, unknown, EnginePast>[] = []
@@ -38,7 +39,7 @@ export function engineProperties<State>(
     properties.push({ kind: 'sometimes', name: "a follower's read is confirmed at once", seen })
   }
 
-  if (damaged > 0) {
+  if (damaged > 0 && canEndRepair) {
     const isRepairing = (node: SituationNode<State>): boolean => engineOf(node).status.repairing
     // `beforeDamage` is a node's disk from before it lost records, so only a node that was damaged has it.
     const isRepaired = (node: SituationNode<State>): boolean => node.beforeDamage !== undefined && !isRepairing(node)
