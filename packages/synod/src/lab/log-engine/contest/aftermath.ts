@@ -131,8 +131,11 @@ export class Aftermath<Message, Durable, State, Node extends ContestNode<State>>
       if (missing === undefined) return undefined
 
       const leader = this.leaderIn(group)
-      // A member under repair proposes empty commands once it follows a leader.
-      const isRepairAsking = arena.members.some(({ status }) => status.repairing && status.leader !== undefined)
+      // A member under repair proposes empty commands once it follows a leader, each after it has decided the last.
+      const isRepairAsking = arena.members.some(
+        ({ status }) =>
+          status.repairing && status.leader !== undefined && status.decided >= (leader?.status.decided ?? 0),
+      )
       if (leader !== undefined && (isBusy || isRepairAsking || missing === 'no new command is decided')) {
         const probe = requests.propose(leader)
         if (probe !== undefined) probes.push(probe)
