@@ -1,4 +1,4 @@
-import { assert, Forked, generationOf, type Index, type NodeId } from '../../core/index.ts'
+import { Forked, generationOf, type Index, type NodeId } from '../../core/index.ts'
 import { areRivals, isLower, isSame, startOfRound } from './ballot.ts'
 import { hardState } from './durable.ts'
 import { recognizeLeader } from './following.ts'
@@ -128,7 +128,7 @@ function newlyAccepted({ state }: MultiPaxosContext, { ballot, proposals }: Acce
     // A settled slot can only be proposed again with the value that it has.
     if (isSettled && existing !== undefined && !isSameValue(existing.value, value)) {
       if (slot <= state.decided) throw new Forked(`one value a slot: ${slot} is decided already`)
-      assert(false, `one value a slot and ballot: ${slot}`)
+      throw new Forked(`one value a slot and ballot: ${slot}`)
     }
     if (!isSettled) accepted.push({ slot, ballot, value })
   }
