@@ -7,7 +7,7 @@ import { loggableError, replaceMessage } from './loggable-errors.ts'
 type LogMethod = Logger['info']
 
 const nothing = (): void => undefined
-/** The default for the option `log`. */
+/** Discards all messages. */
 export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
 
 /**

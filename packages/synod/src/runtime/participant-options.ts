@@ -68,9 +68,6 @@ export interface RunParticipantOptions<
   readonly hashRate?: number
   /** The size of a journal segment file in bytes. Each record must fit in one segment. Default: 16 MiB. */
   readonly segmentBytes?: number
-  /**
-   * Receives log messages. By default, only two things are written to standard error: why a blockchain's node waits,
-   * and why a participant without `onHalt` has halted.
-   */
+  /** Receives log messages. By default, warnings and errors go to standard error. */
   readonly log?: Logger
 }

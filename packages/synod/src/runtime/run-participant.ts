@@ -1,4 +1,4 @@
-import { present, type Halt, type Logger, type NodeId, type Protocol, type TimerName } from '../core/index.ts'
+import { present, type NodeId, type Protocol, type TimerName } from '../core/index.ts'
 import { joinerTickInterval, type Joiners } from '../participant/index.ts'
 import { startInterval, startTimeout, withResolvers } from '../platform/index.ts'
 import { HashSearch } from './hash-search.ts'
@@ -7,7 +7,7 @@ import { groupOf } from './participant-group.ts'
 import { OwnCredentials } from './tls/own-credentials.ts'
 import { peerTls } from './tls/peer-tls.ts'
 import { startMember, type RunningMember } from './start-member.ts'
-import { guardedLogger, silent } from './guarded-logger.ts'
+import { guardedLogger } from './guarded-logger.ts'
 import { standardErrorLogger } from './standard-error-logger.ts'
 import { openParticipant, type OpeningParticipant } from './open-participant.ts'
 import type { RunParticipantOptions } from './participant-options.ts'
@@ -57,9 +57,9 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
 ): Promise<RunningParticipant<P>> {
   // `group` has the validated membership: the members' IDs, and the address on which this participant listens.
   const group = groupOf(options)
-  const { node, data, log = silent, hashRate } = options
+  const { node, data, log = standardErrorLogger, hashRate } = options
   const guardedLog = guardedLogger(log)
-  const { onWait, onHalt } = operatorReports(options)
+  const onWait = (message: string): void => guardedLog.warn(`node ${node} ${message}`)
 
   // Both of these are undefined without TLS.
   const certificates = certificatesIn(options)
@@ -88,7 +88,7 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
       onHalt: (reason) => {
         search.close()
         readyToClose.resolve()
-        onHalt(reason)
+        options.onHalt?.(reason)
       },
       open: (ports) => {
         opened = openParticipant(options, group, ports, search, onWait)
@@ -134,32 +134,6 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
   } catch (error) {
     search.close()
     throw error
-  }
-}
-
-/**
- * A participant that waits or has halted needs its operator. So if the program has no other way to hear of that, it is
- * written to standard error.
- */
-function operatorReports({
-  node,
-  log,
-  onHalt,
-}: {
-  readonly node: string
-  readonly log?: Logger
-  readonly onHalt?: (reason: Halt) => void
-}): {
-  onWait: (message: string) => void
-  onHalt: (reason: Halt) => void
-} {
-  const operatorLog = guardedLogger(log ?? standardErrorLogger)
-  const logHalt = ({ message }: Halt): void => operatorLog.error(`node ${node} has halted: ${message}`)
-
-  return {
-    onWait: (message) => operatorLog.warn(`node ${node} ${message}`),
-    // `startMember` writes each halt to `log` itself.
-    onHalt: onHalt ?? (log === undefined ? logHalt : nothing),
   }
 }
 

@@ -1,7 +1,8 @@
 import { anObject, anyValue, aPositiveNumber, aString, checkOptions } from '../../core/index.ts'
 import type { Logger, Rules } from '../../core/index.ts'
 import type { ClientApi, Declares } from '../../machine/index.ts'
-import { guardedLogger, silent } from '../../runtime/guarded-logger.ts'
+import { guardedLogger } from '../../runtime/guarded-logger.ts'
+import { standardErrorLogger } from '../../runtime/standard-error-logger.ts'
 import { certificatesIn, type MemberTls, type TlsFiles } from '../../runtime/member-tls.ts'
 import { deriveKeys, secretsIn } from '../../runtime/tls/secrets.ts'
 import { checkCall, commandRules, queryRules, subscribeRules } from '../calls/call-options.ts'
@@ -27,7 +28,7 @@ export interface ConnectOptions {
   readonly tls?: MemberTls | undefined
   /** Like `tls`, but with the paths of the files, which are reloaded when they change. */
   readonly tlsFiles?: TlsFiles | undefined
-  /** Receives messages about reloaded certificates, for example `console`. By default nothing is logged. */
+  /** Receives messages about reloaded certificates, for example `console`. By default, warnings and errors go to standard error. */
   readonly log?: Logger | undefined
   /**
    * How long a call waits for its outcome, including all retries, in milliseconds. The default is 30 seconds, but only
@@ -87,7 +88,7 @@ export function connect<Machine extends Declares>(
 
   // Without certificates, `certificates` and `credentials` are undefined.
   const certificates = certificatesIn(options)
-  const credentials = certificates && clientCredentials(certificates, guardedLogger(options.log ?? silent))
+  const credentials = certificates && clientCredentials(certificates, guardedLogger(options.log ?? standardErrorLogger))
   const transport = createTransport(addresses, options, presharedKeys(options) ?? credentials?.context)
   // Reload the certificate files whenever they change.
   credentials?.watch()

@@ -10,7 +10,7 @@ import { checkOptions } from './check-options.ts'
 import { hasConsent } from './consent.ts'
 import { checkDataPath } from './data-path.ts'
 import { peerKeys } from './member-secret.ts'
-import { silent, type ReplicateOptions } from '../options.ts'
+import type { ReplicateOptions } from '../options.ts'
 import { readJoin } from './join-option.ts'
 import { readKeys } from './signing.ts'
 import { standardErrorLogger } from '../../runtime/index.ts'
@@ -43,8 +43,7 @@ export function parseOptions<State, Command, Result, Piece, Effect>(
 
   // An empty member with an archive must know whether its peers have a cluster, or it would try to restore one.
   const join = readJoin(options.join ?? (options.archive === undefined ? false : 'auto'))
-  // With 'auto', a start can wait for as long as it takes, and must be able to say why.
-  const log = guardedLogger(options.log ?? (join === 'auto' ? standardErrorLogger : silent))
+  const log = guardedLogger(options.log ?? standardErrorLogger)
   const certificates = certificatesIn(options)
   const credentials = certificates === undefined ? undefined : new OwnCredentials(certificates, log, options.node)
 
