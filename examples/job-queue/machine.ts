@@ -14,7 +14,6 @@ function nextJob(db: ReadonlyDatabase) {
 }
 
 export const machine = sqlite({
-  execution: 'leader',
   migrations: readMigrations(new URL('drizzle', import.meta.url)),
   inputs: {
     add: z.strictObject({

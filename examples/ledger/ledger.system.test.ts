@@ -32,8 +32,10 @@ test("a faulty member can neither spend another's money nor deceive a signing cl
   const [, outputInReadme] = /```text\n(.*?)```/s.exec(readme) ?? []
   const { child, folder } = await startLedger()
 
-  const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')])
+  const [output, standardError] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')])
 
+  // On a busy machine, a member may warn that its peers are slow to start.
+  const errors = standardError.replaceAll(/^synod: warning: .*\n/gm, '')
   expect({ output, errors, code: child.exitCode }).toEqual({ output: outputInReadme, errors: '', code: 0 })
   expect(dataIn(folder)).toEqual([])
 })

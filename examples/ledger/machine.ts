@@ -23,9 +23,9 @@ export function createLedger(owners: Readonly<Record<string, string>>) {
 
     commands: {
       transfer({ balances, transfers }, { id, from, to, amount }, { signer }) {
-        // Any one member can make up an unsigned command.
-        if (signer === undefined) throw new Error('a transfer must be signed')
-        if (signer !== owners[from]) throw new Error(`only ${from} may spend from this account`)
+        // An unsigned command, which any one member can make up, is rejected as soon as it reads `signer`.
+        const owner = owners[from]
+        if (owner === undefined || signer !== owner) throw new Error(`only ${from} may spend from this account`)
 
         // This replaces an idempotency key. Nobody else can use up the signer's IDs, or make them expire.
         if (transfers.has([signer, id])) return 'repeated'

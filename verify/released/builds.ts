@@ -19,15 +19,15 @@ export const chartRelease: Release = {
 }
 
 /** The only release whose programs must keep working. Of the earlier ones, only the data must. */
-export const newestRelease: Release = { commit: '8fad422b6', lacks: [], hasNewestLevel: true } // 0.5.0
+export const newestRelease: Release = { commit: '8fad422b6', lacks: [] } // 0.5.0
 
 /** The releases from which an upgrade under load is checked. */
 export const recentReleases: readonly Release[] = [
   chartRelease,
   { commit: '467ed4c1', lacks: ['repair by the leader', 'leader execution', 'libsql'] },
   { commit: '3dc94087', lacks: ['libsql'] }, // 0.2.0
-  { commit: '727a1be0', lacks: ['pages'], hasNewestLevel: true }, // 0.3.0
-  { commit: '25f0aad6', lacks: [], hasNewestLevel: true }, // 0.4.0
+  { commit: '727a1be0', lacks: ['pages'] }, // 0.3.0
+  { commit: '25f0aad6', lacks: [] }, // 0.4.0
   newestRelease,
 ]
 

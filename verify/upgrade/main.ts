@@ -42,6 +42,7 @@ const services = [
   { storage: 'collections', execution: 'leader', engine: 'multi-paxos', holdUpgrade: true },
   { storage: 'collections', execution: 'leader', engine: 'raft', holdUpgrade: false },
   { storage: 'sqlite', execution: 'all', engine: 'raft', holdUpgrade: false },
+  { storage: 'sqlite', execution: 'default', engine: 'raft', holdUpgrade: true },
 ] as const
 
 const databases = [

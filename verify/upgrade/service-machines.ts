@@ -3,7 +3,8 @@
 import { collections, table, type CommandContext } from 'synod'
 import { sqlite } from 'synod/sqlite'
 
-export type Execution = 'leader' | 'all'
+/** With `default`, the machine lacks the option, so its commands move to the leader when the upgrade is finalized. */
+export type Execution = 'leader' | 'all' | 'default'
 
 export interface Row {
   readonly key: string
@@ -35,7 +36,7 @@ export function inCollections(execution: Execution) {
   return collections(
     { rows: table<string, Row>() },
     {
-      execution,
+      ...(execution !== 'default' && { execution }),
       commands: {
         write({ rows }, key: string, context: Context): string {
           if (rows.has(key)) throw new Error(`${key} was written before`)
@@ -58,7 +59,7 @@ export function inCollections(execution: Execution) {
 
 export function inSqlite(execution: Execution) {
   return sqlite({
-    execution,
+    ...(execution !== 'default' && { execution }),
     migrations: ['CREATE TABLE rows (key TEXT PRIMARY KEY, token TEXT, firings INTEGER, salt DEFAULT (randomblob(8)))'],
     commands: {
       write(db, key: string, context: Context): string {

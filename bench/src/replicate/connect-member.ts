@@ -15,6 +15,7 @@ export interface MemberSettings {
 }
 
 export const machine = sqlite({
+  execution: 'all',
   migrations: [schema],
   commands: { insert: (db, row: string) => db.prepare(insertSql).run(row).changes },
 })

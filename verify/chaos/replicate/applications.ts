@@ -92,6 +92,7 @@ async function orders(options: MemberOptions, isUpgraded: boolean): Promise<Appl
 async function ordersOnAll(options: MemberOptions): Promise<Application> {
   const insert = "INSERT INTO orders (reference, item) VALUES (?, 'tea') RETURNING id"
   const machine = sqlite({
+    execution: 'all',
     migrations: version1.migrations,
     commands: { place: (db: Database, reference: string) => db.prepare<Order>(insert).get(reference)?.id },
   })

@@ -110,6 +110,8 @@ const plainOperations = valuesOf<PlainOperation>({
     // A forwarded write, and one that has changed no page.
     { ...runOfPages, maker: 'a', pages: { parts: 0, bytes: Uint8Array.of(1, 2, 3) } },
     { ...runOfPages, maker: 'a', rowSumChange: 0 },
+    // A command that has drawn random numbers.
+    { ...run, subject: { type: 'timer', name: 't', time: 6, sum: 0x1234_5678 }, rowSumChange: 0, seed: 'e1' },
   ],
   repeat: [{ command: { type: 'command', ...command, time: 7, key, isStrict: true } }],
   signedCommands: [{ text: 'c2ln\t{"sequence":1}\t["pay",5]', time: 7 }],

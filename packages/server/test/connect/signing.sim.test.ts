@@ -55,12 +55,12 @@ test('the members check each call of a batch by itself', async () => {
   })
 })
 
-test('a command without a signature has no signer', async () => {
+test('a command without a signature is rejected if it reads the signer', async () => {
   await withJournal('abcd', async () => {
     const { commands } = connect<typeof journal>(addressesOf('a'))
 
     expect(await commands.reflect(1)).toBe(1)
-    await expect(commands.append('unsigned')).rejects.toThrow('only Alice and Bob may write')
+    await expect(commands.append('unsigned')).rejects.toThrow('it is not signed')
   })
 })
 

@@ -10,6 +10,7 @@ const noMembers = ''
 
 test('a simulated member keeps its SQLite database off the real disk, and through a power failure', async () => {
   const database = sqlite({
+    execution: 'all',
     migrations: ['CREATE TABLE jobs (id INTEGER PRIMARY KEY)'],
     commands: { add: (db) => db.prepare('INSERT INTO jobs DEFAULT VALUES').run().lastInsertRowid },
   })

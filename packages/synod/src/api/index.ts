@@ -6,7 +6,6 @@
  *     const tables = { hits: table<string, number>() }
  *
  *     const machine = collections(tables, {
- *       execution: 'leader', // the leader runs a command, and all members store its writes
  *       commands: {
  *         visit({ hits }, page: string) {
  *           hits.set(page, (hits.get(page) ?? 0) + 1)

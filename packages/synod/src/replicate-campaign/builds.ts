@@ -46,14 +46,19 @@ export class Builds {
       case 'code':
         return build(this.uniqueCode(round < 2 ? 1 : 2))
       case 'option':
-        return build(this.deterministicCode(round % 2 === 0 ? 'all' : 'leader'))
+        return build(this.deterministicCode(round % 2 === 0 ? 'all' : this.onLeader))
       case 'adoption':
-        return build(round === 2 ? this.uniqueCode(1) : this.deterministicCode(round === 0 ? 'all' : 'leader'))
+        return build(round === 2 ? this.uniqueCode(1) : this.deterministicCode(round === 0 ? 'all' : this.onLeader))
       case 'conversion': {
         const immutable = onImmutableState(this.deterministicCode('all'))
         return round === 0 ? immutable : convertedToCollections(this.uniqueCode(2), immutable)
       }
     }
+  }
+
+  /** Half of the seeds ask for the leader with the option, and the others by leaving it out. */
+  private get onLeader(): Edition['execution'] {
+    return this.plan.seed % 2 === 0 ? 'leader' : 'default'
   }
 
   /** Code for the leader alone: no two builds are alike, and no two executions of a command. */
@@ -71,7 +76,7 @@ export class Builds {
     // The migration drops the table, so all builds of version 2 must lack it.
     const hasExtraTable = version === 1 && this.count % 3 === 0
     return {
-      ...this.deterministicCode('leader'),
+      ...this.deterministicCode(this.onLeader),
       name,
       version,
       hasExtra,
@@ -94,7 +99,7 @@ export class Builds {
       nextMark: (_, { random }) => String(random()),
       block: (id) => {
         // On every member, a slow command would also delay each replay, and leave the run little time for anything else.
-        if (execution === 'leader') this.blockMember(within(seeded(hashOf(0, id)), slowMs.min, slowMs.max))
+        if (execution !== 'all') this.blockMember(within(seeded(hashOf(0, id)), slowMs.min, slowMs.max))
       },
       acceptsInput: () => !this.refusesSomeInputs || choose(this.stream, 8) > 0,
     }

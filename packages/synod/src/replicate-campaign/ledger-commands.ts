@@ -5,7 +5,7 @@
  * @module
  */
 import { seeded } from '../core/index.ts'
-import { hashOf, type CommandContext, type InputSchema } from '../machine/index.ts'
+import { hashOf, type CommandContext, type InputSchema, type ExecutionSetting } from '../machine/index.ts'
 import { shuffled } from '../simulator/index.ts'
 import { noteWriteOf, noteWritesOf, type NoteWrite } from './notes.ts'
 import { overflowIn, retryAtStackLimit } from './stack-limit.ts'
@@ -58,7 +58,8 @@ export interface Edition {
   /** It has a command with this name, so that members notice that their code has changed. */
   readonly name: string
   readonly version: 1 | 2
-  readonly execution: 'leader' | 'all'
+  /** With `default`, the machine lacks the option, which also means the leader. */
+  readonly execution: ExecutionSetting
   /** Whether it has the command `extra`. A leader without it refuses that call. */
   readonly hasExtra: boolean
   /** Whether its collections have one more table, which the other builds of its version lack. */

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Tables } from '../machine/collections/table.ts'
-import { collections, reply, table, type StorageMachine } from '../machine/index.ts'
+import { collections, reply, table, type StorageMachine, type ExecutionOption } from '../machine/index.ts'
 import { versioned } from '../machine/plain/versioned.ts'
 import { sqlite, type Database } from '../sqlite/index.ts'
 import { beginning, declarationsOf, withoutSource } from './ledger-commands.ts'
@@ -51,11 +51,16 @@ const rowsReader: LedgerReader = {
 }
 
 export function onCollections(edition: Edition): LedgerMachine {
-  const { version, execution } = edition
+  const { version } = edition
   const upgrade = version === 2 && { previous: onCollections({ ...edition, version: 1 }), rollout: waitingRollout }
 
   const tables = edition.hasExtraTable ? extendedSchema : schema
-  return collections(tables, { ...declarationsOf(rows, edition), execution, version, ...upgrade }) as LedgerMachine
+  return collections(tables, {
+    ...declarationsOf(rows, edition),
+    ...optionOf(edition),
+    version,
+    ...upgrade,
+  }) as LedgerMachine
 }
 
 // An immutable state, and its conversion to collections
@@ -92,7 +97,7 @@ export function onImmutableState(edition: Edition): LedgerMachine {
 export function convertedToCollections(edition: Edition, previous: LedgerMachine): LedgerMachine {
   return collections(schema, {
     ...declarationsOf(rows, edition),
-    execution: edition.execution,
+    ...optionOf(edition),
     version: 2,
     previous,
     rollout: { from: 1, to: 2, commands: { append: true, plan: true, rewrite: true, look: true, fail: true } },
@@ -138,10 +143,10 @@ const databaseReader: LedgerReader = {
 }
 
 export function onSqlite(edition: Edition): LedgerMachine {
-  const { version, execution } = edition
+  const { version } = edition
   return sqlite({
     ...declarationsOf(statements, edition),
-    execution,
+    ...optionOf(edition),
     migrations: migrations.slice(0, version),
     ...(version === 2 && { rollout: waitingRollout }),
   }) as LedgerMachine
@@ -157,4 +162,8 @@ export const reader: LedgerReader = {
 function readerOf(state: unknown): LedgerReader {
   if (Array.isArray(state)) return listReader
   return 'ledger' in (state as object) ? rowsReader : databaseReader
+}
+
+function optionOf({ execution }: Edition): ExecutionOption {
+  return execution === 'default' ? {} : { execution }
 }

@@ -29,7 +29,7 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    * separated by commas. An undefined or empty value is an error. Not allowed with `pbft`.
    */
   readonly secret?: string | readonly string[] | undefined
-  /** The state machine. Unless it has `execution: 'leader'`, it must be deterministic, and the same on every member. */
+  /** The state machine. If its commands run on every member, it must be deterministic, and the same on every member. */
   readonly machine: Machine<State, Command, Result, Piece> | StorageMachine<State, Command, Result, Effect>
   /**
    * Performs the effects that commands request. It runs on the leader, and is retried with backoff if
@@ -49,8 +49,8 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
   /** Serves the clients of `connect`, and the `synod` command, on a second port. By default there is none. */
   readonly clients?: ClientsOptions
   /**
-   * Continuously uploads the cluster's history, so that its state at any time can be restored. It needs a machine with
-   * `execution: 'leader'`. By default there is no archive.
+   * Continuously uploads the cluster's history, so that its state at any time can be restored. It needs a machine whose
+   * commands run on the leader. By default there is no archive.
    */
   readonly archive?: ArchiveOptions
   /** The consensus engine. Default: `raft`. It cannot be changed for an existing data directory. */
@@ -74,7 +74,7 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    * not needed without a secret, certificates, a token, an archive or an address beyond loopback.
    */
   readonly create?: string | undefined
-  /** Receives log messages, for example `console`. By default nothing is logged, except that with `join: 'auto'`, warnings and errors go to standard error. */
+  /** Receives log messages, for example `console`. By default, warnings and errors go to standard error. */
   readonly log?: Logger
   /** Aborting this signal closes the member. */
   readonly signal?: AbortSignal
@@ -84,7 +84,7 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    */
   readonly timeout?: number
   /**
-   * How long a command may take with `execution: 'leader'`, in milliseconds. A slower one fails with the code
+   * How long a command may take on the leader, in milliseconds. A slower one fails with the code
    * `too-slow`. A command that never ends can stall the cluster for this long. Default: 10,000.
    */
   readonly commandTimeLimit?: number
@@ -116,5 +116,5 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
 }
 
 const nothing = (): void => undefined
-/** The default for `log`. */
+/** Discards all messages. */
 export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }

@@ -17,12 +17,14 @@ import { jobs, migrations, oldJobs } from '../fixtures/replicate/jobs-schema.ts'
 
 /** Version 1 of the machine. */
 const deployed = sqlite({
+  execution: 'all',
   migrations: migrations.slice(0, 1),
   commands: { add: (db, job: { title: string }) => drizzle(db).insert(oldJobs).values(job).returning().get() },
 })
 
 /** Version 2 of the machine. */
 const machine = sqlite({
+  execution: 'all',
   migrations,
   commands: {
     add: (db, job: typeof jobs.$inferInsert) => drizzle(db).insert(jobs).values(job).returning().get(),
@@ -64,6 +66,7 @@ test('a member that diverges during a rollout names the deployment', async () =>
   // The new code sets the column `parent`, which the deployed code does not. So once c has the new code, the same `add`
   // gives it a different row than the others.
   const mistaken = sqlite({
+    execution: 'all',
     migrations,
     commands: {
       add: (db, { title }: { title: string }) =>

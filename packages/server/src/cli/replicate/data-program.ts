@@ -64,9 +64,9 @@ function withOneTarget(options: SqlOptions, command: Command): SqlOptions {
 
 const sqlHelp = `
 In a terminal and without SQL, it starts a shell, which needs --write too.
-A query is linearizable. --write needs synod/libsql, or a sqlite() machine with
-execution: 'leader'. A write that exits with 1 was not applied. One that exits
-with 3 or 130 may have been.
+A query is linearizable. --write needs synod/libsql, or a sqlite() machine whose
+commands run on the leader. A write that exits with 1 was not applied. One that
+exits with 3 or 130 may have been.
 
 Examples:
   synod replicate sql --url https://db.example.com --http-token-file token.txt

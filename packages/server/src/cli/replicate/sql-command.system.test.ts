@@ -228,7 +228,9 @@ test('without leader execution, only queries work', async () => {
   const cluster = await Cluster.withPortsFor(1)
   await startSqlite(cluster, 'a', { onLeader: false })
 
-  expect(await cluster.run('sql', '--write', 'DELETE FROM notes')).toMatchObject(failure(1, 'add the option'))
+  expect(await cluster.run('sql', '--write', 'DELETE FROM notes')).toMatchObject(
+    failure(1, "without `execution: 'all'`"),
+  )
   expect(await cluster.run('get')).toMatchObject(failure(1, 'use `synod replicate sql`'))
   expect(await idsAt(cluster)).toEqual([1, 2, 3])
 })

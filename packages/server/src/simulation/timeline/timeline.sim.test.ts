@@ -55,6 +55,7 @@ test('each call of a replica or of its client has one line', async () => {
   const machine = collections(
     { jobs: table<number, boolean>() },
     {
+      execution: 'all',
       commands: { add: ({ jobs }, id: number) => jobs.set(id, true) },
       queries: { count: ({ jobs }) => jobs.size },
     },

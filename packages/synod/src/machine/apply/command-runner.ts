@@ -166,7 +166,10 @@ export class CommandRunner {
 
     let answer: unknown
     const thrown = this.attemptChange(transaction, () => {
-      const context = transaction.contextFor(this.state.commands)
+      const commandNumber = this.state.commands
+      // Only a Byzantine proposer omits the entry's seed, and it could as well have chosen the empty one.
+      const seed = (): string => `context ${entry.inputs?.seed ?? ''} ${commandNumber}`
+      const context = transaction.contextFor(commandNumber, seed)
       try {
         if (withInputs === undefined) answer = change(context)
         else answer = withInputs(this.inputsAt(entry, transaction), () => change(context))

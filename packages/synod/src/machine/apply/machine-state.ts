@@ -13,7 +13,8 @@
 import type { Index } from '../../core/index.ts'
 import { AgreedTime } from './agreed-time.ts'
 import { CommandRunner } from './command-runner.ts'
-import { databaseStorageOf } from '../contract/database-storage.ts'
+import { databaseStorageOf, refusalOfMigrationsIn } from '../contract/database-storage.ts'
+import { handlersOf, type ExecutionSetting } from '../declared/handlers.ts'
 import { Deduplicator } from './deduplicator.ts'
 import { addReport, type DigestSchedule } from '../digests/digest-schedule.ts'
 import { extraSumsKeeperOf } from '../digests/extra-sums.ts'
@@ -28,7 +29,7 @@ import type { Outcome, Thrown } from '../values/outcome.ts'
 import { RunApplier } from '../runs/run-applier.ts'
 import { Speculation } from '../runs/speculation.ts'
 import { WriteLock } from '../runs/write-lock.ts'
-import { recorderOf, type WriteRecorder } from '../runs/write-recorder.ts'
+import { isRecordingStorage, recorderOf, type WriteRecorder } from '../runs/write-recorder.ts'
 import { Sessions } from './sessions.ts'
 import { SignedBatches } from '../signed/signed-batches.ts'
 import type { Entry, StateParts } from './state-parts.ts'
@@ -160,6 +161,17 @@ export class MachineState {
   /** Where commands run, according to the log. It is `all` until the rule `loggedExecution` is in force. */
   get execution(): WayOfExecution {
     return this.onLeaderAfter === undefined ? 'all' : 'leader'
+  }
+
+  /**
+   * What this member's code says about where the commands of a version run, by default those of its newest. The result
+   * is `default` only if they can run on the leader.
+   */
+  executionSetting(version: number = Infinity): ExecutionSetting {
+    const { code, options } = this.parts
+    const setting = handlersOf(code.machine)?.at(version)?.execution ?? 'all'
+    const isLeaderAllowed = !options.isByzantine && isRecordingStorage(this.storage)
+    return isLeaderAllowed ? setting : 'all'
   }
 
   /** Sets where commands run after the log entry at `index`. */
@@ -413,6 +425,12 @@ export class MachineState {
   /** Counts a call whose outcome is known without running the user's code. Returns the outcome to report. */
   conclude(index: Index, outcome: Outcome): Outcome {
     return this.commandRunner.conclude(index, outcome)
+  }
+
+  /** Returns why the switch to this version must never be proposed, or undefined if it may be. */
+  refusalOfSwitch(version: number): string | undefined {
+    const emptyAt = this.commands === 0 ? this.version : undefined
+    return refusalOfMigrationsIn(this.storage, version, emptyAt)
   }
 
   /** Tests the migration to the newest version, on a state that belongs to no log. Returns its error, if any. */

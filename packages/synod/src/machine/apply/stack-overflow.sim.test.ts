@@ -71,7 +71,13 @@ class Member {
     }
 
     const runs: RunOperation[] = []
-    const maker = { inFlight: [], time: 10 * sequence, rules: usualCommandRules, nextStamp: () => 2 ** 52 + sequence }
+    const maker = {
+      inFlight: [],
+      time: 10 * sequence,
+      rules: usualCommandRules,
+      nextSeed: () => 'seed',
+      nextStamp: () => 2 ** 52 + sequence,
+    }
     this.machine.speculate(maker, (speculation) => runs.push(speculation.runCall(command)))
     // Like a follower, this machine then replays the run.
     this.machine.endSpeculation()

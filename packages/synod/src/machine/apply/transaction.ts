@@ -1,8 +1,10 @@
-import { random, seeded, type Index, type RandomState } from '../../core/index.ts'
+import type { Index } from '../../core/index.ts'
 import type { Place } from '../contract/guard.ts'
 import { handlersOf } from '../declared/handlers.ts'
 import type { Rules } from '../log/levels.ts'
 import type { MachineCode } from './machine-code.ts'
+import { predictableRandom, secretRandom } from './random.ts'
+import { throwMissingSigner } from '../values/missing-signer.ts'
 import { plainText } from '../values/plain-value.ts'
 import type { CommandContext } from '../contract/command-context.ts'
 import { storedOutcomes } from '../values/stored-outcomes.ts'
@@ -55,11 +57,12 @@ export class Transaction implements Place {
   }
 
   /**
-   * Creates the context. Users destructure it, so its functions are closures and not methods. `commandNumber` only
-   * seeds the context's `random`.
+   * Creates the context. Users destructure it, so its functions are closures and not methods. Its random numbers come
+   * from `seed`, or from `commandNumber` below the rule `secretRandom`.
    */
-  contextFor(commandNumber: number): CommandContext<unknown> {
-    const { now } = this
+  contextFor(commandNumber: number, seed: () => string): CommandContext<unknown> {
+    const { now, signer } = this
+    const { rules, system } = this.host
     const effect = (requested: unknown): void => this.addEffect(requested)
 
     // At version 0, the user's code never sees the context. Only the storage uses it, to pass on the effects that
@@ -67,15 +70,23 @@ export class Transaction implements Place {
     if (this.version === 0)
       return { now, effect, random: unavailable, schedule: unavailable, cancel: unavailable, emit: unavailable }
 
-    return {
+    const isSigned = signer !== undefined
+    const context: CommandContext<unknown> = {
       now,
       effect,
-      random: randomOf(commandNumber, now),
+      random: rules.secretRandom ? secretRandom(seed) : predictableRandom(commandNumber, now),
       schedule: (name, at, scheduled) => this.schedule(name, at, scheduled),
       cancel: (name) => this.requestsWhileRunning().cancel(name),
       emit: (event) => this.requestsWhileRunning().emit(event),
-      signer: this.signer,
+      signer,
+      isSigned,
     }
+
+    // No value can stand for a missing signer. Undefined equals a missing owner, and anything else passes a check for
+    // undefined. So the command gets none.
+    if (!isSigned && system.options.isByzantine && rules.requiredSigner)
+      Object.defineProperty(context, 'signer', { get: throwMissingSigner })
+    return context
   }
 
   private addEffect(effect: unknown): void {
@@ -112,30 +123,4 @@ export class Transaction implements Place {
 
 function unavailable(): never {
   throw new TypeError('a machine without a version has no context')
-}
-
-/**
- * Returns the random source of the command with this number and time. Replaying a log must produce the same random
- * numbers in every release, so this computation must never change.
- */
-export function randomOf(commandNumber: number, now: number): () => number {
-  let state: RandomState | undefined
-
-  return () => {
-    // Most commands never ask, so the generator is seeded on first use.
-    if (state === undefined) {
-      const fromCommand = seeded(commandNumber)
-      // A seed has 32 bits.
-      const fromTime = seeded(now % 2 ** 32)
-      // A generator's state is four words. Mix the words of both states. A generator whose words are all zero would
-      // never change, which the `| 1` prevents.
-      state = {
-        x: fromCommand.x,
-        y: fromCommand.y ^ fromTime.z,
-        z: fromCommand.z ^ fromTime.y,
-        w: (fromCommand.w ^ fromTime.x) | 1,
-      }
-    }
-    return random(state)
-  }
 }

@@ -30,7 +30,7 @@ export interface CollectionsOptions<Schema extends TableSchema, OldState, OldRes
   /**
    * Converts the data, at the same log index on all members. Tables keep their entries by name, new ones start empty,
    * and those missing from the schema are dropped. `previous` is the read-only state from before the switch. If it
-   * throws, the cluster stays on the previous version. It must be deterministic, even with `execution: 'leader'`.
+   * throws, the cluster stays on the previous version. It must be deterministic, because it runs on every member.
    *
    * It runs in one step, so rewriting a million entries pauses the cluster for seconds. To avoid that, let `apply`
    * accept both shapes of a value.
@@ -79,12 +79,11 @@ export function collections<
  * Commands change the tables in place.
  *
  *     const machine = collections({ hits: table<string, number>() }, {
- *       execution: 'leader',
  *       commands: { visit({ hits }, page: string) { hits.set(page, (hits.get(page) ?? 0) + 1) } },
  *       queries: { hits: ({ hits }, page: string) => hits.get(page) ?? 0 },
  *     })
  *
- * Without `execution: 'leader'`, every member runs each command, which must then be deterministic.
+ * Only the leader runs a command. With `execution: 'all'` or `pbft`, every member runs each command, which must then be deterministic.
  *
  * Throws a `TypeError` if the definition is invalid.
  */

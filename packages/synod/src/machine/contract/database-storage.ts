@@ -15,10 +15,12 @@ export interface DatabaseStorage {
   needsAllMigrations(version: number): boolean
 
   /**
-   * Returns the reason why the migrations to this version must not be proposed, if they would make members diverge. A
-   * switch that is already in the log runs them all the same.
+   * Returns the reason why the migrations to this version must not be proposed, if they would make members diverge, or
+   * store predictable random values. A switch that is already in the log runs them all the same.
+   *
+   * `emptyAt` is the cluster's version if it has had no command yet, and otherwise undefined.
    */
-  refusalOfMigrations(version: number): string | undefined
+  refusalOfMigrations(version: number, emptyAt?: number): string | undefined
 
   /**
    * Whether a migration has different line endings (CRLF or LF) in this code than it had when it ran. SQLite stores the
@@ -42,9 +44,9 @@ export function databaseStorageOf(storage: object): DatabaseStorage | undefined 
 }
 
 /** Asks any storage that can refuse a migration, which includes the simulator's wrapper of a `DatabaseStorage`. */
-export function refusalOfMigrationsIn(storage: object, version: number): string | undefined {
+export function refusalOfMigrationsIn(storage: object, version: number, emptyAt?: number): string | undefined {
   const database: Partial<DatabaseStorage> = storage
-  return database.refusalOfMigrations?.(version)
+  return database.refusalOfMigrations?.(version, emptyAt)
 }
 
 /** Like `refusalOfMigrationsIn`, this asks the simulator's wrapper too. */

@@ -72,7 +72,7 @@ export type HandlersFor<Kind extends 'command' | 'query', State, Inputs, Result 
 export interface Declarations<Commands, Queries, Inputs, Internal> {
   /**
    * The functions that change the state, by name. Each gets the state, one input and a `CommandContext`, and must be
-   * synchronous. Unless `execution` is `leader`, it must be deterministic too. If it throws, its changes are rolled
+   * synchronous. If it runs on every member, it must be deterministic too. If it throws, its changes are rolled
    * back, and the caller gets `Rejected`.
    */
   readonly commands: Commands
@@ -80,7 +80,7 @@ export interface Declarations<Commands, Queries, Inputs, Internal> {
   readonly queries?: Queries
   /**
    * A Standard Schema for each command or query whose input should be validated. It runs on the member that accepts
-   * the call, and the function gets its output. It may be asynchronous. With `execution: 'leader'`, the leader validates
+   * the call, and the function gets its output. It may be asynchronous. If the command runs on the leader, that validates
    * a forwarded command again.
    */
   readonly inputs?: Inputs
@@ -103,7 +103,7 @@ export interface ExecutionOption {
    * library, clock or locale, and its code may change in a rolling deployment. It may run more than once, although only
    * one run takes effect, so it must leave outside work to effects. This needs Raft or Multi-Paxos.
    *
-   * With `all`, every member runs each command, which must be deterministic. Default: `all`.
+   * With `all`, every member runs each command, which must be deterministic. Default: `leader`, but `all` with `pbft`.
    */
   readonly execution?: 'leader' | 'all'
 }

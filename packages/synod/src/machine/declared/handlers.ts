@@ -13,6 +13,7 @@ import type { Declarations } from './handler-types.ts'
 import { checkedRollout, runsEarly, type AnyRollout } from './rollout.ts'
 import type { CommandContext } from '../contract/command-context.ts'
 import { newestLevel } from '../log/levels.ts'
+import type { WayOfExecution } from '../log/operations.ts'
 import { buildHandlers, checkedSchema, plainEntriesOf, type Handler } from './handler-table.ts'
 
 /** The declarations before they are validated. JavaScript callers can pass anything. */
@@ -21,6 +22,12 @@ export type GivenDeclarations = Partial<Declarations<unknown, unknown, unknown, 
   readonly previous?: object
   readonly execution?: unknown
 }
+
+/**
+ * The option `execution`, or `default` without it. From the rule `leaderByDefault` on, that means the leader wherever
+ * the engine and the storage allow it. Below the rule, it leaves commands where they run.
+ */
+export type ExecutionSetting = WayOfExecution | 'default'
 
 /** The fields of a definition that belong to declared commands and queries. */
 export const declarationFields: readonly (keyof GivenDeclarations)[] = [
@@ -52,23 +59,22 @@ export class Handlers {
    * has a `rollout` from version 2, and no `previous` definition. Its handlers then serve version 2 as well.
    */
   readonly oldest: number
-  /** Whether only the leader runs commands, and the other members copy its writes (`execution: 'leader'`). */
-  readonly runsOnLeader: boolean
+  readonly execution: ExecutionSetting
   private readonly previous: Handlers | undefined
   private readonly rollout: AnyRollout | undefined
 
-  /** Throws a `TypeError` if the declarations are invalid. */
-  constructor(given: GivenDeclarations, version: number) {
-    const { commands, queries = {}, inputs = {}, internal = [], execution = 'all' } = given
+  /** Throws a `TypeError` if the declarations are invalid. `withoutOption` is the setting if they lack `execution`. */
+  constructor(given: GivenDeclarations, version: number, withoutOption: ExecutionSetting = 'default') {
+    const { commands, queries = {}, inputs = {}, internal = [], execution } = given
     if (given.apply !== undefined) throw new TypeError('define either `commands` or `apply`, not both')
     if (!Array.isArray(internal)) throw new TypeError('internal: expected an array of names')
-    if (execution !== 'all' && execution !== 'leader')
+    if (execution !== undefined && execution !== 'all' && execution !== 'leader')
       throw new TypeError(`execution: expected 'leader' or 'all', not ${JSON.stringify(execution)}`)
 
     const schemaEntries = plainEntriesOf(inputs, 'inputs')
     const schemas = new Map(schemaEntries.map(([name, schema]) => [name, checkedSchema(name, schema)]))
     this.version = version
-    this.runsOnLeader = execution === 'leader'
+    this.execution = execution ?? withoutOption
     this.commands = buildHandlers(commands, 'commands', schemas, internal)
     this.queries = buildHandlers(queries, 'queries', schemas, internal)
 
@@ -81,6 +87,14 @@ export class Handlers {
       if (this.commands.has(name)) throw new TypeError(`${name} is both a command and a query: rename one of them`)
     this.checkDeclared('inputs', schemas.keys())
     this.checkDeclared('internal', internal)
+  }
+
+  /**
+   * Whether the definition insists on the leader, with `execution: 'leader'`. Other releases of Synod recognize this
+   * class by this name, see `handlersOf`.
+   */
+  get runsOnLeader(): boolean {
+    return this.execution === 'leader'
   }
 
   /** Throws unless every name is declared. A misspelled name would leave a command unvalidated, or open to clients. */
@@ -153,6 +167,7 @@ export function declaredIn(
   given: GivenDeclarations,
   version: number,
   otherFields: readonly string[],
+  withoutOption?: ExecutionSetting,
 ): Handlers | undefined {
   if (given.commands !== undefined) {
     // Refuse unknown fields: with a misspelled `inputs` or `internal`, the machine would run without that protection.
@@ -161,7 +176,7 @@ export function declaredIn(
     const unknownField = Object.keys(given).find((name) => name !== 'apply' && !fields.includes(name))
     if (unknownField !== undefined)
       throw new TypeError(`unknown option ${unknownField}: use one of ${fields.join(', ')}`)
-    return new Handlers(given, version)
+    return new Handlers(given, version, withoutOption)
   }
 
   const misplacedField = declarationFields.find((field) => given[field] !== undefined)

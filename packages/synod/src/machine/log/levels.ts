@@ -51,6 +51,13 @@ const levels = [
     'archiveLineages', // The log may name the folder in which the cluster's history is archived.
     'agreedTime', // Under PBFT, a command's time comes from the clocks of f + 1 voters, and not from its proposer.
   ],
+
+  // 4: the release after 0.5.0.
+  [
+    'leaderByDefault', // Without the option `execution`, commands run on the leader wherever they can.
+    'secretRandom', // The random numbers of a context and of SQL are hashes of a seed from the log.
+    'requiredSigner', // Under PBFT, an unsigned command is rejected if it reads `context.signer`.
+  ],
 ] as const
 
 export type Rule = (typeof levels)[number][number]

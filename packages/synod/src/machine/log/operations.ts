@@ -168,6 +168,8 @@ export interface RunOperation {
    * It needs the rule `checkedRuns`.
    */
   readonly rowSumChange?: number | undefined
+  /** The seed of the command's random numbers. Undefined if it drew none, or ran below the rule `secretRandom`. */
+  readonly seed?: string | undefined
   /** Takes the place of `writes` in a storage that replicates pages. Undefined if no page has changed. */
   readonly pages?: PageWrites | undefined
   /** The member that has run a forwarded write. It is that member's write lock that counts, and not the caller's. */

@@ -47,6 +47,8 @@ export function writeRun(out: Writer, run: RunOperation): void {
   writeTimers(out, run.requested.timers)
   writeTexts(out, run.requested.events)
   if (run.rowSumChange !== undefined) out.u32(run.rowSumChange)
+  // A run with a seed always has the field before it, whose rule came earlier.
+  if (run.seed !== undefined) out.text(run.seed)
 }
 
 export function readRun(input: Reader): RunOperation {
@@ -90,6 +92,7 @@ export function readRun(input: Reader): RunOperation {
     effects: readTexts(input),
     requested: { timers: readTimers(input), events: readTexts(input) },
     rowSumChange: hasLaterField(input) ? input.u32() : undefined,
+    ...(hasLaterField(input) && { seed: input.text() }),
     ...maker,
   }
 }

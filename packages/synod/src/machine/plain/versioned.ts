@@ -119,7 +119,7 @@ function declaredHandlersOf(given: GivenDeclarations & Partial<AnyDefinition>): 
   if (!isLiteral && given.apply !== undefined) return undefined
 
   const otherAllowedFields = ['initial', 'snapshot', 'restore', 'version', 'previous', 'migrate']
-  const handlers = declaredIn(given, given.version ?? 1, otherAllowedFields)
+  const handlers = declaredIn(given, given.version ?? 1, otherAllowedFields, 'all')
   if (handlers?.runsOnLeader === true)
     throw new TypeError(
       "`execution: 'leader'` needs `collections` or `sqlite`, because an immutable state has no writes to replicate",

@@ -23,7 +23,13 @@ function start(outcomeOf: Guard['outcomeOf'] = (_, attempt) => attempt()) {
   const apply = (operation: Operation): void => machine.apply(++index, entryAt(newestLevel, operation), undefined)
   const runOf = (command: CommandOperation): RunOperation => {
     let run: RunOperation | undefined
-    const maker = { inFlight: [], time: 1, rules: usualCommandRules, nextStamp: () => 2 ** 52 + index }
+    const maker = {
+      inFlight: [],
+      time: 1,
+      rules: usualCommandRules,
+      nextSeed: () => 'seed',
+      nextStamp: () => 2 ** 52 + index,
+    }
     machine.speculate(maker, (speculation) => (run = speculation.runCall(command)))
     return present(run, 'the command has run')
   }

@@ -16,7 +16,7 @@ import { StorageFailure } from '../contract/storage.ts'
 import { parseOutcome } from '../system/outcome-text.ts'
 import { sumOfTimer } from '../system/timer-tables.ts'
 import type { TimerRunner } from '../apply/timer-runner.ts'
-import { randomOf } from '../apply/transaction.ts'
+import { randomOfRun } from '../apply/random.ts'
 import { decodeValue } from '../values/values.ts'
 import type { Speculation, SpeculationHost } from './speculation.ts'
 import type { WriteLock } from './write-lock.ts'
@@ -142,7 +142,7 @@ export class RunApplier {
     if (recorder === undefined) throw new StorageFailure(noRecorderMessage, { code: 'incompatible' })
 
     // The replay sees the same time and the same random numbers as the command did on the leader.
-    const inputs = { now: run.time, random: randomOf(run.stamp, run.time) }
+    const inputs = { now: run.time, random: randomOfRun(run) }
     // A run gets the default flags.
     this.state.inForce.command = usualCommandRules
 

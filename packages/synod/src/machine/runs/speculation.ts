@@ -29,7 +29,8 @@ import { Requests } from '../system/requests.ts'
 import type { TimedRow } from '../system/row-text.ts'
 import { sumOfTimer } from '../system/timer-tables.ts'
 import { thrownOf } from '../values/thrown.ts'
-import { randomOf, Transaction } from '../apply/transaction.ts'
+import { randomOfRun } from '../apply/random.ts'
+import { Transaction } from '../apply/transaction.ts'
 import { decodeValue, encodeValue } from '../values/values.ts'
 import { operatorInputIn } from './operator-command.ts'
 import { rowSumChangeSince } from './write-recorder.ts'
@@ -57,6 +58,8 @@ export interface RunMaker {
   readonly rules: CommandRules
   /** Returns a stamp that no other run has. */
   readonly nextStamp: () => number
+  /** Returns a new, unpredictable seed for a command's random numbers. */
+  readonly nextSeed: () => string
 }
 
 /** A tentative change that stays open between calls of `enter`, for as long as its draft does. */
@@ -71,7 +74,10 @@ export interface OpenChange {
 }
 
 /** What a command has done: its outcome, its writes, and the effects, timers and events that it has requested. */
-type Changes = Pick<RunOperation, 'outcome' | 'writes' | 'effects' | 'requested' | 'rowSumChange' | 'pages' | 'maker'>
+type Changes = Pick<
+  RunOperation,
+  'outcome' | 'writes' | 'effects' | 'requested' | 'rowSumChange' | 'seed' | 'pages' | 'maker'
+>
 
 const nothingRequested: Requested = { timers: [], events: [] }
 
@@ -160,8 +166,7 @@ export class Speculation {
     // Members replay every run with the default flags, whichever ones its command ran with, so do the same here.
     state.inForce.command = usualCommandRules
     try {
-      // The stamp and the time seed the random numbers, so the replay draws the same ones on every member.
-      this.recorder.replay(run.writes, { now: run.time, random: randomOf(run.stamp, run.time) })
+      this.recorder.replay(run.writes, { now: run.time, random: randomOfRun(run) })
     } catch (error) {
       // A local failure, such as a full disk, says nothing about the run. It must stop this member.
       if (error instanceof StorageFailure) throw error
@@ -235,14 +240,16 @@ export class Speculation {
     try {
       const writes = new Writes()
       const rowSumBefore = recorder.rowSum()
-      const context = transaction.contextFor(stamp)
+      // The run needs a seed only if the command draws a random number.
+      let seed: string | undefined
+      const context = transaction.contextFor(stamp, () => (seed ??= this.currentMaker.nextSeed()))
       const answer =
         operatorInput !== undefined && recorder.recordSql !== undefined
           ? recorder.recordSql(command, context, writes)
           : recorder.record(command, context, writes)
 
       const rowSumChange = state.rules.checkedRuns ? rowSumChangeSince(rowSumBefore, recorder) : undefined
-      changes = changesOf(transaction, answer, writes, rowSumChange)
+      changes = changesOf(transaction, answer, writes, { rowSumChange, seed })
       isChanged = state.storage.commit()
     } catch (error) {
       if (error instanceof StorageFailure) throw error
@@ -257,8 +264,12 @@ export class Speculation {
     return this.append(subject, stamp, this.now, changes, isChanged)
   }
 
+  private get currentMaker(): RunMaker {
+    return present(this.maker, 'runs are made inside `enter`')
+  }
+
   private nextStamp(): number {
-    return present(this.maker, 'runs are made inside `enter`').nextStamp()
+    return this.currentMaker.nextStamp()
   }
 
   /** Describes the changes as the run that follows all earlier ones. `subject` names its call or timer. */
@@ -266,7 +277,7 @@ export class Speculation {
     subject: RunOperation['subject'],
     stamp: number,
     time: number,
-    { outcome, writes, effects, requested, rowSumChange, pages, maker }: Changes,
+    { outcome, writes, effects, requested, rowSumChange, seed, pages, maker }: Changes,
     isChanged: boolean,
   ): RunOperation {
     assert(this.unfinished === undefined, 'a run ends outside any open change')
@@ -285,6 +296,7 @@ export class Speculation {
       effects,
       requested,
       rowSumChange,
+      seed,
       pages,
       maker,
     } as const
@@ -399,18 +411,18 @@ function changesOf(
   transaction: Transaction,
   answer: unknown,
   writes: Writes,
-  rowSumChange: number | undefined,
+  { rowSumChange, seed }: Pick<Changes, 'rowSumChange' | 'seed'>,
 ): Changes {
   const outcome = answerText(answer)
   const effects = transaction.effects?.map((effect) => encodeValue(effect, 'effect')) ?? []
   const requested = transaction.requests ?? nothingRequested
 
   // These texts share the log entry with the writes. A timer that is only a name is a cancellation.
-  const otherTexts = [outcome, ...effects, ...requested.events]
+  const otherTexts = [outcome, seed ?? '', ...effects, ...requested.events]
   for (const timer of requested.timers) otherTexts.push(typeof timer === 'string' ? timer : timer.name + timer.value)
 
   const encodedWrites = writes.textIfFitsWith(otherTexts)
-  return { outcome, writes: encodedWrites, effects, requested, rowSumChange }
+  return { outcome, writes: encodedWrites, effects, requested, rowSumChange, seed }
 }
 
 /**

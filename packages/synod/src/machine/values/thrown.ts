@@ -7,6 +7,7 @@
  * @module
  */
 import { isError, Rejected } from '../../core/index.ts'
+import { missingSignerMessage, missingSignerName } from './missing-signer.ts'
 import type { Thrown } from './outcome.ts'
 import { constraintIn, type Details } from './sqlite-constraints.ts'
 import { decodeValue, encodeValue, isShortValue } from './values.ts'
@@ -83,7 +84,8 @@ function nameAndMessageOf(error: unknown): Thrown {
  */
 export function rejectionOf(thrown: Thrown, original?: unknown): Rejected {
   const { name, code, data } = thrown
-  const message = thrown.message + (thrown.isIncomplete ? omissionNote : '')
+  const explanation = name === missingSignerName ? missingSignerMessage : thrown.message
+  const message = explanation + (thrown.isIncomplete ? omissionNote : '')
   const withData = data === undefined ? {} : { data: decodeValue(data) }
 
   const cause = original ?? Object.assign(new Error(message), { name, ...(code !== undefined && { code }) }, withData)

@@ -67,15 +67,15 @@ async function writeOnLeader(replica: Replica, request: WriteRequest): Promise<W
   const { execution, onLeader, machine, proposer } = replica
 
   // Members that run commands themselves would have to know this one, now and in every later replay.
-  if (!execution.isLeaderRequested)
+  if (!execution.isLeaderRequested && machine.state.executionSetting() === 'all')
     throw new Rejected(
-      "--write needs a machine with `commands` and `execution: 'leader'`: add the option, and deploy",
+      "--write needs a machine with `commands`, and without `execution: 'all'`: change it, and deploy",
       {
         code: 'undeclared',
       },
     )
   if (execution.current !== onLeader || !machine.state.rules.runs)
-    throw new Rejected("`execution: 'leader'` is not in effect yet: finish the deployment, and finalize the upgrade", {
+    throw new Rejected('commands do not run on the leader yet: finish the deployment, and finalize the upgrade', {
       code: 'version-pending',
     })
 

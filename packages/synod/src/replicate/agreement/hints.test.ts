@@ -8,9 +8,8 @@ import type { LocalMember } from '../base/local-member.ts'
 import { Signals } from '../base/signals.ts'
 import { Hints } from './hints.ts'
 
-// A member whose state differs from its peers' has _diverged_, and its error message suggests remedies. One is the
-// option `execution: 'leader'`: only the leader runs a command and the others copy its writes, so the command need not
-// be deterministic.
+// A member whose state differs from its peers' has _diverged_, and its error message suggests remedies. One is to run
+// commands on the leader: the others then copy its writes, so a command need not be deterministic.
 
 const schema = { rows: table() }
 const commands = { add: () => 0 }
@@ -30,13 +29,14 @@ function hintFor(machine: AnyMachine<unknown, never, unknown, unknown, unknown>,
   }).text()
 }
 
-// The option needs a machine with declared commands and a mutable state.
-test('a divergence suggests only the option if the machine has all that it needs', () => {
-  expect(hintFor(collections(schema, { commands }))).toContain("deployment, set `execution: 'leader'`")
+test('a divergence suggests what keeps the commands from running on the leader', () => {
+  expect(hintFor(collections(schema, { commands, execution: 'all' }))).toContain("remove `execution: 'all'`")
+  // A standalone machine is at level 0.
+  expect(hintFor(collections(schema, { commands }))).toContain('finalize the Synod upgrade')
 })
 
-test('the hint also says how to rewrite a machine that cannot have the option', () => {
-  const rewrite = "declare `commands` with `collections` or `sqlite`, and set `execution: 'leader'`"
+test('the hint also says how to rewrite a machine that cannot run on the leader', () => {
+  const rewrite = 'declare `commands` with `collections` or `sqlite`'
   const withApplyInsteadOfCommands = collections(schema, () => 0)
   const withImmutableState = versioned({ initial: () => 0, commands })
 
@@ -44,9 +44,9 @@ test('the hint also says how to rewrite a machine that cannot have the option', 
   expect(hintFor(withImmutableState)).toContain(rewrite)
 })
 
-test('the option is not suggested if it is set, or with PBFT', () => {
-  expect(hintFor(collections(schema, { commands, execution: 'leader' }))).not.toContain('execution')
-  expect(hintFor(collections(schema, { commands }), { isByzantine: true })).not.toContain('execution')
+test("the leader is not suggested with `execution: 'leader'`, or with PBFT", () => {
+  expect(hintFor(collections(schema, { commands, execution: 'leader' }))).not.toContain('any library')
+  expect(hintFor(collections(schema, { commands }), { isByzantine: true })).not.toContain('any library')
 })
 
 test('synod/libsql gets advice about what it has, and none about commands', () => {

@@ -8,7 +8,7 @@ import { newestVersionOf } from '../upgrade/versions.ts'
 
 interface HintsParts {
   readonly member: Pick<LocalMember, 'self' | 'status'>
-  readonly machine: Pick<MachineState, 'version' | 'recorder'>
+  readonly machine: Pick<MachineState, 'version' | 'recorder' | 'rules' | 'execution'>
   readonly code: MachineCode
   readonly runtime: string
   readonly isByzantine: boolean
@@ -53,16 +53,19 @@ export class Hints {
     return sentencesOf(causes) + this.prevention()
   }
 
-  /** Advises `execution: 'leader'`. Returns '' if the machine has that option already, or cannot have it (PBFT). */
+  /** Advises running commands on the leader. Returns '' if they run there already, or cannot (PBFT). */
   private prevention(): string {
     const { machine, code, isByzantine } = this.parts
     const handlers = handlersOf(code.machine)
-    if (isByzantine || handlers?.runsOnLeader === true) return ''
+    if (isByzantine || machine.execution === 'leader' || handlers?.runsOnLeader === true) return ''
 
-    // The option needs declared commands, and a storage with a recorder, which captures the writes of a command.
-    const canSetOption = handlers !== undefined && machine.recorder !== undefined
-    const prerequisite = canSetOption ? '' : 'declare `commands` with `collections` or `sqlite`, and '
-    return `. To let commands use any library and change in a deployment, ${prerequisite}set \`execution: 'leader'\``
+    const goal = '. To let commands use any library and change in a deployment'
+    // That needs declared commands, and a storage with a recorder, which captures the writes of a command.
+    if (handlers === undefined || machine.recorder === undefined)
+      return `${goal}, declare \`commands\` with \`collections\` or \`sqlite\``
+
+    if (handlers.execution === 'all') return `${goal}, remove \`execution: 'all'\``
+    return machine.rules.leaderByDefault ? '' : `${goal}, finalize the Synod upgrade`
   }
 
   // Each of the following methods describes one possible cause, or returns undefined if nothing points to it.

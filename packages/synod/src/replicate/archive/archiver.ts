@@ -566,5 +566,5 @@ function checkArchivable({ machine: { state } }: ArchiveParts): void {
 
   const hasCommands = handlersOf(state.code.machine) !== undefined
   if (state.version === 0 || (hasCommands && state.execution !== 'leader'))
-    throw new Error("the cluster has not switched to `execution: 'leader'` yet: deploy it on all members")
+    throw new Error('commands do not run on the leader yet: finish the deployment, and finalize the Synod upgrade')
 }

@@ -39,8 +39,12 @@ test.each([
 test('a machine whose commands run on every member is refused', () => {
   const plain = { initial: () => 0, apply: () => 0 }
 
-  for (const other of [plain, collections(tables, { commands })])
-    expect(() => checkArchive({ url }, other, false)).toThrow("`execution: 'leader'`")
+  for (const other of [plain, collections(tables, { execution: 'all', commands })])
+    expect(() => checkArchive({ url }, other, false)).toThrow("without `execution: 'all'`")
+})
+
+test('a machine without the option `execution` is accepted', () => {
+  expect(() => checkArchive({ url }, collections(tables, { commands }), false)).not.toThrow()
 })
 
 test('a Byzantine cluster is refused', () => {

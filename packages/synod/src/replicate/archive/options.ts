@@ -82,10 +82,11 @@ export function checkArchive(archive: ArchiveOptions, machine: object, isByzanti
     throw new TypeError(
       'archive: with pbft, the member that uploads may be faulty: remove the option, and take backups instead',
     )
-  if (handlersOf(machine)?.runsOnLeader !== true && !isLibsqlMachine(machine))
+  const execution = handlersOf(machine)?.execution ?? 'all'
+  if (execution === 'all' && !isLibsqlMachine(machine))
     throw new TypeError(
-      "archive: the machine must come from `sqlite` or `collections`, with `execution: 'leader'`. Otherwise a restore " +
-        'would need the code of every past command: set that option, or take backups instead',
+      "archive: the machine must come from `sqlite` or `collections`, with `commands` and without `execution: 'all'`. " +
+        'Otherwise a restore would need the code of every past command: change the machine, or take backups instead',
     )
 }
 

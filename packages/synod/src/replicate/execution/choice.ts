@@ -1,19 +1,20 @@
 import { membersOf, type Logger, type Membership } from '../../core/index.ts'
-import type { Handlers, MachineState, WayOfExecution } from '../../machine/index.ts'
+import type { ExecutionSetting, Handlers, MachineState, WayOfExecution } from '../../machine/index.ts'
 import { readContact } from '../../member/index.ts'
-import { leaderExecutionFeature } from '../upgrade/published.ts'
+import { defaultExecutionFeature, leaderExecutionFeature } from '../upgrade/published.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { perMembership } from '../base/per-membership.ts'
 import type { Execution } from './execution.ts'
 
-/** Whether any member announces, in its metadata, that its machine has the option `execution: 'leader'`. Cached. */
-const anyMemberHasOption = perMembership((membership: Membership) =>
-  membersOf(membership).some((id) => readContact(membership.contacts[id]).features.includes(leaderExecutionFeature)),
-)
+/** Which settings, other than `all`, the members announce in their metadata. Cached. */
+const publishedSettings = perMembership((membership: Membership) => {
+  const features = new Set(membersOf(membership).flatMap((id) => readContact(membership.contacts[id]).features))
+  return { hasLeader: features.has(leaderExecutionFeature), hasDefault: features.has(defaultExecutionFeature) }
+})
 
 interface ChoiceParts {
   readonly member: Pick<LocalMember, 'status'>
-  readonly machine: Pick<MachineState, 'rules' | 'version' | 'commands' | 'recorder' | 'execution'>
+  readonly machine: Pick<MachineState, 'rules' | 'version' | 'commands' | 'recorder' | 'execution' | 'executionSetting'>
   /** The commands that the user's machine declares. Undefined if the machine has a single `apply` function instead. */
   readonly handlers: Handlers | undefined
   readonly holdUpgrade: boolean
@@ -25,7 +26,7 @@ interface ChoiceParts {
 
 /**
  * Chooses where the next command or timer runs: on every member, or on the leader. "The option" in this class is the
- * machine's `execution: 'leader'`.
+ * machine's `execution: 'leader'`. Under the rule `leaderByDefault`, a machine with the setting `default` has it too.
  *
  * The answer can change during a deployment, so callers ask again for each command. Two members may choose differently.
  * That is safe, because the log has the last word: while it says that commands run on the leader, a command that was
@@ -42,13 +43,16 @@ export class ExecutionChoice {
   get current(): Execution {
     const { onEveryMember, onLeader } = this.parts
     const shouldRunOnLeader = onLeader !== undefined && this.isLeaderRequested && this.canVersionRunOnLeader
-    if (!shouldRunOnLeader) return onEveryMember
+    if (shouldRunOnLeader && !this.mustKeepRunningEverywhere) return onLeader
 
-    if (this.mustKeepRunningEverywhere) {
-      this.warnOnce()
-      return onEveryMember
-    }
-    return onLeader
+    if (shouldRunOnLeader || this.isDefaultPending) this.warnOnce()
+    return onEveryMember
+  }
+
+  /** Whether commands would run on the leader by default, if only the upgrade of Synod were finalized. */
+  private get isDefaultPending(): boolean {
+    const { machine } = this.parts
+    return !machine.rules.leaderByDefault && machine.executionSetting() === 'default'
   }
 
   /**
@@ -60,31 +64,46 @@ export class ExecutionChoice {
    * its command again, and might never get it through.
    */
   get isLeaderRequested(): boolean {
-    const { member, machine, handlers } = this.parts
+    const { machine, handlers } = this.parts
     if (handlers === undefined) return false
-    return machine.execution === 'leader' || this.hasOption || anyMemberHasOption(member.status.membership)
+    return machine.execution === 'leader' || this.hasOption || this.isOptionPublished
   }
 
   /**
    * The way of execution that the log should record. Undefined if it should stay as it is.
    *
-   * Only an option that a member has published turns execution on the leader on, and it goes off only once none has.
-   * So two leaders with different code cannot undo each other's entries.
+   * Only an option that a member has published turns execution on the leader on, and it goes off only once all members
+   * ask for that. So two leaders with different code cannot undo each other's entries.
    */
   get wanted(): WayOfExecution | undefined {
     const { member, onLeader } = this.parts
-    if (!anyMemberHasOption(member.status.membership)) return this.hasOption ? undefined : 'all'
+    if (this.isOptionPublished) return onLeader !== undefined && this.canVersionRunOnLeader ? 'leader' : undefined
 
-    return onLeader !== undefined && this.canVersionRunOnLeader ? 'leader' : undefined
+    // The default never turns it off, even before it counts as the option. The deployment that upgrades Synod may have
+    // removed `execution: 'leader'` from commands that are unfit to run on every member.
+    const isDefaultPublished = publishedSettings(member.status.membership).hasDefault
+    const asksForAll = this.ownSettings.every((setting) => setting === 'all')
+    return asksForAll && !isDefaultPublished ? 'all' : undefined
+  }
+
+  private get isOptionPublished(): boolean {
+    const { member, machine } = this.parts
+    const { hasLeader, hasDefault } = publishedSettings(member.status.membership)
+    return hasLeader || (hasDefault && machine.rules.leaderByDefault)
   }
 
   /**
-   * Whether this member's machine has the option. Until the cluster has switched to its newest version, the option of
-   * the running version counts too, because that version's commands may be unfit to run on every member.
+   * The settings of this member's machine. Until the cluster has switched to its newest version, that of the running
+   * version counts too, because that version's commands may be unfit to run on every member.
    */
+  private get ownSettings(): readonly ExecutionSetting[] {
+    const { machine } = this.parts
+    return [machine.executionSetting(), machine.executionSetting(machine.version)]
+  }
+
   private get hasOption(): boolean {
-    const { machine, handlers } = this.parts
-    return handlers?.runsOnLeader === true || handlers?.at(machine.version)?.runsOnLeader === true
+    const { leaderByDefault } = this.parts.machine.rules
+    return this.ownSettings.some((setting) => setting === 'leader' || (setting === 'default' && leaderByDefault))
   }
 
   /**
@@ -126,8 +145,8 @@ export class ExecutionChoice {
     this.hasWarned = true
 
     this.parts.log.warn(
-      "`execution: 'leader'` takes effect once the Synod upgrade is finalized: until then, commands run on every " +
-        'member, and must stay deterministic and unchanged',
+      'commands run on the leader once the Synod upgrade is finalized: until then, they run on every member, and ' +
+        'must stay deterministic and unchanged',
     )
   }
 }

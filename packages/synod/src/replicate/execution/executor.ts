@@ -170,11 +170,11 @@ export class Executor {
 
   private speculate(): void {
     const { member, chain } = this
-    const { machine, clock, slowCommands } = this.parts
+    const { machine, host, clock, slowCommands } = this.parts
     const rules = { ...usualCommandRules, isAmongDialects: hasDialects(member.status.membership) }
 
     const inFlight = chain.runsInFlight()
-    const maker = { inFlight, time: clock.reading, rules, nextStamp: this.nextStamp }
+    const maker = { inFlight, time: clock.reading, rules, nextStamp: this.nextStamp, nextSeed: () => host.seed() }
     const began = member.now()
     const hasEntered = machine.speculate(maker, (speculation) => this.startJobs(speculation, inFlight, began))
     if (!hasEntered) chain.isBroken = true

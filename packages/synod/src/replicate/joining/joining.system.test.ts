@@ -150,7 +150,7 @@ test('members that have other data are reported, and an empty one joins neither'
 })
 
 test('a list of one that restores the same backup twice gets two cluster IDs', async () => {
-  const machine = collections({ notes: table<string, string>() }, { commands: {} })
+  const machine = collections({ notes: table<string, string>() }, { execution: 'all', commands: {} })
   const { node = '', members = {} } = (await replicas('a')).a
   const options = { node, members, machine, join: 'auto' } as const
   const backup = `${folder()}/backup`
@@ -189,7 +189,7 @@ test('members without a quorum name the recovery, and join the recovered member'
   const configs = await replicas('a', 'b', 'c')
   const machine = collections(
     { notes: table<string, string>() },
-    { commands: { set: ({ notes }) => notes.set('v', 'tea') } },
+    { execution: 'all', commands: { set: ({ notes }) => notes.set('v', 'tea') } },
   )
   const record = vi.fn<(message: string) => void>()
   const log = { ...silent, info: record, warn: record }

@@ -10,7 +10,7 @@ interface AdvertisementParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'alarm' | 'enter' | 'publish'>
   readonly signals: Signals
   readonly code: MachineCode
-  readonly machine: Pick<MachineState, 'version'>
+  readonly machine: Pick<MachineState, 'version' | 'executionSetting'>
   /** The rest of this member's metadata, which is published unchanged. */
   readonly description: Omit<MemberDescription, 'features'>
   /** The JavaScript runtime that this member runs on. */
@@ -98,7 +98,9 @@ export class Advertisement {
     // Level 0 is the lowest, so consenting to it allows no raise. A member that is not holding consents to the highest
     // level that all its peers support.
     const consentedLevel = this.isHolding ? 0 : commonLevelOf(member.status.membership, member.self)
-    const features = featuresOf(code, { versions: this.versions, consentedLevel, runtime, keyRetention, hasArchive })
+    const execution = machine.executionSetting()
+    const offer = { versions: this.versions, consentedLevel, runtime, keyRetention, hasArchive, execution }
+    const features = featuresOf(code, offer)
     if (features.join() === this.lastPublished) return
 
     this.lastPublished = features.join()

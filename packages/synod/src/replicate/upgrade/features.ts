@@ -4,10 +4,10 @@
  *
  * @module
  */
-import { handlersOf, reservedVersion, type MachineCode } from '../../machine/index.ts'
+import { reservedVersion, type ExecutionSetting, type MachineCode } from '../../machine/index.ts'
 import { placesFeature } from '../base/place-message.ts'
 import { releaseFeatures } from '../base/release-features.ts'
-import { commandsFeature, leaderExecutionFeature, retentionFeature } from './published.ts'
+import { commandsFeature, defaultExecutionFeature, leaderExecutionFeature, retentionFeature } from './published.ts'
 import { consentFeaturesUpTo, levelSupport } from './level-support.ts'
 import { codePrefix, libraryPrefix, runtimePrefix } from './libraries.ts'
 import { kindFeatures, migrationFeatures, versionsFeature } from './versions.ts'
@@ -23,11 +23,19 @@ interface Offer {
   /** For how many milliseconds the member wants idempotency keys to be kept. */
   readonly keyRetention: number
   readonly hasArchive?: boolean
+  /** Where the member wants commands to run. Default: on all members. */
+  readonly execution?: ExecutionSetting
+}
+
+const executionFeatures: Record<ExecutionSetting, readonly string[]> = {
+  leader: [leaderExecutionFeature],
+  default: [defaultExecutionFeature],
+  all: [],
 }
 
 /** Returns everything that a member with this code publishes. */
 export function featuresOf(code: MachineCode, offer: Offer): string[] {
-  const { versions, consentedLevel, runtime, keyRetention, hasArchive = false } = offer
+  const { versions, consentedLevel, runtime, keyRetention, hasArchive = false, execution = 'all' } = offer
   const { library } = code.machine
   return [
     // What the Synod release supports, and which raise of the level the member agrees to.
@@ -49,9 +57,9 @@ export function featuresOf(code: MachineCode, offer: Offer): string[] {
     ...code.versions.map((version) => codePrefix(version) + String(code.sums[version])),
 
     // What the leader needs to know: how long this member keeps idempotency keys, which commands each version has, and
-    // whether its machine has the option `execution: 'leader'`.
+    // where they should run.
     retentionFeature(keyRetention),
     ...code.versions.map((version) => commandsFeature(code, version)),
-    ...(handlersOf(code.machine)?.runsOnLeader === true ? [leaderExecutionFeature] : []),
+    ...executionFeatures[execution],
   ]
 }

@@ -14,6 +14,11 @@ import { readContact } from '../../member/index.ts'
 
 /** A member publishes this if its machine has `execution: 'leader'`. */
 export const leaderExecutionFeature = 'execution:leader'
+/**
+ * A member publishes this if its machine lacks the option, and can run commands on the leader. Members of earlier
+ * releases ignore it, and the others follow it only under the rule `leaderByDefault`.
+ */
+export const defaultExecutionFeature = 'execution:default'
 
 const retentionPrefix = 'key-retention:'
 

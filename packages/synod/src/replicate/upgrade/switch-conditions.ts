@@ -1,11 +1,5 @@
 import type { Logger, NodeId } from '../../core/index.ts'
-import {
-  databaseStorageOf,
-  handlersOf,
-  refusalOfMigrationsIn,
-  type MachineCode,
-  type MachineState,
-} from '../../machine/index.ts'
+import { databaseStorageOf, handlersOf, type MachineCode, type MachineState } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { hasDialects } from './libraries.ts'
 import { isMajorityKind, maySwitch, migrationConflict, outdatedLearners } from './versions.ts'
@@ -15,7 +9,7 @@ interface SwitchConditionsParts {
   readonly code: MachineCode
   readonly machine: Pick<
     MachineState,
-    'version' | 'commands' | 'isSupported' | 'sessions' | 'rules' | 'storage' | 'recorder'
+    'version' | 'commands' | 'isSupported' | 'sessions' | 'rules' | 'storage' | 'recorder' | 'refusalOfSwitch'
   >
   readonly log: Logger
 }
@@ -78,7 +72,7 @@ export class SwitchConditions {
 
   /** Returns why this member never proposes the switch to this version, or undefined if it may. */
   whyMigrationIsRefused(version: number): string | undefined {
-    return refusalOfMigrationsIn(this.parts.machine.storage, version)
+    return this.parts.machine.refusalOfSwitch(version)
   }
 
   /** Returns why the switch to this version must wait for an upgrade of Synod, or undefined if it need not. */

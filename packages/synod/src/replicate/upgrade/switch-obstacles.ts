@@ -136,7 +136,11 @@ export class SwitchObstacles {
     if (obstacle?.type !== 'switch-blocked' || obstacle.reason === this.loggedReason) return
 
     this.loggedReason = obstacle.reason
-    this.parts.log.info(`the cluster stays on version ${this.parts.machine.version} for now: ${obstacle.reason}`)
+    const { log, machine } = this.parts
+
+    // Waiting does not help against a refused migration.
+    const isRefused = obstacle.reason === this.conditions.whyMigrationIsRefused(obstacle.version)
+    log[isRefused ? 'error' : 'info'](`the cluster stays on version ${machine.version} for now: ${obstacle.reason}`)
   }
 
   /** Warns if the members have different versions of the machine's library, once for each such combination. */

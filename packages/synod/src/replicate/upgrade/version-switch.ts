@@ -1,5 +1,5 @@
 import { isError, messageOf, present, Rejected, type Logger } from '../../core/index.ts'
-import { handlersOf, type MachineCode, type MachineState, type WayOfExecution } from '../../machine/index.ts'
+import type { MachineCode, MachineState, WayOfExecution } from '../../machine/index.ts'
 import type { Alarm } from '../base/alarm.ts'
 import type { ClusterClock } from '../base/cluster-clock.ts'
 import { commandLagMaxMs, type TimeRefresher } from '../base/time-refresher.ts'
@@ -37,7 +37,9 @@ interface VersionSwitchParts {
     | 'rules'
     | 'storage'
     | 'execution'
+    | 'executionSetting'
     | 'recorder'
+    | 'refusalOfSwitch'
   >
   readonly signals: Signals
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
@@ -152,10 +154,12 @@ export class VersionSwitch {
 
   /** Returns the way of execution that a switch to this version must record, or undefined if it need not record any. */
   private executionAt(version: number): WayOfExecution | undefined {
-    const { machine, code } = this.parts
+    const { machine } = this.parts
     if (!machine.rules.loggedExecution) return undefined
 
-    if (handlersOf(code.machine)?.at(version)?.runsOnLeader === true) return 'leader'
+    const setting = machine.executionSetting(version)
+    if (setting === 'default' && !machine.rules.leaderByDefault) return undefined
+    if (setting !== 'all') return 'leader'
     return machine.execution === 'leader' ? 'all' : undefined
   }
 

@@ -38,6 +38,8 @@ export class Connection extends BaseConnection {
   readonly scriptsNeedingUpgrade: Set<string> = new Set()
   /** The migrations that have run here, but that must not be proposed, each with the reason. */
   readonly refusedScripts: Map<string, string> = new Map()
+  /** The migrations that have drawn random numbers here without a seed from the log, as they do in a new cluster. */
+  readonly predictableScripts: Set<string> = new Set()
   /** The reason for each prepared statement that may be replayed, but must not go into the log anew. */
   private readonly refusalsOfNewWrites = new WeakMap<StatementSync, string>()
   /** Collects what the statement does, while `prepareFirst` prepares it. */
@@ -227,7 +229,13 @@ export class Connection extends BaseConnection {
   migrate(sql: string, inputs: Inputs): number {
     this.isMigration = true
     const parameterBytes = 0
-    this.runWithRedo(inputs, parameterBytes, (given) => this.runScript(sql, given))
+    const random = (): number => {
+      if (inputs.isInitial === true) this.predictableScripts.add(sql)
+      return inputs.random()
+    }
+
+    const watchedInputs = { now: inputs.now, isInitial: inputs.isInitial === true, random }
+    this.runWithRedo(watchedInputs, parameterBytes, (given) => this.runScript(sql, given))
     return this.orFailStorage(() => this.migrationChecksum.finish())
   }
 

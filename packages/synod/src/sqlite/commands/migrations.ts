@@ -119,6 +119,7 @@ function withAdvice(error: unknown): unknown {
 /**
  * Returns the time and the random numbers for a new cluster's migration. That runs before the first command, when the
  * log has neither a time nor a random seed yet. So all members use the time 0, and numbers that depend only on `seed`.
+ * Members no longer propose a migration that draws those numbers, but the logs of earlier releases may have one.
  */
 export function initialInputs(seed: number): Inputs {
   let draws = 0

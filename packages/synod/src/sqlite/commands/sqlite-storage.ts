@@ -1,5 +1,5 @@
 import { assert, present } from '../../core/index.ts'
-import { checkSynchronous, checkValue } from '../../machine/index.ts'
+import { checkSynchronous, checkValue, secretRandom } from '../../machine/index.ts'
 import type { CommandContext, DatabaseStorage, Storage, StorageOptions } from '../../machine/index.ts'
 import type { RecordingStorage, WriteRecorder, Writes } from '../../machine/index.ts'
 import type { WriteRequest } from '../../replicate/admin/sql-access.ts'
@@ -25,7 +25,7 @@ export class SqliteStorage<Command, Result, Effect>
   /** The database as reads see it. */
   readonly state: ReadonlyDatabase
   /**
-   * With `execution: 'leader'`, the leader records a command's statements through this, and all members replay them.
+   * If commands run on the leader, it records a command's statements through this, and all members replay them.
    */
   readonly writeRecorder: WriteRecorder = {
     openDraft: () => this.openDraft(),
@@ -322,12 +322,24 @@ export class SqliteStorage<Command, Result, Effect>
     return this.migrations.slice(this.version, version).some((sql) => this.preview.scriptsNeedingUpgrade.has(sql))
   }
 
-  refusalOfMigrations(version: number): string | undefined {
+  refusalOfMigrations(version: number, emptyAt?: number): string | undefined {
     for (let done = this.version; done < version; done++) {
       const refusal = this.preview.refusedScripts.get(this.migrations[done] ?? '')
       if (refusal !== undefined) return `migration ${done + 1} is refused: ${refusal}`
     }
-    return undefined
+    return emptyAt === undefined ? undefined : this.refusalOfInitialMigrations(emptyAt, version)
+  }
+
+  /** Before the first command, migrations get the same random numbers in every cluster. See `initialInputs`. */
+  private refusalOfInitialMigrations(from: number, to: number): string | undefined {
+    const { predictableScripts } = this.preview
+    const refused = this.migrations.findIndex((sql, at) => at >= from && at < to && predictableScripts.has(sql))
+    if (refused < 0) return undefined
+
+    return (
+      `migration ${refused + 1} is refused: in a new cluster, random() and randomblob() would give it the same values ` +
+      'as in every other installation. Create those values in a command instead'
+    )
   }
 
   /** Whether a migration's text had other line ends when it ran than it has in this code. */
@@ -342,5 +354,5 @@ export class SqliteStorage<Command, Result, Effect>
 }
 
 function realInputs(): Inputs {
-  return { now: Date.now(), random: Math.random, isLocal: true }
+  return { now: Date.now(), random: secretRandom(() => crypto.randomUUID()), isLocal: true }
 }

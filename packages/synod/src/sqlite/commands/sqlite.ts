@@ -22,8 +22,9 @@ import { SqliteStorage } from './sqlite-storage.ts'
 export interface SqliteOptions<Command, Result, Effect = never, OldResult = never, OldEffect = never> {
   /**
    * The SQL scripts that build the schema, oldest first. Their number is the machine's version. Never edit one that has
-   * run: append another. Unless you use `execution: 'leader'`, a change to the commands also needs a new script, which
-   * may be empty. When a new cluster runs the scripts, SQL's date functions see the start of 1970 as the current time.
+   * run: append another. If commands run on every member, a change to them also needs a new script, which may be
+   * empty. When a new cluster runs the scripts, SQL's date functions see the start of 1970 as the current time, and a
+   * script that evaluates `random()` or `randomblob()` is refused.
    */
   readonly migrations: readonly string[]
   /**
@@ -80,9 +81,8 @@ export function sqlite<Command, Result, Effect = never, OldResult = never, OldEf
 //
 // `Declares<ApiOf<…>>` attaches all this to the result, so that `replicate` and `connect` can offer typed methods.
 /**
- * Creates a machine with declared commands and queries, instead of one `apply` function. With `execution: 'leader'`,
- * only the leader runs a command, and all members repeat the statements that write. Its SQL must be deterministic
- * either way.
+ * Creates a machine with declared commands and queries, instead of one `apply` function. By default, only the leader
+ * runs a command, and all members repeat the statements that write. Its SQL must therefore be deterministic.
  */
 export function sqlite<
   Commands extends HandlersFor<'command', Database, Inputs>,

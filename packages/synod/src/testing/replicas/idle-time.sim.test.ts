@@ -21,6 +21,7 @@ interface Reminder {
 const machine = collections(
   { delays: table<number, number>() },
   {
+    execution: 'all',
     commands: {
       remind({ delays }, { every, times, due }: Reminder, { now, schedule, emit }) {
         if (due !== undefined) delays.set(delays.size, now - due)
@@ -114,6 +115,7 @@ test('a recurring timer does not hide a scenario that hangs', async () => {
   const slowMachine = collections(
     { unused: table() },
     {
+      execution: 'all',
       commands: {
         repeatDaily(_, __: null, { now, schedule }) {
           block(200)

@@ -56,14 +56,15 @@ export function repeatable(context: CommandContext<unknown>): readonly [first: R
       }
     }
 
-    const runContext = {
-      ...context,
+    // A spread would read `signer`, which may throw.
+    const copy = Object.defineProperties({}, Object.getOwnPropertyDescriptors(context)) as CommandContext<unknown>
+    const runContext = Object.assign(copy, {
       random,
       effect: recording('effect', context.effect),
       schedule: recording('schedule', context.schedule),
       cancel: recording('cancel', context.cancel),
       emit: recording('emit', context.emit),
-    }
+    })
     return { context: runContext, requests }
   }
 

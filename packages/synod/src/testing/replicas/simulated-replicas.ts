@@ -15,7 +15,7 @@ import {
   type Ports,
   type RandomState,
 } from '../../core/index.ts'
-import { MachineCode, refusalOfMigrationsIn, type Machine, type StorageMachine } from '../../machine/index.ts'
+import { MachineCode, type Machine, type StorageMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, writeContact, type MemberOptions } from '../../member/index.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
 import { defaultTimeout } from '../../replicate/execution/abandonment.ts'
@@ -511,11 +511,11 @@ export class SimulatedReplicas<
     }
   }
 
-  /** Members never propose a migration that would make them diverge, so a wait for it would not end. */
+  /** Members never propose a migration that is refused, so a wait for it would not end. */
   private throwIfMigrationIsRefused(): void {
     for (const [, { machine, parts }] of this.runningReplicas()) {
       const newestVersion = parts.code.versions.at(-1) ?? 0
-      const refusal = refusalOfMigrationsIn(machine.state.storage, newestVersion)
+      const refusal = machine.state.refusalOfSwitch(newestVersion)
       if (refusal !== undefined) throw new Error(`the cluster cannot switch to version ${newestVersion}: ${refusal}`)
     }
   }

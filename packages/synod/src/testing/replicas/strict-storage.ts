@@ -5,6 +5,7 @@ import {
   encodeValue,
   recorderOf,
   needsUpkeep,
+  isRecordingStorage,
   refusalOfMigrationsIn,
   StorageFailure,
 } from '../../machine/index.ts'
@@ -16,7 +17,6 @@ import type {
   StorageMachine,
   StorageOptions,
   StorageProgress,
-  RecordingStorage,
   WriteRecorder,
   Writes,
 } from '../../machine/index.ts'
@@ -59,10 +59,10 @@ export function strictStorageMachine(
  * runs each change twice, with a rollback in between, and compares the runs. It also checks that the state survives a
  * snapshot.
  *
- * A machine with `execution: 'leader'` works differently, through `writeRecorder`. Its commands need not be
+ * A machine whose commands run on the leader works differently, through `writeRecorder`. Its commands need not be
  * deterministic, so each runs once, and only the undoing and the replay are checked.
  */
-class StrictStorage implements AnyStorage, RecordingStorage {
+class StrictStorage implements AnyStorage {
   private readonly machine: AnyStorageMachine
   private readonly options: StorageOptions
   private readonly reportBug: Fault
@@ -90,6 +90,10 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     // A newly opened storage has the initial state of the oldest version.
     this.version = machine.versions[0] ?? 0
     this.nextVersion = this.version
+
+    // Whether a storage has this field decides where commands run by default, so the wrapper must not add it.
+    if (isRecordingStorage(this.storage))
+      Object.defineProperty(this, 'writeRecorder', { get: () => this.checkedRecorder() })
   }
 
   get state(): unknown {
@@ -107,10 +111,10 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     this.beginChange(`at the command ${encodeValue(command, 'command')}`)
   }
 
-  // Checks for a machine with `execution: 'leader'`. The leader calls `record` inside a draft, and the other members
+  // Checks for commands that run on the leader. The leader calls `record` inside a draft, and the other members
   // later call `replay`.
 
-  get writeRecorder(): WriteRecorder | undefined {
+  private checkedRecorder(): WriteRecorder | undefined {
     const recorder = recorderOf(this.storage)
     if (recorder === undefined) return undefined
 
@@ -266,8 +270,8 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     this.nextVersion = version
   }
 
-  refusalOfMigrations(version: number): string | undefined {
-    return refusalOfMigrationsIn(this.storage, version)
+  refusalOfMigrations(version: number, emptyAt?: number): string | undefined {
+    return refusalOfMigrationsIn(this.storage, version, emptyAt)
   }
 
   get needsUpkeep(): boolean {

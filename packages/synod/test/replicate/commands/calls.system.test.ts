@@ -8,6 +8,7 @@ import { withoutFaults, initial, migrations, rejected, schema } from '../../fixt
 
 test('SQLite runs commands and queries by name', async () => {
   const machine = sqlite({
+    execution: 'all',
     migrations,
     commands: { add: (db, name: string) => db.prepare('INSERT INTO names VALUES (?)').run(name).changes },
     queries: { all: (db) => db.prepare('SELECT name FROM names').all(), broken: (db) => db.prepare('SELECT x').get() },
@@ -45,7 +46,11 @@ test('a subscription from the position of a query gets exactly the later events'
 })
 
 test('a local query is rejected if its signal is already aborted', async () => {
-  const machine = collections(schema, { commands: { add: () => 1 }, queries: { size: ({ names }) => names.size } })
+  const machine = collections(schema, {
+    execution: 'all',
+    commands: { add: () => 1 },
+    queries: { size: ({ names }) => names.size },
+  })
 
   await simulateReplicas({ machine, ...withoutFaults }, async (replicas) => {
     const member = replicas.replica()

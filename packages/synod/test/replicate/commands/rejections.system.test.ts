@@ -14,6 +14,7 @@ import { LocalCluster } from '../../fixtures/replicate/local-cluster.ts'
 test('a rejection keeps its code and data through a retry, a restart and a snapshot', async () => {
   const data = { until: new Date(5), balance: 7n }
   const machine = collections(schema, {
+    execution: 'all',
     commands: {
       fill: ({ names }, name: string) => names.set(name, 0),
       pay({ names }) {
@@ -53,7 +54,7 @@ test('a rejection keeps its code and data through a retry, a restart and a snaps
 
 test('a command carries 14 MiB of binary data once the upgrade is finalized', async () => {
   const cluster = await LocalCluster.create()
-  const machine = collections(schema, { commands: { measure: (_, blob: Uint8Array) => blob.length } })
+  const machine = collections(schema, { execution: 'all', commands: { measure: (_, blob: Uint8Array) => blob.length } })
   const start = async (node: string) =>
     cluster.start({ ...cluster.options(node, 'ab'), machine, holdUpgrade: true, electionTimeout: 2000 })
   const [a] = await Promise.all([start('a'), start('b')])
@@ -70,7 +71,7 @@ test('a rejection has no errorCode until the upgrade is finalized, because earli
   const fail = (): never => {
     throw Object.assign(new Error('no'), { code: 7 })
   }
-  const machine = collections(schema, { commands: { fail } })
+  const machine = collections(schema, { execution: 'all', commands: { fail } })
   const member = await cluster.start({ ...cluster.options('a', 'a'), machine, holdUpgrade: true })
 
   await expect(member.commands.fail()).rejects.toHaveProperty('detail', { code: 'thrown' })

@@ -9,7 +9,7 @@ import { LocalCluster } from '../../fixtures/replicate/local-cluster.ts'
 // A call with an invalid input, an undeclared name or a misspelled option is refused before it reaches the log.
 
 test('a misspelled option of a call is refused, because the caller would lose its guarantee', async () => {
-  const machine = collections(schema, { commands: { add: () => 1 } })
+  const machine = collections(schema, { execution: 'all', commands: { add: () => 1 } })
 
   await simulateReplicas({ machine, ...withoutFaults }, async (replicas) => {
     const member = replicas.replica()
@@ -73,6 +73,7 @@ test('inputs are validated once, before the proposal, and commands keep their or
 
 test('only declared names can be called, and internal ones not by clients', async () => {
   const machine = collections(schema, {
+    execution: 'all',
     commands: { ['__proto__']: () => 'declared', purge: () => 'purged' },
     queries: { size: ({ names }) => names.size },
     internal: ['purge', 'size'],
@@ -97,7 +98,7 @@ test.each([
   { command: ['constructor'], message: 'no command named constructor' },
   { command: 'purge', message: 'must be [name, input]' },
 ])('the simulator reports the undeclared command $command as a bug', async ({ command, message }) => {
-  const machine = collections(schema, { commands: { purge: () => undefined } })
+  const machine = collections(schema, { execution: 'all', commands: { purge: () => undefined } })
   const run = simulateReplicas({ machine, ...withoutFaults }, async (replicas) =>
     replicas.replica().propose(command as never),
   )

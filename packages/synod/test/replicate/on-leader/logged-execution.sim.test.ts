@@ -82,6 +82,7 @@ test('a version for the leader stays there while the next one, for every member,
   const pooledId = createIdPool()
   const previous = salesInTables('leader', pooledId)
   const next = collections(salesSchema, {
+    execution: 'all',
     version: 2,
     previous,
     rollout: { from: 1, to: 2, commands: { sell: true } },

@@ -105,5 +105,5 @@ test('a member that diverges after a fix suggests running commands on the leader
     await replicas.sleep(5000)
   })
 
-  await expect(run).rejects.toThrow("set `execution: 'leader'`")
+  await expect(run).rejects.toThrow("remove `execution: 'all'`")
 })

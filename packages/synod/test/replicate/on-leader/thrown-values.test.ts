@@ -37,7 +37,7 @@ test.each(['leader', 'all'] as const)(
     if (execution === 'leader') {
       let run: Operation | undefined
       machine.speculate(
-        { inFlight: [], time: 1, rules: usualCommandRules, nextStamp: () => 2 ** 52 },
+        { inFlight: [], time: 1, rules: usualCommandRules, nextSeed: () => 'seed', nextStamp: () => 2 ** 52 },
         (speculation) => {
           run = speculation.runCall(command)
         },

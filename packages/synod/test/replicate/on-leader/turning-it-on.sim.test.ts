@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
+import { overlay } from '../../../src/core/index.ts'
 import { simulateReplicas } from '../../../src/testing/replicas/simulate-replicas.ts'
 import { elect } from '../../fixtures/replicate/leadership.ts'
 import {
+  createIdPool,
   withoutFaults,
   deployUnderLoad,
   salesInDatabase,
@@ -28,7 +30,7 @@ async function runsOfOneCall(replicas: SalesReplicas, counter: { runs: number })
 }
 
 /** A machine that increments `counter.runs` whenever its command `sell` runs, on any member. */
-function countingMachine(execution: 'leader' | 'all', counter: { runs: number }) {
+function countingMachine(execution: 'leader' | 'all' | 'default', counter: { runs: number }) {
   return salesInTables(execution, () => {
     counter.runs++
     return 'sale'
@@ -41,6 +43,8 @@ const runsOnAll = 6
 test.each([
   { turned: 'on', before: 'all', after: 'leader', runs: 1 },
   { turned: 'off', before: 'leader', after: 'all', runs: runsOnAll },
+  { turned: 'on by removing it', before: 'all', after: 'default', runs: 1 },
+  { turned: 'off after the default', before: 'default', after: 'all', runs: runsOnAll },
 ] as const)('a rolling deployment turns the option $turned', async ({ before, after, runs }) => {
   const counter = { runs: 0 }
 
@@ -48,6 +52,41 @@ test.each([
     await deployUnderLoad(replicas, [countingMachine(after, counter)])
 
     expect(await runsOfOneCall(replicas, counter)).toBe(runs)
+  })
+})
+
+test('without the option, a new cluster runs commands on the leader from the start', async () => {
+  const machine = salesInTables('default', createIdPool())
+
+  await simulateReplicas({ ...withoutFaults, machine }, async (replicas) => {
+    const receipt = await replicas.replica('a').commands.sell({ item: 'tea' })
+
+    for (const member of replicas.members) expect(await replicas.replica(member).queries.sales()).toEqual([receipt])
+  })
+})
+
+test('without the option, commands move to the leader when the upgrade is finalized', async () => {
+  const counter = { runs: 0 }
+  const options = { ...withoutFaults, holding: new Set(['c']), machine: countingMachine('default', counter) }
+
+  await simulateReplicas(options, async (replicas) => {
+    const runsWhileHeld = await runsOfOneCall(replicas, counter)
+    await replicas.replica('a').finalizeUpgrade()
+
+    expect(runsWhileHeld).toBe(runsOnAll)
+    expect(await runsOfOneCall(replicas, counter)).toBe(1)
+  })
+})
+
+test('without the option, a storage that cannot record its writes runs commands on every member', async () => {
+  const counter = { runs: 0 }
+  const unwrapped = countingMachine('default', counter)
+  const open: typeof unwrapped.open = (options) => {
+    return new Proxy(unwrapped.open(options), { has: (storage, key) => key !== 'writeRecorder' && key in storage })
+  }
+
+  await simulateReplicas({ ...withoutFaults, machine: overlay(unwrapped, { open }) }, async (replicas) => {
+    expect(await runsOfOneCall(replicas, counter)).toBe(runsOnAll)
   })
 })
 

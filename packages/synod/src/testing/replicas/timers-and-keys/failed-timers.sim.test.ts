@@ -23,9 +23,14 @@ import { simulateReplicas } from '../simulate-replicas.ts'
 // keeps it from being applied twice. `eventually(replicas, read, expected)` reads until it gets the expected value.
 
 /** Version 2, which has dropped the command `old`. */
-const withoutOld = collections(diary, { version: 2, previous: diaryV1, commands: commonCommands })
+const withoutOld = collections(diary, { execution: 'all', version: 2, previous: diaryV1, commands: commonCommands })
 /** A corrected version 2. */
-const withOldAgain = collections(diary, { version: 2, previous: diaryV1, commands: { ...commonCommands, old: write } })
+const withOldAgain = collections(diary, {
+  execution: 'all',
+  version: 2,
+  previous: diaryV1,
+  commands: { ...commonCommands, old: write },
+})
 
 test.each(settingsWithTimers)(
   'failed timers are kept, and run once when retried despite faults: $engine',
