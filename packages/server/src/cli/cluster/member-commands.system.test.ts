@@ -121,3 +121,19 @@ test('the start command is printed before the member votes, even with --strict-a
     (await runCommandInProcess(['member', 'list', '--endpoints', urls.m2Client])).stdout
   await expect.poll(list, { interval: 100 }).toMatch(/m2 +voter/)
 })
+
+test.each([
+  ['add', 'm3'],
+  ['update', 'm1'],
+])('member %s refuses an address without a scheme if a member uses TLS', async (command, name) => {
+  const cluster = await startCluster(1, { electionTimeout: 300, heartbeatInterval: 60 })
+  const endpoints = `--endpoints=${cluster.member(1).url}`
+  const port = await freePorts(2)
+  await runCommandInProcess(['member', 'add', 'm2', '--learner', `--peer-urls=https://127.0.0.1:${port}`, endpoints])
+  const bare = `127.0.0.1:${port + 1}`
+
+  const ended = await runCommandInProcess(['member', command, name, `--peer-urls=${bare}`, endpoints])
+
+  expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining(`needs its scheme, as in https://${bare}`) })
+  expect((await runCommandInProcess(['member', 'list', endpoints])).stdout).not.toContain(bare)
+})

@@ -18,6 +18,7 @@ import {
   sendMembershipChange,
   unknownChangeAdvice,
 } from './members/membership-requests.ts'
+import { checkPeerScheme } from './members/peer-scheme.ts'
 
 /** What the user is told if the outcome of a change is unknown, as after a timeout. */
 const changeOptions = { unknown: unknownChangeAdvice }
@@ -43,10 +44,12 @@ export interface MemberUpdateOptions extends ClientOptions {
 }
 
 export async function memberUpdate(idOrName: string, options: MemberUpdateOptions): Promise<number> {
-  const peerUrls = parseAddresses(options.peerUrls, '--peer-urls').map(({ url }) => url)
+  const addresses = parseAddresses(options.peerUrls, '--peer-urls')
+  const peerUrls = addresses.map(({ url }) => url)
   const changed = await withClient(options, async (client) => {
     const { members: before } = await askConfirmedMembers(client)
     const member = findMember(idOrName, before)
+    checkPeerScheme(addresses, before)
     // Even with PBFT, an update needs no consent from a quorum, because each member changes its own addresses.
     const call = rpc('/etcdserverpb.Cluster/MemberUpdate', { id: member.id, peerUrls })
     const { members } = await client.change(...call, changeOptions)

@@ -15,6 +15,7 @@ import { invocation, quoted } from '../../../base/shell.ts'
 import { addedMemberCommand, type AddedMemberCommand } from '../added-member-command.ts'
 import { memberJson } from './member-names.ts'
 import { askConfirmedMembers, askEngine, sendMembershipChange, unknownChangeAdvice } from './membership-requests.ts'
+import { checkPeerScheme } from './peer-scheme.ts'
 
 // `synod member add`. It uses etcd's API, so it also works against etcd. A Synod cluster runs one of several consensus
 // protocols, called "engines". Only PBFT needs special treatment here, because its members sign their messages.
@@ -93,6 +94,7 @@ async function requestAddition(
       membersBefore = (await askConfirmedMembers(client)).members
       if (membersBefore.some((member) => member.name === name))
         throw new CommandError(`a member named ${name} already exists: choose another name`)
+      checkPeerScheme(addresses, membersBefore)
 
       engine = await askEngine(client)
       // A PBFT cluster must be told the public key with which the new member will sign.
