@@ -137,3 +137,13 @@ test.each([
   expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining(`needs its scheme, as in https://${bare}`) })
   expect((await runCommandInProcess(['member', 'list', endpoints])).stdout).not.toContain(bare)
 })
+
+test('member update refuses an address to which no member can connect', async () => {
+  const cluster = await startCluster(1, { electionTimeout: 300, heartbeatInterval: 60 })
+  const { url, peerUrl } = cluster.member(1)
+  const wildcard = peerUrl.replace('127.0.0.1', '0.0.0.0')
+
+  const ended = await runCommandInProcess(['member', 'update', 'm1', '--peer-urls', wildcard, '--endpoints', url])
+
+  expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining('that the other members can connect to') })
+})

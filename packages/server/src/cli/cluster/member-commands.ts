@@ -7,6 +7,7 @@
 import { exitCodes } from '../../base/exit.ts'
 import { rpc } from '../../proto/codec.ts'
 import { parseAddresses } from '../../config/addresses.ts'
+import { checkReachable } from '../../config/peer-urls.ts'
 import type { Member } from '../../proto/message-types.ts'
 import { withClient, type ClientOptions } from '../client.ts'
 import { hexadecimal } from '../../base/identity.ts'
@@ -45,6 +46,8 @@ export interface MemberUpdateOptions extends ClientOptions {
 
 export async function memberUpdate(idOrName: string, options: MemberUpdateOptions): Promise<number> {
   const addresses = parseAddresses(options.peerUrls, '--peer-urls')
+  for (const address of addresses) checkReachable(address, '--peer-urls')
+
   const peerUrls = addresses.map(({ url }) => url)
   const changed = await withClient(options, async (client) => {
     const { members: before } = await askConfirmedMembers(client)
