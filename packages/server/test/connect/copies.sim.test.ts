@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { connect } from 'synod'
 import { expect, test } from 'vitest'
 import { addressesFrom, withDeployments, type Deployments } from '../fixtures/connect/local-replicas.ts'
+import type { machine } from '../fixtures/ledger.ts'
 
 // Goal: a copy of a volume at other addresses leaves the cluster that it came from alone, while members can still move.
 // Method: simulated members of a ledger, whose command `add` appends an entry.
@@ -52,6 +54,49 @@ test('copies of two members form their own cluster, which the third original doe
     await production.start('a', recorded)
     await sleep(5000)
     expect(await c.queries.all()).toEqual(['before the copy'])
+  }))
+
+/** Starts production with a port for clients on each member, and copies the directories of b and c to staging. */
+async function copyRunningCluster({ production, staging }: Deployments) {
+  const [a] = await Promise.all([
+    production.start('a', recorded, { clients: { listen: '127.0.0.1:8000' } }),
+    production.start('b', recorded, { clients: { listen: '127.0.0.1:8001' } }),
+    production.start('c', recorded, { clients: { listen: '127.0.0.1:8002' } }),
+  ])
+  await a.commands.add('before the copy')
+  await sleep(6000)
+
+  production.copyTo(staging, 'b')
+  production.copyTo(staging, 'c')
+  return a
+}
+
+test('the client of a copy does not fail over to the original cluster', () =>
+  withDeployments(async (deployments) => {
+    const a = await copyRunningCluster(deployments)
+    await deployments.staging.start('c', elsewhere, { clients: { listen: '127.0.0.2:8002' } })
+    const client = connect<typeof machine>(['127.0.0.2:8002'], { timeout: 5000 })
+
+    await expect(client.commands.add('from staging')).rejects.toMatchObject({ name: 'Rejected' })
+
+    expect(await a.queries.all()).toEqual(['before the copy'])
+  }))
+
+test('the client of two copies does not fail over to the third original', () =>
+  withDeployments(async (deployments) => {
+    const a = await copyRunningCluster(deployments)
+    const [copyOfB] = await Promise.all([
+      deployments.staging.start('b', elsewhere, { clients: { listen: '127.0.0.2:8001' } }),
+      deployments.staging.start('c', elsewhere, { clients: { listen: '127.0.0.2:8002' } }),
+    ])
+    const client = connect<typeof machine>(['127.0.0.2:8002'], { timeout: 20_000 })
+    await client.commands.add('with a quorum')
+
+    await copyOfB.close()
+    await sleep(10_000)
+    await expect(client.commands.add('without a quorum')).rejects.toMatchObject({ name: 'Rejected' })
+
+    expect(await a.queries.all()).toEqual(['before the copy'])
   }))
 
 test('an older copy is repaired once the settings of its peers name its address', () =>

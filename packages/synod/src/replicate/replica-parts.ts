@@ -31,7 +31,7 @@ export interface ReplicaParts extends Omit<
   /** The clocks, timers and random numbers. */
   readonly host: MemberHost
   readonly log: Logger
-  /** Says why peers have no connection. The errors of calls quote that, and the leader's watch of the lock uses it. */
+  /** Says which peers have a connection, and why the others have none. The errors of calls quote that. */
   readonly connections?: () => ReadonlyMap<NodeId, PeerConnection>
   /**
    * If true, the saved timers and idempotency keys are not loaded at once. The caller loads them by calling

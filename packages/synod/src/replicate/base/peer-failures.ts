@@ -12,6 +12,8 @@ interface ConnectionFailure {
 
 /** This member's connection to a peer. */
 export interface PeerConnection {
+  /** Whether the peer has accepted the connection, and it is still open. */
+  readonly connected?: boolean
   /** Why the last connection has failed. Undefined while it is open, and before the first attempt has ended. */
   readonly failure?: ConnectionFailure | undefined
 }

@@ -1,12 +1,12 @@
-import { generationOf, membersOf, Rejected, type Caller, type Membership } from '../../../core/index.ts'
+import { generationOf, Rejected, type Caller } from '../../../core/index.ts'
 import { NotPlain } from '../../../machine/values/plain-value.ts'
-import { readContact } from '../../../member/index.ts'
 import type { Admit, Calls, QueryStep } from '../../calls/calls.ts'
 import { nameOf } from '../../base/names.ts'
 import type { ProposalOptions } from '../../calls/proposer.ts'
 import type { Replica } from '../../replica.ts'
 import type { CommandRequest, MemberStatus, VouchRequest } from '../messages.ts'
 import type { Witness } from '../vouched/witness.ts'
+import { addressReader } from './member-addresses.ts'
 
 /** The operations for administrators, by name. Each returns a value or an async iterable, or a promise of either. */
 export type AdminHandlers = Readonly<Record<string, (input: unknown, signal: AbortSignal) => unknown>>
@@ -114,7 +114,7 @@ function rejectUnencodable(error: unknown): never {
 /** Returns `Service.status`, which keeps its last result until something changes. */
 function statusReader({ local, machine, events, execution, parts }: Replica): () => MemberStatus {
   let status: MemberStatus = { member: parts.description.name, addresses: {} }
-  let lastMembership: Membership | undefined
+  const addressesIn = addressReader(parts)
 
   return () => {
     const { committedMembership, leader: leaderId, term } = local.status
@@ -126,29 +126,16 @@ function statusReader({ local, machine, events, execution, parts }: Replica): ()
     const generation = (founding?.time ?? 0) + generationOf(term)
     // Whether the leader runs each command before it is in the log. The field is either true or absent.
     const runsOnLeader = execution.isLeaderRequested || undefined
+    const addresses = addressesIn(committedMembership)
 
     const hasChanged =
       leader !== status.leader ||
       problem !== status.problem ||
       generation !== status.generation ||
       lineage !== status.lineage ||
-      committedMembership !== lastMembership ||
+      addresses !== status.addresses ||
       runsOnLeader !== status.runsOnLeader
-    if (hasChanged) {
-      const addresses = addressesIn(committedMembership)
-      status = { member: status.member, leader, problem, generation, lineage, runsOnLeader, addresses }
-    }
-    lastMembership = committedMembership
+    if (hasChanged) status = { member: status.member, leader, problem, generation, lineage, runsOnLeader, addresses }
     return status
   }
-}
-
-/** Returns each member's address for clients as `host:port`, by the member's name. */
-function addressesIn(membership: Membership): MemberStatus['addresses'] {
-  const entries = membersOf(membership).flatMap((id) =>
-    readContact(membership.contacts[id]).clientUrls.map(
-      (url) => [nameOf(id, membership), url.replace(/^https?:\/\//, '')] as const,
-    ),
-  )
-  return Object.fromEntries(entries)
 }
