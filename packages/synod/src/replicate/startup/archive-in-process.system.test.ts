@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readdirSync, renameSync, rmdirSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { column, open, patiently } from '../../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, open, patiently } from '../../../test/fixtures/libsql/members.ts'
 import { archivedThrough } from '../../../test/fixtures/replicate/archived.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import type { Client } from '../../api/libsql.ts'
@@ -93,4 +93,19 @@ test('a member that gets another URL uses its empty directory', async () => {
   const continued = await archive(open({ data, archive: { url } }), url, 2)
 
   expect(continued).toBe(lineage)
+})
+
+test('followers remember that the directory of another URL is in use', async () => {
+  const oldUrl = pathToFileURL(folder()).href
+  const url = pathToFileURL(folder()).href
+  const { a, b } = await clusterOf('a', 'b')
+  const first = [open({ ...a, archive: { url: oldUrl } }), open({ ...b, archive: { url: oldUrl } })] as const
+  await archive(first[0], oldUrl, 1)
+  await Promise.all(first.map(async (client) => client.close()))
+
+  open({ ...b, archive: { url } })
+  await archive(open({ ...a, archive: { url } }), url, 2)
+
+  const recordedUrls = (): string[] => [a, b].map(({ data }) => readFileSync(join(data, 'archive-url'), 'utf8'))
+  await expect.poll(recordedUrls, patiently).toEqual([url, url])
 })

@@ -6,12 +6,14 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
-import type { Logger } from '../../core/index.ts'
+import { messageOf, type Logger } from '../../core/index.ts'
 import { volumeOf } from '../../runtime/index.ts'
 import type { Replica } from '../replica.ts'
 import type { BuildArchiver } from '../archive/archiver.ts'
 import { keepMsOf, type ArchiveOptions } from '../archive/options.ts'
+import { FileStore } from '../archive/stores/file-store.ts'
 import { openStore } from '../archive/stores/open-store.ts'
+import type { Signals } from '../base/signals.ts'
 import { ArchiveRecord } from './archive-record.ts'
 
 /** One hour. A shorter `keep` is probably in the wrong unit. */
@@ -37,8 +39,27 @@ export async function openArchive(archive: ArchiveOptions, dataDirectory: string
   // The data directory exists, and is locked, only when the replica is built.
   return (parts) => {
     record.open(store.url, parts.machine)
+    if (store instanceof FileStore) watchForUse(store, record, parts.signals, log)
     return archiverWith({ store, keepMs, place: placeOf(dataDirectory), freeBytes, holdProcess })(parts)
   }
+}
+
+/**
+ * Only the leader uses the store. After a change of the URL, a follower must notice too that the new directory is in use,
+ * or it would take the bare mount point for a new archive when it leads.
+ */
+function watchForUse(store: FileStore, record: ArchiveRecord, signals: Signals, log: Logger): void {
+  let isLooking = false
+
+  signals.healthChanged.on(() => {
+    if (isLooking || !record.awaitsUse) return
+
+    isLooking = true
+    void store
+      .lookForUse()
+      .catch((error: unknown) => log.debug('the new archive is not available', { error: messageOf(error) }))
+      .finally(() => (isLooking = false))
+  })
 }
 
 /**

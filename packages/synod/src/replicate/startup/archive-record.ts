@@ -30,6 +30,11 @@ export class ArchiveRecord implements DirectoryMemory {
     if (recorded === '') this.write()
   }
 
+  /** Whether the URL has changed, and this member has not yet found the new archive in use. */
+  get awaitsUse(): boolean {
+    return this.isUrlNew
+  }
+
   wasUsed(): boolean {
     // A restored cluster has the lineage of its backup, which may be in another archive.
     const lineage = this.machine?.state.archiveLineage

@@ -125,6 +125,12 @@ export class FileStore implements ArchiveStore {
     await run(() => this.remove(key))
   }
 
+  /** Tells the member's memory if something has been written to the directory. */
+  async lookForUse(): Promise<void> {
+    const run = this.runner('find the folder .uploads', undefined)
+    await run(() => this.checkMounted())
+  }
+
   private runner(action: string, signal: AbortSignal | undefined): Run {
     return async (call) => {
       try {
