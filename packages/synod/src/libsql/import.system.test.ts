@@ -130,6 +130,19 @@ test('a file that the command has imported gets its receipt at the first start t
   await expect(withoutDirectory.execute('SELECT v FROM t')).rejects.toThrow('has been imported before')
 })
 
+test('a member that has its database starts although it cannot use the receipt', async () => {
+  const source = createFile(application)
+  const data = folder()
+  await importFile({ source, config: { data }, acceptsLoss: false, converted: async () => {}, warn: () => {} })
+  mkdirSync(`${source}.imported`)
+  const warnings: string[] = []
+
+  const client = open({ url: `file:${source}`, data, log: { ...silent, warn: (text) => void warnings.push(text) } })
+
+  expect(await column(client, 'SELECT v FROM t')).toEqual(['tea'])
+  expect(warnings.join()).toContain('cannot record that the file in `url` has been imported')
+})
+
 test('the founders of one cluster share a file, and need no consent for it', async () => {
   const { a, b } = await clusterOf('a', 'b')
   const common = { url: `file:${createFile(application)}`, secret: 's'.repeat(32), join: false, create: undefined }

@@ -128,12 +128,22 @@ async function importAndStart(
   const replicated = await startReplicated(member, { ...launch, beforeFounding, clusterMismatchAdvice })
   try {
     if (!wasImported) checkIgnored(file, member.data, replicaOf(replicated).local.self, log)
-    writeReceipt(file, member.node)
   } catch (error) {
     await replicated.close()
     throw error
   }
+
+  tryToWriteReceipt(file, member.node, log)
   return replicated
+}
+
+function tryToWriteReceipt(file: string, node: string, log: Logger): void {
+  try {
+    writeReceipt(file, node)
+  } catch (error) {
+    // The member does not need the file.
+    log.warn(`cannot record that the file in \`url\` has been imported: ${messageOf(error)}. Remove \`url\``, { file })
+  }
 }
 
 async function warnIfChanged(file: string, data: string, log: Logger): Promise<void> {
