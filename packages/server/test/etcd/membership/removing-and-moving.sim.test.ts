@@ -135,6 +135,19 @@ test.each(['raft', 'multi-paxos'] as const)('%s: a member that was down during a
   }),
 )
 
+test('a running member that has moved before does not undo MemberUpdate', () =>
+  simulateMembers(3, {}, async (cluster) => {
+    await move(cluster, 3)
+    await untilWritable(cluster, 3)
+    await sleep(2000)
+    const peerURLs = ['http://127.0.0.1:1']
+
+    await cluster.ask(1, 'Cluster/MemberUpdate', { ID: String(cluster.member(3).id), peerURLs })
+    await sleep(10_000)
+
+    expect(await listMembers(cluster)).toContainEqual(expect.objectContaining({ name: 'm3', peerURLs }))
+  }))
+
 test('members that have exchanged addresses publish their client URLs, and their peer URLs once those are free', () =>
   simulateMembers(3, {}, async (cluster) => {
     const second = cluster.member(2)

@@ -8,7 +8,7 @@ import {
 } from '../../core/index.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import { addressProblem } from './change-validation.ts'
-import { mergeContact, withRestore, writeContact, type Contact } from './contact.ts'
+import { mergeContact, readContact, withRestore, writeContact, type Contact } from './contact.ts'
 import type { ChangeAnswer } from './membership-changes.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'status' | 'timers'>
@@ -108,7 +108,7 @@ export class SelfDescription {
       if (this.restoreName !== undefined) contact = withRestore(contact, membership.contacts[self], this.restoreName)
 
       if (isPublishedIn(membership)) {
-        if (isPublishedIn(committedMembership)) return
+        if (isPublishedIn(committedMembership)) return this.releasePeerUrls()
 
         // If the update is discarded, a voter learns of that from the new leader, and then publishes again.
         if (!membership.learners.includes(self)) return
@@ -138,6 +138,15 @@ export class SelfDescription {
     const { peerUrls = [], ...otherFields } = this.description
     const isStillTaken = addressProblem(this.core.options.self, peerUrls, { membership }) !== undefined
     return isStillTaken ? otherFields : this.description
+  }
+
+  /** Once the peer URLs are recorded, an operator may change them, before the member restarts at the new ones. */
+  private releasePeerUrls(): void {
+    if (this.description?.peerUrls === undefined) return
+
+    const { peerUrls, ...otherFields } = this.description
+    const recorded = readContact(this.core.status.committedMembership.contacts[this.core.options.self]).peerUrls
+    if (peerUrls.every((url) => recorded.includes(url))) this.description = otherFields
   }
 
   private publish(self: NodeId, contact: string): void {
