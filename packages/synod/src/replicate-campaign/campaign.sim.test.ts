@@ -38,7 +38,7 @@ test.each(kinds)('a run violates no guarantee: %j', async (kind) => {
 })
 
 test('the faults pause if they keep a member from catching up, and resume for the deployment', async () => {
-  const plan = planOf(140675053)
+  const plan = { ...firstPlan({ ...short, change: 'adoption' }), unsteadyMsMax: 0 }
 
   const { failure, timeline, checks } = await runPlan(plan)
 

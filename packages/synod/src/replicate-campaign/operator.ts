@@ -3,8 +3,6 @@ import { ignoreFailure, pause, type AnyReplicas, type Trial } from './trial.ts'
 
 const joiningName = 'new'
 const steadyReads = 8
-/** How long the operator waits for steady members while the faults go on. */
-const unsteadyMsMax = 20_000
 
 /** Deploys each round of builds, takes the leader away in between, and may then add a member. */
 export async function operate(trial: Trial): Promise<void> {
@@ -32,7 +30,7 @@ async function untilAllSteady(trial: Trial): Promise<void> {
   const awaitMembers = async (deadline: number): Promise<boolean[]> =>
     Promise.all(replicas.members.map(async (member) => becomesSteady(trial, member, deadline)))
 
-  const areSteady = await awaitMembers(replicas.now + unsteadyMsMax)
+  const areSteady = await awaitMembers(replicas.now + trial.plan.unsteadyMsMax)
   if (areSteady.every(Boolean)) return
 
   // A member may need longer to catch up than the time between two faults, so progress is due only without them.

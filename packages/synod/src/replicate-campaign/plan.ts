@@ -18,6 +18,8 @@ export interface Plan {
   readonly members: 3 | 5
   /** Whether members keep their log as in production. Otherwise they replace it with snapshots all the time. */
   readonly keepsLog: boolean
+  /** How long the operator waits for steady members while the faults go on. */
+  readonly unsteadyMsMax: number
   /** Whether a member joins after the last deployment. */
   readonly hasJoin: boolean
   readonly hasOverflows: boolean
@@ -61,6 +63,7 @@ function deploymentPlanOf(seed: number): Plan {
     engine,
     storage: wantsSqlite && hasNodeSqlite() ? 'sqlite' : 'collections',
     change,
+    unsteadyMsMax: 20_000,
     // With five members, a slow command can block two leaders while the others go on.
     members: chance(stream, hasSlowCommands ? 0.7 : 0.1) ? 5 : 3,
     // After an adoption, a member that joins must not replay the commands that ran on every member.

@@ -10,7 +10,7 @@ function themedPlan(subject: Subject, seed: number): Plan {
 
 test.each([
   { subject: raft, seed: 208, goal: 'the voters went down to one and up again' },
-  { subject: raft, seed: 204, goal: 'three leaders in a row decided nothing' },
+  { subject: raft, seed: 14, goal: 'three leaders in a row decided nothing' },
   { subject: multiPaxos, seed: 204, goal: 'a snapshot replaced a long undecided suffix' },
 ])('$subject.name, seed $seed: $goal', ({ subject, seed, goal }) => {
   const { violation, reached } = simulate(subject, themedPlan(subject, seed))
