@@ -14,6 +14,7 @@ interface Doubt {
 /** The messages that a learner in doubt still handles. They may settle the doubt, or be needed for the recovery. */
 const recoveryMessages: ReadonlySet<PeerMessage<unknown>['type']> = new Set([
   'historyEntry',
+  'logSummary',
   'logReport',
   'logEnd',
   'restoreReport',
@@ -34,6 +35,9 @@ const recoveryMessages: ReadonlySet<PeerMessage<unknown>['type']> = new Set([
  * - Before the recovery, the voters report their commit indexes. One that is high enough settles the doubt at once.
  * - A learner that was stopped has missed or forgotten those reports. It asks the recovered cluster for the entry at its
  *   commit index, which must be from before the recovery.
+ *
+ * A voter whose summary shows other entries than the learner's ignores it, and sends only that summary. The learner
+ * then halts as `forked` (../forks/README.md).
  *
  * For example, a learner has committed up to index 100, but the best voter's log ends at 90. After the recovery, entry
  * 100 is of the new generation, so the learner halts.

@@ -12,16 +12,18 @@ import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 //   remaining log, which `hasRecovered` reports.
 // - `operate(ms)` runs the cluster with writes. `takesWrites(ms)` returns whether one is acknowledged in that time.
 
+type Options = Omit<ConstructorParameters<typeof VolumeCluster>[0], 'engine'>
+
 /** Starts the voters a, b and c. */
-function started(engine: EngineName): VolumeCluster {
-  const cluster = new VolumeCluster({ engine })
+function started(engine: EngineName, options: Options = {}): VolumeCluster {
+  const cluster = new VolumeCluster({ engine, ...options })
   cluster.startAll()
   return cluster
 }
 
 /** Starts the voters a, b and c, and the learner d. */
-function withLearner(engine: EngineName): VolumeCluster {
-  const cluster = started(engine)
+function withLearner(engine: EngineName, options?: Options): VolumeCluster {
+  const cluster = started(engine, options)
   cluster.change('a', { type: 'addLearner', id: 'd', contact: '' })
   cluster.add('d')
   cluster.start('d')
@@ -53,8 +55,12 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   ]
 
   /** Restores copies that were made in this order, and stops the learner from some moment until the recovery is over. */
-  function withRestartedLearner(order: readonly string[], isDue: (cluster: VolumeCluster) => boolean): VolumeCluster {
-    const cluster = withLearner(engine)
+  function withRestartedLearner(
+    order: readonly string[],
+    isDue: (cluster: VolumeCluster) => boolean,
+    options?: Options,
+  ): VolumeCluster {
+    const cluster = withLearner(engine, options)
     cluster.copyVolumes(order, { apartMs: 400 })
     cluster.restoreVolumes()
     cluster.startNaming('restore', ['a', 'b', 'c', 'd'])
@@ -87,8 +93,17 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test.for(stops)('a learner with discarded writes halts although it is stopped $when', ({ isDue }) => {
     const cluster = withRestartedLearner(['a', 'b', 'c', 'd'], isDue)
 
-    expect(cluster.node('d').halted?.message).toContain('may have discarded writes that this learner has applied')
+    expect(cluster.node('d').halted?.code).toBe('forked')
   })
+
+  test.for(stops)(
+    'without summaries, a learner with discarded writes halts although it is stopped $when',
+    ({ isDue }) => {
+      const cluster = withRestartedLearner(['a', 'b', 'c', 'd'], isDue, { sendsSummary: false })
+
+      expect(cluster.node('d').halted?.message).toContain('may have discarded writes that this learner has applied')
+    },
+  )
 
   test('a learner with the newest copy halts at each start, and the voters continue', () => {
     const cluster = withLearner(engine)
@@ -98,7 +113,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.startAccepting(['a', 'b', 'c', 'd'])
     // d's copy has writes that no voter has. It must halt now, and again after a restart.
     cluster.operate(2000)
-    expect(cluster.node('d').halted?.message).toContain('may have discarded writes that this learner has applied')
+    expect(cluster.node('d').halted?.message).toMatch(/may have discarded writes|has committed other entries/)
 
     // By now, the voters have decided other entries in place of d's.
     cluster.restart('d')
