@@ -105,7 +105,7 @@ export class PeerRouter<Message> {
         this.parts.learnerCheck.handleReport(from, message)
         return this.parts.recovery?.handleReport(from, message)
       case 'historyQuery':
-        return this.parts.learnerCheck.handleQuery(from, message)
+        return this.parts.learnerCheck.handleQuery(from, message, forks.summary)
       case 'historyEntry':
         return this.parts.learnerCheck.handleEntry(message)
       case 'logEnd':

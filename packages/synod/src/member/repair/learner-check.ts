@@ -1,6 +1,7 @@
-import { generationOf, type Index, type NodeId, type Term } from '../../core/index.ts'
+import { generationOf, type Index, type LogSummary, type NodeId, type Term } from '../../core/index.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import type { HistoryEntry, HistoryQuery, LogReport, PeerMessage } from '../base/peer-messages.ts'
+import { termThrough } from '../forks/decided-log.ts'
 
 type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'faultModel' | 'halt' | 'transmit' | 'ports'>
 
@@ -122,18 +123,23 @@ export class LearnerCheck {
   }
 
   /** Only a member that has committed an entry since the recovery knows where the earlier history ends. */
-  handleQuery(from: NodeId, query: HistoryQuery): void {
+  handleQuery(from: NodeId, query: HistoryQuery, summary: LogSummary | undefined): void {
     const { engine, status } = this.core
     if (generationOf(engine.snapshotAt(status.decided).term) < generationOf(query.term)) return
 
     const oldestKnown = status.snapshot?.index ?? 0
+    // The summary still has the terms of most entries that a snapshot has replaced.
+    const isCompacted = query.decided < oldestKnown
+    const term = isCompacted && summary !== undefined ? termThrough(summary, query.decided) : undefined
+    if (term !== undefined) return void this.core.transmit(from, { type: 'historyEntry', index: query.decided, term })
+
     const index = Math.min(Math.max(query.decided, oldestKnown), status.decided)
     this.core.transmit(from, { type: 'historyEntry', index, term: engine.snapshotAt(index).term })
   }
 
   /**
    * An entry of a later generation is either at the learner's commit index or before it, which the recovery has then
-   * discarded. Or it is the end of a snapshot, which hides where the earlier history ended.
+   * discarded. Or it is the end of a snapshot without a summary, which hides where the earlier history ended.
    */
   handleEntry({ index, term }: HistoryEntry): void {
     if (this.doubt === undefined) return

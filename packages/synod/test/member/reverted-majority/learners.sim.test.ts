@@ -90,6 +90,21 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.machines.get('d')?.operations).toEqual(cluster.machines.get('a')?.operations)
   })
 
+  test('a learner with an older copy follows although the voters have compacted the recovery', () => {
+    const cluster = withLearner(engine, { snapshotEntries: 30 })
+    cluster.copyVolumes(['d', 'a', 'b', 'c'], { apartMs: 400 })
+    cluster.restoreVolumes()
+    cluster.startNaming('restore', ['a', 'b', 'c'])
+    cluster.operate(6000)
+
+    cluster.start('d')
+    cluster.operate(2000)
+    cluster.run(1000)
+
+    expect(cluster.node('d').halted).toBeUndefined()
+    expect(cluster.machines.get('d')?.operations).toEqual(cluster.machines.get('a')?.operations)
+  })
+
   test.for(stops)('a learner with discarded writes halts although it is stopped $when', ({ isDue }) => {
     const cluster = withRestartedLearner(['a', 'b', 'c', 'd'], isDue)
 
