@@ -16,7 +16,7 @@ export interface LogSpan {
 export interface LogSummary {
   /** In ascending order. Nothing is known about the entries before the first span. */
   readonly spans: readonly LogSpan[]
-  /** The index at which the last span ends. */
+  /** The last decided entry. With Multi-Paxos, the spans end here. With Raft, they continue to `lastIndex`. */
   readonly decided: Index
   /** The end of the member's log, including its undecided entries. */
   readonly lastIndex: Index

@@ -55,7 +55,7 @@ export class DecidedLog implements Spans {
 }
 
 /** The span with the entry at `index`, or undefined if the summary does not describe that entry. */
-export function spanAt({ spans, decided }: Spans, index: Index): LogSpan | undefined {
+function spanAt({ spans, decided }: Spans, index: Index): LogSpan | undefined {
   return index > decided ? undefined : spans.findLast(({ first }) => first <= index)
 }
 
@@ -69,9 +69,27 @@ export function termThrough({ spans }: Spans, index: Index): Term | undefined {
 
 /** The first index at which two summaries show different entries. They are known to agree up to `after`. */
 export function firstDifference(a: Spans, b: Spans, after: Index = 0): Index | undefined {
+  return spanStarts(a, b, after).find((index) => areDifferent(spanAt(a, index), spanAt(b, index)))
+}
+
+/** Whether two logs have an entry with the same index and term, although they differ there or earlier. */
+export function shareTermAfterDifference(a: Spans, b: Spans): boolean {
+  const difference = firstDifference(a, b)
+  if (difference === undefined) return false
+
+  return spanStarts(a, b, difference - 1).some((index) => spanAt(a, index)?.term === spanAt(b, index)?.term)
+}
+
+/** Treats the undecided entries like decided ones. The spans must reach the end of the log. */
+export function wholeLogOf({ spans, lastIndex }: LogSummary): Spans {
+  return { spans, decided: lastIndex }
+}
+
+/** The indexes beyond `after` that both logs reach, and at which one of them begins a span, in ascending order. */
+function spanStarts(a: Spans, b: Spans, after: Index): Index[] {
   const end = Math.min(a.decided, b.decided)
   const starts = [...a.spans, ...b.spans].map(({ first }) => first).filter((index) => index > after && index <= end)
-  return starts.toSorted((x, y) => x - y).find((index) => areDifferent(spanAt(a, index), spanAt(b, index)))
+  return starts.toSorted((x, y) => x - y)
 }
 
 function areDifferent(a: LogSpan | undefined, b: LogSpan | undefined): boolean {

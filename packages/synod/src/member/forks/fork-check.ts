@@ -6,7 +6,7 @@ import type { MemberCore } from '../base/member-core.ts'
 import type { LogReport } from '../base/peer-messages.ts'
 import { Directory, type Owner } from '../disk/directory.ts'
 import { readContact } from '../membership/contact.ts'
-import { DecidedLog, firstDifference, spanAt, termThrough } from './decided-log.ts'
+import { DecidedLog, firstDifference, shareTermAfterDifference, termThrough, wholeLogOf } from './decided-log.ts'
 import { writeVerdict } from './verdict.ts'
 
 type Core = Pick<
@@ -55,7 +55,17 @@ export class ForkCheck {
   /** Undefined until the engine has started, and has reported again what the journal says is decided. */
   get summary(): LogSummary | undefined {
     if (!this.isEnabled || !this.core.state.runsEngine) return undefined
-    return { spans: this.log.spans, decided: this.log.decided, lastIndex: this.core.status.lastIndex }
+
+    const { engine, status } = this.core
+    const { spans, decided: lastInSpans } = this.wholeLog
+    const lastIndex = engine.undecidedEntries === undefined ? status.lastIndex : lastInSpans
+    return { spans, decided: this.log.decided, lastIndex }
+  }
+
+  /** The decided entries, and with Raft also the undecided ones. */
+  private get wholeLog(): DecidedLog {
+    const { engine, state } = this.core
+    return this.log.continuedWith(state.runsEngine ? (engine.undecidedEntries?.() ?? []) : [])
   }
 
   /** Called at startup, with the snapshot that was loaded and the summary that was saved for it. */
@@ -80,7 +90,7 @@ export class ForkCheck {
       if (isUndecidedThere) this.tell(peer)
       if (this.log.decided >= theirs.lastIndex) this.peersAhead.delete(peer)
 
-      if (firstDifference(this.log, theirs, decidedBefore) === undefined) continue
+      if (!this.differ(this.log, theirs, decidedBefore)) continue
 
       // If the leader differs, its commit index has just been applied to entries of another history.
       if (peer === this.core.status.leader) return this.haltForConflict(peer)
@@ -162,7 +172,7 @@ export class ForkCheck {
   private compare(peer: NodeId, theirs: LogSummary): boolean {
     if (!this.isEnabled) return false
 
-    if (firstDifference(this.log, theirs) !== undefined || this.hasUndecidedEntryOfOtherHistory(theirs)) {
+    if (this.differ(this.wholeLog, theirs)) {
       this.separateFrom(peer)
       return true
     }
@@ -172,19 +182,12 @@ export class ForkCheck {
   }
 
   /**
-   * An undecided entry may differ from the peer's decided one, and is then replaced. But if it has the same term, Raft
-   * takes it and all earlier entries to be equal, so they must really be.
+   * Undecided entries may differ, and are then replaced. But if two entries have the same index and term, Raft takes
+   * them and all earlier ones to be equal, so they must really be.
    */
-  private hasUndecidedEntryOfOtherHistory(theirs: LogSummary): boolean {
-    const { engine, state } = this.core
-    const undecided = state.runsEngine ? (engine.undecidedEntries?.() ?? []) : []
-    const difference = firstDifference(this.log.continuedWith(undecided), theirs)
-    if (difference === undefined) return false
-
-    return undecided.some(({ term }, i) => {
-      const index = this.log.decided + 1 + i
-      return index >= difference && spanAt(theirs, index)?.term === term
-    })
+  private differ(own: DecidedLog, theirs: LogSummary, after?: Index): boolean {
+    if (firstDifference(this.log, theirs, after) !== undefined) return true
+    return this.core.engine.undecidedEntries !== undefined && shareTermAfterDifference(own, wholeLogOf(theirs))
   }
 
   /**

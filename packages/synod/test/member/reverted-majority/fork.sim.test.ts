@@ -228,7 +228,10 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   })
 })
 
-test('Raft does not take undecided entries of the lost history for decided ones with the same term', () => {
+test.each([
+  { theirs: 'decided', idleMs: 500 },
+  { theirs: 'undecided', idleMs: 0 },
+])('Raft does not take undecided entries of the lost history for $theirs ones with the same term', ({ idleMs }) => {
   const cluster = new VolumeCluster({ engine: 'raft' })
   cluster.startAll()
   const first = cluster.leader() ?? 'a'
@@ -244,12 +247,12 @@ test('Raft does not take undecided entries of the lost history for decided ones 
   cluster.restoreVolumes()
   cluster.cut.clear()
 
-  // The restored members decide one write in the same term.
+  // The restored members decide one write in the same term. A restart forgets that, unless they were idle since.
   cluster.start(first)
   cluster.start(third)
   cluster.run(2000)
   cluster.puts(200, 200)
-  cluster.run(500)
+  cluster.run(idleMs)
 
   // By index and term, the two logs look alike, so either member could win an election and continue the other's.
   const { lastIndex } = cluster.runningMember(first).status
