@@ -333,6 +333,8 @@ export interface SalvagedLog {
   readonly omitted: number
   /** Lets a recovery compare this log with those of other members. It is not set if members may lie about their logs. */
   readonly end?: LogEnd
+  /** The term with which each entry would be decided. Like `end`, it serves to compare logs. */
+  readonly terms?: readonly Term[]
 }
 
 /** Up to `index`, a log is decided, or equals that of the leader of `term`. */

@@ -2,10 +2,11 @@ import { describe, expect, test } from 'vitest'
 import { faultModels, type EngineName } from '../../src/assembly/names/index.ts'
 import { crc32, present, seeded, type NodeId } from '../../src/core/index.ts'
 import { salvageMember, type Salvaged } from '../../src/member/disk/salvage.ts'
-import { chooseSurvivor, survivorOf } from '../../src/member/disk/survivors.ts'
+import { chooseSurvivor, survivorOf, type SurvivorChoice } from '../../src/member/disk/survivors.ts'
 import { VirtualDisk } from '../../src/simulator/index.ts'
 import { TallyMachine } from '../../src/testing/tally-machine.ts'
 import { engineParts, numbersFromTo, TallyCluster } from '../fixtures/member/tally-cluster.ts'
+import { VolumeCluster } from '../fixtures/member/volume-cluster.ts'
 
 // To _salvage_ a member is to read its data from its files, without starting it. That recovers as much as the files
 // allow, and reports any damage.
@@ -68,6 +69,14 @@ function salvage(
     if (index <= salvaged.decided) committed = [...machine.operations]
   }
   return { ...salvaged, committed, all: machine.operations }
+}
+
+function chooseAmong(cluster: TallyCluster, ids: readonly NodeId[], engine: EngineName): SurvivorChoice | Error {
+  const candidates = ids.map((self) => {
+    const identity = { cluster: 'one', self, diskId: self, protocol: engine }
+    return { path: self, survivor: survivorOf(identity, faultModels[engine], salvage(cluster, self, engine)) }
+  })
+  return chooseSurvivor(candidates)
 }
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
@@ -151,19 +160,38 @@ test.each(['raft', 'multi-paxos'] as const)('with %s, a deposed leader with a lo
   const other = present(cluster.leader(), 'there is a new leader')
   cluster.kill(other)
 
-  const logs = new Map([deposed, other].map((id) => [id, salvage(cluster, id, engine)]))
-  const candidates = [...logs].map(([self, log]) => {
-    const identity = { cluster: 'one', self, diskId: self, protocol: engine }
-    return { path: self, survivor: survivorOf(identity, faultModels[engine], log) }
-  })
-
-  expect(logs.get(deposed)?.all.length).toBeGreaterThan(4)
-  expect(logs.get(other)?.all).toEqual([1, 2, 3, 4])
-  expect(chooseSurvivor(candidates)).toMatchObject({
+  expect(salvage(cluster, deposed, engine).all.length).toBeGreaterThan(4)
+  expect(salvage(cluster, other, engine).all).toEqual([1, 2, 3, 4])
+  expect(chooseAmong(cluster, [deposed, other], engine)).toMatchObject({
     chosen: other,
     reason: expect.stringContaining('latest term'),
     warnings: [],
   })
+})
+
+test.each([
+  { engine: 'raft', writes: 2 },
+  { engine: 'raft', writes: 100 },
+  { engine: 'multi-paxos', writes: 2 },
+  { engine: 'multi-paxos', writes: 100 },
+] as const)('with $engine, no survivor is chosen after a fork of $writes writes', ({ engine, writes }) => {
+  const cluster = new VolumeCluster({ engine, snapshotEntries: 30, keepEntries: 3 })
+  cluster.startAll()
+  cluster.copyVolumes(['a', 'b'], { apartMs: 100 })
+  cluster.puts(101, 102)
+  cluster.run(500)
+
+  // a and b go on from their copies, and never meet c.
+  cluster.restoreVolumes()
+  cluster.start('a')
+  cluster.start('b')
+  cluster.run(2000)
+  cluster.puts(301, 300 + writes)
+  cluster.run(500)
+  for (const id of cluster.members) cluster.kill(id)
+
+  expect(chooseAmong(cluster, ['a', 'b'], engine)).toHaveProperty('chosen')
+  expect(chooseAmong(cluster, ['a', 'c'], engine)).toHaveProperty('message', expect.stringContaining('has forked'))
 })
 
 // A member is under repair while it fetches lost records from its peers. The salvage of such a PBFT member stops at the

@@ -18,16 +18,18 @@ import {
   type Codec,
   type Disk,
   type Index,
+  type LogSummary,
   type Membership,
   type SalvagedLog,
   type SnapshotSink,
 } from '../../core/index.ts'
 import { Journal, UnknownFormat, type Scan } from '../../journal/index.ts'
 import { Effects } from '../base/effects.ts'
+import { DecidedLog } from '../forks/decided-log.ts'
 import { loadFiles } from '../snapshots/load-snapshot.ts'
 import type { MemberParts } from '../base/member-parts.ts'
 import { SnapshotFiles, snapshotName, type Position } from '../snapshots/snapshot-files.ts'
-import { Directory } from './directory.ts'
+import { Directory, type Identity } from './directory.ts'
 import { lostRecords, restoreItem } from './opening.ts'
 import { runTask, waitFor, waitOrThrow, type Task } from '../base/task.ts'
 import { checkJournalOwner, expectedPosition } from './watermark-file.ts'
@@ -55,6 +57,8 @@ export interface Salvaged extends SalvagedLog {
   readonly snapshotIndex: Index
   /** Describes each damaged part. If there is any, committed entries may be missing. */
   readonly damage: readonly string[]
+  /** Describes the entries up to the log's `end`, so that a fork can be found. */
+  readonly summary: LogSummary
 }
 
 /** No state can be rebuilt from the files. */
@@ -103,10 +107,17 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
   const sources = snapshotOnlySources(files, storedIndex)
   if (journalSource !== undefined) sources.unshift(journalSource)
 
+  const savedSummary = yield* readSavedSummary(member)
+
   // Return the first source whose snapshot can be loaded into the state machine.
   for (const source of sources.toSorted((a, b) => lastIndexOf(b) - lastIndexOf(a))) {
     const { snapshot, log } = source
-    const salvaged = { ...log, snapshotIndex: snapshot.index, damage }
+    const salvaged = {
+      ...log,
+      snapshotIndex: snapshot.index,
+      damage,
+      summary: summarize(source, savedSummary, checksum),
+    }
     // Nothing needs to be loaded if the state machine's own files are at least as new as the snapshot.
     if (snapshot.index <= storedIndex) return salvaged
 
@@ -126,6 +137,28 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
   }
 
   return new NothingToSalvage(damage)
+}
+
+/** Without a usable file `log-summary`, the entries in the snapshot are not compared. */
+function* readSavedSummary({
+  disk,
+  checksum,
+}: Pick<StoppedMember<unknown, unknown>, 'disk' | 'checksum'>): Task<LogSummary | undefined> {
+  const directory = new Directory(disk, checksum)
+  const identity = yield* waitFor<Identity | Error | undefined>((done) => directory.readIdentity(done))
+  if (identity === undefined || isError(identity)) return undefined
+
+  const saved = yield* waitFor<LogSummary | Error | undefined>((done) => directory.readLogSummary(identity, done))
+  return isError(saved) ? undefined : saved
+}
+
+function summarize({ snapshot, log }: Source, saved: LogSummary | undefined, checksum: Checksum): LogSummary {
+  const { commands, terms = [], end = snapshot } = log
+  const entries = new DecidedLog(checksum)
+  entries.startAfter(snapshot, saved)
+  for (const [i, term] of terms.slice(0, end.index - snapshot.index).entries()) entries.add(term, commands[i])
+
+  return { spans: entries.spans, decided: Math.min(log.decided, entries.decided), lastIndex: entries.decided }
 }
 
 /** Returns a source without a log for the state machine's own files, if it has any, and for each snapshot. */

@@ -3,7 +3,8 @@ import { recoveryTermAfter } from '../../core/index.ts'
 import { chooseSurvivor, type Candidate, type Survivor } from './survivors.ts'
 
 function candidate(member: string, end: Partial<Survivor>): Candidate {
-  return { path: member, survivor: { cluster: 'one', member, term: 1, index: 5, decided: 2, unordered: 0, ...end } }
+  const log = { term: 1, index: 5, decided: 2, unordered: 0, summary: { spans: [], decided: 0, lastIndex: 0 } }
+  return { path: member, survivor: { cluster: 'one', member, ...log, ...end } }
 }
 
 test.each<[string, Partial<Survivor>, Partial<Survivor>, string]>([

@@ -9,7 +9,8 @@
  * @module
  */
 import { generationOf, isPlainObject, Malformed, present } from '../../core/index.ts'
-import type { FaultModel, Index, LogEnd } from '../../core/index.ts'
+import type { FaultModel, Index, LogEnd, LogSummary } from '../../core/index.ts'
+import { firstDifference } from '../forks/decided-log.ts'
 import type { Identity } from './directory.ts'
 import type { Salvaged } from './salvage.ts'
 
@@ -21,6 +22,8 @@ export interface Survivor extends LogEnd {
   readonly member: string
   /** The last index that is known to be committed. It is at most `index`. */
   readonly decided: Index
+  /** Its spans also describe the undecided entries. */
+  readonly summary: LogSummary
 }
 
 /** A data directory, or a backup. `survivor` is undefined if the end of its log is unknown. */
@@ -60,7 +63,7 @@ export function survivorOf(
 
   // A damaged journal may record decisions about entries that it has lost.
   const decided = Math.max(Math.min(log.decided, end.index), applied)
-  return { ...end, index: Math.max(end.index, decided), decided, cluster, member: self }
+  return { ...end, index: Math.max(end.index, decided), decided, cluster, member: self, summary: log.summary }
 }
 
 /** Reads the JSON that a backup has stored. Throws `Malformed`. */
@@ -74,7 +77,9 @@ function isSurvivor(value: unknown): value is Survivor {
   return (
     isPlainObject(value) &&
     ['cluster', 'member'].every((field) => typeof value[field] === 'string') &&
-    ['term', 'index', 'decided', 'unordered'].every((field) => Number.isSafeInteger(value[field]))
+    ['term', 'index', 'decided', 'unordered'].every((field) => Number.isSafeInteger(value[field])) &&
+    isPlainObject(value['summary']) &&
+    Array.isArray(value['summary']['spans'])
   )
 }
 
@@ -90,6 +95,9 @@ export function chooseSurvivor(candidates: readonly Candidate[]): SurvivorChoice
   if (mixture !== undefined) return new Error(`${mixture}: name only the members of one cluster`)
 
   const ranked = survivors.toSorted(newestFirst)
+  const fork = describeFork(ofLatestGeneration(ranked))
+  if (fork !== undefined) return new Error(`${fork}. Keep both, and name only the members of one history`)
+
   const { chosen, why } = elect(ranked)
   const reason = [`Chose ${chosen.path}, because ${why}:`, ...ranked.map(describeEnd)].join('\n')
   return { chosen: chosen.path, reason, warnings: ranked.flatMap((survivor) => doubtsAbout(survivor, chosen)) }
@@ -115,6 +123,21 @@ function describeMixture(survivors: readonly Ranked[]): string | undefined {
   return undefined
 }
 
+/** No election can choose between two histories, because both may have acknowledged writes. */
+function describeFork(survivors: readonly Ranked[]): string | undefined {
+  for (const one of survivors) {
+    const other = survivors.find(({ summary }) => firstDifference(one.summary, summary) !== undefined)
+    if (other !== undefined) return `the history has forked: ${one.path} has committed other entries than ${other.path}`
+  }
+  return undefined
+}
+
+/** A recovery from a reverted majority has given up the end of the earlier generation, even what was committed. */
+function ofLatestGeneration(survivors: readonly Ranked[]): Ranked[] {
+  const latest = Math.max(...survivors.map(({ term }) => generationOf(term)))
+  return survivors.filter(({ term }) => term === unknownTerm || generationOf(term) === latest)
+}
+
 function newestFirst(a: Ranked, b: Ranked): number {
   // Any fixed order will do for logs that end alike.
   const byMember = Number(a.member > b.member) - Number(a.member < b.member)
@@ -125,8 +148,7 @@ function newestFirst(a: Ranked, b: Ranked): number {
 function elect(ranked: readonly Ranked[]): { readonly chosen: Ranked; readonly why: string } {
   const newest = present(ranked[0], 'there is a survivor')
 
-  // A recovery from a reverted majority has given up the end of the earlier generation, even what was committed.
-  const current = ranked.filter(({ term }) => term === unknownTerm || generationOf(term) === generationOf(newest.term))
+  const current = ofLatestGeneration(ranked)
   const committed = Math.max(...current.map(({ decided }) => decided))
   const witness = present(
     current.find(({ decided }) => decided === committed),

@@ -1,4 +1,4 @@
-import type { Command, LogEnd, SalvagedLog } from '../../core/index.ts'
+import type { Command, LogEnd, SalvagedLog, Term } from '../../core/index.ts'
 import { isSame } from './ballot.ts'
 import { connectLogToSnapshot } from './durable.ts'
 import { acceptedAt, isVoid, positionOf } from './log.ts'
@@ -26,9 +26,12 @@ export function salvage(state: MultiPaxosState): SalvagedLog {
   // a later term. Suppose that slot 5 has a value of term 3, and slot 6 a command of term 2. On seeing slot 5, the
   // command's member may have taken it for lost, and submitted it again. Applying slot 6 could then run it twice.
   const commands: (Command | undefined)[] = []
+  const terms: Term[] = []
   let highestTerm = base.term
   for (const accepted of usable) {
-    commands.push(isVoid(accepted.value, highestTerm) ? undefined : accepted.value.command)
+    const { term, command } = isVoid(accepted.value, highestTerm) ? { term: 0, command: undefined } : accepted.value
+    commands.push(command)
+    terms.push(term)
     highestTerm = Math.max(highestTerm, accepted.value.term)
   }
 
@@ -36,7 +39,7 @@ export function salvage(state: MultiPaxosState): SalvagedLog {
   // `claimed` is the last slot that the journal records as decided. The commands after it may never have been chosen.
   const decidedInJournal = state.claimed
   const end = comparableEnd(state, usable, valuesAfterGap.length)
-  return { commands, decided: decidedInJournal, omitted: valuesAfterGap.length, end }
+  return { commands, decided: decidedInJournal, omitted: valuesAfterGap.length, end, terms }
 }
 
 /**

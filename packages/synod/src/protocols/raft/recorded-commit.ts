@@ -44,6 +44,9 @@ export function salvage(state: RaftState): SalvagedLog {
   const entries = state.log.slice(base.index - state.compacted.index)
   const end = { term: entries.at(-1)?.term ?? base.term, index: base.index + entries.length, unordered: 0 }
 
+  const commands = entries.map(({ command }) => command)
+  const terms = entries.map(({ term }) => term)
+
   // A Raft log has no empty slots, so no command has to be omitted.
-  return { commands: entries.map(({ command }) => command), decided: recordedCommitIndex(state), omitted: 0, end }
+  return { commands, decided: recordedCommitIndex(state), omitted: 0, end, terms }
 }
