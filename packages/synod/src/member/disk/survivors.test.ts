@@ -21,6 +21,15 @@ test.each<[string, Partial<Survivor>, Partial<Survivor>, string]>([
     expect(chooseSurvivor(order)).toMatchObject({ chosen: 'b', reason: expect.stringContaining(why) })
 })
 
+test('committed entries beat a later term that has others in their place', () => {
+  // A Multi-Paxos leader of round 3 has had slot 3 chosen with its value of term 1. The leader of round 2 missed that.
+  const span = (first: number, term: number) => ({ first, term, hasBatches: false, checksum: undefined })
+  const deposed = candidate('a', { term: 2, summary: { spans: [span(1, 1), span(3, 2)], decided: 2, lastIndex: 5 } })
+  const witness = candidate('b', { index: 3, decided: 3, summary: { spans: [span(1, 1)], decided: 3, lastIndex: 3 } })
+
+  expect(chooseSurvivor([deposed, witness])).toMatchObject({ chosen: 'b' })
+})
+
 test('of equal logs, the same one is chosen in any order', () => {
   const candidates = [candidate('a', {}), candidate('b', {})]
 

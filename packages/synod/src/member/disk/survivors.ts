@@ -10,7 +10,7 @@
  */
 import { generationOf, isPlainObject, Malformed, present } from '../../core/index.ts'
 import type { FaultModel, Index, LogEnd, LogSummary } from '../../core/index.ts'
-import { firstDifference } from '../forks/decided-log.ts'
+import { firstDifference, wholeLogOf } from '../forks/decided-log.ts'
 import type { Identity } from './directory.ts'
 import type { Salvaged } from './salvage.ts'
 
@@ -156,7 +156,9 @@ function elect(ranked: readonly Ranked[]): { readonly chosen: Ranked; readonly w
   )
 
   // What is known to be committed comes first. Without its term, nothing shows that a longer log contains it.
-  if (newest.index < committed || witness.term === unknownTerm)
+  const lacksCommitted =
+    newest.index < committed || firstDifference(witness.summary, wholeLogOf(newest.summary)) !== undefined
+  if (lacksCommitted || witness.term === unknownTerm)
     return { chosen: witness, why: 'it has the most entries that are known to be committed' }
 
   const runnerUp = ranked[1]
