@@ -40,11 +40,10 @@ test('the member with the other history stays out, and both histories can be sav
   const graceMs = 2000
 
   await put(cluster, 1, 'early')
-  for (const member of restored) {
-    await member.stop(graceMs)
-    cpSync(member.directory, `${member.directory}.copy`, { recursive: true })
-    await member.start()
-  }
+  // Both copies are made at one instant, or one member would notice that the other has been reverted.
+  for (const member of restored) await member.stop(graceMs)
+  for (const member of restored) cpSync(member.directory, `${member.directory}.copy`, { recursive: true })
+  await Promise.all(restored.map(async (member) => member.start()))
   await put(cluster, 1, 'lost')
   await original.stop(graceMs)
 

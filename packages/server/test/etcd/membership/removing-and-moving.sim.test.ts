@@ -140,7 +140,8 @@ test('a running member that has moved before does not undo MemberUpdate', () =>
     await move(cluster, 3)
     await untilWritable(cluster, 3)
     await sleep(2000)
-    const peerURLs = ['http://127.0.0.1:1']
+    // The member stays reachable at its present URL, so that it learns of the change.
+    const peerURLs = [cluster.member(3).peerUrl, 'http://127.0.0.1:1']
 
     await cluster.ask(1, 'Cluster/MemberUpdate', { ID: String(cluster.member(3).id), peerURLs })
     await sleep(10_000)
