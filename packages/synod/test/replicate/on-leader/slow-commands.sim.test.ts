@@ -53,7 +53,7 @@ function countingMachine(block: (work: Work) => void) {
   )
 }
 
-type Options = Pick<SimulatedReplicasOptions<never, never, never, never>, 'engine' | 'members'>
+type Options = Pick<SimulatedReplicasOptions<never, never, never, never>, 'engine' | 'members'> & { seed?: number }
 
 type Api = ReturnType<typeof countingMachine> extends Declares<infer Declared> ? Declared : never
 
