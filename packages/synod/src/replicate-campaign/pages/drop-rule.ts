@@ -15,9 +15,9 @@ export function isRefusedDrop(db: DatabaseSync, sql: string): boolean {
   const tables = tablesIn(schema)
   if (!tables.includes(table) || select(`SELECT 1 FROM ${schema}.${table} LIMIT 1`).length === 0) return false
 
-  const triggers = select(`
-    SELECT name FROM (SELECT * FROM ${schema}.sqlite_master UNION ALL SELECT * FROM temp.sqlite_master)
-    WHERE type = 'trigger' AND tbl_name = '${table}'`)
+  const triggers = [schema, 'temp'].flatMap((owner) =>
+    select(`SELECT name FROM ${owner}.sqlite_master WHERE type = 'trigger' AND tbl_name = '${table}'`),
+  )
   const children = tables.filter((child) => child !== table || triggers.length > 0).map(String)
 
   const keysOf = (child: string): string =>
