@@ -63,8 +63,8 @@ verified, it replaces an earlier backup of the same history, but no other file.
 Restore it with \`import\`, or for replicate(), with restoreFromBackup().
 
 --data needs no quorum, and is for \`serve\` and synod/libsql. Writes that never
-reached that member are missing. Of several directories, it takes the one that an
-election would choose, and says why. \`import\` does the same with their backups.
+reached that member are missing. Of several directories, it takes the one that
+an election would, and says why. \`import\` does the same with their backups.
 
 Examples:
   synod replicate backup shop.backup --endpoints 127.0.0.1:7101
