@@ -15,6 +15,8 @@ interface Fork {
   /** The writes before the majority was reverted. */
   readonly oldBranch: readonly number[]
   readonly oldLastIndex: number
+  /** Whether the returning members had the time to record that those writes are committed. */
+  readonly isOldBranchRecorded: boolean
 }
 
 /**
@@ -53,9 +55,10 @@ function revertMajority<Message, Durable>(
 
   cluster.write(pick(stream, [1, 3, 12]))
   // Without a pause, the returning members may not know that the last writes are committed.
-  cluster.run(
-    mayRepeatTerm ? pick(stream, [0, cluster.electionTimeout, watermarksSavedMs]) : cluster.electionTimeout / 2,
-  )
+  const pause = mayRepeatTerm
+    ? pick(stream, [0, cluster.electionTimeout, watermarksSavedMs])
+    : cluster.electionTimeout / 2
+  cluster.run(pause)
   const oldLeader = cluster.awaitLeader()
   const oldBranch = [...cluster.listOf(oldLeader)]
   const oldLastIndex = cluster.runningMember(oldLeader).status.lastIndex
@@ -64,7 +67,7 @@ function revertMajority<Message, Durable>(
   for (const { id, files } of copies) cluster.node(id).disk.revert(files)
   for (const id of reverted) cluster.start(id)
   cluster.write(1)
-  return { reverted, returning, oldBranch, oldLastIndex }
+  return { reverted, returning, oldBranch, oldLastIndex, isOldBranchRecorded: pause > 0 }
 }
 
 /** The new branch may be shorter than the old one, or long enough to be compacted beyond the fork. */
@@ -87,9 +90,12 @@ function returnAtAnyTime<Message, Durable>(
   const watch = (): boolean => !keepsBranchesApart(cluster, fork, newBranch, checks)
   if (cluster.run(10 * cluster.electionTimeout, watch)) return
 
-  // A returning member without a decided write of the old branch shows the others that they were reverted.
+  // A returning member without a decided write of the old branch shows the others that they were reverted. They then
+  // rightly stop voting, even if its engine finds the fork a moment later.
+  const isRepairing = (id: NodeId): boolean => cluster.member(id)?.status.repairing === true
+  const mayLackQuorum = !fork.isOldBranchRecorded && fork.reverted.some(isRepairing)
   const isOut = (id: NodeId): boolean => cluster.node(id).halted?.code === 'forked'
-  if (fork.returning.every(isOut) && !cluster.tryWrite())
+  if (fork.returning.every(isOut) && !mayLackQuorum && !cluster.tryWrite())
     return checks.continues.fail(`after a fork, ${cluster.describeVoters()}`)
 
   // An operator who takes this for an ordinary restore restarts every member with the consent.
