@@ -80,6 +80,9 @@ function returnAtAnyTime<Message, Durable>(
   cluster.write(pick(stream, [0, 2, 12, 60]))
   const newBranch = [...cluster.listOf(cluster.awaitLeader())]
 
+  const hasLeftOldBranch = (id: NodeId): boolean => !isPrefixOf(cluster.listOf(id), fork.oldBranch)
+  const doHandshakesShowFork = fork.isOldBranchRecorded && fork.reverted.every(hasLeftOldBranch)
+
   const hasConsent = chance(stream, 0.5)
   for (const id of fork.returning) {
     if (hasConsent) cluster.startConsenting(id)
@@ -90,10 +93,10 @@ function returnAtAnyTime<Message, Durable>(
   const watch = (): boolean => !keepsBranchesApart(cluster, fork, newBranch, checks)
   if (cluster.run(10 * cluster.electionTimeout, watch)) return
 
-  // A returning member without a decided write of the old branch shows the others that they were reverted. They then
-  // rightly stop voting, even if its engine finds the fork a moment later.
+  // Unless both sides have decided a write of their own branch, a returning member shows a restored one that it was
+  // reverted. That one rightly stops voting, even if the fork is found a moment later.
   const isRepairing = (id: NodeId): boolean => cluster.member(id)?.status.repairing === true
-  const mayLackQuorum = !fork.isOldBranchRecorded && fork.reverted.some(isRepairing)
+  const mayLackQuorum = !doHandshakesShowFork && fork.reverted.some(isRepairing)
   const isOut = (id: NodeId): boolean => cluster.node(id).halted?.code === 'forked'
   if (fork.returning.every(isOut) && !mayLackQuorum && !cluster.tryWrite())
     return checks.continues.fail(`after a fork, ${cluster.describeVoters()}`)
