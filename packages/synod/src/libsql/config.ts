@@ -211,7 +211,7 @@ const advice: Advice = {
   ...refusedUnlessEmpty,
   machine: 'its state is always a SQLite database. To run a machine of your own, use `replicate`',
   migrations: 'run your migrator in `setup`',
-  holdUpgrade: 'transactions need the newest cluster level, so there is no upgrade to hold: remove the option',
+  holdUpgrade: 'transactions need cluster level 3, and no later one, so there is no upgrade to hold: remove the option',
   commandTimeLimit: 'use `transactionTimeLimit`',
 }
 

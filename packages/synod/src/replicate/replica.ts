@@ -222,7 +222,8 @@ function buildUpgradeParts(
   // A cluster that was restored from a backup would reuse the IDs of effects until the feature `lineages` is on, so
   // raising its level is urgent.
   const isUrgent = (): boolean => parts.isRestored === true && !shared.machine.rules.lineages
-  const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, isByzantine, isUrgent })
+  const { finalLevel } = code
+  const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, finalLevel, isByzantine, isUrgent })
 
   const versionSwitch = new VersionSwitch({ ...shared, code, clock, timeRefresher, advertisement, levelRaiser })
   new OldCodeWatch({ ...shared, code }).start()

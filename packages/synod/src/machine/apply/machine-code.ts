@@ -1,5 +1,6 @@
 import { crc32, encodeUtf8 } from '../../core/index.ts'
 import type { Head } from '../log/head.ts'
+import { newestLevel } from '../log/levels.ts'
 import { plainKind, storageMachineOf, type AnyMachine } from '../plain/plain-machine.ts'
 import { StorageFailure, type StorageMachine } from '../contract/storage.ts'
 
@@ -50,6 +51,14 @@ export class MachineCode {
       const migration = machine.migrationOf?.(version)
       if (migration !== undefined) this.migrations.set(version, crc32(encodeUtf8(migration)))
     }
+  }
+
+  /**
+   * The cluster level at which an upgrade is finalized. Level 4 has only rules for commands, so a database of
+   * `synod/libsql` stays below it, and its members can go back to 0.5.0.
+   */
+  get finalLevel(): number {
+    return this.isLibsql ? 3 : newestLevel
   }
 
   /** Whether this is the machine of `synod/libsql`, which has none of the user's code. */

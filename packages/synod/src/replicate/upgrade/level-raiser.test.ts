@@ -56,6 +56,7 @@ class ScriptedMember extends ManualTime {
     signals: this.signals,
     advertisement: { setHolding: () => undefined },
     holdUpgrade: false,
+    finalLevel: newestLevel,
     isByzantine: false,
     log: { ...silent, info: (_, fields) => this.loggedFields.push(fields) },
   })

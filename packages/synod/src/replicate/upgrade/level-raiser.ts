@@ -1,5 +1,5 @@
 import { isError, Rejected, Unknown, type Failure, type Logger, type NodeId } from '../../core/index.ts'
-import { newestLevel, nextLevel, type MachineState } from '../../machine/index.ts'
+import { nextLevel, type MachineState } from '../../machine/index.ts'
 import type { Alarm } from '../base/alarm.ts'
 import { asRejected, type LocalMember } from '../base/local-member.ts'
 import { nameOf } from '../base/names.ts'
@@ -27,6 +27,8 @@ interface LevelRaiserParts {
   readonly advertisement: Pick<Advertisement, 'setHolding'>
   /** The option with which an operator prevents the automatic raise. A member that has it is said to "hold". */
   readonly holdUpgrade: boolean
+  /** The level at which the upgrade is finalized. */
+  readonly finalLevel: number
   readonly isByzantine: boolean
   /**
    * Whether the raise cannot wait for unhealthy members. That is the case after a restore from a backup, when the
@@ -80,9 +82,9 @@ export class LevelRaiser {
     signals.healthChanged.on(this.alarm.soon)
   }
 
-  /** Whether the cluster has the highest level of this release. */
+  /** Whether the cluster has the highest level that its machine needs. */
   get isFinished(): boolean {
-    return this.parts.machine.level >= newestLevel
+    return this.parts.machine.level >= this.parts.finalLevel
   }
 
   /** Whether the level is about to be raised automatically. Calls and migrations wait for that. */
@@ -102,7 +104,8 @@ export class LevelRaiser {
    * raise cannot go past level 2 from below. So from level 1 to level 4, for example, `nextLevel` returns 2 first.
    */
   private get target(): number {
-    return nextLevel(this.parts.machine.level, this.levels.commonLevel)
+    const { machine, finalLevel } = this.parts
+    return nextLevel(machine.level, Math.min(this.levels.commonLevel, finalLevel))
   }
 
   /** Describes obstacle 1, members with an earlier release, if there are any. */
@@ -231,11 +234,11 @@ export class LevelRaiser {
   }
 
   private logRaise(level: number): void {
-    const { log } = this.parts
+    const { log, finalLevel } = this.parts
     // In a JSON log, `level` is the severity.
     const fields = { clusterLevel: level }
 
-    if (level === newestLevel)
+    if (level === finalLevel)
       log.info('the Synod upgrade is finalized: members can no longer return to an earlier release', fields)
     else log.info('the cluster level was raised: members can no longer return to a release without it', fields)
   }
