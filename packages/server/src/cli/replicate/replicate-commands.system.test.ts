@@ -4,6 +4,7 @@ import { saveBackup } from 'synod/internal/replicate/admin'
 import * as libsql from 'synod/libsql'
 import { Readable } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
+import { sqlCluster } from '../../../test/fixtures/replicate/sql-cluster.ts'
 import {
   Cluster,
   failure,
@@ -32,6 +33,14 @@ test('status shows an upgrade that is held back, until it is finalized', async (
   const finalized = await cluster.run('status', '--json')
   expect(JSON.parse(finalized.stdout)).toMatchObject({ upgrade: { finalized: true } })
   expect((await cluster.run('status')).stdout).toContain('the Synod upgrade is finalized')
+})
+
+test('a database of synod/libsql is finalized at level 3, so that it can go back to 0.5.0', async () => {
+  const cluster = await sqlCluster('libsql')
+
+  const { stdout } = await cluster.run('status', '--json')
+
+  expect(JSON.parse(stdout)).toMatchObject({ upgrade: { finalized: true, level: 3 } })
 })
 
 test('status mentions no upgrade in a cluster that has never had one', async () => {
