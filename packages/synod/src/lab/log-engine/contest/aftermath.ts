@@ -74,7 +74,11 @@ export class Aftermath<Message, Durable, State, Node extends ContestNode<State>>
   /** A minimal set of intact members that has a majority of every membership that may still matter. */
   private drawQuorum(): readonly NodeId[] | undefined {
     const { members, reports } = this.arena
-    const voterSets = reports.memberships.pendingVoterSets(members.map(({ observer }) => observer.known))
+    const known = members.map(({ observer }) => observer.known)
+    // A single voter decides alone. If it then loses a change of voters, its successors must wait for an operator.
+    if (reports.memberships.isLostTo(known)) return undefined
+
+    const voterSets = reports.memberships.pendingVoterSets(known)
     const intact = members.filter(({ status }) => !status.repairing).map(({ id }) => id)
     return quorumOfAll(shuffled(this.stream, intact), voterSets)
   }

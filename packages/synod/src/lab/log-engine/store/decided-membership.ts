@@ -34,6 +34,12 @@ export class DecidedMembership {
     return this.newestEntry?.membership
   }
 
+  /** Whether none of these nodes has the newest decided membership any more, because its only copies were damaged. */
+  isLostTo(nodes: readonly KnownMemberships[]): boolean {
+    const newestIndex = this.newestEntry?.index ?? 0
+    return nodes.every(({ memberships }) => memberships.every(({ index }) => index < newestIndex))
+  }
+
   /**
    * Returns every set of voters whose majority may still be needed for progress, if no further change is requested. The
    * sets come from the decided membership, and from the later ones in these nodes' logs, which may still be decided.
