@@ -34,19 +34,6 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
     'replicate',
     'simulator',
   ],
-  'replicate-campaign': [
-    'core',
-    'machine',
-    'member',
-    'platform',
-    'assembly',
-    'runtime',
-    'replicate',
-    'sqlite',
-    'libsql',
-    'simulator',
-    'testing',
-  ],
   lab: [
     'core',
     'chain',
@@ -104,15 +91,7 @@ export const deterministicModules: readonly string[] = [
 ]
 
 /** Modules that may use the modules and types of Node.js. The suites of `testing` must run on every platform. */
-export const platformModules: readonly string[] = [
-  'platform',
-  'runtime',
-  'grpc',
-  'replicate',
-  'sqlite',
-  'libsql',
-  'replicate-campaign',
-]
+export const platformModules: readonly string[] = ['platform', 'runtime', 'grpc', 'replicate', 'sqlite', 'libsql']
 
 /**
  * The folders and files of the module `replicate`, from the lowest layer to the highest. Each may import only those

@@ -22,11 +22,6 @@ jobs:
           - { subject: raft, hours: 60 }
           - { subject: multi-paxos, hours: 30 }
           - { subject: pbft, hours: 9 }
-          - { subject: server, hours: 3 }
-          - { subject: replicate, hours: 3 }
-          - { subject: joining, hours: 3 }
-          - { subject: libsql, hours: 3 }
-          - { subject: pages, hours: 10 }
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -40,6 +35,28 @@ jobs:
         with:
           name: replay-${{ matrix.subject }}
           path: synod-*.json
+
+  campaign:
+    name: ${{ matrix.campaign }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { campaign: server, hours: 3 }
+          - { campaign: replicate, hours: 3 }
+          - { campaign: joining, hours: 3 }
+          - { campaign: libsql, hours: 3 }
+          - { campaign: pages, hours: 10 }
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npm run campaign -- ${{ matrix.campaign }} --hours ${{ matrix.hours }} --seed ${{ github.run_number }}00000
 
   contests:
     name: contests of ${{ matrix.engine }}

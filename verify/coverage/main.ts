@@ -18,7 +18,11 @@ const engines = ['raft', 'multi-paxos', 'pbft']
 const memberFiles = filesIn(['member', 'journal', 'machine', ...engines.map((engine) => `protocols/${engine}`)])
 /** Their other tests start real processes, which are not measured. So their unreached functions are only listed. */
 const databaseFiles = filesIn(['sqlite/pages', 'replicate/transactions', 'libsql'])
-const simulationTests = ['packages/server/src/simulation', 'packages/synod/src/testing/replicas']
+const simulationTests = [
+  'packages/server/src/simulation',
+  'verify/campaigns/server',
+  'packages/synod/src/testing/replicas',
+]
 
 function filesIn(folders: readonly string[]): string[] {
   return globSync(`{${folders.join()}}/**/*.ts`, { cwd: sourceRoot, exclude: ['**/*.test.ts'] })
@@ -59,7 +63,7 @@ async function runEngines(seeds: number): Promise<void> {
 }
 
 async function runDatabase(seeds: number): Promise<void> {
-  const { libsqlPlanOf, pagesPlanOf, runLibsqlPlan, runPagesPlan } = await import('synod/internal/replicate-campaign')
+  const { libsqlPlanOf, pagesPlanOf, runLibsqlPlan, runPagesPlan } = await import('../campaigns/replicate/index.ts')
   const campaigns = {
     libsql: async (seed: number) => runLibsqlPlan(libsqlPlanOf(seed)),
     pages: async (seed: number) => runPagesPlan(pagesPlanOf(seed)),

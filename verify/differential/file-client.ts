@@ -5,7 +5,7 @@
  * @module
  */
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
-import { isRefusedDrop } from '../../packages/synod/src/replicate-campaign/pages/drop-rule.ts'
+import { isRefusedDrop } from '../campaigns/replicate/pages/drop-rule.ts'
 import { isReadOnly } from '../../packages/synod/src/sqlite/interactive/statement-kind.ts'
 import { describeBatchFailure, describeFailure, describeResult, misuseCode, success } from './outcome.ts'
 import type { Failure, Outcomes, Style } from './outcome.ts'

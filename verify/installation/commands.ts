@@ -105,11 +105,10 @@ async function tryTools(project: Project): Promise<void> {
   )
 }
 
-/** Runs two seeds with few requests, and one that uses SQLite if this Node.js has it. The test suite has the campaigns. */
+/** Runs two seeds with few requests. The test suite has the campaigns. */
 export function trySimulation(project: Project, program: string): void {
   project.write('light.json', JSON.stringify({ duration: 10_000, load: 10 }))
   assert.match(project.run(program, 'simulate', '--scenario', 'light.json', '--seeds', '2', '--jobs', '1'), /raft/i)
-  assert.match(project.run(program, 'simulate', 'replicate', '--seed', '5', '--quiet'), /No violation in 1 run/)
 }
 
 /** Writes a skeleton, and checks a solution in JavaScript, which every supported Node.js can load. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ReplicationEngine } from 'synod'
-import type { FinalState } from 'synod/internal/replicate-campaign'
+import type { FinalState } from '../../campaigns/replicate/index.ts'
 import { freePorts } from '../../../bench/src/cluster.ts'
 import { Subprocess } from '../../../scripts/subprocess.ts'
 import { Network } from '../proxy.ts'

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { choose, seeded } from 'synod/internal/core'
-import { callOnce, createSchema, mixes, readFinalState, type Caller } from 'synod/internal/replicate-campaign'
+import { callOnce, createSchema, mixes, readFinalState, type Caller } from '../../campaigns/replicate/index.ts'
 import { createClient } from 'synod/libsql'
 import { isWorking, listWanted, report, reportStop, setup } from './parent.ts'
 
 // One member of the applications `transactions` and `hot-row`, forked by cluster.ts. It runs the workload of
-// `synod simulate libsql`, and reports each call to its parent.
+// the campaign `libsql`, and reports each call to its parent.
 
 const { application, options, prefix, seed } = setup
 const { engine } = options

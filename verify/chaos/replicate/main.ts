@@ -21,7 +21,7 @@ Afterward, every acknowledged command must have been applied exactly once, and n
                     orders-on-all: its first schema, with commands that run on every member
                     jobs: the job queue, with clients, timers and a migration; a killed process's jobs are added again
                     ledger: \`execution: 'leader'\` on SQLite, with random commands and other code on each member
-                    transactions: the workload of \`synod simulate libsql\`, which must be strictly serializable
+                    transactions: the workload of the campaign \`libsql\`, which must be strictly serializable
                     hot-row: 48 callers increment one row in transactions, leaders are killed, and no call may fail
   --minutes N       how long the faults continue (default 1)
   --seed S          selects the faults and commands (default: the time)

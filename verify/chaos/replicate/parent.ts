@@ -1,5 +1,5 @@
 import type { Halt } from 'synod'
-import type { Call, FinalState } from 'synod/internal/replicate-campaign'
+import type { Call, FinalState } from '../../campaigns/replicate/index.ts'
 import type { MemberOptions } from './application.ts'
 import type { ApplicationName } from './applications.ts'
 

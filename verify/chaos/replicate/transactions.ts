@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checkHistory, Checks, Violation } from 'synod/internal/replicate-campaign'
+import { checkHistory, Checks, Violation } from '../../campaigns/replicate/index.ts'
 import type { Cluster, Verdict } from './cluster.ts'
 
 // The faults and the checks of the applications on `synod/libsql`.

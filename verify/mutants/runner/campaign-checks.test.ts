@@ -3,8 +3,8 @@ import { raftInvariants } from 'synod/internal/protocols/raft'
 import { expect, test } from 'vitest'
 import { introductions } from '../../../packages/server/src/study/simulate/reports/introductions.ts'
 import { protocolNamed } from '../../../packages/server/src/study/simulate/protocols.ts'
-import { systems } from '../../../packages/server/src/study/simulate/systems.ts'
-import { guarantees } from '../../../packages/server/src/simulation/campaign/guarantees.ts'
+import { systems } from '../../campaigns/systems.ts'
+import { guarantees } from '../../campaigns/server/guarantees.ts'
 import { campaigns, engineCampaigns, readEntries } from './mutant.ts'
 
 // Goal: each check of the campaigns has a mutant, a planted bug that it must catch. A campaign is a series of random

@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeSync } from 'node:fs'
 import { enableCompileCache } from 'node:module'
-import type { Guarantee } from '../../../packages/server/src/simulation/campaign/guarantees.ts'
+import type { Guarantee } from '../../campaigns/server/guarantees.ts'
 import { isCrash } from './crash-messages.ts'
 import { resolveSourceDirectly } from './direct-resolve.ts'
 import { mutate } from './mutant.ts'
@@ -53,7 +53,7 @@ async function loadCampaign(): Promise<Play> {
 }
 
 async function loadReplicate(): Promise<Play> {
-  const { planOf, runPlan } = await import('synod/internal/replicate-campaign')
+  const { planOf, runPlan } = await import('../../campaigns/replicate/index.ts')
 
   return async (seed) => {
     const { failure } = await runPlan(planOf(seed))
@@ -62,7 +62,7 @@ async function loadReplicate(): Promise<Play> {
 }
 
 async function loadJoining(): Promise<Play> {
-  const { joiningPlanOf, runJoiningPlan } = await import('synod/internal/replicate-campaign')
+  const { joiningPlanOf, runJoiningPlan } = await import('../../campaigns/replicate/index.ts')
 
   return async (seed) => {
     const { failure } = await runJoiningPlan(joiningPlanOf(seed))
@@ -71,7 +71,7 @@ async function loadJoining(): Promise<Play> {
 }
 
 async function loadLibsql(): Promise<Play> {
-  const { libsqlPlanOf, runLibsqlPlan } = await import('synod/internal/replicate-campaign')
+  const { libsqlPlanOf, runLibsqlPlan } = await import('../../campaigns/replicate/index.ts')
 
   return async (seed) => {
     const { failure } = await runLibsqlPlan(libsqlPlanOf(seed))
@@ -80,7 +80,7 @@ async function loadLibsql(): Promise<Play> {
 }
 
 async function loadPages(): Promise<Play> {
-  const { pagesPlanOf, runPagesPlan } = await import('synod/internal/replicate-campaign')
+  const { pagesPlanOf, runPagesPlan } = await import('../../campaigns/replicate/index.ts')
 
   return async (seed) => {
     const { failure } = await runPagesPlan(pagesPlanOf(seed))
@@ -105,8 +105,8 @@ async function loadProtocol(): Promise<Play> {
 }
 
 async function loadServer(): Promise<Play> {
-  const { planOf } = await import('../../../packages/server/src/simulation/campaign/plan.ts')
-  const { campaignSetup } = await import('../../../packages/server/src/simulation/campaign/scenario.ts')
+  const { planOf } = await import('../../campaigns/server/plan.ts')
+  const { campaignSetup } = await import('../../campaigns/server/scenario.ts')
   const { intercept } = await import('../../../packages/server/src/simulation/node/interception.ts')
   const { runSeed } = await import('../../../packages/server/src/simulation/run.ts')
   intercept()

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
+import { systems } from '../../campaigns/systems.ts'
 import type { Expectation, Mutation } from './mutant.ts'
 
 /** A bug that a campaign must find. */
@@ -50,7 +51,7 @@ export class Searcher {
   private readonly run: RunJob
   /** Many bugs are found by the same seed, which then needs only one control run. */
   private readonly controls = new Map<string, Promise<SeedResult['violation']>>()
-  /** Describes the seeds that fail without any mutant. */
+  /** The seeds that fail without any mutant, each with the command that repeats it and the check. */
   readonly failingSeeds: string[] = []
 
   constructor(firstSeed: number, budgetSeconds: number, run: RunJob = runInProcess) {
@@ -115,7 +116,7 @@ export class Searcher {
     if (result === undefined) throw new Error(`seed ${seed} does not end without the mutant`)
 
     const { violation } = result
-    if (violation !== undefined) this.failingSeeds.push(`${campaign} --seed ${seed}: ${violation.check}`)
+    if (violation !== undefined) this.failingSeeds.push(`${commandFor(campaign)} --seed ${seed}: ${violation.check}`)
     return violation
   }
 }
@@ -181,4 +182,9 @@ export async function runInProcess(job: CampaignJob, cpuSeconds: number): Promis
 
   const lines = stdout.split('\n').filter((line) => line !== '')
   return lines.map((line) => JSON.parse(line) as SeedResult)
+}
+
+function commandFor(campaign: string): string {
+  const isSystem = systems.some((system) => system === campaign)
+  return isSystem ? `npm run campaign -- ${campaign}` : `npx synod simulate ${campaign}`
 }

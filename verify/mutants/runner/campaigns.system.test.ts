@@ -82,7 +82,7 @@ describe('a search in a fake campaign', () => {
 
     expect(await short.search(search)).toMatchObject({ outcome: 'missed', runs: 5 })
     expect(await long.search(search)).toMatchObject({ outcome: 'found', seed: 6 })
-    expect(long.failingSeeds).toEqual(['raft --seed 2: agreement'])
+    expect(long.failingSeeds).toEqual(['npx synod simulate raft --seed 2: agreement'])
   })
 })
 

@@ -20,7 +20,7 @@ const defaults = {
   jobs: availableParallelism(),
 }
 
-const usage = `Plants each mutant that names a campaign, and runs that campaign of "synod simulate" until it finds the bug.
+const usage = `Plants each mutant that names a campaign, and runs that campaign until it finds the bug.
 
   npm run mutants:campaigns [-- OPTIONS] [MODULE | NAME | FILE...]
 
@@ -72,7 +72,7 @@ await runCommand(usage, defaults, async (options, words) => {
   if (folder !== '') verdict = judgeFolder(folder, found.length, bugs.length)
 
   for (const shareLine of verdict.lines) console.log(shareLine)
-  for (const failure of searcher.failingSeeds) console.log(`Fails without a mutant: npx synod simulate ${failure}`)
+  for (const failure of searcher.failingSeeds) console.log(`Fails without a mutant: ${failure}`)
   return verdict.isEnough && searcher.failingSeeds.length === 0 ? 0 : 1
 })
 

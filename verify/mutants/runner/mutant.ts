@@ -14,7 +14,7 @@ export interface Mutation {
 /** The campaigns that declare all of their checks. Each check has a mutant that it must catch. */
 export const engineCampaigns: readonly string[] = ['raft', 'multi-paxos', 'pbft', 'server']
 
-/** The campaigns of `synod simulate` that a mutant can name. Importing the list would load the code before its mutation. */
+/** The campaigns that a mutant can name. Importing the list would load the code before its mutation. */
 export const campaigns: readonly string[] = [
   ...engineCampaigns,
   'replicate',

@@ -1,4 +1,4 @@
-import { Help, type Command, type Option } from 'commander'
+import type { Command } from 'commander'
 import { addCommand, type Done } from '../terminal/add-command.ts'
 import { integerIn } from '../config/options.ts'
 import { addAttack } from './chain/attack-program.ts'
@@ -8,8 +8,7 @@ import type { CheckOptions } from './check/check-history.ts'
 import { addExercise } from './exercise/program.ts'
 import { exploreSettings, type ExploreOptions } from './explore/settings.ts'
 import type { PlayOptions } from './play/play.ts'
-import { simulateHelp, simulateSettings, systemHelp, type SimulateOptions } from './simulate/settings.ts'
-import { isSystem, protocolOnlyFlags } from './simulate/systems.ts'
+import { simulateHelp, simulateSettings, type SimulateOptions } from './simulate/settings.ts'
 
 /**
  * Declares the commands for studying protocols: `simulate`, `play`, `explore`, `exercise`, `check` and `chain`.
@@ -47,7 +46,7 @@ export async function addRegisteredProtocols(program: Command, argv: readonly st
       const { protocols } = await import('./simulate/protocols.ts')
       const names = protocols.map(({ name }) => name)
       for (const argument of command.registeredArguments)
-        argument.description = `One of ${names.join(', ')}, server, replicate, joining, libsql, pages, or a file with your own protocol (default: raft)`
+        argument.description = `One of ${names.join(', ')}, or a file with your own protocol (default: raft)`
     }
   }
 }
@@ -57,20 +56,11 @@ function addSimulate(program: Command, done: Done): void {
 
   addCommand(program, 'simulate', description, simulateSettings)
     .argument('[protocol]')
-    .configureHelp({ ...program.configureHelp(), visibleOptions: optionsOfSimulate })
-    .addHelpText('after', ({ command: { args } }) => (isSystem(args[0]) ? systemHelp(args[0]) : simulateHelp))
+    .addHelpText('after', simulateHelp)
     .action(async (protocol: string | undefined, options: SimulateOptions) => {
       const { simulate } = await import('./simulate/command.ts')
       done(await simulate(protocol, options))
     })
-}
-
-/** The help for a system leaves out the flags that it refuses. */
-function optionsOfSimulate(command: Command): Option[] {
-  const options = new Help().visibleOptions(command)
-  if (!isSystem(command.args[0])) return options
-
-  return options.filter((option) => !protocolOnlyFlags.some((flag) => flag === option.name()))
 }
 
 function addPlay(program: Command, done: Done): void {

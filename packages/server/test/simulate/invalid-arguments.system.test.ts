@@ -33,7 +33,11 @@ describe('invalid arguments are reported before anything is simulated', () => {
   // The arguments are functions, because the files that they write belong to one test.
   const invalidInputs: { name: string; args: () => string[]; message: RegExp }[] = [
     { name: 'an unknown protocol', args: () => ['rafft'], message: /unknown protocol "rafft": did you mean raft\?/ },
-    { name: 'a misspelled system', args: () => ['sever'], message: /did you mean server\?/ },
+    ...['server', 'replicate', 'joining', 'libsql', 'pages'].map((campaign) => ({
+      name: `Synod's own campaign ${campaign}`,
+      args: () => [campaign, '--hours', '1'],
+      message: new RegExp(`run: npm run campaign -- ${campaign}\\s+To test your own application, use simulateCluster`),
+    })),
     {
       name: 'a missing module',
       args: () => ['./zab.ts'],

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { collections, table } from '../../src/api/index.ts'
 import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
 
-// Scripted scenarios for `execution: 'leader'`. The random ones are in src/replicate-campaign.
+// Scripted scenarios for `execution: 'leader'`. The random ones are in verify/campaigns/replicate.
 
 // When a command throws on every member, the members vote on its rejection, in case their code differs. A stored
 // rejection that an idempotency key repeats is the same under any code, and must need no vote. Otherwise members that

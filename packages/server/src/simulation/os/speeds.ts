@@ -74,7 +74,7 @@ const bytesPerMsPerMegabyte = 1000
  * Decides the speeds of the links, disks and CPUs of one run. Each value comes from the first of these that has one:
  *
  * 1. The options that the test has passed to `simulateCluster`.
- * 2. The bottlenecks, which are the slow links and disks that `synod simulate server` picks at random for a run.
+ * 2. The bottlenecks, which are the slow links and disks that the campaign `server` picks at random for a run.
  * 3. The default, which is a fast link or disk, and a CPU that needs no time.
  */
 export class Speeds {

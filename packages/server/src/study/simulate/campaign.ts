@@ -2,7 +2,7 @@ import type { Result } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 
 // A campaign runs many seeds of `synod simulate` on several threads. The type parameter `Run` is the result of one
-// seed, which differs between a protocol's campaign and a whole system's.
+// seed, which differs between a protocol's campaign and those in verify/campaigns.
 
 /** The seeds to run: starting at `first`, and limited by a number of seeds or of simulated hours. */
 export interface SeedRange {

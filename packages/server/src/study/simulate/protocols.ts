@@ -17,7 +17,6 @@ import { closest } from '../../base/suggestions.ts'
 import type { Tape } from '../play/tape-format.ts'
 import { recordTape } from '../play/tape.ts'
 import { isFile, subjectOfFile } from './protocol-file.ts'
-import { systems } from './systems.ts'
 import { instrumented, logToTimeline, type OnEntry } from './timeline-recording.ts'
 
 /**
@@ -94,7 +93,7 @@ export function protocolNamed(name: string): Protocol {
   const found = protocols.find((protocol) => protocol.name === name)
   if (found !== undefined) return found
 
-  const names = [...protocols.map((protocol) => protocol.name), ...systems].filter((other) => other !== name)
+  const names = protocols.map((protocol) => protocol.name)
   const suggestion = closest(name, names)
   const hint =
     suggestion === undefined

@@ -1,6 +1,5 @@
 import { integerIn, positiveNumber } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
-import type { System } from './systems.ts'
 
 /** The options of `synod simulate`. */
 export interface SimulateOptions {
@@ -109,11 +108,6 @@ Examples:
   synod simulate paxos --verbose
   synod simulate raft --hours 10 --jobs 8
   synod simulate multi-paxos --seeds 500
-  synod simulate server --hours 1                   # the server and its clients
-  synod simulate replicate --hours 1                # replicate(), under faults
-  synod simulate joining --hours 1                  # join: 'auto', under faults
-  synod simulate libsql --hours 1                   # transactions, under faults
-  synod simulate pages --hours 1                    # files of SQLite
   synod simulate failure-detectors --svg quality.svg
   synod simulate --seed-index 3 --seed-count 1000   # seeds 3001 to 4000
   synod simulate --seed 17                          # one run, in detail
@@ -121,20 +115,3 @@ Examples:
   synod simulate ./paxos.ts                         # your own protocol
   echo '{"nodes":3,"without":["wipe","bitFlip"]}' > calm.json
   synod simulate --scenario calm.json --seeds 1000`
-
-/** Takes the place of `simulateHelp` in `synod simulate SYSTEM --help`. */
-export function systemHelp(system: System): string {
-  return `
-Each seed generates one run, with its own requests and faults. Without --seed,
---seeds or --hours, 100 seeds run. To repeat a failed run, pass its seed.
-
-Exit codes:
-  0    no violation
-  1    an invariant was violated
-  2    invalid arguments
-  130  interrupted
-
-Examples:
-  synod simulate ${system} --hours 1
-  synod simulate ${system} --seed 17   # one run, in detail`
-}

@@ -3,12 +3,12 @@ import { renewLease } from '@synod/client/internal/cluster'
 import type { Cluster } from '@synod/client/internal/cluster'
 import { describe, expect, test } from 'vitest'
 import { rpc } from '../../../src/proto/codec.ts'
-import { useUpJournal } from '../../../src/simulation/campaign/kept-leases.ts'
-import { addUser, enableAuthentication } from '../../../src/simulation/campaign/permissions.ts'
-import { unlessFailed } from '../../../src/simulation/campaign/renewals.ts'
-import { StreamHolder } from '../../../src/simulation/campaign/stream-holder.ts'
-import { root, type Trial } from '../../../src/simulation/campaign/trial.ts'
-import { simulateCheck, type CheckOptions } from '../../fixtures/simulation/campaign-runs.ts'
+import { useUpJournal } from '../../../../../verify/campaigns/server/kept-leases.ts'
+import { addUser, enableAuthentication } from '../../../../../verify/campaigns/server/permissions.ts'
+import { unlessFailed } from '../../../../../verify/campaigns/server/renewals.ts'
+import { StreamHolder } from '../../../../../verify/campaigns/server/stream-holder.ts'
+import { root, type Trial } from '../../../../../verify/campaigns/server/trial.ts'
+import { simulateCheck, type CheckOptions } from '../../../../../verify/campaigns/server/campaign-runs.ts'
 
 // Goal: a renewal waits only for what it needs, and its lease does not expire meanwhile. Method: simulated members with
 // narrow links or failing disks. A `StreamHolder` renews leases as etcd's Go client does.

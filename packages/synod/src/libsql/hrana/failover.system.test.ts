@@ -6,7 +6,7 @@ import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { withResolvers } from '../../platform/index.ts'
 
 // @module-tag slow
-// Its quicker twin is replicate-campaign/libsql/url/campaign.sim.test.ts.
+// Its quicker twin is verify/campaigns/replicate/libsql/url/campaign.sim.test.ts.
 
 // Goal: no client is misled when a member starts, stops or dies. Method: real members, in processes where they are killed.
 

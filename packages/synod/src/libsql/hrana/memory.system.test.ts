@@ -15,7 +15,7 @@ import { begin, responseTo, servedWithLimits, token, unlessBlocked } from '../..
 import { limitsFor, readOnlyLimitsOf } from './limits.ts'
 
 // @module-tag slow
-// Its quicker twin is replicate-campaign/libsql/url/campaign.sim.test.ts.
+// Its quicker twin is verify/campaigns/replicate/libsql/url/campaign.sim.test.ts.
 
 // Goal: large messages take turns, and nothing keeps the others from theirs. Method: a real member with a small budget.
 // verify/url/memory.ts checks that the real limits keep a process within its memory.

@@ -6,7 +6,7 @@ import {
   upperCaseNotesMachine,
 } from '../../../test/fixtures/replicate/archived-cluster.ts'
 import { WrittenLineage } from '../../../test/fixtures/replicate/written-lineage.ts'
-import { metricOf, surveyOf } from '../../replicate-campaign/archive/contents.ts'
+import { metricOf, surveyOf } from '../../../../../verify/campaigns/replicate/archive/contents.ts'
 import type { WriteBackup } from '../backup/live-backup.ts'
 import { replicaOf } from '../replicated.ts'
 import { keyOf } from './layout.ts'

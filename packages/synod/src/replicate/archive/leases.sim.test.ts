@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ArchivedCluster } from '../../../test/fixtures/replicate/archived-cluster.ts'
 import { WrittenLineage } from '../../../test/fixtures/replicate/written-lineage.ts'
-import { surveyOf } from '../../replicate-campaign/archive/contents.ts'
+import { surveyOf } from '../../../../../verify/campaigns/replicate/archive/contents.ts'
 import { shortenKeep } from './keep.ts'
 import { leaseKeyOf, leaseMs, renewEveryMs } from './leases.ts'
 import { putParent } from './parents.ts'

@@ -6,7 +6,7 @@ import { keyOf, linkOf } from './layout.ts'
 import { entriesAfter } from './objects.ts'
 import { rangesOf } from './ranges.ts'
 import { collect, listLineages, listObjects } from './reading.ts'
-import { MemoryStore } from './stores/memory-store.ts'
+import { MemoryStore } from '../../../../../verify/campaigns/replicate/archive/memory-store.ts'
 
 const key = 'lineage/log/1'
 const object = seal(key, Uint8Array.of(1, 2, 3), Uint8Array.of(4, 5, 6, 7))

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { startTime, WrittenLineage } from '../../../test/fixtures/replicate/written-lineage.ts'
 import { surveyLineage } from './restore/survey.ts'
 import { deleteExpired, type RetentionPass } from './retention.ts'
-import { MemoryStore } from './stores/memory-store.ts'
+import { MemoryStore } from '../../../../../verify/campaigns/replicate/archive/memory-store.ts'
 import { StoreError, type ListOptions, type StoredObject } from './stores/store.ts'
 
 // Goal: retention deletes only what no restore within `keep` needs.

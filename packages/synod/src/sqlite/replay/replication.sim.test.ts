@@ -3,7 +3,11 @@ import type { DatabaseSync } from 'node:sqlite'
 import { expect, onTestFinished, test } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { contentsOf, dataOf, inputsOf, now, openStorage, rowsOf } from '../../../test/fixtures/sqlite/interactive.ts'
-import { initialSchema, randomTransaction, type RandomStatement } from '../../replicate-campaign/pages/statements.ts'
+import {
+  initialSchema,
+  randomTransaction,
+  type RandomStatement,
+} from '../../../../../verify/campaigns/replicate/pages/statements.ts'
 import { choose, messageOf, present, seeded, type RandomState } from '../../core/index.ts'
 import type { Draft } from '../../machine/index.ts'
 import { Writes } from '../../machine/runs/writes.ts'

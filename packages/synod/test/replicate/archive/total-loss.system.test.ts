@@ -10,7 +10,7 @@ import { today } from '../../../src/runtime/creation-consent.ts'
 import { clusterOf, open, runScript } from '../../fixtures/libsql/members.ts'
 
 // @module-tag slow
-// Its quicker twin is replicate-campaign/libsql/transitions/campaign.sim.test.ts.
+// Its quicker twin is verify/campaigns/replicate/libsql/transitions/campaign.sim.test.ts.
 
 // Goal: a cluster that has lost all its disks comes back from S3, with every write up to some point and none after it.
 // Method: three processes number their own inserts. They are killed while they write, and their members

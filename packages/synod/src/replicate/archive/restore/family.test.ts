@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { startTime, WrittenLineage } from '../../../../test/fixtures/replicate/written-lineage.ts'
-import type { MemoryStore } from '../stores/memory-store.ts'
+import type { MemoryStore } from '../../../../../../verify/campaigns/replicate/archive/memory-store.ts'
 import { deleteLineage, signOfUse } from './delete-lineage.ts'
 import { aliveIn, readFamily } from './family.ts'
 

@@ -1,7 +1,7 @@
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { listAt, listMachine, startTime, WrittenLineage } from '../../../../test/fixtures/replicate/written-lineage.ts'
-import { MemoryStore } from '../stores/memory-store.ts'
+import { MemoryStore } from '../../../../../../verify/campaigns/replicate/archive/memory-store.ts'
 import { readFamily, withData } from './family.ts'
 import { checkSeparate, lineageToRestore, restoreTogether } from './founding-state.ts'
 import { readRestoreOption } from './option.ts'

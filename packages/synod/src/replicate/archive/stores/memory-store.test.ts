@@ -1,4 +1,0 @@
-import { testStoreContract } from '../../../../test/fixtures/replicate/store-contract.ts'
-import { MemoryStore } from './memory-store.ts'
-
-testStoreContract(async () => new MemoryStore())

@@ -1,0 +1,328 @@
+/**
+ * The parts of an episode. Each takes the steps that bring one member into a certain state.
+ *
+ * @module
+ */
+import { present } from 'synod/internal/core'
+import { pick } from 'synod/internal/simulator'
+import type { Host, Prescription } from './host.ts'
+import { newClient } from './jobs.ts'
+import { checkLocks, loseLocks } from './locks.ts'
+import { beginLateCheckpoint, toggleOutsideReader } from './other-programs.ts'
+import { beginReadTransaction, beginSlowQuery, checkData, continueRead } from './reads.ts'
+import { act, restart, sync } from './restarts.ts'
+import { firstScript, insertPages, scriptOf, scriptOfLongValues, shrinkingScript } from './scripts.ts'
+import { scriptOfTemporaryObjects, type Script } from './scripts.ts'
+import { beginSessionRead, checkSession } from './session-reads.ts'
+import { beginSnapshot, receiveSnapshot } from './snapshots.ts'
+import type { Steps } from './steps.ts'
+import { catchUp, discardDraft, giveUpClient, mayWrite, send, work } from './transactions.ts'
+import { oneIn } from './trial.ts'
+
+export type Scene = (host: Host, hosts: readonly Host[]) => Steps
+
+/** A scene gives up on its goal after this many steps, because a fault may have put it out of reach. */
+const attemptsMax = 40
+
+// Building blocks
+
+function* repeatUntil(host: Host, isReached: () => boolean, action: (host: Host) => void): Steps {
+  for (let left = attemptsMax; left > 0 && !isReached(); left--) {
+    act(host, action)
+    yield
+  }
+}
+
+/** Turns an action into a scene. No time passes before the next one. */
+export function sceneOf(action: (host: Host, hosts: readonly Host[]) => void): Scene {
+  return function* (host, hosts) {
+    act(host, () => action(host, hosts))
+    yield* []
+  }
+}
+
+export function endSyncs({ volume }: Host): void {
+  for (const end of volume.syncs.splice(0)) end()
+}
+
+/** Gets the member's transactions into the log, and applies all of that. */
+export function* finishWork(host: Host): Steps {
+  const { member, trial } = host
+  const hasJobs = (): boolean => host.attempts.length + host.waiting.length > 0
+  const isIdle = (): boolean => !hasJobs() && member.index === trial.log.entries.length
+
+  yield* repeatUntil(host, isIdle, () => {
+    if (host.isBusy) endSyncs(host)
+    if (host.attempts.at(-1)?.ended === undefined && hasJobs()) work(host)
+    send(host)
+    catchUp(host, trial.log.entries.length)
+  })
+}
+
+/** Works on a new transaction until `isReached`. */
+function* write(host: Host, prescription: Prescription, isReached: () => boolean): Steps {
+  // No transaction can follow a large one that is pending.
+  if (host.attempts.some(({ ended }) => (ended?.run.pages?.parts ?? 0) > 0)) return
+
+  host.prescription = prescription
+  yield* repeatUntil(
+    host,
+    () => !mayWrite(host) || (host.prescription === undefined && isReached()),
+    () => {
+      if (host.isBusy) endSyncs(host)
+      work(host)
+    },
+  )
+  host.prescription = undefined
+}
+
+export function* makePendingCommit(host: Host, script: Script = scriptOfLongValues(host.trial.random)): Steps {
+  const hasEnded = (): boolean => host.attempts.every(({ ended }) => ended !== undefined)
+  yield* write(host, { script }, hasEnded)
+}
+
+export function* commit(host: Host, script?: Script): Steps {
+  yield* makePendingCommit(host, script)
+  yield* finishWork(host)
+}
+
+/** Lets the member run a checkpoint, as far as it can. */
+export function* idle(host: Host): Steps {
+  for (let round = 0; round < 4; round++) {
+    act(host, ({ member }) => member.save())
+    act(host, ({ member }) => member.idle())
+    act(host, endSyncs)
+    yield
+  }
+}
+
+// States
+
+export function* startAgain(host: Host): Steps {
+  act(host, () => restart(host, false))
+  yield* finishWork(host)
+}
+
+/** After this, another program's checkpoint can copy some frames. */
+export function* obstructCheckpoint(host: Host): Steps {
+  yield* commit(host)
+  if (host.outsideReader === undefined) act(host, toggleOutsideReader)
+
+  if (oneIn(host.trial, 2)) yield* commit(host)
+  yield* idle(host)
+  if (!oneIn(host.trial, 3)) host.closeOutsideReader()
+}
+
+/** A checkpoint copies all frames, but cannot empty the WAL. SQLite then reads those pages from the database file. */
+export function* copyPartly(host: Host): Steps {
+  yield* commit(host)
+  if (host.outsideReader === undefined) act(host, toggleOutsideReader)
+
+  yield* idle(host)
+  host.closeOutsideReader()
+}
+
+export function* keepEarlierView(host: Host): Steps {
+  act(host, beginReadTransaction)
+  if (oneIn(host.trial, 2)) act(host, continueRead)
+  yield* commit(host)
+}
+
+export function* writeBesideSnapshot(host: Host): Steps {
+  act(host, beginSnapshot)
+  yield* commit(host)
+}
+
+export function* beginSync(host: Host): Steps {
+  yield* commit(host)
+  act(host, sync)
+}
+
+export function* startSlowWrite(host: Host): Steps {
+  const { random } = host.trial
+  yield* startOnThread(host, { script: scriptOfLongValues(random), milliseconds: pick(random, [100, 6000]) })
+}
+
+/** It takes longer than a member waits for it. */
+export function* startEndlessWrite(host: Host): Steps {
+  yield* startOnThread(host, { script: scriptOfLongValues(host.trial.random), milliseconds: 6000 })
+}
+
+/** Ends as soon as the script's last statement runs. A client whose temporary objects are elsewhere gets no thread. */
+function* startOnThread(host: Host, prescription: Prescription): Steps {
+  if (host.trial.plan.shareOnThread === 0) return
+
+  const isRunning = (): boolean => host.slowWrite === undefined && host.hasStatementOnThread
+  const hasEnded = (): boolean => host.attempts.every(({ ended }) => ended !== undefined)
+  yield* write(host, prescription, () => isRunning() || hasEnded())
+}
+
+/** A new client begins some reads, and then creates temporary objects, on either thread. */
+export function* createTemporaryObjects(host: Host): Steps {
+  const { trial } = host
+  act(host, giveUpClient)
+  host.client = newClient(host)
+  act(host, beginSessionRead)
+
+  const script = present(firstScript(trial.plan), 'the theme has a setup')
+  yield* oneIn(trial, 3) ? makePendingCommit(host, script) : startOnThread(host, { script, milliseconds: 0 })
+  yield* finishWork(host)
+}
+
+/** A commit that has changed a temporary object is undone. */
+export function* loseTemporaryObjects(host: Host): Steps {
+  yield* createTemporaryObjects(host)
+  yield* makePendingCommit(host, scriptOf('single', ['INSERT INTO notes (note) VALUES (0)']))
+  act(host, discardDraft)
+}
+
+export function* useTemporaryObjects(host: Host): Steps {
+  const script = scriptOfTemporaryObjects(host.trial.random)
+  yield* oneIn(host.trial, 4) ? makePendingCommit(host, script) : startOnThread(host, { script, milliseconds: 60 })
+}
+
+/** The table `t` becomes too large for a small transaction to check it. */
+export function* growTable(host: Host): Steps {
+  yield* commit(host, scriptOf('single', [insertPages(400)]))
+  yield* idle(host)
+}
+
+/** The member lacks room for a new WAL, so it has to go on without its locks. */
+export function* loseLocksOnFullDisk(host: Host): Steps {
+  host.volume.isFull = true
+  act(host, loseLocks)
+  act(host, ({ member }) => member.files.verify?.())
+  yield
+}
+
+/** The member runs a checkpoint without its locks, and in the middle of another program's. */
+export function* overtakeOutsideCheckpoint(host: Host, hosts: readonly Host[]): Steps {
+  yield* finishWork(host)
+  if (host.damage !== undefined || !host.trial.plan.writesIndex) return
+
+  host.volume.isFull = true
+  const endCheckpoint = beginLateCheckpoint(host)
+
+  yield* overtake(host, hosts)
+  yield* idle(host)
+  endCheckpoint()
+}
+
+export function* startSlowQuery(host: Host): Steps {
+  act(host, beginSlowQuery)
+  act(host, beginReadTransaction)
+  yield* repeatUntil(host, () => host.hasStatementOnThread || host.reads.size === 0, continueRead)
+}
+
+/** `host` applies the next part of the maker's large transaction, and may sync it. */
+export function* stagePart(maker: Host, host: Host): Steps {
+  const { random, log } = maker.trial
+  act(maker, send)
+  yield* repeatUntil(
+    host,
+    () => host.member.index === log.entries.length,
+    () => catchUp(host, log.entries.length),
+  )
+
+  if (oneIn(maker.trial, 3)) return
+  act(host, sync)
+  for (let left = pick(random, [0, 4, 4]); left > 0; left--) {
+    act(host, endSyncs)
+    yield
+  }
+}
+
+export function* fallBehind(host: Host, hosts: readonly Host[]): Steps {
+  yield* commitElsewhere(host, hosts, undefined)
+}
+
+function* commitElsewhere(host: Host, hosts: readonly Host[], script: Script | undefined): Steps {
+  const others = hosts.filter((other) => other !== host)
+  const rival = pick(host.trial.random, others)
+
+  yield* finishWork(rival)
+  yield* commit(rival, script)
+}
+
+// Faults
+
+/** Another member's write undoes the draft, and has to wait for a statement on the thread. */
+export function* overtake(host: Host, hosts: readonly Host[], script?: Script): Steps {
+  yield* commitElsewhere(host, hosts, script)
+
+  const { log, clock } = host.trial
+  const hasCaughtUp = (): boolean => host.member.index === log.entries.length
+
+  yield* repeatUntil(host, hasCaughtUp, ({ member }) => {
+    catchUp(host, Infinity)
+    if (hasCaughtUp()) return
+
+    // The member copies its database once it has waited for long enough.
+    clock.advance(400)
+    member.files.verify?.()
+    endSyncs(host)
+  })
+}
+
+export function* takeSnapshot(host: Host, hosts: readonly Host[]): Steps {
+  for (const other of hosts) if (other !== host) act(other, () => catchUp(other, Infinity))
+  yield* sceneOf(receiveSnapshot)(host, hosts)
+}
+
+// Consequences
+
+export function* read(host: Host): Steps {
+  act(host, checkData)
+  yield* finishReads(host)
+}
+
+export function* finishReads(host: Host): Steps {
+  yield* repeatUntil(host, () => host.reads.size === 0, continueRead)
+}
+
+/** The client asks at once, and again when its statement on the thread has ended. */
+export function* readSession(host: Host): Steps {
+  act(host, checkSession)
+  yield* repeatUntil(host, () => !host.member.pages.isRunning, endSyncs)
+  act(host, checkSession)
+}
+
+export function* finishSyncs(host: Host): Steps {
+  act(host, endSyncs)
+  yield
+  act(host, checkLocks)
+}
+
+/** A save writes the other member's pages to the WAL, without a look at the files. */
+export function* readAfterOthersWrite(host: Host, hosts: readonly Host[]): Steps {
+  yield* overtake(host, hosts)
+  act(host, ({ member }) => member.save())
+  yield* read(host)
+}
+
+export function* shrinkTable(host: Host): Steps {
+  yield* commit(host, shrinkingScript)
+}
+
+export function* writeAsNewClient(host: Host): Steps {
+  act(host, giveUpClient)
+  yield* commit(host)
+}
+
+/** All members apply what has happened, and show their data. The next episode then begins without damage. */
+export function* recover(maker: Host, hosts: readonly Host[]): Steps {
+  for (const host of hosts) {
+    host.volume.isFull = false
+    if (!host.volume.hasDeadProcess) host.volume.callsLeft = Infinity
+  }
+  yield* finishWork(maker)
+
+  for (const host of hosts) {
+    act(host, endSyncs)
+    if (host !== maker && oneIn(host.trial, 2)) continue
+
+    yield* finishWork(host)
+    yield* read(host)
+  }
+  for (const host of hosts) if (host.damage !== undefined) act(host, () => restart(host))
+}
