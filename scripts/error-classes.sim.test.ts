@@ -38,7 +38,7 @@ const classes = Array.from(copies, ([own, copy]) => ({ name: own.name, own, copy
 const instanceOf = (errorClass: ErrorClass): object => Object.create(errorClass.prototype as object) as object
 
 test('the error classes of all packages are found, in two copies', () => {
-  expect(classes.map(({ name }) => name)).toEqual(expect.arrayContaining(['Rejected', 'LeaseLost', 'TooDeep']))
+  expect(classes.map(({ name }) => name)).toEqual(expect.arrayContaining(['Rejected', 'LeaseLost', 'StartFailed']))
   expect(classes.filter(({ own, copy }) => own === copy)).toEqual([])
 })
 

@@ -162,5 +162,5 @@ export const serverModules: Readonly<Record<string, readonly string[]>> = {
   terminal: ['base', 'config', 'snapshots'],
   study: ['base', 'config', 'http', 'simulation', 'terminal'],
   cli: ['base', 'proto', 'config', 'tls', 'users', 'snapshots', 'http', 'member', 'terminal', 'study'],
-  api: ['base', 'config', 'member', 'simulation'],
+  api: ['config', 'member', 'simulation'],
 }

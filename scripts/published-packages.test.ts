@@ -38,28 +38,9 @@ function manifest(folder: string): Manifest {
 const published = ['packages/synod', 'packages/client', 'packages/server']
 const library = manifest('packages/synod')
 
-const allEntries = published.flatMap((folder) => entryPointsOf(join(root, folder)))
-
-/**
- * The legacy names of all entry points, as `voting from synod`. A scope's `@` is dropped. The legacy names of api/raft.ts
- * are in api/legacy/raft.ts, which has a statement `export { name } from '…'` for each.
- */
-function legacyExports(): string[] {
-  return allEntries.flatMap(({ folder, file: entryFile, specifier }) => {
-    const legacyPath = join(folder, 'src/api/legacy', `${entryFile}.ts`)
-    const legacyFile = files.find(({ path }) => join(root, path) === legacyPath)
-    const reexports = legacyFile?.text.matchAll(/(\w+) \} from/g) ?? []
-    return Array.from(reexports, ([, name]) => `${name} from ${specifier.replace(/^@/, '')}`)
-  })
-}
-
-/** The names that a file imports from Synod's packages, in the same form as `legacyExports`. */
+/** The Synod modules that a file imports from. */
 function synodImportsIn({ text }: SourceFile): string[] {
-  const statements = Array.from(text.matchAll(/import (?:type )?\{([^}]*)\} from '@?(synod[^']*)'/g))
-  return statements.flatMap(([, list = '', from]) => {
-    const names = list.split(',').map((item) => /(?:type )?(\w+)/.exec(item)?.[1])
-    return names.map((name) => `${name} from ${from}`)
-  })
+  return Array.from(text.matchAll(/import (?:type )?\{[^}]*\} from '(@?synod[^']*)'/g), ([, from = '']) => from)
 }
 
 /** The Synod packages that a manifest depends on, each with the version that it asks for. */
@@ -84,16 +65,14 @@ describe('the published packages', () => {
     expect(manifest(folder).files).toContain('!src/**/*.md')
   })
 
-  test('appear in examples and pages without legacy or internal names', () => {
-    const legacy = legacyExports()
+  test('appear in examples and pages without internal paths', () => {
     const imported = files
       .filter(({ path }) => path.startsWith('examples/') || path.endsWith('.md'))
       .flatMap(synodImportsIn)
 
-    // Both searches find something, so the last check is meaningful.
-    expect(legacy).toContain('voting from synod')
-    expect(imported).toContain('replicate from synod')
-    expect(imported.filter((one) => legacy.includes(one) || one.includes('/internal/'))).toEqual([])
+    // The search finds something, so the last check is meaningful.
+    expect(imported).toContain('synod/raft')
+    expect(imported.filter((one) => one.includes('/internal/'))).toEqual([])
   })
 
   test.each([...published, 'packages/web', 'bench', 'examples'])(

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { homesOf, reportOf } from './report.ts'
-import { adapted, type EntryPoint } from './surface.ts'
+import type { EntryPoint } from './surface.ts'
 
 // Checks and writes the API reports in `packages/*/api-report`, which record the signature of everything that a package
 // exports.
@@ -36,14 +36,11 @@ export function staleReports(entries: readonly EntryPoint[]): string[] {
     .map((path) => `${path} is out of date: run \`npm run api\`, and review the difference`)
 }
 
-/** Finds documented exports without a doc comment, and legacy exports whose `@deprecated` tag has no text. */
+/** Finds exports without a doc comment. */
 export function missingComments(entries: readonly EntryPoint[]): string[] {
   return entries.flatMap(({ specifier, exports }) =>
     exports
-      .filter(({ declaration, deprecated }) => (deprecated ?? adapted(declaration).comment) === '')
-      .map(({ name, deprecated }) => {
-        const problem = deprecated === undefined ? 'has no doc comment' : 'is deprecated without saying what to use'
-        return `${name} in ${specifier} ${problem}`
-      }),
+      .filter(({ declaration }) => declaration.comment === '')
+      .map(({ name }) => `${name} in ${specifier} has no doc comment`),
   )
 }

@@ -36,12 +36,14 @@ export function reportOf(entry: EntryPoint, homes: Homes): string {
     const home = homes.exported.get(declaration) ?? homes.hidden.get(declaration) ?? entry
     return home === entry ? declaration.signature : `${declaration.name} // see ${reportName(home, entry)}`
   }
-  const exportText = (one: Export): string => [...notesOn(one), signatureOf(one.declaration)].join('\n')
+  const exportText = ({ name, declaration }: Export): string => {
+    const note = name === declaration.name ? '' : `// exported as ${name}\n`
+    return note + signatureOf(declaration)
+  }
 
   const sorted = entry.exports.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const sections = {
-    Documented: sorted.filter(({ deprecated }) => deprecated === undefined).map(exportText),
-    Legacy: sorted.filter(({ deprecated }) => deprecated !== undefined).map(exportText),
+    Exported: sorted.map(exportText),
     'Not exported, but part of a signature above': hiddenBehind(entry.exports, homes.exported)
       .map(signatureOf)
       .toSorted(),
@@ -57,14 +59,6 @@ export function reportOf(entry: EntryPoint, homes: Homes): string {
 function reportName(home: EntryPoint, reader: EntryPoint): string {
   const file = `${home.file}.txt`
   return home.folder === reader.folder ? file : `${file} in packages/${basename(home.folder)}`
-}
-
-/** The comments above an export's signature. */
-function notesOn({ name, declaration, deprecated }: Export): string[] {
-  const notes: string[] = []
-  if (deprecated !== undefined) notes.push(`// @deprecated ${deprecated}`)
-  if (name !== declaration.name) notes.push(`// exported as ${name}`)
-  return notes
 }
 
 /** The unexported declarations that `exports` refer to, directly or through each other. */

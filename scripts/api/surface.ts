@@ -14,22 +14,12 @@ export interface Declaration {
   readonly comment: string
   /** The top-level declarations that the signature refers to. */
   readonly mentions: Set<Declaration>
-  /** Set if it is declared in `api/legacy`. */
-  readonly isAdapter?: boolean
-}
-
-/** An adapter only adds released names to a declaration of the same name, so the manual describes that one. */
-export function adapted(declaration: Declaration): Declaration {
-  if (declaration.isAdapter !== true) return declaration
-  return [...declaration.mentions].find(({ name }) => name === declaration.name) ?? declaration
 }
 
 /** A name that users can import. */
 export interface Export {
   readonly name: string
   readonly declaration: Declaration
-  /** The text of the export's `@deprecated` tag. Legacy names have one, and documented names do not. */
-  readonly deprecated: string | undefined
 }
 
 /** A file in a package's `src/api`. */
@@ -90,8 +80,7 @@ class SurfaceReader {
     return checker.getExportsOfModule(module).map((symbol) => {
       const declaration = this.declarationOf(symbol)
       if (declaration === undefined) throw new Error(`${path} exports ${symbol.name}, which has no declaration`)
-      const tag = checker.getJsDocTagsOfSymbol(symbol).find(({ name }) => name === 'deprecated')
-      return { name: symbol.name, declaration, deprecated: tag && (tag.text ?? '') }
+      return { name: symbol.name, declaration }
     })
   }
 
@@ -116,7 +105,6 @@ class SurfaceReader {
       source: sources.join('\n'),
       comment: checker.getDocumentationCommentOfSymbol(symbol),
       mentions: new Set(),
-      isAdapter: symbol.declarations.every(({ path }) => path.includes('/api/legacy/')),
     }
     // Register it before following its references, which may lead back to it.
     this.declarations.set(symbol, declaration)

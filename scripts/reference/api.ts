@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { adapted, type Declaration, type EntryPoint, type Export, readSurface, signatureOf } from '../api/surface.ts'
+import { type Declaration, type EntryPoint, type Export, readSurface, signatureOf } from '../api/surface.ts'
 import { anchorOf } from '../links.ts'
 import { blocks, fenced, fromComment, list } from './markdown.ts'
 
@@ -21,27 +21,27 @@ export interface ApiPage {
 
 /** The list of entry points, which is kept in the repository. */
 export function apiIndex(surface: readonly EntryPoint[]): string {
-  const items = withDocumentedNames(surface)
+  const items = withExports(surface)
     .toSorted((a, b) => Number(b.file === 'index') - Number(a.file === 'index'))
     .map((entry) => `[${titleOf(entry)}](../../${sourceOf(entry)}): ${firstSentence(introductionOf(entry))}`)
 
   return blocks(
     '# API',
     "On the manual's website, each entry point has a page that describes its names. `npm run build:site` generates these pages from the doc comments, which your editor shows too. In a clone, the links below open the entry point's source file.",
-    'Deprecated names keep working but are not listed; your editor shows their replacements. Paths that contain `/internal/` are not API, and may change in any release.',
+    'Paths that contain `/internal/` are not API, and may change in any release.',
     'For an introduction, read [the client library](../build/client.md) or the [guide to `replicate()`](../replicate/guide.md).',
     list(items),
   )
 }
 
-/** One page for each entry point that has documented names. Only the site has them. Legacy names are omitted. */
+/** One page for each entry point that exports names. Only the site has them. */
 export function apiPages(surface: readonly EntryPoint[]): ApiPage[] {
-  const entries = withDocumentedNames(surface)
+  const entries = withExports(surface)
 
   // A declaration that several entry points export is described on the page of the first.
   const homes = new Map<Declaration, Home>()
   for (const entry of entries)
-    for (const exported of documented(entry))
+    for (const exported of sortedExports(entry))
       if (!homes.has(exported.declaration)) homes.set(exported.declaration, { ...exported, page: pageOf(entry) })
 
   return entries.map((entry) => ({
@@ -56,21 +56,18 @@ export function publicSurface(root: string): EntryPoint[] {
   return readSurface(['synod', 'client', 'server'].map((name) => join(root, 'packages', name)))
 }
 
-function withDocumentedNames(surface: readonly EntryPoint[]): EntryPoint[] {
-  return surface.filter((entry) => documented(entry).length > 0)
+function withExports(surface: readonly EntryPoint[]): EntryPoint[] {
+  return surface.filter((entry) => entry.exports.length > 0)
 }
 
 function sourceOf({ folder, file }: EntryPoint): string {
   return `packages/${basename(folder)}/src/api/${file}.ts`
 }
 
-function documented({ exports }: EntryPoint): Export[] {
+function sortedExports({ exports }: EntryPoint): Export[] {
   // Functions and classes come first, because readers start from them.
   const rank = ({ declaration }: Export): number => Number(!/function|class/.test(kindOf(declaration)))
-  return exports
-    .filter(({ deprecated }) => deprecated === undefined)
-    .map(({ name, declaration, deprecated }) => ({ name, declaration: adapted(declaration), deprecated }))
-    .toSorted((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en'))
+  return exports.toSorted((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en'))
 }
 
 function pageOf({ folder, file }: EntryPoint): string {
@@ -95,7 +92,7 @@ function firstSentence(text: string): string {
 }
 
 function entryPage(entry: EntryPoint, homes: Homes): string {
-  const all = documented(entry).flatMap(({ declaration }) => homes.get(declaration) ?? [])
+  const all = sortedExports(entry).flatMap(({ declaration }) => homes.get(declaration) ?? [])
   const elsewhere = all.filter(({ page }) => page !== pageOf(entry))
   return blocks(
     `# ${titleOf(entry)}`,
@@ -107,7 +104,7 @@ function entryPage(entry: EntryPoint, homes: Homes): string {
 
 function section(home: Home, homes: Homes): string {
   const { declaration } = home
-  const related = [...declaration.mentions].flatMap((mentioned) => homes.get(adapted(mentioned)) ?? [])
+  const related = [...declaration.mentions].flatMap((mentioned) => homes.get(mentioned) ?? [])
 
   // Use the names under which the declarations are exported.
   const signature = [home, ...related].reduce(
@@ -139,14 +136,14 @@ function membersOf(declaration: Declaration, homes: Homes): string[] {
       ?.split(', ')
       .map((base) => base.replace(/<.*/, '')) ?? []
   const hidden = [...declaration.mentions].filter(
-    (mentioned) => bases.includes(mentioned.name) && !homes.has(adapted(mentioned)),
+    (mentioned) => bases.includes(mentioned.name) && !homes.has(mentioned),
   )
   return [...declared, ...hidden.flatMap((base) => membersOf(base, homes))]
 }
 
-/** Removes the members that are marked as internal or deprecated. A member ends with a semicolon at its own depth. */
+/** Removes the members that are marked as internal. A member ends with a semicolon at its own depth. */
 function publicSource({ source }: Declaration): string {
-  return source.replaceAll(/\n( +)\/\*\*(?:(?!\*\/)[^])*@(?:internal|deprecated)[^]*?\n\1\S.*;$/gm, '')
+  return source.replaceAll(/\n( +)\/\*\*(?:(?!\*\/)[^])*@internal[^]*?\n\1\S.*;$/gm, '')
 }
 
 function kindOf({ signature }: Declaration): string {

@@ -24,7 +24,7 @@ test('a doc comment gets a fence around its example, and escapes only outside co
   expect(fromComment(comment)).toBe('A List\\<T> or `Set<T>`.\n\n```ts\nnew Set<T>()\n```')
 })
 
-test('an API page uses exported names, and omits legacy, internal and private ones', () => {
+test('an API page uses exported names, and omits internal and private members', () => {
   const source = `class Tally {
     /** Secret. */
     private count;
@@ -36,11 +36,7 @@ test('an API page uses exported names, and omits legacy, internal and private on
     add(): Tally;
 }`
   const declaration: Declaration = { name: 'Tally', source, signature: source, comment: 'Counts.', mentions: new Set() }
-  // The class is exported twice: as `Counter`, and under its deprecated (legacy) name.
-  const exports = [
-    { name: 'Counter', declaration, deprecated: undefined },
-    { name: 'Tally', declaration, deprecated: 'Use `Counter`.' },
-  ]
+  const exports = [{ name: 'Counter', declaration }]
 
   const [page] = apiPages([{ folder: 'packages/synod', file: 'raft', specifier: 'synod/raft', exports }])
 
@@ -50,21 +46,9 @@ test('an API page uses exported names, and omits legacy, internal and private on
   ])
 })
 
-test('an API page describes the class that an adapter extends', () => {
-  // An adapter is a subclass of the same name that only adds deprecated members.
-  const source = 'class Raft {\n    start(): void;\n}'
-  const base: Declaration = { name: 'Raft', source, signature: source, comment: 'Replicates.', mentions: new Set() }
-  const declaration = { ...base, source: 'class Raft extends current.Raft {}', comment: '', mentions: new Set([base]) }
-  const exports = [{ name: 'Raft', declaration: { ...declaration, isAdapter: true }, deprecated: undefined }]
-
-  const [page] = apiPages([{ folder: 'packages/synod', file: 'raft', specifier: 'synod/raft', exports }])
-
-  expect(page?.text).toContain(`Replicates.\n\n\`\`\`ts\n${source}`)
-})
-
 test('entry points with the same name in two packages get separate pages', () => {
   const declaration: Declaration = { name: 'A', source: '', signature: '', comment: '', mentions: new Set() }
-  const entry = { file: 'testing', specifier: '', exports: [{ name: 'A', declaration, deprecated: undefined }] }
+  const entry = { file: 'testing', specifier: '', exports: [{ name: 'A', declaration }] }
 
   const pages = apiPages([
     { ...entry, folder: 'packages/synod' },
@@ -79,7 +63,7 @@ test('entry points with the same name in two packages get separate pages', () =>
 
 test('the index of the API links each entry point to its source file', () => {
   const declaration: Declaration = { name: 'A', source: '', signature: '', comment: '', mentions: new Set() }
-  const exports = [{ name: 'A', declaration, deprecated: undefined }]
+  const exports = [{ name: 'A', declaration }]
 
   const index = apiIndex([{ folder: 'packages/synod', file: 'raft', specifier: 'synod/raft', exports }])
 

@@ -8,7 +8,8 @@ import {
 } from 'synod/delegated-proof-of-stake'
 import { defaultProofOfStakeOptions, ProofOfStake, proofOfStakeCodec } from 'synod/proof-of-stake'
 import { defaultProofOfWorkOptions, ProofOfWork, proofOfWorkCodec } from 'synod/proof-of-work'
-import { Ed25519Signatures, runParticipant, type MachineEnvironment, type RunningParticipant } from 'synod/runtime'
+import { Ed25519Signatures, runParticipant, type RunningParticipant } from 'synod/runtime'
+import type { MachineEnvironment } from '../../packages/synod/src/runtime/participant-options.ts'
 import { dateOn } from './chain-clock.ts'
 import type { NodeSettings, Report, Request } from './node-messages.ts'
 
@@ -29,7 +30,9 @@ function adaptEnvironment<Message, Durable>(
   env: MachineEnvironment<Message, Durable>,
 ): MachineEnvironment<Message, Durable> & Signs {
   const signatures = signaturesOf(settings.node)
-  const { send, sendAhead, setTimer } = env
+  const send = env.send.bind(env)
+  const sendAhead = env.sendAhead.bind(env)
+  const setTimer = env.setTimer.bind(env)
 
   return Object.assign(env, {
     sign: signatures.sign.bind(signatures),

@@ -45,7 +45,7 @@ export interface Build {
 }
 
 /** The folders of the published packages, by name. */
-export const packages: Readonly<Record<string, string>> = {
+const packages: Readonly<Record<string, string>> = {
   synod: 'packages/synod',
   '@synod/client': 'packages/client',
   '@synod/server': 'packages/server',

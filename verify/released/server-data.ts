@@ -4,7 +4,6 @@ import { freePorts } from '../free-ports.ts'
 import { Project } from '../installation/project.ts'
 import { until } from '../upgrade/caller.ts'
 import { newestRelease, type Build, type Release } from './builds.ts'
-import { assertKept } from './names.ts'
 
 /** A route of the JSON gateway, and a request. */
 type Call = readonly [route: string, request: object]
@@ -108,7 +107,7 @@ export async function assertServerDataOpens(
 
   await project.whileRunning(synod(current, cluster), 'Ctrl-C', async () => {
     await assertServes(nodes)
-    if (release === newestRelease) assertKept(metrics, await metricNames(port))
+    if (release === newestRelease) assertMetricsKept(metrics, await metricNames(port))
   })
 
   if (lacks.includes('backups')) return
@@ -117,4 +116,10 @@ export async function assertServerDataOpens(
   project.run(...synod(current, `snapshot restore backup.db --bump-revision 0 ${member}`))
   const start = synod(current, `start ${member} --listen-client-urls http://127.0.0.1:${port}`)
   await project.whileRunning(start, 'serves clients', async () => assertServes(1))
+}
+
+function assertMetricsKept(released: readonly string[], current: readonly string[]): void {
+  assert.ok(released.length > 0, 'the release has no metrics to compare')
+  const gone = released.filter((name) => !current.includes(name))
+  assert.ok(gone.length === 0, `these released metrics are gone:\n  ${gone.join('\n  ')}`)
 }

@@ -12,7 +12,6 @@
  * @module
  */
 export { resolveConfig } from '../config/resolve-config.ts'
+export type { ServerConfig } from '../config/server-config.ts'
 export type { StartOptions } from '../config/start-settings.ts'
-
-// These are not deprecated. They come from `legacy` because they also accept the configuration of an earlier release.
-export { startServer, type GivenConfig as ServerConfig, type RunningServer } from './legacy/adapters/server.ts'
+export { startServer, type RunningServer } from '../member/server.ts'

@@ -12,12 +12,6 @@
  *
  * @module
  */
-export type { FaultType } from '../simulation/fault-types.ts'
-export type { SpeedOptions } from '../simulation/os/speeds.ts'
-export { simulateCluster } from '../simulation/simulate-cluster.ts'
 export type { SimulateClusterOptions } from '../simulation/options.ts'
-export type { SimulationSummary } from '../simulation/simulate-cluster.ts'
-export type { InjectOptions } from '../simulation/world.ts'
-
-// `World` is not deprecated. It comes from `legacy` because it lets an older test double omit the newer `compact`.
-export type { World } from './legacy/adapters/world.ts'
+export { simulateCluster, type SimulationSummary } from '../simulation/simulate-cluster.ts'
+export type { World } from '../simulation/world.ts'

@@ -33,7 +33,7 @@ const copiedSettings = [
 
 type CopiedSettings = { readonly [Name in (typeof copiedSettings)[number]]: StartValues[Name] }
 
-/** The validated settings that a member starts with. */
+/** The validated settings that a member starts with. Get them from `resolveConfig`. */
 export interface ServerConfig extends CopiedSettings {
   /** The data directory. */
   readonly directory: string

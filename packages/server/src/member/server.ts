@@ -59,10 +59,19 @@ export interface RunningServer {
 }
 
 /**
- * Opens or creates the data directory, connects to the member's peers, and then listens for clients. `observe`
- * returns an observer that is called for each change while the store applies it.
+ * Starts one member. It opens or creates the data directory, connects to its peers, and then listens for clients.
+ *
+ * @param config The member's configuration, from `resolveConfig`.
+ * @param log Receives the member's log messages.
+ * @throws An error that names the setting at fault, for example if a port is in use, a certificate is invalid, or the
+ * data directory belongs to another member.
  */
-export async function startServer(
+export async function startServer(config: ServerConfig, log: Logger): Promise<RunningServer> {
+  return startObservedServer(config, log)
+}
+
+/** Like `startServer`. `observe` returns an observer that is called for each change while the store applies it. */
+export async function startObservedServer(
   config: ServerConfig,
   logger: Logger,
   observe?: (member: LocalMember) => StoreObserver,

@@ -6,7 +6,7 @@ import { CommandError } from '../base/exit.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
 import { MemberHalted } from '../member/start-errors.ts'
-import { startServer } from '../member/server.ts'
+import { startObservedServer } from '../member/server.ts'
 import type { RunningServer } from '../member/server.ts'
 import { restoreIn } from './backup.ts'
 import type { Backup } from './backup.ts'
@@ -98,7 +98,7 @@ export class MemberProgram implements Program {
         this.pendingBackup = undefined
       }
 
-      const server = await startServer(this.config, this.loggerOf(process), (member) =>
+      const server = await startObservedServer(this.config, this.loggerOf(process), (member) =>
         this.onMemberOpened(process, member),
       )
       this.id = server.identity.self

@@ -37,8 +37,5 @@
 export { BenOr, type BenOrEnvironment } from '../protocols/ben-or/ben-or.ts'
 export { benOrCodec } from '../protocols/ben-or/codec.ts'
 export type { Bit, Durable, Message } from '../protocols/ben-or/messages.ts'
-export { commonCoin, defaultBenOrOptions, type BenOrOptions, type Coin } from '../protocols/ben-or/options.ts'
+export { commonCoin, defaultBenOrOptions, type BenOrOptions } from '../protocols/ben-or/options.ts'
 export type { BenOrState } from '../protocols/ben-or/state.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/ben-or.ts'

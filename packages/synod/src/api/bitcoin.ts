@@ -13,14 +13,10 @@
  *
  * @module
  */
-export { InvalidBlock, type BlockProblem } from '../chain/bitcoin/block.ts'
+export { InvalidBlock } from '../chain/bitcoin/block.ts'
 export { ChainReader, type ReaderOptions } from '../chain/bitcoin/chain-reader.ts'
-export { HeaderTree, InvalidHeader, type HeaderProblem, type TreeOptions } from '../chain/bitcoin/header-tree.ts'
-export { headerHash, readHeader, writeHeader, type Header } from '../chain/bitcoin/header.ts'
+export { HeaderTree, InvalidHeader, type TreeOptions } from '../chain/bitcoin/header-tree.ts'
+export { headerHash, writeHeader, type Header } from '../chain/bitcoin/header.ts'
 export { openQuestions, readProof, type MerkleProof, type OpenQuestion } from '../chain/bitcoin/merkle-proof.ts'
-export { mainnet, networks, type Network } from '../chain/bitcoin/networks.ts'
-export type { AcceptedHeader } from '../chain/bitcoin/rules.ts'
+export { mainnet, type Network } from '../chain/bitcoin/networks.ts'
 export { parseTransaction, type Transaction } from '../chain/bitcoin/transaction.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/bitcoin.ts'

@@ -42,10 +42,10 @@
  */
 export { oralMessagesCodec, signedMessagesCodec } from '../protocols/byzantine-generals/codec.ts'
 export type { OralMessage, Order, SignedMessage } from '../protocols/byzantine-generals/messages.ts'
-export { orders, type GeneralsOptions } from '../protocols/byzantine-generals/options.ts'
+export { orders } from '../protocols/byzantine-generals/options.ts'
 export { OralMessages, type OralState } from '../protocols/byzantine-generals/oral-messages.ts'
-export { SignedMessages } from '../protocols/byzantine-generals/signed-messages.ts'
-export type { SignedOptions, SignedState } from '../protocols/byzantine-generals/signed-messages.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/byzantine-generals.ts'
+export {
+  SignedMessages,
+  type SignedOptions,
+  type SignedState,
+} from '../protocols/byzantine-generals/signed-messages.ts'

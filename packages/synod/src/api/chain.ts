@@ -3,10 +3,5 @@
  *
  * @module
  */
-export { doubleSpendProbability, type DoubleSpend } from '../chain/laws.ts'
-export type { Account, LedgerRules, PaymentRefusal } from '../chain/ledger.ts'
 export { signPayment, type Payment, type PaymentOrder } from '../chain/payment.ts'
 export { paymentOperation, ReplicatedLedger, type LedgerContext } from '../chain/replicated-ledger.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/chain.ts'

@@ -50,9 +50,6 @@
 export { ChandraToueg, type ChandraTouegEnvironment } from '../protocols/chandra-toueg/chandra-toueg.ts'
 export { chandraTouegCodec, strongCodec } from '../protocols/chandra-toueg/codec.ts'
 export type { Durable, Message, StrongMessage } from '../protocols/chandra-toueg/messages.ts'
-export type { ChandraTouegOptions, DetectorMaker } from '../protocols/chandra-toueg/options.ts'
+export type { ChandraTouegOptions } from '../protocols/chandra-toueg/options.ts'
 export type { ChandraTouegState, StrongState } from '../protocols/chandra-toueg/state.ts'
 export { StrongConsensus, type StrongEnvironment } from '../protocols/chandra-toueg/strong.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/chandra-toueg.ts'

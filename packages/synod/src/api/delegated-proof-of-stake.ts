@@ -46,10 +46,9 @@ export { signChoice, type Choice } from '../protocols/delegated-proof-of-stake/c
 export { delegatedProofOfStakeCodec } from '../protocols/delegated-proof-of-stake/codec.ts'
 export { DelegatedProofOfStake } from '../protocols/delegated-proof-of-stake/delegated-proof-of-stake.ts'
 export type { Durable, Message } from '../protocols/delegated-proof-of-stake/messages.ts'
-export { defaultDelegatedProofOfStakeOptions } from '../protocols/delegated-proof-of-stake/options.ts'
-export type { DelegatedProofOfStakeOptions, Genesis } from '../protocols/delegated-proof-of-stake/options.ts'
 export type { DelegatedProofOfStakeEnvironment } from '../protocols/delegated-proof-of-stake/node.ts'
+export {
+  defaultDelegatedProofOfStakeOptions,
+  type DelegatedProofOfStakeOptions,
+} from '../protocols/delegated-proof-of-stake/options.ts'
 export type { DelegatedProofOfStakeState } from '../protocols/delegated-proof-of-stake/state.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/delegated-proof-of-stake.ts'

@@ -43,6 +43,3 @@
 export { dolevStrongCodec } from '../protocols/dolev-strong/codec.ts'
 export { DolevStrong, type DolevStrongOptions, type DolevStrongState } from '../protocols/dolev-strong/dolev-strong.ts'
 export type { Message } from '../protocols/dolev-strong/messages.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/dolev-strong.ts'

@@ -12,28 +12,12 @@
 export { ActorSpace } from '../explorer/actors/actor-space.ts'
 export { NotIrrelevant } from '../explorer/actors/irrelevance-check.ts'
 export { NamesMatter } from '../explorer/actors/names.ts'
-export type { Situation, SituationNode, StepProperty, SystemProperty } from '../explorer/actors/system-properties.ts'
-export type {
-  Bounds,
-  Damage,
-  Envelope,
-  HistoryFold,
-  Input,
-  NetworkKind,
-  Output,
-  Participant,
-  RepeatedEvents,
-  System,
-} from '../explorer/actors/system.ts'
+export type { System } from '../explorer/actors/system.ts'
 export { ModelSpace } from '../explorer/model-space.ts'
-export type { Change, Model, ModelProperty, ModelRenaming, ModelState, Take } from '../explorer/model.ts'
-export type { Happening, Scene, SceneNode } from '../explorer/scene.ts'
-export { replay, type Finding, type Start, type Step } from '../explorer/search/path.ts'
+export type { Model } from '../explorer/model.ts'
+export { replay, type Step } from '../explorer/search/path.ts'
 export { randomWalk, type WalkOptions } from '../explorer/search/random-walk.ts'
 export type { SearchOptions, SearchReport } from '../explorer/search/search-run.ts'
 export { search } from '../explorer/search/search.ts'
 export { searchWithSleepSets, type SleepOptions } from '../explorer/search/sleep-sets.ts'
-export type { Property, Space } from '../explorer/space.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/explorer.ts'
+export type { Space } from '../explorer/space.ts'

@@ -50,32 +50,31 @@
  *
  * @module
  */
-
-// Creating and running a detector of any kind.
+export { AccrualDetector, type AccrualOptions, type AccrualState } from '../protocols/failure-detectors/accrual.ts'
 export { detectorCodec } from '../protocols/failure-detectors/codec.ts'
-export { DetectorProcess } from '../protocols/failure-detectors/detector-process.ts'
-export type {
-  DetectorProcessEnvironment,
-  DetectorProcessState,
+export {
+  DetectorProcess,
+  type DetectorProcessEnvironment,
+  type DetectorProcessState,
 } from '../protocols/failure-detectors/detector-process.ts'
-export { initialDetectorState } from '../protocols/failure-detectors/detector.ts'
-export type { DetectorClass, DetectorState, FailureDetector } from '../protocols/failure-detectors/detector.ts'
-export { initialDetection, makeDetector } from '../protocols/failure-detectors/kinds.ts'
-export type { Detection, DetectorOptions } from '../protocols/failure-detectors/kinds.ts'
-export type { DetectorMessage, Life } from '../protocols/failure-detectors/messages.ts'
-
-// The individual kinds of detector, with their options and states.
-export { type AccrualOptions, type AccrualState } from '../protocols/failure-detectors/accrual.ts'
+export {
+  initialDetectorState,
+  type DetectorState,
+  type FailureDetector,
+} from '../protocols/failure-detectors/detector.ts'
 export { GossipDetector, type GossipOptions } from '../protocols/failure-detectors/gossip.ts'
-export type { HeartbeatInterval } from '../protocols/failure-detectors/heartbeat-listener.ts'
-export { initialHeartbeatState } from '../protocols/failure-detectors/heartbeat.ts'
-export type { HeartbeatOptions, HeartbeatState } from '../protocols/failure-detectors/heartbeat.ts'
-export { type PerfectOptions } from '../protocols/failure-detectors/perfect.ts'
-export type { ArrivalOptions, Distribution } from '../protocols/failure-detectors/phi.ts'
+export {
+  HeartbeatDetector,
+  initialHeartbeatState,
+  type HeartbeatOptions,
+  type HeartbeatState,
+} from '../protocols/failure-detectors/heartbeat.ts'
+export {
+  initialDetection,
+  makeDetector,
+  type Detection,
+  type DetectorOptions,
+} from '../protocols/failure-detectors/kinds.ts'
+export type { DetectorMessage, Life } from '../protocols/failure-detectors/messages.ts'
+export { PerfectDetector, type PerfectOptions } from '../protocols/failure-detectors/perfect.ts'
 export { RingDetector, type RingOptions, type RingState } from '../protocols/failure-detectors/ring.ts'
-
-// These three detectors have wrappers that keep the interface of earlier releases working.
-export { AccrualDetector, HeartbeatDetector, PerfectDetector } from './legacy/adapters/failure-detectors.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/failure-detectors.ts'

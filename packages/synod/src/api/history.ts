@@ -16,41 +16,28 @@
  *
  * @module
  */
-export type { Call } from '../history/call.ts'
-export { check, type Cost, type Verdict } from '../history/check.ts'
+export { check, type Verdict } from '../history/check.ts'
 export { explain, type Explanation } from '../history/explain.ts'
 export { writeHistory } from '../history/formats/json-lines.ts'
 export { parseHistory } from '../history/formats/parse.ts'
-export { MalformedHistory } from '../history/history.ts'
-export type { Answered, Change, History, HistoryEvent, Invoked, NotAnswered, Observed } from '../history/history.ts'
+export { MalformedHistory, type History } from '../history/history.ts'
 export { IncrementalChecker } from '../history/incremental.ts'
-export type { IncrementalVerdict } from '../history/checking/part-checker.ts'
-export type { Exhausted, Limits } from '../history/limits.ts'
+export type { Limits } from '../history/limits.ts'
 export { determinize, type Model, type NondeterministicModel, type Possible } from '../history/model.ts'
-export { lock, queue, set } from '../history/models/collections.ts'
-export type {
-  LockOperation,
-  QueueOperation,
-  QueueResult,
-  SetOperation,
-  SetResult,
+export {
+  lock,
+  queue,
+  set,
+  type LockOperation,
+  type QueueOperation,
+  type QueueResult,
+  type SetOperation,
+  type SetResult,
 } from '../history/models/collections.ts'
 export { keyValue, type KeyValueOperation, type KeyValueResult } from '../history/models/key-value.ts'
 export { register, type RegisterOperation, type RegisterResult, type Value } from '../history/models/register.ts'
-export type {
-  Revision,
-  StoreCompare,
-  StoreKeyValue,
-  StoreOperation,
-  StoreRefusal,
-  StoreRequest,
-  StoreResponse,
-  StoreResult,
-} from '../history/models/store-operations.ts'
+export type { StoreOperation, StoreResult } from '../history/models/store-operations.ts'
 export type { StoreState } from '../history/models/store-run.ts'
 export { store, type StoreInitial } from '../history/models/store.ts'
 export { Recorder } from '../history/recorder.ts'
 export { verdictText } from '../history/verdict-text.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/history.ts'

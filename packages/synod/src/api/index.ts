@@ -27,44 +27,36 @@
  *
  * @module
  */
+export type { EngineName as ReplicationEngine } from '../assembly/names/index.ts'
 export { collections, type CollectionsOptions } from '../machine/collections/collections.ts'
 export type { TableKey } from '../machine/collections/keys.ts'
-export { table } from '../machine/collections/table.ts'
-export type { Frozen, ReadonlyTable, ReadonlyTables, Table, TableDeclaration } from '../machine/collections/table.ts'
-export type { TableRange, Tables, TableSchema } from '../machine/collections/table.ts'
-export type { Declarations, ReadContext } from '../machine/declared/handler-types.ts'
+export {
+  table,
+  type ReadonlyTables,
+  type Table,
+  type TableDeclaration,
+  type Tables,
+  type TableSchema,
+} from '../machine/collections/table.ts'
+export type { CommandContext } from '../machine/contract/command-context.ts'
 export type { Machine } from '../machine/contract/machine.ts'
-export { reply, type AnswerOf, type EffectOf, type Reply } from '../machine/values/reply.ts'
-export { StorageFailure } from '../machine/contract/storage.ts'
-export type { ApplyContext, CommandContext } from '../machine/contract/command-context.ts'
-export type {
-  DigestSource,
-  StateDigest,
-  Storage,
-  StorageFiles,
-  StorageMachine,
-  StorageOptions,
-  StorageProgress,
-} from '../machine/contract/storage.ts'
+export { StorageFailure, type StorageMachine } from '../machine/contract/storage.ts'
+export type { Declarations } from '../machine/declared/handler-types.ts'
 export { versioned, type VersionedDefinition } from '../machine/plain/versioned.ts'
+export { reply, type AnswerOf, type EffectOf, type Reply } from '../machine/values/reply.ts'
 export type { SurvivorChoice } from '../member/index.ts'
-export type { DirectoryBackup } from '../replicate/backup/log-replay.ts'
-export type { DirectoryBackupOptions } from '../replicate/backup/recover.ts'
-export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../replicate/backup/offline.ts'
-export type { CallOptions, CommandOptions, ReadOptions } from '../replicate/calls/call-options.ts'
-export { connect, type ConnectOptions, type MachineClient } from '../replicate/clients/connect.ts'
-export type { FailedTimer } from '../replicate/operations/failed-timers.ts'
 export type { ArchiveOptions } from '../replicate/archive/options.ts'
 export type { ArchiveRestore } from '../replicate/archive/restore/option.ts'
+export type { DirectoryBackup } from '../replicate/backup/log-replay.ts'
+export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../replicate/backup/offline.ts'
+export type { DirectoryBackupOptions } from '../replicate/backup/recover.ts'
+export type { ClusterEvent } from '../replicate/base/event-types.ts'
+export type { CallOptions, CommandOptions, ReadOptions } from '../replicate/calls/call-options.ts'
+export { connect, type ConnectOptions, type MachineClient } from '../replicate/clients/connect.ts'
 export type { ClientsOptions } from '../replicate/clients/options.ts'
-export type { EffectDetails, Perform } from '../replicate/leader/effects.ts'
-export type { ClusterEvent, ReplicatedEvent } from '../replicate/base/event-types.ts'
-export type { EngineName as ReplicationEngine } from '../assembly/names/index.ts'
+export type { Perform } from '../replicate/leader/effects.ts'
 export type { ReplicateOptions, ReplicateSigning } from '../replicate/options.ts'
 export { replicate } from '../replicate/replicate.ts'
-export type { ReplicatedMetrics } from '../replicate/monitoring/replicated-metrics.ts'
-export type { AddMemberOptions, MemberDetails } from '../replicate/operations/membership.ts'
 export type { Replicated } from '../replicate/replicated.ts'
-export type { Emitted, SubscribeOptions } from '../replicate/streams/subscriptions.ts'
 export type { MemberTls as ReplicateTls, TlsFiles } from '../runtime/member-tls.ts'
 export * from './browser.ts'

@@ -50,8 +50,4 @@ export { LockStep, type LockStepEnvironment, type LockStepOptions } from '../pro
 export type { Joined, LockStepMessage } from '../protocols/lock-step/messages.ts'
 export type { SigningEnvironment } from '../protocols/lock-step/signed-value.ts'
 export type { LockStepState } from '../protocols/lock-step/state.ts'
-export type { Incoming, Outgoing, Synchronous, Value } from '../protocols/lock-step/synchronous.ts'
-export type { Timing } from '../protocols/lock-step/timing.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/lock-step.ts'
+export type { Incoming, Outgoing, Synchronous } from '../protocols/lock-step/synchronous.ts'

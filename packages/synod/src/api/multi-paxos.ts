@@ -55,11 +55,6 @@
 export { multiPaxosCodec } from '../protocols/multi-paxos/codec.ts'
 export type { Durable, Message, Value } from '../protocols/multi-paxos/messages.ts'
 export type { MultiPaxosEnvironment } from '../protocols/multi-paxos/multi-paxos-context.ts'
+export { MultiPaxos } from '../protocols/multi-paxos/multi-paxos.ts'
 export { defaultMultiPaxosOptions, type MultiPaxosOptions } from '../protocols/multi-paxos/options.ts'
-
-// These are not deprecated. They come from `legacy` because they add the field names of earlier releases to the current
-// class and state.
-export { MultiPaxos, type MultiPaxosState } from './legacy/adapters/multi-paxos.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/multi-paxos.ts'
+export type { MultiPaxosState } from '../protocols/multi-paxos/state.ts'

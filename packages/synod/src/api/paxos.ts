@@ -36,10 +36,7 @@
  */
 export { paxosCodec } from '../protocols/paxos/codec.ts'
 export type { Durable, Message } from '../protocols/paxos/messages.ts'
-export { defaultPaxosOptions, type PaxosOptions, type Quorums } from '../protocols/paxos/options.ts'
+export { defaultPaxosOptions, type PaxosOptions } from '../protocols/paxos/options.ts'
 export { Paxos } from '../protocols/paxos/paxos.ts'
 export type { PaxosEnvironment } from '../protocols/paxos/replica.ts'
 export type { PaxosState } from '../protocols/paxos/state.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/paxos.ts'

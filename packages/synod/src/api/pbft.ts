@@ -53,10 +53,5 @@ export { pbftCodec } from '../protocols/pbft/codec.ts'
 export type { Durable, Message } from '../protocols/pbft/messages.ts'
 export { defaultPbftOptions, type PbftOptions } from '../protocols/pbft/options.ts'
 export type { PbftEnvironment } from '../protocols/pbft/pbft-context.ts'
+export { Pbft } from '../protocols/pbft/pbft.ts'
 export type { PbftState } from '../protocols/pbft/state.ts'
-
-// The protocol's class, in a wrapper that keeps the interface of earlier releases working.
-export { Pbft } from './legacy/adapters/pbft.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/pbft.ts'

@@ -44,11 +44,7 @@
  */
 export { proofOfStakeCodec } from '../protocols/proof-of-stake/codec.ts'
 export type { Durable, Message } from '../protocols/proof-of-stake/messages.ts'
-export { defaultProofOfStakeOptions } from '../protocols/proof-of-stake/options.ts'
-export type { Genesis, ProofOfStakeOptions } from '../protocols/proof-of-stake/options.ts'
+export { defaultProofOfStakeOptions, type ProofOfStakeOptions } from '../protocols/proof-of-stake/options.ts'
 export { ProofOfStake } from '../protocols/proof-of-stake/proof-of-stake.ts'
 export type { ProofOfStakeState } from '../protocols/proof-of-stake/state.ts'
 export type { ProofOfStakeEnvironment } from '../protocols/proof-of-stake/validator.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/proof-of-stake.ts'

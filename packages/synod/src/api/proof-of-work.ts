@@ -45,10 +45,6 @@
 export { proofOfWorkCodec } from '../protocols/proof-of-work/codec.ts'
 export type { Durable, Message } from '../protocols/proof-of-work/messages.ts'
 export type { ProofOfWorkEnvironment } from '../protocols/proof-of-work/miner.ts'
-export { defaultProofOfWorkOptions } from '../protocols/proof-of-work/options.ts'
-export type { DifficultyRules, Genesis, ProofOfWorkOptions } from '../protocols/proof-of-work/options.ts'
+export { defaultProofOfWorkOptions, type ProofOfWorkOptions } from '../protocols/proof-of-work/options.ts'
 export { ProofOfWork } from '../protocols/proof-of-work/proof-of-work.ts'
 export type { ProofOfWorkState } from '../protocols/proof-of-work/state.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/proof-of-work.ts'

@@ -53,10 +53,5 @@ export { raftCodec } from '../protocols/raft/codec.ts'
 export type { Durable, Message } from '../protocols/raft/messages.ts'
 export { defaultRaftOptions, type RaftOptions } from '../protocols/raft/options.ts'
 export type { RaftEnvironment } from '../protocols/raft/raft-context.ts'
-
-// These are not deprecated. They come from `legacy` because they add the field names of earlier releases to the current
-// class and state.
-export { Raft, type RaftState } from './legacy/adapters/raft.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/raft.ts'
+export { Raft } from '../protocols/raft/raft.ts'
+export type { RaftState } from '../protocols/raft/state.ts'

@@ -3,16 +3,8 @@
  *
  * @module
  */
-export type { AddressOptions } from '../runtime/member-addresses.ts'
-export type { MemberTls, TlsFiles } from '../runtime/member-tls.ts'
-export { runParticipant } from '../runtime/run-participant.ts'
-export type { RunningParticipant } from '../runtime/run-participant.ts'
-export { Ed25519Signatures, Ed25519Verifier, nativeDigest } from '../runtime/signatures.ts'
-export { StartFailed, type StartFailedDetail } from '../runtime/start-failed.ts'
-
-// These are not deprecated. They come from `legacy` because they make `respond` optional, which environments built for
-// an earlier release lack.
-export type { MachineEnvironment, RunParticipantOptions } from './legacy/adapters/run-participant.ts'
-
-// Deprecated names that earlier releases exported.
-export * from './legacy/runtime.ts'
+export type { MemberTls } from '../runtime/member-tls.ts'
+export type { RunParticipantOptions } from '../runtime/participant-options.ts'
+export { runParticipant, type RunningParticipant } from '../runtime/run-participant.ts'
+export { Ed25519Signatures } from '../runtime/signatures.ts'
+export { StartFailed } from '../runtime/start-failed.ts'

@@ -4,5 +4,4 @@
  * @module
  */
 export { simulateReplicas, type SimulateReplicasOptions } from '../testing/replicas/simulate-replicas.ts'
-export type { SimulatedReplicasOptions } from '../testing/replicas/simulated-replicas-options.ts'
 export type { SimulatedReplicas } from '../testing/replicas/simulated-replicas.ts'

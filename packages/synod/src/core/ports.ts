@@ -163,11 +163,9 @@ export interface Links extends LinkDelays {
   reconfigure(contacts: Readonly<Record<NodeId, string>>): void
   /**
    * Stops accepting frames on the connections that this peer has opened, so that it must reconnect and repeat the
-   * handshake. Implement either this method or `estrange`, its former name.
+   * handshake.
    */
-  requireHandshake?(peer: NodeId): void
-  /** @deprecated Use `requireHandshake`. */
-  estrange?(peer: NodeId): void
+  requireHandshake(peer: NodeId): void
 }
 
 /**

@@ -22,11 +22,6 @@ export class Subprotocol<State> {
   protected get state(): State {
     return this.currentState()
   }
-
-  /** @deprecated Use `state`. */
-  protected get own(): State {
-    return this.currentState()
-  }
 }
 
 /**

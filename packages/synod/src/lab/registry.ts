@@ -1,5 +1,4 @@
 import type { Explorable } from '../explorer/index.ts'
-import type { SimulatedNode, Subject } from '../simulator/index.ts'
 import { benOrEntry } from './ben-or/index.ts'
 import { byzantineGeneralsEntry } from './byzantine-generals/index.ts'
 import { chandraTouegEntry } from './chandra-toueg/index.ts'
@@ -11,7 +10,7 @@ import { paxosEntry } from './paxos/index.ts'
 import { pbftEntry } from './pbft/index.ts'
 import { proofOfStakeEntry } from './proof-of-stake/index.ts'
 import { proofOfWorkEntry } from './proof-of-work/index.ts'
-import type { ProtocolEntry, RegisteredSubject, SubjectDetails } from './protocol-entry.ts'
+import type { ProtocolEntry, RegisteredSubject } from './protocol-entry.ts'
 import { raftEntry } from './raft/index.ts'
 
 /**
@@ -39,10 +38,3 @@ export const ownSubjects: readonly RegisteredSubject[] = registry.flatMap(({ sub
 
 /** Likewise, the models that `synod explore` offers by itself. */
 export const ownModels: readonly Explorable[] = registry.flatMap(({ models }) => models)
-
-/** Calls `use` with each of `ownSubjects`, and returns the results. `use` must work with any type of node. */
-export function mapOwnSubjects<Result>(
-  use: <Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>, details: SubjectDetails) => Result,
-): readonly Result[] {
-  return ownSubjects.map(({ subject, ...details }) => use(subject, details))
-}

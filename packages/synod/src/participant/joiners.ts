@@ -80,7 +80,7 @@ export class Joiners {
     const { nodes, ports } = this.parts
 
     // Close the joiner's connections. If it is still alive, it connects again, and that handshake adds it again.
-    ports.links.requireHandshake?.(id)
+    ports.links.requireHandshake(id)
     nodes.splice(nodes.indexOf(id), 1)
     this.reconfigure()
     this.parts.left(id)

@@ -359,23 +359,4 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   async [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
-
-  // Synod does not call the next three methods. They remain because they appeared in released type declarations.
-  // `advance` sends the queued proposals, and rejects overdue ones. `halted` tells the replica that its member serves
-  // no more calls, and `stopped` that the member has released its directory and its port.
-
-  /** @deprecated Internal, with no public replacement. */
-  advance(): void {
-    this.replica.proposer.advance()
-  }
-
-  /** @deprecated Internal, with no public replacement. */
-  halted(reason: Halt): void {
-    this.replica.halted(reason)
-  }
-
-  /** @deprecated Internal, with no public replacement. */
-  stopped(reason: Halt | undefined): void {
-    this.replica.stopped(reason)
-  }
 }

@@ -197,8 +197,6 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
       arrivingBytes: (from) => transport.arrivingBytes(from),
       reconfigure: (contacts) => transport.reconfigure(contacts),
       requireHandshake: (peer) => transport.requireHandshake(peer),
-      // `estrange` is the deprecated name of `requireHandshake`.
-      estrange: (peer) => transport.requireHandshake(peer),
     },
   })
 

@@ -55,8 +55,6 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   readonly tolerates?: (plan: Plan) => boolean
   /** Generates the protocol's settings for a run. The result must be a JSON value, and is stored in the plan. */
   settings(stream: RandomState, nodes: readonly NodeId[]): unknown
-  /** @deprecated Return these settings from `settings`. */
-  withFastFailover?(settings: unknown): unknown
   /**
    * Whether the nodes are Synod's production members. If so, plans also have bottlenecks (permanently slow links, disks
    * and state machines), flapping links, truncated files and disks that revert to an older copy. Default: false.

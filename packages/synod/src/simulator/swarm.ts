@@ -45,8 +45,6 @@ export interface SwarmOptions {
    * may have a theme or be a drill, and ends with restores. A drill ignores the other options. Default: false.
    */
   readonly withContests?: boolean
-  /** @deprecated Members always fail over as in production. This affects only subjects with `withFastFailover`. */
-  readonly fastFailover?: boolean
 }
 
 /** What the caller wants to leave out of a plan. */
@@ -99,14 +97,11 @@ function drawOrdinaryPlan<Simulated extends SimulatedNode, Node>(
   const outline = drawOutline(subject, draws, options, hasThemes(subject, options) ? themeOf(seed) : undefined)
   const { nodes, duration, theme } = outline
   const settings = drawSettings(subject, draws, outline)
-  // Only a subject with the deprecated `withFastFailover` has such settings. They replace `settings` in the plan.
-  const fastFailoverSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
 
   // 2. The random faults and the strikes.
   const { drawnFaults, drawnStrikes } = drawFaultsAndStrikes(subject, draws, outline, without)
   const { runsMembers = false } = subject
-  const hasFastFailover = fastFailoverSettings !== undefined
-  const randomFaults = drawnFaults.filter(({ type }) => isApplicable(type, { runsMembers, hasFastFailover }))
+  const randomFaults = drawnFaults.filter(({ type }) => runsMembers || !memberOnlyFaults.has(type))
 
   // 3. The admin operations, which may add nodes. `randomFaults` still includes the unwanted faults at this point, so
   // that leaving out a fault does not change the admin operations.
@@ -137,7 +132,7 @@ function drawOrdinaryPlan<Simulated extends SimulatedNode, Node>(
     protocol: subject.name,
     seed,
     nodes,
-    settings: fastFailoverSettings ?? settings,
+    settings,
     ...drawTimes(draws, nodes, subject.pace),
     ...(subject.reliableLinks === true && { reliableLinks: true }),
     operations: byTime([
@@ -239,15 +234,6 @@ function drawFaultsAndStrikes<Simulated extends SimulatedNode, Node>(
     drawnFaults: without === 'all' ? [] : drawFaults(subject, draws, faultMix),
     drawnStrikes: withStrikes ? drawStrikes(draws, strikeOptions) : undefined,
   }
-}
-
-/** Whether a subject's nodes can handle this type of fault. Any subject with fast failover can handle flapping. */
-function isApplicable(
-  type: FaultType,
-  { runsMembers, hasFastFailover }: { readonly runsMembers: boolean; readonly hasFastFailover: boolean },
-): boolean {
-  if (type === 'flapping' && hasFastFailover) return true
-  return runsMembers || !memberOnlyFaults.has(type)
 }
 
 /**

@@ -441,8 +441,6 @@ export class World<Simulated extends SimulatedNode> {
         },
         reconfigure: (contacts) => this.reconfigure(node, contacts),
         requireHandshake: (peer) => this.requireHandshake(node, peer),
-        // The deprecated name of `requireHandshake`.
-        estrange: (peer) => this.requireHandshake(node, peer),
       },
       halt: (reason: Halt) => {
         if (!node.lives(life)) return
@@ -503,11 +501,6 @@ export class World<Simulated extends SimulatedNode> {
     channel: Channel = 'urgent',
   ): Milliseconds {
     return clock.worldTime + this.bottlenecks.transmit(link.name, clock.worldTime, bytes, channel === 'urgent')
-  }
-
-  /** @deprecated Use `deliver`. */
-  visit(event: NodeEvent<Simulated>): void {
-    this.deliver(event)
   }
 }
 

@@ -124,7 +124,7 @@ export class Store {
   readonly tree: KeyTree = this.index.tree
   readonly log: RevisionLog = new RevisionLog(this.table)
   /** Reads keys and their values from the three structures. */
-  readonly keys: Keys = new Keys(this.table, this.tree, this.log)
+  readonly keys: Keys = new Keys(this.table, this.tree)
   readonly leases: Leases = new Leases(this.table)
   readonly alarms: Alarms = new Alarms()
   readonly users: Users = new Users()
@@ -168,11 +168,6 @@ export class Store {
    */
   get level(): number {
     return Math.max(this.raisedLevel, impliedLevel(this.users))
-  }
-
-  /** @deprecated Use `level >= 2`. */
-  get isUpgraded(): boolean {
-    return this.level >= lastLegacyLevel
   }
 
   /**

@@ -7,7 +7,7 @@ import {
   type Durable,
   type Message,
 } from '../protocols/raft/index.ts'
-import type { EngineParts, MemberWorldOptions } from './member-world.ts'
+import { MemberWorld, type EngineParts, type MemberWorldOptions } from './member-world.ts'
 
 /** The options of a simulated cluster whose members run Raft. */
 export interface RaftWorldOptions<Context> extends MemberWorldOptions<Message, Durable, Context> {
@@ -25,13 +25,17 @@ export const fastRaftOptions: Partial<RaftOptions> = {
   maxMessageBytes: 4096,
 }
 
-/** Returns the Raft engine and codec for a `MemberWorld`. `Engine` may be a subclass of `Raft`. */
-export function raftParts(
-  options: Partial<RaftOptions> = {},
-  Engine: typeof Raft = Raft,
-): EngineParts<Message, Durable> {
+/** Returns the Raft engine and codec for a `MemberWorld`. */
+export function raftParts(options: Partial<RaftOptions> = {}): EngineParts<Message, Durable> {
   return {
     codec: raftCodec,
-    engine: (env) => new Engine(env, { ...defaultRaftOptions, ...fastRaftOptions, ...options }),
+    engine: (env) => new Raft(env, { ...defaultRaftOptions, ...fastRaftOptions, ...options }),
+  }
+}
+
+/** A simulated cluster of production Raft members, with any state machine. */
+export class RaftWorld<Context> extends MemberWorld<Message, Durable, Context> {
+  constructor(options: RaftWorldOptions<Context>) {
+    super(options, raftParts(options.raft))
   }
 }

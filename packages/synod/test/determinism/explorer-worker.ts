@@ -1,5 +1,6 @@
-import { catalogue, search } from 'synod/explorer'
-import { explorableRaft } from 'synod/testing'
+import { search } from 'synod/explorer'
+import { catalogue } from '../../src/explorer/models/catalogue.ts'
+import { explorableRaft } from '../../src/lab/raft/explorable-raft.ts'
 
 // Runs the model checker for page.chromium.test.ts, both in a web worker and, for comparison, in Node.js.
 

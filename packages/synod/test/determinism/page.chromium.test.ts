@@ -16,7 +16,7 @@ import { tracedRuns, type TracedRun } from './runs.ts'
 // in Chromium, and compare with the same modules in this process.
 
 /** The public modules that need Node.js. */
-const nodeOnlyEntries = new Set(['index', 'runtime', 'grpc', 'sqlite', 'libsql', 'drizzle', 'kysely', 'jest'])
+const nodeOnlyEntries = new Set(['index', 'runtime', 'sqlite', 'libsql', 'drizzle', 'kysely', 'jest'])
 
 const packageFolder = join(import.meta.dirname, '../..')
 const apiFolder = join(packageFolder, 'src/api')

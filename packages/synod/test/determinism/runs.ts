@@ -1,7 +1,9 @@
 import { drawPlan, simulate, type Plan, type SimulatedNode, type Subject, type TraceStep } from 'synod/simulator'
-import { chandraTouegSubject, detectorSubject, raftSubject } from 'synod/testing'
 import { subject as mendedPaxos } from '../../../../examples/mended-paxos.ts'
 import { subject as paxos } from '../../../../examples/paxos.ts'
+import { chandraTouegSubject } from '../../src/lab/chandra-toueg/chandra-toueg-subject.ts'
+import { detectorSubject } from '../../src/lab/failure-detectors/detector-subject.ts'
+import { raftSubject } from '../../src/lab/raft/index.ts'
 
 /** One run, as plain data that another platform can compare with its own. */
 export interface TracedRun {

@@ -1,17 +1,9 @@
 import * as v from 'valibot'
-import { expect, expectTypeOf, test } from 'vitest'
+import { expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
-import {
-  collections,
-  replicate,
-  reply,
-  table,
-  versioned,
-  type ApplyContext,
-  type CommandContext,
-} from '../../src/api/index.ts'
+import { collections, replicate, reply, table, versioned, type CommandContext } from '../../src/api/index.ts'
 import type { Replicated } from '../../src/api/index.ts'
-import { sqlite, type SqliteMachine } from '../../src/api/sqlite.ts'
+import { sqlite } from '../../src/api/sqlite.ts'
 import type { ClientApi } from '../../src/machine/index.ts'
 import type { Commands } from '../../src/replicate/calls/calls.ts'
 import type { Database, ReadonlyDatabase } from '../../src/sqlite/index.ts'
@@ -127,11 +119,4 @@ test('mistakes in a definition are type errors', () => {
     // @ts-expect-error -- a query cannot write
     sqlite({ migrations: [''], commands: {}, queries: { purge: (db) => db.prepare('').run() } }),
   ]).toBeFunction()
-})
-
-test('a test can build the context for a function that declares `ApplyContext`', () => {
-  const apply = (_: unknown, __: null, { now }: ApplyContext<string>): number => now
-
-  expect(apply(undefined, null, { now: 1, random: () => 0, effect: () => undefined })).toBe(1)
-  expectTypeOf(sqlite({ migrations: [''], apply })).toEqualTypeOf<SqliteMachine<null, number, string>>()
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Rejected, Unknown } from '../../src/api/index.ts'
-import { simulateReplicas, type SimulatedReplicas } from '../../src/api/testing.ts'
+import { simulateReplicas, type SimulatedReplicas } from '../../src/api/simulate-replicas.ts'
 import { numbersInDatabase, numbersInTables, type Kind } from '../fixtures/replicate/number-stores.ts'
 
 // Goal: states that change in place keep rejections, and survive migrations that throw, as an immutable state does.

@@ -114,8 +114,7 @@ export class MachineState {
     this.deduplicator = new Deduplicator(this, parts.options.isByzantine)
     this.speculation = new Speculation(this, (error) => parts.observer?.thrown(error))
     this.signedBatches = new SignedBatches(this, parts.verifyBatch)
-    // `isFinalized` is deprecated. It tells a storage that no member can go back to Synod 0.1.0, which has no levels.
-    this.storage = parts.code.machine.open({ ...parts.options, rules: this.inForce, isFinalized: () => this.level > 0 })
+    this.storage = parts.code.machine.open({ ...parts.options, rules: this.inForce })
 
     const { options, limits = systemLimits, indexSeed: seed = 0 } = parts
     // A storage with its own files, such as SQLite, saves the system state in them too.

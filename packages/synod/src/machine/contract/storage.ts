@@ -62,11 +62,6 @@ export interface StorageOptions {
    * updates its fields. They are the same on all members while a command runs.
    */
   readonly rules?: RulesInForce
-  /**
-   * @deprecated Whether the upgrade from Synod 0.1.0 is finalized, so that no member can run that release any more.
-   * @internal
-   */
-  readonly isFinalized?: () => boolean
 }
 
 /**

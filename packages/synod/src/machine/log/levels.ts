@@ -5,7 +5,6 @@
  *
  * @module
  */
-import type { WithLater } from '../../core/index.ts'
 
 /**
  * The rules that each level adds to those of the lower levels. The index in this array is the level. A level never
@@ -89,13 +88,9 @@ export interface CommandRules {
 
 export const usualCommandRules: CommandRules = { isStrict: true, isAmongDialects: false }
 
-/** The rules that came after release 0.2.0. */
-type LaterRule = Exclude<Rule, (typeof levels)[1 | 2][number]>
-
 /** What a storage needs to know of the rules. Both fields are the same on all members while a command runs. */
 export interface RulesInForce {
-  /** A program that was written for 0.2.0 may open a storage without the later rules, which are then off. */
-  readonly cluster: WithLater<Rules, LaterRule>
+  readonly cluster: Rules
   readonly command: CommandRules
 }
 

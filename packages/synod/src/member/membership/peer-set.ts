@@ -1,4 +1,4 @@
-import { assert, membersOf, type Hello, type Membership, type Milliseconds, type NodeId } from '../../core/index.ts'
+import { membersOf, type Hello, type Membership, type Milliseconds, type NodeId } from '../../core/index.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import { diskIn, isContact, readContact } from './contact.ts'
 import type { KnownDisks } from './known-disks.ts'
@@ -280,9 +280,7 @@ export class PeerSet {
 
   /** Makes the peer repeat its handshake, in which it is checked again and may be refused. */
   private requireHandshake(peer: NodeId): void {
-    const { links } = this.core.ports
-    assert(links.requireHandshake !== undefined, 'links can require a handshake')
-    links.requireHandshake(peer)
+    this.core.ports.links.requireHandshake(peer)
   }
 }
 

@@ -7,7 +7,6 @@ import {
   type ProducedBlock,
   type SignedBlock,
   type SignedBlocks,
-  type SlotContent,
 } from '../../chain/index.ts'
 import { readList, writeList, type Reader, type Writer } from '../../core/index.ts'
 import { leastChoiceBytes, readChoice, writeChoice, type Choice } from './choice.ts'
@@ -25,9 +24,6 @@ interface Fields extends Pick<ProducedBlock, 'confirmsFrom'> {
   /** Proofs that nominated newcomers run. Default: none. */
   readonly readiness?: readonly Readiness[]
 }
-
-/** The content that a producer signs. */
-export interface BlockContent extends SlotContent, Fields {}
 
 export interface Block extends SignedBlock, Fields {}
 

@@ -1,5 +1,5 @@
 import { initialChain, type BlockId, type SignedChainState } from '../../chain/index.ts'
-import { encodeUtf8, sha256, type NodeId, type WithLater } from '../../core/index.ts'
+import { encodeUtf8, sha256, type NodeId } from '../../core/index.ts'
 import { delegatedProofOfStakeBlocks, type Block } from './block.ts'
 import type { Branch } from './branch-state.ts'
 import { firstBranch } from './branch.ts'
@@ -19,9 +19,8 @@ import type { Readiness } from './readiness.ts'
  * or in term 2 with a proposed height of at least 10.
  *
  * `SignedChainState` has the fields that all chains with signed blocks share, such as the block tree and the ledger.
- * `WithLater` declares `locked` so that it reads as a number, although a state from an older program may omit it.
  */
-export interface DelegatedProofOfStakeState extends SignedChainState<Block, Branch>, WithLater<Locked, 'locked'> {
+export interface DelegatedProofOfStakeState extends SignedChainState<Block, Branch> {
   /** The last irreversible block. Every later chain contains it. */
   irreversible: BlockId
   /** Each stakeholder's latest choice. */
@@ -36,6 +35,8 @@ export interface DelegatedProofOfStakeState extends SignedChainState<Block, Bran
   producedSlots?: Record<number, true>
   /** The term of the node's lock. */
   lockedTerm?: number
+  /** The proposed height of the node's lock. */
+  locked: number
   /**
    * Releases before 0.2.0 had unsafe election rules: the first voter decided alone, and an election during a fork could
    * make two branches irreversible. A chain that began under those rules must switch at an agreed slot, and this is
@@ -52,11 +53,6 @@ export interface DelegatedProofOfStakeState extends SignedChainState<Block, Bran
   readyProducersFrom?: number
   /** Like `dissenters`, for `readyProducersFrom`. */
   readyDissenters?: readonly NodeId[]
-}
-
-interface Locked {
-  /** The proposed height of the node's lock. */
-  locked: number
 }
 
 export function initialState(options: DelegatedProofOfStakeOptions): DelegatedProofOfStakeState {

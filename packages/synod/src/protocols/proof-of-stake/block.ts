@@ -6,7 +6,6 @@ import {
   type Equivocation,
   type SignedBlock,
   type SignedBlocks,
-  type SlotContent,
 } from '../../chain/index.ts'
 import { readList, writeList, type Reader, type Writer } from '../../core/index.ts'
 import { leastVoteBytes, readVote, writeVote, type Proof, type Vote } from './vote.ts'
@@ -20,9 +19,6 @@ interface Fields {
   /** Evidence that a validator has signed two blocks for one slot. It too loses its whole stake. */
   readonly equivocations: readonly Equivocation[]
 }
-
-/** The content that a slot's leader signs. */
-export interface BlockContent extends SlotContent, Fields {}
 
 export interface Block extends SignedBlock, Fields {}
 

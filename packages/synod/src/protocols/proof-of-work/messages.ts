@@ -1,8 +1,5 @@
-import type { BlockRecord, Blocks as BlocksOf, ExchangeMessage } from '../../chain/index.ts'
+import type { BlockRecord, ExchangeMessage } from '../../chain/index.ts'
 import type { Block } from './block.ts'
-
-export type { Ask, Head, Pay, Recorded } from '../../chain/index.ts'
-export type Blocks = BlocksOf<Block>
 
 /** A message between `ProofOfWork` nodes ("Bitcoin", §5). */
 export type Message = ExchangeMessage<Block>

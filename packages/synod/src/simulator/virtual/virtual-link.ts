@@ -164,16 +164,6 @@ export class VirtualLink {
     this.lastArrivals[channel] = Math.max(this.lastArrivals[channel], at)
     return this.lastArrivals[channel]
   }
-
-  /** @deprecated Use `impair`. */
-  impose(impairment: LinkImpairment): void {
-    this.impair(impairment)
-  }
-
-  /** @deprecated Use `restore`. */
-  lift(impairment: LinkImpairment): void {
-    this.restore(impairment)
-  }
 }
 
 /** Returns a copy of the frame with one bit flipped. */

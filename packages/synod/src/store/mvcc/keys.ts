@@ -2,7 +2,6 @@ import type { KeyTable } from './key-table.ts'
 import type { KeyText } from './key-text.ts'
 import type { KeyTree } from './key-tree.ts'
 import type { KeyId, Place } from '../key.ts'
-import type { RevisionLog } from './revisions.ts'
 
 /**
  * A description of a key at the time it was looked up. A change (a put or a deletion) is identified by its `Place`,
@@ -17,22 +16,14 @@ export interface Key {
   readonly exists: boolean
   /** The change that holds its current value, or 0 if the key does not exist. */
   readonly current: Place
-  /**
-   * The key's newest change that `isBefore` accepts, or 0 if there is none.
-   *
-   * @deprecated Use `Store.range` with a revision.
-   */
-  last(isBefore: (place: Place) => boolean): Place
 }
 
-/** A read-only map of all keys in a store, for programs that inspect it. The store itself uses key IDs. */
+/** A read-only map of all keys in a store, for tests that inspect it. The store itself uses key IDs. */
 export class Keys implements ReadonlyMap<KeyText, Key> {
   private readonly table: KeyTable
   private readonly tree: KeyTree
-  private readonly log: RevisionLog
 
-  constructor(table: KeyTable, tree: KeyTree, log: RevisionLog) {
-    this.log = log
+  constructor(table: KeyTable, tree: KeyTree) {
     this.table = table
     this.tree = tree
   }
@@ -84,26 +75,7 @@ export class Keys implements ReadonlyMap<KeyText, Key> {
   }
 
   private describe(key: KeyId): Key {
-    const { table, log } = this
-    const newest = table.newest(key)
-    const described = { text: table.text(key), newest, exists: table.exists(key), current: table.current(key) }
-
-    // A function cannot be cloned or compared. `defineProperty` makes it non-enumerable, so that it is left out of
-    // both.
-    const last: Key['last'] = (isBefore) => findChange(log, newest, isBefore)
-    return Object.defineProperty(described, 'last', { value: last }) as Key
+    const { table } = this
+    return { text: table.text(key), newest: table.newest(key), exists: table.exists(key), current: table.current(key) }
   }
-}
-
-/** Follows a key's changes from `newest` to older ones, and returns the first that `accepts` accepts, or else 0. */
-function findChange(log: RevisionLog, newest: Place, accepts: (place: Place) => boolean): Place {
-  let place = newest
-  // `find` returns the page of the log that has the change, or undefined if the log no longer has it.
-  let page = log.find(place)
-  while (page !== undefined) {
-    if (accepts(place)) return place
-    place = page.older(place)
-    page = log.find(place)
-  }
-  return 0
 }

@@ -242,29 +242,6 @@ export class RevisionLog {
   }
 
   /**
-   * Visits each key that changed after a readable revision once, most recently changed first. Stops and returns false
-   * if that would mean reading more than `most` changes.
-   *
-   * @deprecated Use `read`.
-   */
-  changedSince(revision: number, most: number, visit: (key: KeyId) => void): boolean {
-    let left = most
-    for (let at = this.pages.length - 1; at >= 0; at--) {
-      const page = present(this.pages[at], 'a page within its log')
-      for (let row = page.count - 1; row >= 0; row--) {
-        const key = page.keyAt(row)
-        // The key 0 marks a reclaimed change.
-        if (key === 0) continue
-        const place = page.placeAt(row)
-        if (page.modRevision(place) <= revision) return true
-        if (left-- === 0) return false
-        if (this.table.newest(key) === place) visit(key)
-      }
-    }
-    return true
-  }
-
-  /**
    * The size of the changes that are not obsolete. Members reclaim at different times, so their `size` may differ, but
    * this result is the same on all of them.
    */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { collections, versioned } from '../../../src/api/index.ts'
 import { sqlite } from '../../../src/api/sqlite.ts'
-import { simulateReplicas } from '../../../src/api/testing.ts'
+import { simulateReplicas } from '../../../src/api/simulate-replicas.ts'
 import { withoutFaults, initial, migrations, rejected, schema } from '../../fixtures/replicate/declared-commands.ts'
 
 // A machine's declared commands and queries are called by name, on simulated members without faults.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { collections } from '../../../src/api/index.ts'
-import { simulateReplicas } from '../../../src/api/testing.ts'
+import { simulateReplicas } from '../../../src/api/simulate-replicas.ts'
 import { smallMemberOptions } from '../../../src/testing/member-world.ts'
 import { withoutFaults, rejected, schema } from '../../fixtures/replicate/declared-commands.ts'
 import { LocalCluster } from '../../fixtures/replicate/local-cluster.ts'

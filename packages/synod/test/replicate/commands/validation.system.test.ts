@@ -2,7 +2,7 @@ import * as v from 'valibot'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { collections, reply, versioned } from '../../../src/api/index.ts'
-import { simulateReplicas } from '../../../src/api/testing.ts'
+import { simulateReplicas } from '../../../src/api/simulate-replicas.ts'
 import { withoutFaults, initial, rejected, schema } from '../../fixtures/replicate/declared-commands.ts'
 import { LocalCluster } from '../../fixtures/replicate/local-cluster.ts'
 

@@ -1,6 +1,0 @@
-/**
- * Deprecated entry point. Use `@synod/client`.
- *
- * @module
- */
-export * from './legacy/cluster.ts'

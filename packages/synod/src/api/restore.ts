@@ -1,6 +1,0 @@
-/**
- * Deprecated entry point. Run `synod snapshot restore`.
- *
- * @module
- */
-export * from './legacy/restore.ts'
