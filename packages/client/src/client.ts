@@ -1,4 +1,4 @@
-import { aFunction, aPositiveNumber, checkValue, interruptible, withSwitches } from 'synod/internal/core'
+import { aFunction, aPositiveNumber, checkValue, interruptible } from 'synod/internal/core'
 import {
   isReadOnly,
   isSerializable,
@@ -9,7 +9,7 @@ import {
   writePut,
   writeTxn,
 } from 'synod/internal/wire'
-import type { ProtoWriter, PutRequest } from 'synod/internal/wire'
+import type { ProtoWriter } from 'synod/internal/wire'
 import { changeOf } from './watches/changes.ts'
 import type { Changes } from './watches/changes.ts'
 import type { Cluster } from './cluster/cluster.ts'
@@ -46,11 +46,6 @@ import { deleteRequestOf, putRequestOf, requestOf } from './transaction-request.
 import { deletedOf, outcomeOf, storedOf } from './transaction-response.ts'
 import type { Deleted, Found, Operation, Outcome, Stored, Transaction, Written } from './transaction.ts'
 import { holdersAndVacancies } from './locks/holders.ts'
-
-/**
- * Three fields of etcd's put request: return the previous entry, keep the current value, and keep the current lease.
- */
-type PutFlags = Pick<PutRequest, 'prevKv' | 'ignoreValue' | 'ignoreLease'>
 
 const defaultTtlSeconds = 10
 
@@ -132,13 +127,11 @@ export class Client implements AsyncDisposable {
   }
 
   /** Sets the value of a key. Rejects with `Rejected` if it was not applied, and with `Unknown` if it may have been. */
-  async put(key: Bytes, value: Bytes, given: PutOptions = {}): Promise<Stored> {
-    // Callers can also pass etcd's own `PutFlags` among the options. They are undocumented, but must keep working.
-    const { flags, options } = splitEtcdFlags(given)
+  async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<Stored> {
     checkOptionsOf('put', options)
-    const { signal } = given
+    const { signal } = options
 
-    const request = { ...putRequestOf({ ...options, put: key, value }, this.namespace), ...flags }
+    const request = putRequestOf({ ...options, put: key, value }, this.namespace)
     const encode = (out: ProtoWriter): void => writePut(out, request)
     const decode = this.cluster.timelines.checking(readPutResponse)
 
@@ -401,13 +394,6 @@ export class Client implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.close()
   }
-}
-
-/** Separates etcd's flags from the documented options. `previous` is the documented name of `prevKv`. */
-function splitEtcdFlags(given: PutOptions & Partial<PutFlags>): { flags: PutFlags; options: PutOptions } {
-  const converted = withSwitches(given, ['prevKv', 'ignoreValue', 'ignoreLease'])
-  const { prevKv = given.previous ?? false, ignoreValue = false, ignoreLease = false, ...options } = converted
-  return { flags: { prevKv, ignoreValue, ignoreLease }, options }
 }
 
 /** etcd's API takes a TTL in whole seconds. */

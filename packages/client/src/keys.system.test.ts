@@ -99,17 +99,3 @@ test('a lease of another type is rejected', async () => {
   const { kv } = await startWithNamespace()
   await expect(kv.put('a', '', { lease: 10 as never })).rejects.toThrow('lease must be a Lease or its bigint ID')
 })
-
-test("put accepts the names of etcd's flags, as earlier releases did", async () => {
-  const { kv } = await startWithNamespace()
-  await using lease = await kv.lease()
-  const put = async (value: string, flags: object): Promise<unknown> => kv.put('flags', value, flags)
-
-  await put('first', { lease })
-
-  expect(await put('second', { ignoreLease: true, prevKv: true })).toMatchObject({ previous: { value: 'first' } })
-  expect(await kv.get('flags')).toMatchObject({ value: 'second', lease: lease.id })
-
-  await put('', { ignoreValue: true })
-  expect(await kv.get('flags')).toMatchObject({ value: 'second', version: 3 })
-})

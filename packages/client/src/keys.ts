@@ -1,4 +1,4 @@
-import { anObject, anyValue, checkOptions, checkReleasedOptions, checkValue, isInstance } from 'synod/internal/core'
+import { anObject, anyValue, checkOptions, checkValue, isInstance } from 'synod/internal/core'
 import { noBytes } from 'synod/internal/wire'
 
 /** A key or a value. Strings are encoded as UTF-8. */
@@ -32,16 +32,9 @@ export function bytesOf(value: Bytes): Uint8Array {
 /** As a range_end, this means no upper bound. As a key, it is the smallest possible key. */
 const zeroByte = Uint8Array.of(0)
 
-// The fields that each form of range may have. `checkOptions` throws for any other field. `checkReleasedOptions` only
-// warns of it, because earlier releases ignored unknown fields. `anyValue` leaves the field's value unchecked, because
-// `bytesOf` checks it later.
+// The fields that each form of range may have. `bytesOf` checks their values.
 const byPrefix = { prefix: anyValue }
 const byBounds = { from: anyValue, to: anyValue }
-/**
- * Names that a caller may write by mistake for `to`. Other unknown fields cause only a warning, but these are errors:
- * without its upper bound, a deletion would continue to the last key.
- */
-const misspellingsOfTo = /^(To|too|end|range_?[eE]nd|until|through|before|stop)$/
 const forms = 'a string, a Uint8Array, { prefix } or { from, to }'
 
 /** Converts a caller's selection of keys to etcd's form. Throws `TypeError` if it is not one of the forms of `Keys`. */
@@ -50,7 +43,7 @@ export function keyRangeOf(keys: Keys): KeyRange {
   checkValue('the keys', keys, { ...anObject, expected: forms })
 
   if ('prefix' in keys) {
-    checkReleasedOptions('a range with `prefix`', keys, byPrefix)
+    checkOptions('a range with `prefix`', keys, byPrefix)
     const prefix = bytesOf(keys.prefix)
     return { key: prefix.length === 0 ? zeroByte : prefix, rangeEnd: prefixEnd(prefix) }
   }
@@ -61,10 +54,7 @@ export function keyRangeOf(keys: Keys): KeyRange {
     throw new TypeError(`a range needs \`prefix\` or \`from\`: the keys must be ${forms}`)
   }
 
-  const misnamed = keys.to === undefined ? Object.keys(keys).find((name) => misspellingsOfTo.test(name)) : undefined
-  if (misnamed !== undefined) throw new TypeError(`a range has no option \`${misnamed}\`: its upper bound is \`to\``)
-
-  checkReleasedOptions('a range with `from`', keys, byBounds)
+  checkOptions('a range with `from`', keys, byBounds)
   const from = bytesOf(keys.from)
   return { key: from.length === 0 ? zeroByte : from, rangeEnd: keys.to === undefined ? zeroByte : bytesOf(keys.to) }
 }

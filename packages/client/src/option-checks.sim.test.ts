@@ -1,9 +1,9 @@
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { simulateCluster } from '../../server/src/api/testing.ts'
 import type { Client } from './client.ts'
 import { connect } from './connect.ts'
 
-// Goal: a wrong option causes an error that says what to do, or only a warning if an earlier release accepted it.
+// Goal: a wrong option causes an error that says what to do.
 
 /** Options as a JavaScript caller may pass them. */
 const untyped = (options: unknown): never => options as never
@@ -41,45 +41,32 @@ test.each<{ call: (client: Client) => Promise<unknown>; error: string }>([
   { call: (c) => c.get('a', untyped({ signal: 500 })), error: 'client.get: `signal` must be an AbortSignal' },
   { call: (c) => c.lease(untyped('5')), error: 'client.lease: `ttl` must be a number greater than 0, but got "5"' },
   { call: (c) => c.list(untyped({ prefx: 'a' })), error: 'a range has no option `prefx`: did you mean `prefix`?' },
-  { call: (c) => c.delete(untyped({ from: 'a', end: 'b' })), error: 'no option `end`: its upper bound is `to`' },
+  { call: (c) => c.delete(untyped({ from: 'a', end: 'b' })), error: 'a range with `from` has no option `end`' },
   { call: (c) => c.delete(untyped({ to: 'a' })), error: 'a range needs `prefix` or `from`' },
   { call: (c) => c.list(untyped(['a', 'b'])), error: '{ prefix } or { from, to }, but got ["a", "b"]' },
+  { call: (c) => c.put('a', '1', untyped({ ttl: 5 })), error: 'client.put has no option `ttl`: expected lease,' },
+  { call: (c) => c.put('a', '1', untyped({ prevKv: true })), error: 'client.put has no option `prevKv`' },
+  { call: (c) => c.lock('a', untyped({ timeout: 5 })), error: `client.lock has no option \`timeout\`: ${useSignal}` },
+  { call: (c) => c.get('a', untyped({ serialisable: true })), error: 'did you mean `serializable`?' },
+  { call: (c) => c.list(untyped({ prefix: 'a', limit: 1 })), error: 'a range with `prefix` has no option `limit`' },
+  {
+    call: (c) => c.transaction({ if: [untyped({ key: 'a', value: '1', version: 7 })] }),
+    error: 'a condition on `value` has no option `version`',
+  },
+  {
+    call: (c) => c.transaction({ do: [untyped({ put: 'b', value: '2', leese: 1n })] }),
+    error: 'a `put` operation has no option `leese`',
+  },
 ])('a call is refused: $error', async ({ call, error }) => {
   await expect(async () => call(closed())).rejects.toThrow(error)
 })
 
-test('a call whose unknown options an earlier release ignored still works, and warns once', async () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-
-  await simulateCluster({ members: 1, seeds: 2, faults: [] }, async (world) => {
-    // Each call warns of its first unknown option. The scenario runs again, but each warning must appear only once.
-    const client = world.connect(untyped({ timout: 5 }))
-    await client.put('a', '1', untyped({ ttl: 5, prevKv: true }))
-    const lock = await client.lock('job', untyped({ timeout: 5 }))
-    await lock.release()
-    expect((await client.list(untyped({ prefix: 'a', limit: 1 }), { limit: 5 })).count).toBe(1)
-    await client.transaction({
-      if: [untyped({ key: 'a', value: '1', version: 7 })],
-      do: [untyped({ put: 'b', value: '2', leese: 1n })],
-    })
-    expect((await client.get('b', untyped({ serialisable: true })))?.value).toBe('2')
-    expect((await client.delete(untyped({ from: 'b', note: 'c' }))).deleted).toBe(1)
-  })
-
-  connect('m1:2379', untyped({ tls: { cacert: '' }, user: { username: 'ada' } })).close()
-
-  expect(warn.mock.calls.map(([warning]) => warning)).toEqual([
-    'connect has no option `timout`: did you mean `timeout`?',
-    'client.put has no option `ttl`: expected lease, previous, signal',
-    `client.lock has no option \`timeout\`: ${useSignal}`,
-    'a range with `prefix` has no option `limit`: expected prefix',
-    'a condition on `value` has no option `version`: expected key, is, value',
-    'a `put` operation has no option `leese`: expected put, value, lease, previous',
-    'client.get has no option `serialisable`: did you mean `serializable`?',
-    'a range with `from` has no option `note`: expected from, to',
-    "connect's `tls` has no option `cacert`: expected ca, cert, key, insecureSkipVerify",
-    "connect's `user` has no option `username`: expected name, password",
-  ])
+test.each([
+  { options: { timout: 5 }, error: 'connect has no option `timout`: did you mean `timeout`?' },
+  { options: { tls: { cacert: '' } }, error: "connect's `tls` has no option `cacert`" },
+  { options: { user: { username: 'ada' } }, error: "connect's `user` has no option `username`" },
+])('a connection is refused: $error', ({ options, error }) => {
+  expect(() => connect('m1:2379', untyped(options))).toThrow(error)
 })
 
 test("the client's timeout does not limit the wait for a lock, but a signal does", async () => {
@@ -98,7 +85,7 @@ test("the text 'false' turns an option off", async () => {
   await simulateCluster({ members: 1, seeds: 1, faults: [] }, async (world) => {
     const client = world.connect()
 
-    await client.put('a', '1', untyped({ ignoreValue: 'false' }))
+    await client.put('a', '1')
     await client.transaction({ if: [untyped({ key: 'a', exists: 'false' })], do: [{ put: 'a', value: '2' }] })
 
     expect((await client.get('a'))?.value).toBe('1')

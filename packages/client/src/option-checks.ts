@@ -1,8 +1,7 @@
 // Checks the options that JavaScript callers pass to `connect` and to the methods of `Client`.
 //
 // Each method has a table of `Rules`, which maps the name of every option to a rule for its value. The rule `anyValue`
-// accepts everything, and only marks the name as known. Both `checkOptions` and `checkReleasedOptions` throw for an
-// invalid value. They differ for an unknown name: the first throws, and the second only warns.
+// accepts everything, and only marks the name as known.
 
 import {
   aBoolean,
@@ -13,20 +12,12 @@ import {
   aPositiveNumber,
   aString,
   checkOptions,
-  checkReleasedOptions,
   readSwitch,
 } from 'synod/internal/core'
 import type { Advice, Rule, Rules } from 'synod/internal/core'
 import type { ChannelTls } from 'synod/internal/grpc'
 import type { Credentials } from './cluster/login.ts'
 import type * as Options from './options.ts'
-
-/**
- * These methods ignored unknown options in an earlier release. They only warn of them, so that programs keep working.
- */
-type LenientMethod = 'get' | 'list' | 'put' | 'delete' | 'transaction' | 'watch' | 'lease' | 'lock' | 'campaign'
-/** These methods reject unknown options. */
-type StrictMethod = 'count' | 'pages' | 'mirror' | 'register' | 'tryLock' | 'lead' | 'leaders'
 
 // The rules for single options. Each is named after its option, so that the tables below can list it by that name.
 const signal: Rule = {
@@ -44,10 +35,26 @@ const callRules: Rules<Options.CallOptions> = { signal }
 const countRules = { revision: anyValue, serializable: anyValue, signal }
 const lockRules: Rules<Options.LockOptions> = { ttl, retry, signal }
 
-/** The rules for the options of one method, by the option's name. */
-type MethodRules = Rules<Readonly<Record<string, unknown>>>
+/** The methods of `Client` that take options. */
+type Method =
+  | 'get'
+  | 'list'
+  | 'count'
+  | 'pages'
+  | 'put'
+  | 'delete'
+  | 'transaction'
+  | 'watch'
+  | 'mirror'
+  | 'lease'
+  | 'register'
+  | 'lock'
+  | 'tryLock'
+  | 'campaign'
+  | 'lead'
+  | 'leaders'
 
-const lenientMethods: Record<LenientMethod, MethodRules> = {
+const methodRules: Record<Method, Rules<Readonly<Record<string, unknown>>>> = {
   get: { ...countRules, keysOnly },
   list: { ...countRules, keysOnly, limit: anyValue } satisfies Rules<Options.GetOptions>,
   put: { lease: anyValue, previous, signal } satisfies Rules<Options.PutOptions>,
@@ -57,9 +64,6 @@ const lenientMethods: Record<LenientMethod, MethodRules> = {
   lease: callRules,
   lock: lockRules,
   campaign: lockRules,
-}
-
-const strictMethods: Record<StrictMethod, MethodRules> = {
   count: countRules,
   pages: { size: anIntegerFrom(1), revision: anyValue, keysOnly, signal } satisfies Rules<Options.PagesOptions>,
   mirror: { onChange: aFunction, retry, signal } satisfies Rules<Options.MirrorOptions>,
@@ -74,13 +78,8 @@ const useSignal = 'for a time limit, pass `signal: AbortSignal.timeout(ms)`'
 const advice: Advice = { timeout: useSignal, deadline: useSignal }
 
 /** Throws `TypeError` if the options for this method of `Client` are invalid. */
-export function checkOptionsOf(method: LenientMethod | StrictMethod, options: object): void {
-  if (isLenient(method)) checkReleasedOptions(`client.${method}`, options, lenientMethods[method], advice)
-  else checkOptions(`client.${method}`, options, strictMethods[method], advice)
-}
-
-function isLenient(method: string): method is LenientMethod {
-  return method in lenientMethods
+export function checkOptionsOf(method: Method, options: object): void {
+  checkOptions(`client.${method}`, options, methodRules[method], advice)
 }
 
 const connectRules: Rules<Options.ConnectOptions> = {
@@ -93,9 +92,9 @@ const tlsRules: Rules<ChannelTls> = { ca: anyValue, cert: anyValue, key: anyValu
 const userRules: Rules<Credentials> = { name: anyValue, password: anyValue }
 
 export function checkConnect(options: Options.ConnectOptions): void {
-  checkReleasedOptions('connect', options, connectRules)
-  if (options.tls !== undefined) checkReleasedOptions("connect's `tls`", options.tls, tlsRules)
+  checkOptions('connect', options, connectRules)
+  if (options.tls !== undefined) checkOptions("connect's `tls`", options.tls, tlsRules)
   // This throws for text that means neither true nor false.
   readSwitch('insecureSkipVerify', options.tls?.insecureSkipVerify)
-  if (options.user !== undefined) checkReleasedOptions("connect's `user`", options.user, userRules)
+  if (options.user !== undefined) checkOptions("connect's `user`", options.user, userRules)
 }

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { aBoolean, anyValue, checkOptions, checkReleasedOptions, readSwitch } from 'synod/internal/core'
+import { aBoolean, anyValue, checkOptions, readSwitch } from 'synod/internal/core'
 import type { Rules } from 'synod/internal/core'
 import { compareResults, compareTargets, noBytes, putOf, rangeOf } from 'synod/internal/wire'
 import type {
@@ -19,9 +19,6 @@ import type { Condition, Delete, Get, Operation, Put, Transaction } from './tran
 
 // These tables list the fields that a transaction and each kind of operation may have, so that a misspelled field is
 // noticed. A field with `aBoolean` must be a boolean, and the value of a field with `anyValue` is not checked.
-//
-// `checkOptions` throws if it finds an unknown field. `checkReleasedOptions` only warns. It is used where earlier
-// releases ignored unknown fields, so that existing programs keep working.
 const transactionRules = { if: anyValue, do: anyValue, else: anyValue }
 const putRules: Rules<Put> = { put: anyValue, value: anyValue, lease: anyValue, previous: aBoolean }
 const getRules: Rules<Get> = { get: anyValue, limit: anyValue, keysOnly: aBoolean }
@@ -55,7 +52,7 @@ const comparisonCodes = {
 function compareOf(condition: Condition, namespace: Namespace): Compare {
   const key = namespace.key(condition.key)
   if ('exists' in condition) {
-    checkReleasedOptions('a condition on `exists`', condition, { key: anyValue, exists: anyValue })
+    checkOptions('a condition on `exists`', condition, { key: anyValue, exists: anyValue })
     // etcd has no test for existence. A key exists if its create revision is greater than 0.
     const result = readSwitch('exists', condition.exists) ? compareResults.greater : compareResults.equal
     const operand = { field: 'createRevision', number: 0 } as const
@@ -64,7 +61,7 @@ function compareOf(condition: Condition, namespace: Namespace): Compare {
 
   const operand = operandOf(condition)
   const rules = { key: anyValue, is: anyValue, [operand.field]: anyValue }
-  checkReleasedOptions(`a condition on \`${operand.field}\``, condition, rules)
+  checkOptions(`a condition on \`${operand.field}\``, condition, rules)
   const result = required(comparisonCodes[condition.is ?? 'equal'], 'condition', condition)
   return { key, rangeEnd: noBytes, result, target: compareTargets[operand.field], operand }
 }
@@ -81,17 +78,17 @@ function operandOf(condition: Exclude<Condition, { readonly exists: boolean }>):
 
 function operationOf(operation: Operation, namespace: Namespace): NonNullable<RequestOp> {
   if ('put' in operation) {
-    checkReleasedOptions('a `put` operation', operation, putRules)
+    checkOptions('a `put` operation', operation, putRules)
     return putRequestOf(operation, namespace)
   }
   if ('delete' in operation) {
-    checkReleasedOptions('a `delete` operation', operation, deleteRules)
+    checkOptions('a `delete` operation', operation, deleteRules)
     return deleteRequestOf(operation, namespace)
   }
 
   // Only `get` is left. If that is missing too, the caller has misspelled the field.
   const { key, rangeEnd } = namespace.range(required(operation.get, 'operation', operation))
-  checkReleasedOptions('a `get` operation', operation, getRules)
+  checkOptions('a `get` operation', operation, getRules)
   return rangeOf(key, { rangeEnd, limit: operation.limit ?? 0, keysOnly: operation.keysOnly ?? false })
 }
 

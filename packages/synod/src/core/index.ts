@@ -121,7 +121,7 @@ export {
   firstElectionDelay,
 } from './election-delay.ts'
 export { notPromise, violationOf } from './user-code.ts'
-export { checkOptions, checkReleasedOptions, checkSpelling, checkValue } from './options.ts'
+export { checkOptions, checkSpelling, checkValue } from './options.ts'
 export { aBoolean, aFunction, anArray, anObject, anyValue, aString, oneOf } from './options.ts'
 export { anIntegerFrom, aNonNegativeNumber, aNumber, aPositiveNumber } from './options.ts'
 export type { Advice, Rule, Rules } from './options.ts'

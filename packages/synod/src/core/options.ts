@@ -16,10 +16,7 @@ type RulesByName = Readonly<Record<string, Rule>>
 /** For option names that do not exist, but that users are known to try: a hint at what to do instead. */
 export type Advice = Readonly<Record<string, string>>
 
-/**
- * Accepts everything. Use it for an option whose value is checked elsewhere, or where a check would break existing
- * programs that pass a value of another type.
- */
+/** Accepts everything. Use it for an option whose value is checked elsewhere. */
 export const anyValue: Rule = { expected: 'any value', accepts: () => true }
 export const aBoolean: Rule = { expected: 'true or false', accepts: (value) => typeof value === 'boolean' }
 export const aString: Rule = { expected: 'a string', accepts: (value) => typeof value === 'string' }
@@ -64,44 +61,17 @@ function invalidValue(what: string, value: unknown, expected: string): TypeError
 
 /** Throws `TypeError` for an unknown option or an invalid value. `where` names the function in the message. */
 export function checkOptions(where: string, options: object, rules: RulesByName, advice?: Advice): void {
-  check(where, options, rules, advice, (problem) => {
-    throw new TypeError(problem)
-  })
-}
-
-/**
- * Like `checkOptions`, but an unknown option causes a warning instead of an error. Use it for a function that was
- * released before it checked its options. Programs may pass unknown options to that function, and must keep working.
- */
-export function checkReleasedOptions(where: string, options: object, rules: RulesByName, advice?: Advice): void {
-  check(where, options, rules, advice, warnOnce)
-}
-
-/**
- * Calls `report` for each unknown option, or if `options` is not an object. `report` may throw or warn. An invalid
- * value of a known option always throws.
- */
-function check(
-  where: string,
-  options: object,
-  rules: RulesByName,
-  advice: Advice | undefined,
-  report: (problem: string) => void,
-): void {
   if (!anObject.accepts(options))
-    return report(`${where}: the options must be an object, but got ${describeValue(options)}`)
+    throw new TypeError(`${where}: the options must be an object, but got ${describeValue(options)}`)
 
   for (const name in options) {
     const value: unknown = Reflect.get(options, name)
     if (value === undefined) continue
 
     const rule = Object.hasOwn(rules, name) ? rules[name] : undefined
-    if (rule === undefined) {
-      const hint = advice?.[name] ?? suggestName(name, rules)
-      report(`${where} has no option \`${name}\`: ${hint}`)
-    } else if (!rule.accepts(value)) {
-      throw invalidValue(`${where}: \`${name}\``, value, rule.expected)
-    }
+    if (rule === undefined)
+      throw new TypeError(`${where} has no option \`${name}\`: ${advice?.[name] ?? suggestName(name, rules)}`)
+    if (!rule.accepts(value)) throw invalidValue(`${where}: \`${name}\``, value, rule.expected)
   }
 }
 
@@ -110,19 +80,6 @@ function suggestName(unknown: string, rules: object): string {
   const names = Object.keys(rules)
   const suggestion = names.find((name) => resembles(stem(unknown), stem(name)))
   return suggestion === undefined ? `expected ${names.join(', ')}` : `did you mean \`${suggestion}\`?`
-}
-
-/** The warnings that this process has emitted. */
-const warned = new Set<string>()
-
-/** Emits a Node.js process warning, once for each text. In a browser, which has no `process`, it does nothing. */
-function warnOnce(problem: string): void {
-  if (warned.has(problem)) return
-  warned.add(problem)
-
-  // Deterministic modules avoid `process`. This use is harmless, because a warning changes no result.
-  const { process: host } = globalThis as { process?: { emitWarning?(warning: string, type: string): void } }
-  host?.emitWarning?.(problem, 'IgnoredOptionWarning')
 }
 
 /** Formats a value for an error message. Strings are quoted, so that "2" does not look like 2. */
@@ -136,8 +93,7 @@ function describeValue(value: unknown): string {
 
 /**
  * Throws `TypeError` if one of the options in `names` is not set, and `options` has a key that looks like a misspelling
- * of it. Use it for options that add checks to a test. A test that misspells such an option passes without checking
- * anything, so a warning is not enough.
+ * of it. Use it where the options have no table of rules for `checkOptions`.
  */
 export function checkSpelling<Options extends object>(
   where: string,

@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { Environment } from '../core/index.ts'
 import { ActorSpace } from './actors/actor-space.ts'
 import { ModelSpace } from './model-space.ts'
@@ -49,6 +49,8 @@ describe('a system', () => {
     [{ bounds: { loses: 1 } }, 'did you mean `losses`?'],
     [{ bounds: { duplicats: 1 } }, 'did you mean `duplicates`?'],
     [{ property: [] }, 'ActorSpace has no option `property`: did you mean `properties`?'],
+    [{ invariants: [] }, 'ActorSpace has no option `invariants`: use `properties`'],
+    [{ bounds: { terms: 2 } }, '`bounds` has no option `terms`: expected crashes, losses,'],
     [{ bounds: { crashes: -1 } }, '`bounds`: `crashes` must be an integer of at least 0, but got -1'],
     [{ bounds: { timeouts: { retry: 1.5 } } }, '`timeouts.retry` must be an integer of at least 0'],
     [{ bounds: { timeouts: 2 } }, '`timeouts` must be an object with a limit for each timer name'],
@@ -85,19 +87,10 @@ describe('a system', () => {
     )
   })
 
-  test("may have the caller's own fields, which cause warnings, and inputs that return a value", () => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-    // Alone, a misplaced `crashes` or a `maxCrashes` is an error, because the search would silently have no crashes.
-    // Here `bounds.crashes` is set as well, so they only cause warnings.
-    const bounds = { crashes: 1, maxCrashes: 1, terms: 2, inputs: [{ name: 'go', call: () => false }] }
+  test('may have inputs that return a value', () => {
+    const bounds = { inputs: [{ name: 'go', call: () => false }] }
 
-    expect(searchSystem({ crashes: 1, invariants: [], bounds }).complete).toBe(true)
-    expect(warn.mock.calls.map(([warning]) => warning)).toEqual([
-      expect.stringContaining('ActorSpace has no option `crashes`'),
-      'ActorSpace has no option `invariants`: use `properties`',
-      '`bounds` has no option `maxCrashes`: did you mean `crashes`?',
-      expect.stringContaining('`bounds` has no option `terms`: expected crashes, losses,'),
-    ])
+    expect(searchSystem({ bounds }).complete).toBe(true)
   })
 })
 
@@ -106,16 +99,10 @@ test.each<[object, string]>([
   [property('eventually', { holds: returnsPromise }), 'must be one of "always", "sometimes", but got "eventually"'],
   [property('always', { broken: () => null }), 'the property "p" returned null'],
   [property('sometimes', { seen: returnsPromise }), 'the property "p" returned a promise'],
+  [{ title: 'mine' }, 'ModelSpace has no option `title`'],
   [{ actions: returnsPromise }, 'the function "actions" returned a promise'],
 ])('a model with %j is refused: %s', (change, message) => {
   expect(() => searchModel(change)).toThrow(message)
-})
-
-test("a model may have the caller's own fields, which cause warnings", () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-
-  expect(searchModel({ title: 'mine' }).complete).toBe(true)
-  expect(warn.mock.calls[0]?.[0]).toContain('ModelSpace has no option `title`')
 })
 
 describe('the options of a search', () => {
@@ -128,6 +115,7 @@ describe('the options of a search', () => {
       options: { order: 'bredth' },
       message: 'search: `order` must be one of "breadth", "depth", but got "bredth"',
     },
+    { run: search, options: { crashes: 1 }, message: 'search has no option `crashes`: pass it to `new ActorSpace`' },
     { run: search, options: { stop: 'first' }, message: 'search: `stop` must be one of' },
     {
       run: search,
@@ -142,12 +130,5 @@ describe('the options of a search', () => {
     { run: searchWithSleepSets, options: { stop: 'first' }, message: 'searchWithSleepSets: `stop` must be one of' },
   ])('are refused: $message', ({ run, options, message }) => {
     expect(() => run(space, options as never)).toThrow(message)
-  })
-
-  test('cause a warning if they belong to the space', () => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-
-    expect(search(space, { crashes: 1 } as never).complete).toBe(true)
-    expect(warn.mock.calls[0]?.[0]).toBe('search has no option `crashes`: pass it to `new ActorSpace`, inside `bounds`')
   })
 })

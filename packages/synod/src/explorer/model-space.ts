@@ -1,4 +1,4 @@
-import { aFunction, anArray, checkReleasedOptions, checkSpelling, type Rules } from '../core/index.ts'
+import { aFunction, anArray, checkOptions, type Rules } from '../core/index.ts'
 import { notPromise, present, violationOf } from '../core/index.ts'
 import { checkProperties } from './check-properties.ts'
 import { encode } from './encoding.ts'
@@ -37,10 +37,7 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   readonly representative: ((state: Int32Array) => Int32Array) | undefined
 
   constructor(model: Model<Process, Shared, Message>) {
-    // A misspelled `properties` is an error, because the search would pass without checking anything. Any other unknown
-    // field only causes a warning, because earlier releases ignored it.
-    checkSpelling('ModelSpace', model, ['properties'])
-    checkReleasedOptions('ModelSpace', model, fieldRules)
+    checkOptions('ModelSpace', model, fieldRules)
     checkProperties(model.properties ?? [], { always: ['broken'], sometimes: ['seen'] })
 
     this.model = model

@@ -1,4 +1,4 @@
-import { checkSpelling, isNodeId, readSwitch, type NodeId } from '../core/index.ts'
+import { anyValue, checkOptions, isNodeId, readSwitch, type NodeId } from '../core/index.ts'
 import { addressIn, writeContact, type Address } from '../member/index.ts'
 import { signerFeature, type Role } from '../participant/index.ts'
 import { checkAddresses, isLoopback, type AddressOptions } from './member-addresses.ts'
@@ -81,7 +81,7 @@ export function groupOf(options: GroupOptions): Group {
 }
 
 function checkJoiner({ node, members }: GroupOptions, join: Join): void {
-  checkSpelling('join', join, ['address', 'signs'])
+  checkOptions('join', join, { address: anyValue, signs: anyValue })
   const { address } = join
 
   if (Object.keys(members).length === 0) throw new TypeError('members: a joiner must name the founding members')

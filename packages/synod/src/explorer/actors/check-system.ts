@@ -2,7 +2,7 @@
 // other than what the user meant, and still report success.
 
 import { aBoolean, aFunction, anArray, anIntegerFrom, anObject, aString, oneOf } from '../../core/index.ts'
-import { checkReleasedOptions, checkSpelling, checkValue } from '../../core/index.ts'
+import { checkOptions, checkValue } from '../../core/index.ts'
 import type { Advice, Rule, Rules } from '../../core/index.ts'
 import { checkProperties } from '../check-properties.ts'
 import type { Bounds, EnvironmentOf, Participant, System } from './system.ts'
@@ -79,16 +79,12 @@ export function checkSystem<P extends Participant, Env extends EnvironmentOf<P>,
 ): void {
   const { bounds = {} } = system
 
-  // An option that is ignored could leave properties or faults unchecked. So it is an error if an unknown name looks
-  // like a misspelling of one of these four, or if an option stands at the wrong level.
-  checkSpelling('ActorSpace', system, ['properties', 'steps', 'bounds', 'byzantine'])
+  // An option at the wrong level gets more specific advice than other unknown options.
   checkValue('ActorSpace: `bounds`', bounds, anObject)
   rejectMisplaced('ActorSpace', system, { object: bounds, rules: boundRules, remedy: 'move it into `bounds`' })
   rejectMisplaced('`bounds`', bounds, { object: system, rules: systemRules, remedy: 'move it out of `bounds`' })
 
-  // An invalid value is an error too. Any other unknown option only causes a warning, because earlier releases ignored
-  // it.
-  checkReleasedOptions('ActorSpace', system, systemRules, advice)
+  checkOptions('ActorSpace', system, systemRules, advice)
   // That check skips missing options, but these three are required.
   for (const name of ['nodes', 'make', 'network'] as const)
     checkValue(`ActorSpace: \`${name}\``, system[name], systemRules[name])
@@ -137,8 +133,7 @@ function checkLivenessOptions<P extends Participant, Env extends EnvironmentOf<P
 }
 
 function checkBounds<P extends Participant>(bounds: Bounds<P>): void {
-  checkSpelling('`bounds`', bounds, ['crashes', 'losses', 'duplicates', 'inputs', 'timeouts'])
-  checkReleasedOptions('`bounds`', bounds, boundRules)
+  checkOptions('`bounds`', bounds, boundRules)
   for (const [timer, times] of Object.entries(bounds.timeouts ?? {}))
     checkValue(`\`bounds\`: \`timeouts.${timer}\``, times, aLimit)
 }

@@ -1,4 +1,4 @@
-import { aNonNegativeNumber, aPositiveNumber, checkReleasedOptions, type Rules } from '../../core/index.ts'
+import { aNonNegativeNumber, aPositiveNumber, checkOptions, type Rules } from '../../core/index.ts'
 import { choose, present, seeded, type RandomState } from '../../core/index.ts'
 import { Fingerprints } from '../fingerprints.ts'
 import { withinMemory } from '../memory.ts'
@@ -32,7 +32,7 @@ export function randomWalk(space: Space, options: WalkOptions = {}): SearchRepor
 
 /** Like `randomWalk`, but yields its progress so that the caller can stop it. */
 export function* walking(space: Space, options: WalkOptions = {}): Searching {
-  checkReleasedOptions('randomWalk', options, rules, searchAdvice)
+  checkOptions('randomWalk', options, rules, searchAdvice)
   const { seed = 1, walks = 1000, steps = 1000, maxStates = Infinity } = options
   const walker = new Walker(space, seed)
   const { known } = walker

@@ -1,4 +1,4 @@
-import { checkReleasedOptions, oneOf, type Rules } from '../../core/index.ts'
+import { checkOptions, oneOf, type Rules } from '../../core/index.ts'
 import { withinMemory } from '../memory.ts'
 import type { Space } from '../space.ts'
 import { Decided, describeFinding } from './decided.ts'
@@ -26,7 +26,7 @@ export function search(space: Space, options: SearchOptions = {}): SearchReport 
 
 /** Like `search`, but yields its progress so that the caller can stop it. */
 export function* searching(space: Space, options: SearchOptions = {}): Searching {
-  checkReleasedOptions('search', options, rules, searchAdvice)
+  checkOptions('search', options, rules, searchAdvice)
   const { order = 'breadth', stop = 'violation', maxStates = Infinity } = options
 
   const frontier = new Frontier(space, order, options.seed)

@@ -1,4 +1,4 @@
-import { checkReleasedOptions, oneOf, present, type Rules } from '../../core/index.ts'
+import { checkOptions, oneOf, present, type Rules } from '../../core/index.ts'
 import { Fingerprints } from '../fingerprints.ts'
 import { Interner } from '../interner.ts'
 import { Numbers } from '../numbers.ts'
@@ -40,7 +40,7 @@ export function searchWithSleepSets(space: Space, options: SleepOptions = {}): S
 
 /** Like `searchWithSleepSets`, but yields its progress so that the caller can stop it. */
 export function searchingWithSleepSets(space: Space, options: SleepOptions = {}): Searching {
-  checkReleasedOptions('searchWithSleepSets', options, rules, searchAdvice)
+  checkOptions('searchWithSleepSets', options, rules, searchAdvice)
   return new SleepSearch(space, options.seed).run(options.stop ?? 'violation', options.maxStates ?? Infinity)
 }
 

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { checkOptions } from './check-options.ts'
 
 // JavaScript callers can misspell an option of `replicate`. It must not be ignored in silence.
@@ -10,31 +10,12 @@ const validOptions = {
   machine: { initial: () => 0, apply: () => 0 },
 }
 
-function spyOnWarnings() {
-  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  onTestFinished(() => emitWarning.mockRestore())
-  return emitWarning
-}
-
-test('a misspelled option causes a warning that suggests the right name', () => {
-  const emitWarning = spyOnWarnings()
+test('a misspelled option is refused, with the right name', () => {
   const options = { ...validOptions, electionTimout: 500 }
 
-  checkOptions(options)
-
-  expect(emitWarning).toHaveBeenCalledExactlyOnceWith(
+  expect(() => checkOptions(options)).toThrow(
     'replicate has no option `electionTimout`: did you mean `electionTimeout`?',
-    'IgnoredOptionWarning',
   )
-})
-
-test('known options cause no warning', () => {
-  const emitWarning = spyOnWarnings()
-  const options = { ...validOptions, electionTimeout: 500 }
-
-  checkOptions(options)
-
-  expect(emitWarning).not.toHaveBeenCalled()
 })
 
 test.each([0, Number.NaN, Infinity, '5000'])('`commandTimeLimit` must not be %s', (limit) => {

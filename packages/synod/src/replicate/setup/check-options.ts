@@ -1,8 +1,7 @@
 import { defaultEngine, engineNames, faultModels, isEngineName, type EngineName } from '../../assembly/names/index.ts'
 import {
   anyValue,
-  checkReleasedOptions,
-  checkSpelling,
+  checkOptions as checkOptionNames,
   checkValue,
   isRestoreName,
   readSwitch,
@@ -67,12 +66,7 @@ const knownOptions: Rules<ReplicateOptions<unknown, unknown, unknown, unknown, u
  */
 export function checkOptions({ engine = defaultEngine, machine, ...options }: OptionsToCheck): Addresses {
   checkTypes({ ...options, machine })
-
-  // A likely misspelling of one of these names is an error, because starting without the option can have effects
-  // that cannot be undone.
-  checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention', 'acceptRevertedMajority', 'archive'])
-  // Any other unknown option only causes a warning, because existing programs may pass one.
-  checkReleasedOptions('replicate', options, knownOptions)
+  checkOptionNames('replicate', options, knownOptions)
 
   if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
   for (const name of Object.keys(options.members)) checkName(name)
@@ -154,8 +148,8 @@ function shown(value: unknown): string {
 }
 
 /**
- * Throws if any of these objects has `execution: 'leader'`, which belongs in the machine's definition. Other unknown
- * fields are no error. Ignoring this one would run nondeterministic commands on every member, and they would diverge.
+ * Throws if any of these objects has `execution: 'leader'`, which belongs in the machine's definition. A machine may
+ * have other fields, but ignoring this one would run nondeterministic commands on every member, and they would diverge.
  */
 function refuseMisplacedExecution(...places: readonly Readonly<Record<string, unknown>>[]): void {
   if (places.some((place) => place['execution'] === 'leader'))

@@ -1,5 +1,5 @@
 import { aBoolean, aFunction, anArray, anIntegerFrom, anObject, aPositiveNumber, aString } from '../../core/index.ts'
-import { checkOptions, checkReleasedOptions, checkSpelling, checkValue, oneOf, type Rules } from '../../core/index.ts'
+import { checkOptions, checkValue, oneOf, type Rules } from '../../core/index.ts'
 import type { Protocol } from '../../core/index.ts'
 import type { ByzantineFaults } from './byzantine.ts'
 import { faultTypes } from '../plan/draw-faults.ts'
@@ -50,19 +50,7 @@ const byzantineRules: Rules<ByzantineFaults<unknown>> = { tolerates: aFunction, 
 export function checkDescription<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
 ): void {
-  // An unknown field normally causes only a warning. A misspelling of one of these is an error, because it would turn
-  // off a check.
-  checkSpelling('describeProtocol', description, [
-    'inputs',
-    'requests',
-    'invariants',
-    'situations',
-    'settled',
-    'byzantine',
-  ])
-  // Checks each field by its rule, and warns of unknown ones. The last argument is advice for someone who has written
-  // `properties`.
-  checkReleasedOptions('describeProtocol', description, rules, { properties: 'use `invariants`' })
+  checkOptions('describeProtocol', description, rules, { properties: 'use `invariants`' })
 
   const { faults = [], invariants = [], situations = [], inputs = {}, requests, byzantine } = description
   // The required fields are checked even if they are absent.

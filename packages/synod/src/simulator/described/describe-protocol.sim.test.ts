@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { describeProtocol, drawPlan, simulate } from '../index.ts'
 
 // JavaScript users have no type check. So a mistake in the argument of `describeProtocol` must be reported by name, and
@@ -16,6 +16,7 @@ const inputs = { propose: () => 1 }
 
 test.each<{ fields: object; error: string }>([
   { fields: { invariant: [] }, error: 'describeProtocol has no option `invariant`: did you mean `invariants`?' },
+  { fields: { recover: false }, error: 'describeProtocol has no option `recover`: did you mean `recovers`?' },
   { fields: { faults: ['power-failure'] }, error: 'each of `faults` must be one of "partition", "loss",' },
   { fields: { invariants: [{ name: 'p', broken: anAsyncFunction }] }, error: '"p" needs the function `watch`' },
   {
@@ -35,19 +36,6 @@ test.each<{ fields: object; error: string }>([
   { fields: { byzantine: { tolerates: () => 1, froge: anAsyncFunction } }, error: '`byzantine` has no option `froge`' },
 ])('a description with $fields is refused', ({ fields, error }) => {
   expect(() => describeIdleProtocol(fields)).toThrow(error)
-})
-
-test('any other unknown option causes a warning', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-
-  // The table above refuses `invariant`, because that misspelling would leave the protocol without any checks. Here
-  // `invariants` is set as well, so a warning is enough.
-  describeIdleProtocol({ invariants: [], invariant: [], recover: false })
-
-  expect(warn.mock.calls.map(([warning]) => warning)).toEqual([
-    'describeProtocol has no option `invariant`: did you mean `invariants`?',
-    'describeProtocol has no option `recover`: did you mean `recovers`?',
-  ])
 })
 
 test.each<{ message: string; fields: object; methods?: object }>([
