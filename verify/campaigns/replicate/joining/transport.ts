@@ -118,7 +118,7 @@ export class SimulatedTransport implements SimulatedNode {
   private closeIncoming(id: NodeId): void {
     const peer = this.incoming.get(id)
     this.incoming.delete(id)
-    if (peer !== undefined) this.worldLinks.requireHandshake?.(peer.computer.id)
+    if (peer !== undefined) this.worldLinks.requireHandshake(peer.computer.id)
   }
 
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
@@ -166,7 +166,7 @@ export class SimulatedTransport implements SimulatedNode {
 
   arrived(computer: NodeId, frame: Uint8Array): void {
     const [id, sender] = entryOf(this.incoming, computer) ?? []
-    if (id === undefined || sender === undefined) return this.worldLinks.requireHandshake?.(computer)
+    if (id === undefined || sender === undefined) return this.worldLinks.requireHandshake(computer)
 
     this.deployment.watch.received(this.process, sender)
     this.member?.arrived(id, frame)
