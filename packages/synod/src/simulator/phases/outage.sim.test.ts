@@ -90,10 +90,10 @@ test('two members that cannot commit do not take turns as the leader', () => {
 
 // The first seed draws a plan in which one write fills the leader's limit on uncommitted bytes, and round trips take up
 // to 300 ms. The test keeps its settings, slow links and outage, and removes its other faults, its admin operations
-// (`errands`) and its client operations. The seed 16 drives the random choices during the run.
+// (`errands`) and its client operations. The seed 11 drives the random choices during the run.
 test('a distant member gets its writes through to an overloaded leader', () => {
   const drawn = drawPlan(raftSubject, 1_930_000_838)
-  const plan = { ...drawn, seed: 16, faults: [], errands: [], operations: [], duration: 2000 }
+  const plan = { ...drawn, seed: 11, faults: [], errands: [], operations: [], duration: 2000 }
 
   const { violation, minority } = simulate(raftSubject, plan)
 
