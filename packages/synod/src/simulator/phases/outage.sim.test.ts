@@ -85,7 +85,7 @@ test('two members that cannot commit do not take turns as the leader', () => {
     { type: 'partial', role: 'follower' },
   ] as const
 
-  expectSurvival(raftSubject, 7, outage, { seed: 9, patience: usualPatience })
+  expectSurvival(raftSubject, 7, outage, { seed: 118, patience: usualPatience })
 })
 
 // The first seed draws a plan in which one write fills the leader's limit on uncommitted bytes, and round trips take up
