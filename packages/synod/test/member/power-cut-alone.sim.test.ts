@@ -29,12 +29,6 @@ const operationsOfAStart = 12
  */
 const busyStretch = { beginsBeforeEnd: 50, endsBeforeEnd: 16 }
 
-/**
- * With whole snapshots, a crash at this disk operation exposes pitfall A12, so it is tried with every seed. If that
- * pitfall's mutant survives, run it with `TEST_SEED` from 1 to 8, and take the operation from the test that catches it.
- */
-const killOfPitfallA12 = 111
-
 /** Whether unsynced file names and file contents survive the power cut. With undefined, that is chosen at random. */
 const unsyncedOutcomes = [
   undefined,
@@ -70,7 +64,7 @@ describe.each([
   //
   //     1 ... kill | the process crashes and restarts | kill + 1 ... after | the power fails
   const kills = someCrashPoints(operations - busyStretch.beginsBeforeEnd, operations - busyStretch.endsBeforeEnd - 1)
-  for (const kill of new Set(whole ? [...kills, killOfPitfallA12] : kills))
+  for (const kill of kills)
     test(`survives a power cut after any operation of a start that follows a process crash at operation ${kill}`, () => {
       for (let after = kill + 1; after <= kill + operationsOfAStart; after++) {
         const outcome = play({ kill, cut: { node: 'a', after }, disk: { unsynced: { names: 'kept', bytes: 'lost' } } })
@@ -83,4 +77,17 @@ describe.each([
     for (const after of someCrashPoints(1, operations, unsyncedOutcomes.indexOf(unsynced)))
       expect(play({ cut: { node: 'a', after }, disk: { unsynced } }), `cut after ${after}`).toEqual(recovers)
   })
+})
+
+// The crash must come while a new snapshot is ahead of the synced journal. That needs a member without watermarks,
+// because the others first sync the summary of their log. If the mutant of this pitfall survives, try other crashes.
+test('pitfall A12: a start keeps the earlier snapshot until the records of its successor are durable', () => {
+  const kill = 94
+  const member = { ...script.member, watermarks: false }
+  const disk = { unsynced: { names: 'kept', bytes: 'lost' } } as const
+
+  for (let after = kill + 1; after <= kill + operationsOfAStart; after++) {
+    const outcome = playPowerCut({ ...script, member, whole: true, kill, cut: { node: 'a', after }, disk })
+    expect(outcome, `cut after ${after}`).toMatchObject({ violations: [], happened: true })
+  }
 })

@@ -334,8 +334,8 @@ export class Recovery {
     const { furthest, followsHole } = state.journalExtent
     if (status.repairThrough === undefined) return undefined
 
-    // Either index alone may be too high. The repair's may come from a learner, and the journal's from a segment's head
-    // whose entries were never written.
+    // Either index alone may be too high. The repair's may come from a learner, if 0.5.0 has begun it, and the
+    // journal's from a segment's head whose entries were never written.
     const known = { index: Math.min(status.repairThrough, furthest.index), term: furthest.term }
 
     // An older copy shows nothing beyond its log. That log may have a gap, but only because the member was catching up.
