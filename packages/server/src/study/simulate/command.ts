@@ -38,7 +38,7 @@ export async function simulate(
 ): Promise<number> {
   if (target !== undefined && movedCampaigns.has(target))
     throw new UsageError(
-      `the campaign "${target}" tests Synod itself, and is no longer part of this command. ` +
+      `the campaign "${target}" tests Synod itself, and is not part of this command. ` +
         `In a clone of Synod's repository, run: npm run campaign -- ${target}\n` +
         'To test your own application, use simulateCluster or simulateReplicas.',
     )
