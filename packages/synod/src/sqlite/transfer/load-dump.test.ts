@@ -83,6 +83,7 @@ const counter = `INSERT INTO "sqlite_sequence" VALUES('users',5);`
 test.for([
   ['before its table', `DELETE FROM "sqlite_sequence"; ${counter} ${users}`],
   ['without a DELETE before it', `${users} ${counter}`],
+  ['with a rowid that is taken', `${users} INSERT INTO sqlite_sequence(rowid,name,seq) VALUES(1,'users',5);`],
 ] as const)('a counter %s is kept', async ([, statements]) => {
   const database = await load(`BEGIN; ${statements} COMMIT;`)
 

@@ -30,6 +30,10 @@ const createCounters = 'CREATE TABLE synod_counted (id INTEGER PRIMARY KEY AUTOI
 const keepHighestCounters = `DELETE FROM sqlite_sequence
   WHERE rowid NOT IN (SELECT id FROM (SELECT rowid AS id, max(seq) FROM sqlite_sequence GROUP BY name))`
 
+/** With `--preserve-rowids`, the added counter may also have the rowid of one that is there. */
+const takenCounterRowid = 'UNIQUE constraint failed: sqlite_sequence.rowid'
+const freeCounterRowids = 'UPDATE sqlite_sequence SET rowid = rowid + (SELECT max(rowid) FROM sqlite_sequence)'
+
 export interface LoadOptions {
   readonly extensions: Extensions
   /** Whether other members load the same dump, and must get the same bytes. */
@@ -112,6 +116,7 @@ function run(db: DatabaseSync, { sql, line, isLast }: DumpStatement, filled: Fil
   } catch (cause) {
     const problem = messageOf(cause)
     if (missingInternalTable.test(problem)) return
+    if (problem === takenCounterRowid) return db.exec(`${freeCounterRowids}; ${sql}`)
 
     const place = table === undefined ? `line ${line}` : `line ${line}, table ${table}`
     const needsExtension = missingExtension.test(problem) || problem.startsWith('no such module')
