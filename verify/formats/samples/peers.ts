@@ -197,6 +197,7 @@ const handshakes = [
     greeting(channel, { versions, hello, channel, process: 'p1' }),
   ),
   greeting('without a process', { versions, hello, channel: 'urgent' }),
+  greeting('with a release', { versions, hello, channel: 'urgent', process: 'p1', release: '0.6.0' }),
   greeting('with a watermark', {
     versions,
     hello: { ...hello, lastSeen: watermark },

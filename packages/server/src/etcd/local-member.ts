@@ -1,15 +1,14 @@
 import { faultModels } from 'synod/internal/assembly/names'
 import type { EngineName } from 'synod/internal/assembly/names'
 import type { FaultModel } from 'synod/internal/core'
-import { generationOf, membersOf, Rejected, Writer } from 'synod/internal/core'
+import { generationOf, membersOf, Writer } from 'synod/internal/core'
 import type { Failure, Membership } from 'synod/internal/core'
-import { defaultOperationBytes, readContact } from 'synod/internal/member'
+import { readContact } from 'synod/internal/member'
 import { encodeOperation } from 'synod/internal/store'
 import type { Operation, Store, StoreContext } from 'synod/internal/store'
 import type { OpenedMember } from './opened-member.ts'
 import type { Member } from '../proto/message-types.ts'
 import type { Origin } from '../snapshots/origin.ts'
-import { features, membersWithout } from './cluster/features.ts'
 import { checkAndRaiseLevel } from './proposal-checks.ts'
 
 /** The parts of a running member from which a `LocalMember` is made. */
@@ -109,25 +108,7 @@ export class LocalMember {
     out.reset()
     encodeOperation(out, operation)
 
-    const tooLarge = out.length > defaultOperationBytes ? this.checkLargeFrameSupport() : undefined
-    if (tooLarge !== undefined) {
-      setImmediate(() => context.failed(tooLarge))
-      return
-    }
-
     this.replica.submit(out.written, context)
-  }
-
-  /**
-   * Returns the rejection for a very large operation if any member lacks support for large frames between peers. Such a
-   * member could not receive the operation's entry, nor any entry after it.
-   */
-  private checkLargeFrameSupport(): Rejected | undefined {
-    const older = membersWithout(this, features.largeFrames)
-    if (older.length === 0) return undefined
-
-    const message = `a write of more than 14 MiB needs this release on all members: upgrade or start ${older.join(', ')}`
-    return new Rejected(message, { code: 'too-large' })
   }
 
   /** Calls `readable` when the store is recent enough for a linearizable read. */

@@ -66,7 +66,6 @@ export async function openMember(
     },
     onHeard: (from) => peers.heard(from),
     mayBlock: () => needResponsiveness.size === 0,
-    refuseFirstRelease: () => refuseFirstRelease(machine),
     identify: async (ports) => {
       await checkListenAddresses(config)
       startup.ignoredForceFlag = await forceNewClusterIfAsked(config, log)
@@ -122,16 +121,6 @@ function createStore({ engine }: ServerConfig): ReplicatedStore {
   // Leave the number of keys that a large deletion removes in one step at its default.
   const keysPerStep = undefined
   return new ReplicatedStore(nativeChecksum, keysPerStep, budget)
-}
-
-/**
- * Returns the reason to refuse a peer that runs Synod's first release, or undefined to accept it. The store's `level`
- * starts at 0, and is raised when the cluster begins to use features that the first release does not know.
- */
-function refuseFirstRelease({ store }: ReplicatedStore): string | undefined {
-  return store.level === 0
-    ? undefined
-    : 'the cluster has users or lease checkpoints, which your release does not support; start a newer release'
 }
 
 /** Passes the member's timings to the metrics and to the log of slow requests. */

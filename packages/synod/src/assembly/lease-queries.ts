@@ -4,10 +4,11 @@ import { RenewalLink } from './renewal-link.ts'
 
 type Core = Pick<
   MemberCore,
-  'ports' | 'options' | 'state' | 'engine' | 'status' | 'faultModel' | 'timers' | 'sequences' | 'links' | 'transmit'
+  'ports' | 'options' | 'state' | 'status' | 'faultModel' | 'timers' | 'sequences' | 'links' | 'transmit'
 >
 
 type QueryMessage = Extract<PeerMessage<never>, { type: 'leaseQuery' }>
+type Query = Omit<QueryMessage['query'], 'followsRead'>
 
 /** A query that waits for the leader's response. */
 interface Pending {
@@ -16,36 +17,30 @@ interface Pending {
   readonly until: Milliseconds
 }
 
-/** The largest number of voters among which two members, the leader and one follower, are a majority. */
-const pairVotersMax = 3
-
 /**
  * Carries lease queries from a follower to the leader, as direct messages that bypass the log. A query renews a lease
  * or asks for its remaining time. Queries are made and answered by the lessor, the part of the store that times the
  * leases. A query that is lost is not sent again, but times out. A Byzantine cluster does not use these queries.
- * A renewal normally takes the `RenewalLink` instead, unless one of the two members runs an earlier release.
+ * A renewal takes the `RenewalLink` first, and a query only if that fails.
  *
  * The danger is a leader that has been replaced without knowing it. For example, a and b are cut off from c, d and e,
  * which elect a new leader. If a still acknowledged b's renewals, the new leader would expire a lease that the client
  * believes it holds.
  *
- * So a query names its sender's term, and only the leader of that term responds. In addition, one of two things must
- * prove that no later leader had been elected when the client made its request. In the example, neither is possible:
- *
- * - The sender has completed a linearizable read since the request. The query then has `followsRead` set.
- * - The sender and the leader together are a quorum, and both are still in that term.
+ * So a query names its sender's term, and only the leader of that term responds. In addition, the sender must have
+ * completed a linearizable read since the client's request. That proves that no later leader had been elected by then.
  */
 class LeaseQueries implements RequestTracker {
   /**
    * The leader's lessor sets this. It returns the lease's remaining seconds, or undefined to decline the query. Until
    * it is set, all queries are declined.
    */
-  responder: ((query: QueryMessage['query']) => number | undefined) | undefined
+  responder: ((query: Query) => number | undefined) | undefined
   /**
    * The leader's lessor sets this too. It gets the queries that `responder` has declined, because some renewals must be
    * recorded in the log first. It returns true if it will do that and then call `renewed`, and false to decline.
    */
-  recorder: ((query: QueryMessage['query'], renewed: (seconds: number) => void) => boolean) | undefined
+  recorder: ((query: Query, renewed: (seconds: number) => void) => boolean) | undefined
   private readonly core: Core
   private readonly pending = new Map<number, Pending>()
   private queriesSent = 0
@@ -59,23 +54,20 @@ class LeaseQueries implements RequestTracker {
   }
 
   /**
-   * Returns false if the query was not sent. Otherwise `responded` gets the lease's remaining seconds, or undefined if
-   * the leader declines or does not respond in time.
+   * Call this only after a linearizable read. Returns false if the query was not sent. Otherwise `responded` gets the
+   * lease's remaining seconds, or undefined if the leader declines or does not respond in time.
    */
-  send(query: QueryMessage['query'], responded: Pending['responded']): boolean {
+  send(query: Query, responded: Pending['responded']): boolean {
     const { status, faultModel, options, state, ports } = this.core
     const { leader, term } = status
     if (faultModel.isByzantine || state.phase !== 'running') return false
     const followsLeader = leader !== undefined && leader !== options.self
     if (!followsLeader) return false
 
-    // Without a read, this member and the leader must be a quorum. A member that is repairing a damaged journal cannot
-    // count toward one, because it may have forgotten a vote in a later term.
-    if (!query.followsRead && (status.repairing || status.membership.voters.length > pairVotersMax)) return false
-
     // `requestId` makes the number unique across restarts, since a response from before a restart may still arrive.
     const id = this.core.sequences.requestId(++this.queriesSent)
-    if (!this.core.transmit(leader, { type: 'leaseQuery', term, id, query })) return false
+    if (!this.core.transmit(leader, { type: 'leaseQuery', term, id, query: { ...query, followsRead: true } }))
+      return false
 
     this.pending.set(id, { responded, until: ports.clock.now() + this.timeout(leader) })
     // This timer calls `repeat` on all request trackers. Here, that checks for timeouts.
@@ -97,7 +89,7 @@ class LeaseQueries implements RequestTracker {
     const respond = (seconds: number | undefined): void => {
       this.core.transmit(from, { type: 'leaseTime', id: message.id, seconds })
     }
-    if (!this.mayRespond(from, message)) {
+    if (!this.mayRespond(message)) {
       respond(undefined)
       return
     }
@@ -112,16 +104,16 @@ class LeaseQueries implements RequestTracker {
     if (!respondsLater) respond(undefined)
   }
 
-  private mayRespond(from: NodeId, { term, query }: QueryMessage): boolean {
-    const { status, engine, state } = this.core
+  private mayRespond({ term, query }: QueryMessage): boolean {
+    const { status, state } = this.core
     if (!status.leading || status.term !== term) return false
 
     // The leader must have applied everything that is committed. Otherwise, another member may already have told a
     // client that the lease was revoked, or granted again with a shorter TTL.
     if (state.applied < status.decided) return false
 
-    // `isConfirmedBy` says whether the leader and the sender together are a quorum.
-    return query.followsRead || engine.isConfirmedBy?.(from) === true
+    // A follower of 0.5.0 may try without a read first. It makes the read once it is declined.
+    return query.followsRead
   }
 
   /** Passes the leader's response, or undefined for none, to whoever sent the query. */

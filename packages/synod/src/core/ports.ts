@@ -323,7 +323,7 @@ export interface Hello {
    * address to respond.
    */
   readonly contact: string
-  /** The latest watermark of the receiver that the sender remembers. Earlier releases do not send it. */
+  /** The latest watermark of the receiver that the sender remembers. Only members of a log send it. */
   readonly lastSeen?: Watermark | undefined
   /** @internal What the sender has decided, which reveals a fork. Releases up to 0.5.0 do not send it. */
   readonly logSummary?: LogSummary | undefined

@@ -560,7 +560,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     // the local data directory is an older copy.
     this.membership.knownDisks.greeted(hello, (diskProblem) => {
       if (diskProblem !== undefined) return answer(diskProblem)
-      this.core.links.greeted(hello)
+      this.core.links.greeted(hello.from)
 
       // A peer with another history has seen writes that this directory lacks, but no repair can bring those back.
       this.forks.greeted(hello.from, hello.logSummary)
@@ -649,7 +649,6 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const message = this.state.runsEngine ? this.core.links.read(from, frame, version) : undefined
     if (message === undefined || this.core.links.forked.has(from)) return
 
-    this.health.peers.heard(from)
     // In a Byzantine cluster, the sender may lie, so messages that cannot be verified are ignored.
     const isIgnored = this.core.faultModel.isByzantine && needsTrust(message)
     if (!isIgnored) this.dispatch(from, message)

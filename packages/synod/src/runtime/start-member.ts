@@ -104,10 +104,11 @@ export interface StartMemberOptions {
   /** Whether to discard the traffic statistics of a peer once it has left the cluster. Default: false. */
   readonly forgetsFormerPeers?: boolean
   /**
-   * Called when a peer runs Synod's first release (0.1.0, build 78bc5fe), which lacks features that the cluster may
-   * have begun to use. Returns the reason for refusing that peer, or undefined to accept it.
+   * Whether every peer of 0.5.0 or later names its peer URLs when it connects. One that does not is refused as too old.
+   *
+   * @internal
    */
-  refuseFirstRelease?(): string | undefined
+  readonly requiresPeerUrls?: boolean | undefined
 }
 
 export interface RunningMember {
@@ -203,8 +204,6 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
   // The transport takes its network settings, such as `listen` and `tls`, from `options`.
   const transport = new Transport({
     ...options,
-    // The wrapper keeps `options` as the method's `this`.
-    refuseFirstRelease: () => options.refuseFirstRelease?.(),
     host: guard,
     random: () => ports.random(),
   })

@@ -84,5 +84,5 @@ test('a reset also ends a second handshake that is still in flight', () => {
   cluster.run(1000)
 
   // a learns c's release from a handshake, and forgets it when the connection closes. So c must have connected again.
-  expect(cluster.runningMember('a').core.links.releaseOf('c')).toBe('current')
+  expect(cluster.runningMember('a').core.links.isConnected('c')).toBe(true)
 })

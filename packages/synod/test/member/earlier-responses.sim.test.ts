@@ -70,7 +70,7 @@ function restart(cluster: TallyCluster, id: NodeId, meanwhile: () => void = noth
 
 /**
  * Restarts a member on an older disk. Its peers would normally reveal that, by telling it how far its disk had got when
- * they last saw it (its _watermark_). Here they tell it nothing, like an earlier release.
+ * they last saw it (its _watermark_). Here they tell it nothing.
  */
 function revertUnnoticed(cluster: TallyCluster, id: NodeId, revert: () => void): void {
   for (const peer of cluster.members) vi.spyOn(cluster.runningMember(peer), 'lastSeen').mockReturnValue(undefined)

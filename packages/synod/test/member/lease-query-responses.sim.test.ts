@@ -7,8 +7,7 @@ import { startLeaseCluster } from '../fixtures/member/lease-cluster.ts'
 // `renew` sends a query from a follower, and returns the list to which its responses are added. Here the leader
 // responds with the lease's ID in place of the remaining seconds. A response of undefined means that it was given up.
 //
-// `cluster.run` takes milliseconds. A query must prove that the leader is still current. `followsRead` says that its
-// sender has done so with a linearizable read. Without that, the sender and the leader together must be a quorum.
+// `cluster.run` takes milliseconds.
 
 test('a renewal that the leader records first gets one response, after the record', () => {
   // The leader must sometimes write a renewal to its log before it responds. The test holds up that write.
@@ -22,7 +21,7 @@ test('a renewal that the leader records first gets one response, after the recor
     return true
   }
 
-  const responses = renew({ lease: 5n, followsRead: false })
+  const responses = renew(5n)
   expect(responses).toEqual([])
 
   // The write completes, and the lease has 60 seconds left.
@@ -37,11 +36,11 @@ test('a query without a response is given up after the retry interval, or when t
   cluster.runningMember(leader).leaseQueries.handleQuery = () => {}
 
   // The first query waits longer than the retry interval.
-  const lost = renew({ lease: 5n, followsRead: false })
+  const lost = renew(5n)
   cluster.run(2000)
 
   // The second waits only briefly, but the leader hands its leadership over.
-  const orphaned = renew({ lease: 6n, followsRead: false })
+  const orphaned = renew(6n)
   cluster.runningMember(leader).transfer()
   cluster.run(100)
 
@@ -57,12 +56,12 @@ test('a response to a query from before a restart is not taken for a new one', (
   leaseQueries.handleQuery = (...query) => void delayed.push(query)
 
   // The leader holds back one query from before the follower's restart and one from after it, and then handles both.
-  renew({ lease: 5n, followsRead: true })
+  renew(5n)
   cluster.kill(follower)
   cluster.start(follower)
   // A write through the follower waits until it knows the leader again.
   cluster.putsAt(follower, 2, 2)
-  const responses = renew({ lease: 6n, followsRead: true })
+  const responses = renew(6n)
   expect(delayed).toHaveLength(2)
 
   for (const query of delayed) {

@@ -1,4 +1,3 @@
-import { membersOf } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
 import { levels } from 'synod/internal/store'
 import { levelSupport } from '../../base/level-support.ts'
@@ -13,11 +12,11 @@ import type { OpenedMember } from '../opened-member.ts'
  * Changes to the replicated state use another mechanism, the numbered "cluster levels" in the store's README.
  */
 export const features = {
-  /** The peer messages that renew a lease, or ask for its remaining time, without the log. */
+  /** The peer messages that renew a lease, or ask for its remaining time, without the log. 0.5.0 looks for it. */
   leaseQueries: 'lease-queries',
   /** The peer messages with which a follower leaves a renewal entirely to the leader. */
   forwardedRenewals: 'forwarded-renewals',
-  /** Peer frames of more than 16 MiB. */
+  /** Peer frames of more than 16 MiB. 0.5.0 looks for it. */
   largeFrames: 'large-frames',
 } as const
 
@@ -54,18 +53,4 @@ export function leaderHas({ replica }: Pick<OpenedMember, 'replica'>, feature: F
   if (contact !== cachedLeader.contact) cachedLeader = { contact, features: readContact(contact).features }
 
   return cachedLeader.features.includes(feature)
-}
-
-/** The other members that have not published the feature: they run an earlier release, or have never been started. */
-export function membersWithout(
-  { identity, replica }: Pick<OpenedMember, 'identity' | 'replica'>,
-  feature: Feature,
-): string[] {
-  // While a membership change is in progress, the members of both the committed and the newest membership count.
-  const { committedMembership, membership } = replica.status
-  const all = new Set([...membersOf(committedMembership), ...membersOf(membership)])
-  const hasFeature = (id: string): boolean =>
-    readContact(membership.contacts[id] ?? committedMembership.contacts[id]).features.includes(feature)
-
-  return [...all].filter((id) => id !== identity.self && !hasFeature(id))
 }

@@ -1,13 +1,10 @@
-import { writeContact } from 'synod/internal/member'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { features } from '../cluster/features.ts'
 import { askForTime } from './lease-time.ts'
 
 // A follower asks the leader to renew a lease, and asks again every 500 ms. It does so through its _lessor_, the part
-// of a member that manages leases. The lessor's method is `askAfterRead` if the leader has published the feature
-// `leaseQueries`, and otherwise `ask`.
+// of a member that manages leases.
 //
-// Here, a stub of that method takes 900 ms to respond. So the first response arrives while a second request is in
+// Here, a stub of its `askAfterRead` takes 900 ms to respond. So the first response arrives while a second request is in
 // flight, and the caller must still get exactly one answer.
 
 const ttlSeconds = 10
@@ -18,19 +15,15 @@ function respondLate(_type: string, _id: bigint, respond: (seconds: number) => v
   return () => clearTimeout(timer)
 }
 
-test.each([
-  { method: 'ask', published: [] },
-  { method: 'askAfterRead', published: [features.leaseQueries] },
-])('a response that arrives after a retry completes a renewal once: $method', ({ method, published }) => {
+test('a response that arrives after a retry completes a renewal once', () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
 
-  // Just enough of a follower: its leader has published these features, and lease 1 exists.
-  const status = { leader: 'a', membership: { contacts: { a: writeContact({ features: published }) } } }
+  // Just enough of a follower, in whose store lease 1 exists.
   const follower = {
     config: { electionTimeout: 1000 },
-    member: { replica: { status }, store: { leases: new Map([[1n, {}]]) } },
-    lessor: { renewHere: () => undefined, [method]: respondLate },
+    member: { store: { leases: new Map([[1n, {}]]) } },
+    lessor: { renewHere: () => undefined, askAfterRead: respondLate },
   }
 
   const answers: (number | undefined)[] = []

@@ -1,5 +1,4 @@
 import { lostLease } from 'synod/internal/store'
-import { features, leaderHas } from '../cluster/features.ts'
 import type { Needs } from '../parts.ts'
 
 type Parts = Needs<'config' | 'member' | 'lessor'>
@@ -54,11 +53,7 @@ export function askForTime(
     timer = setTimeout(attempt, askAgainMs)
     timer.unref()
 
-    // `askAfterRead` sends the leader a direct message. If the leader's release does not support that, `ask` sends the
-    // query through the log, where it may wait behind writes.
-    const isDirect = leaderHas(etcd.member, features.leaseQueries)
-    const cancel = isDirect ? lessor.askAfterRead(type, id, settle) : lessor.ask(type, id, settle)
-    cancelers.push(cancel)
+    cancelers.push(lessor.askAfterRead(type, id, settle))
   }
 
   attempt()

@@ -3,7 +3,6 @@ import type { Failure } from 'synod/internal/core'
 import { lostLease } from 'synod/internal/store'
 import type { StoreError } from 'synod/internal/store'
 import type { CallCredentials } from '../auth/access.ts'
-import { features, leaderHas } from '../cluster/features.ts'
 import type { Needs } from '../parts.ts'
 import { forwardsRenewals, refuseRenewal, renewalRefusals } from './forwarded-renewals.ts'
 import { askForTime } from './lease-time.ts'
@@ -46,7 +45,6 @@ export class Renewal {
  *     this member                                 path
  *     a follower                                  `forward`
  *     the leader, or any member with PBFT         `renewAfterRead`
- *     a follower of an earlier release's leader   `queryLeader` if the two are a quorum, or else `renewAfterRead`
  *
  * `renewAfterRead` is also the fallback while there is no leader, or if the leader declines.
  */
@@ -66,8 +64,7 @@ export class Renewer {
   renew(renewals: readonly Renewal[]): void {
     if (forwardsRenewals(this.etcd.member)) return this.forward(renewals)
 
-    const isSent = renewals.every(({ hasRead }) => !hasRead) && this.queryLeader(renewals)
-    if (!isSent) this.renewAfterRead(renewals)
+    this.renewAfterRead(renewals)
   }
 
   private settle(renewal: Renewal, outcome: Outcome): void {
@@ -92,18 +89,6 @@ export class Renewer {
       const isSent = member.replica.renewalLink?.forward(renewal.id, credentials, responded) === true
       if (!isSent) this.renewAfterRead([renewal])
     }
-  }
-
-  /** Returns false if no query was sent. */
-  private queryLeader(renewals: readonly Renewal[]): boolean {
-    const { member, lessor } = this.etcd
-    if (member.replica.status.leading || !leaderHas(member, features.leaseQueries)) return false
-
-    const ids = renewals.map(({ id }) => id)
-    return lessor.renewWithoutRead(ids, (ttls) => {
-      if (ttls === undefined) return this.renewAfterRead(renewals)
-      for (const [index, renewal] of renewals.entries()) this.settle(renewal, ttls[index] ?? 0)
-    })
   }
 
   /** One linearizable read confirms the leader for all these renewals, and brings this member's store up to date. */

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { applyProposals, startLinkedNode } from '../../fixtures/leases/linked-node.ts'
 
 // A lease query is a peer message with which a follower asks the leader about a lease, without a log entry. With
@@ -22,23 +22,6 @@ test('a leader declines queries until its takeover is applied', async () => {
   expect(node.query({ renews: false })).toBe(60)
 })
 
-// `followsRead` says that the sender has made a linearizable read, and then checked the client's permissions. A sender
-// that has skipped the read may not even know yet that authentication is enabled.
-test('with authentication, a query must follow a read', async () => {
-  const node = await startLinkedNode()
-  // Take over the leases.
-  await node.tick()
-  expect(node.query({ renews: true, followsRead: false })).toBe(60)
-
-  vi.spyOn(node.etcd.member.store.users, 'enabled', 'get').mockReturnValue(true)
-  expect(node.query({ renews: true, followsRead: false })).toBeUndefined()
-  expect(node.query({ renews: true, followsRead: true })).toBe(60)
-
-  // Without a read, the member also refuses to record a renewal, and to send a query of its own.
-  expect(node.link.recorder?.({ lease: 1n, renews: true, followsRead: false }, () => {})).toBe(false)
-  expect(node.etcd.lessor.renewWithoutRead([1n], () => {})).toBe(false)
-})
-
 test('pitfall G5: a renewal that must be recorded gets its response once it is', async () => {
   const node = await startLinkedNode()
   // Once the store is upgraded to this release's rules, the leader regularly logs how much time has passed. A later
@@ -52,7 +35,7 @@ test('pitfall G5: a renewal that must be recorded gets its response once it is',
   const responses: number[] = []
 
   expect(node.query({ renews: true })).toBeUndefined()
-  node.link.recorder?.({ lease: 1n, renews: true, followsRead: false }, (seconds) => responses.push(seconds))
+  node.link.recorder?.({ lease: 1n, renews: true }, (seconds) => responses.push(seconds))
   expect(responses).toEqual([])
 
   await applyProposals()

@@ -36,7 +36,6 @@ export const explorableRaft: Explorable = describeModel({
     ),
     transfers: integer('Number of leadership transfer requests', 0, 0, 4),
     ...featureBounds,
-    oldRejections: toggle("1: reject an earlier term's request with its round, as earlier releases do"),
   },
   space: ({ symmetry, ...bounds }) => new ActorSpace(raftModel({ ...bounds, symmetric: symmetry })),
 })

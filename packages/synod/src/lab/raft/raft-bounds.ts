@@ -39,11 +39,6 @@ export interface RaftBounds extends RaftInputs, EngineFeatures {
    * raft-beginnings.ts, counting from 1, or 0 for none.
    */
   readonly begin: number
-  /**
-   * If true, a follower that rejects a request of an earlier term repeats that request's round in its response. Members
-   * of earlier releases do this, and may run in one cluster with today's.
-   */
-  readonly oldRejections?: boolean
 }
 
 /** The defaults of most searches. */

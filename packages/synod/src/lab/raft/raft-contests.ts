@@ -18,9 +18,6 @@ export const contestedRaft: ContestedEngine<Message, Durable, RaftState, Observe
   messageRules: () => new RaftMessageRules(),
   drawChallenge: drawRaftChallenge,
   typeOf: ({ type }) => type,
-  // Release 0.1.0 repeats the round of a request from an earlier term in its rejection.
-  asOlderRelease: (message, cause) =>
-    message.type === 'appended' && cause?.type === 'appendEntries' ? { ...message, round: cause.round } : undefined,
   drawSettings: (stream): Pick<RaftSettings, 'raft'> => ({
     raft: {
       electionTimeoutMin: electionTimeout,

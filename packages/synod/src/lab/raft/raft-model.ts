@@ -15,7 +15,6 @@ import { raftInputs } from './raft-inputs.ts'
 import { damageOf, entriesText, isWithinEntries, withLinks } from '../log-engine/model/engine-bounds.ts'
 import { engineProperties } from '../log-engine/model/engine-properties.ts'
 import { enginePast, type AsksReads, type EnginePast } from '../log-engine/model/engine-past.ts'
-import { RaftWithOldRejections } from './old-rejections.ts'
 import type { RaftBounds } from './raft-bounds.ts'
 import { majorityOverruled, raftProperties } from './raft-properties.ts'
 import { raftSteps } from './step-properties.ts'
@@ -47,10 +46,8 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
   // The ways in which a disk may lose records. Undefined if the bounds allow no damage.
   const damage = damageOf(nodes, bounds)
 
-  // `RaftWithOldRejections` rejects stale requests as earlier releases did. `withLinks` makes the environment report
-  // slow links, if the bounds ask for that.
-  const Engine = bounds.oldRejections === true ? RaftWithOldRejections : Raft
-  const make = (env: RaftEnvironment): Raft => new Engine(withLinks(env, bounds), options)
+  // `withLinks` makes the environment report slow links, if the bounds ask for that.
+  const make = (env: RaftEnvironment): Raft => new Raft(withLinks(env, bounds), options)
 
   const properties = [...raftProperties, ...engineProperties(make, bounds)]
   if (terms >= figure8Terms) properties.push(majorityOverruled)

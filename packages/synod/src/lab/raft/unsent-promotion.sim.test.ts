@@ -18,7 +18,6 @@ function clusterWithLearner() {
     isDistant: false,
     isSyncAlwaysSlow: false,
     recordsDecided: true,
-    imitatesOlderRelease: false,
   }
   const violation = (check: string, message: string): never => {
     throw new Error(`${check}: ${message}`)

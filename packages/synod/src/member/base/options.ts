@@ -13,8 +13,8 @@ export interface ProposalLimits {
   /** Target size of a batch in bytes. A larger operation gets a batch of its own. Default: 1 MiB. */
   readonly commandBytes: number
   /**
-   * Maximum size of one operation in bytes. A batch must fit in one network frame with the rest of its message, and a
-   * peer that runs an earlier release may accept frames of only 16 MiB. Default: 14 MiB.
+   * Maximum size of one operation in bytes. A batch must fit in one network frame with the rest of its message.
+   * Default: 14 MiB.
    */
   readonly operationBytes?: number
   /**

@@ -1,8 +1,8 @@
 import { beginFrame, Malformed, openFrame, sealFrame, Writer } from '../../core/index.ts'
-import type { Codec, Hello, Milliseconds, NodeId, Ports } from '../../core/index.ts'
+import type { Codec, Milliseconds, NodeId, Ports } from '../../core/index.ts'
 import {
-  isSafeForEarlierReleases,
   messageTypes,
+  needsConnectedPeer,
   readPeerMessage,
   UnknownMessage,
   writePeerMessage,
@@ -10,11 +10,8 @@ import {
 } from './peer-messages.ts'
 
 /**
- * Turns the messages between members into checksummed frames, and back.
- *
- * During an upgrade, a peer may run an `earlier` release: one from before watermarks and health reports were added.
- * Such a peer would log each message of a newer type as a damaged frame, so those messages are not sent to it. A peer
- * with a `current` release silently skips the types that it does not know.
+ * Turns the messages between members into checksummed frames, and back. A message of a type that only a later release
+ * knows is skipped.
  */
 export class PeerLinks<Message> {
   /** The peers that have another history than this member. They are sent only its summary, and are not listened to. */
@@ -23,30 +20,26 @@ export class PeerLinks<Message> {
   private readonly codec: Codec<Message, unknown>
   /** The buffer in which each outgoing frame is built. */
   private readonly out = new Writer(4096)
-  /** The release of each connected peer. */
-  private readonly releases = new Map<NodeId, 'current' | 'earlier'>()
+  /** The peers whose handshake was accepted, until their connection ends. */
+  private readonly connected = new Set<NodeId>()
 
   constructor(ports: Ports, codec: Codec<Message, unknown>) {
     this.ports = ports
     this.codec = codec
   }
 
-  /**
-   * Called when a peer's handshake is accepted. Earlier releases do not send `lastSeen`, so its presence tells the two
-   * kinds apart.
-   */
-  greeted({ from, lastSeen }: Hello): void {
-    this.releases.set(from, lastSeen === undefined ? 'earlier' : 'current')
+  /** Called when a peer's handshake is accepted. */
+  greeted(peer: NodeId): void {
+    this.connected.add(peer)
   }
 
-  /** Forgets the peer's release, because the peer may come back with a different one. */
   disconnected(peer: NodeId): void {
-    this.releases.delete(peer)
+    this.connected.delete(peer)
   }
 
-  /** Returns undefined if the peer is not connected. */
-  releaseOf(peer: NodeId): 'current' | 'earlier' | undefined {
-    return this.releases.get(peer)
+  /** Whether the peer can send to this member. The other direction has its own connections. */
+  isConnected(peer: NodeId): boolean {
+    return this.connected.has(peer)
   }
 
   /** The round-trip time to the peer, or 0 if the transport reports none. */
@@ -67,7 +60,7 @@ export class PeerLinks<Message> {
   /** Returns false if the message was dropped. */
   transmit(to: NodeId, message: PeerMessage<Message>): boolean {
     const { ports } = this
-    if (!isSafeForEarlierReleases(message) && this.releaseOf(to) !== 'current') return false
+    if (needsConnectedPeer(message) && !this.isConnected(to)) return false
     if (this.forked.has(to) && message.type !== 'logSummary') return false
 
     // A link has separate channels, so that urgent messages such as votes never wait behind large ones. A `protocol`

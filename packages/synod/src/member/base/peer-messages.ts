@@ -42,7 +42,7 @@ export type PeerMessage<Message> =
    *
    * The follower numbers its batches, and may send one several times. To recognize such duplicates, the leader
    * remembers the numbers. It may forget those below `lowest`, which is one less than the oldest batch that the follower
-   * still waits for. Up to release 0.3.0, it is that batch's own number.
+   * still waits for.
    */
   | { readonly type: 'forward'; readonly term: Term; readonly lowest: number; readonly command: Command }
   /** The leader has not proposed the forwarded batch with this sequence number, and never will. */
@@ -155,7 +155,7 @@ export type LogReport = {
   readonly voters: readonly NodeId[]
 }
 
-/** Accompanies each `LogReport`, except from a member of release 0.3.0 or earlier. */
+/** Accompanies each `LogReport`. */
 export type LogEnd = {
   readonly type: 'logEnd'
   /** With `term`, the last entry up to which the sender's log is known to equal that of some leader. */
@@ -187,10 +187,7 @@ type LeaseQuery = Readonly<{
   lease: bigint
   /** False if the query only asks for the time that is left. */
   renews: boolean
-  /**
-   * Whether the sender has completed a linearizable read since the client's request. Such a read proves that the leader
-   * had not been replaced by then.
-   */
+  /** Whether the sender has completed a linearizable read since the client's request. Only 0.5.0 sends false. */
   followsRead: boolean
 }>
 
@@ -369,11 +366,11 @@ const layouts = new Map(
 )
 
 /**
- * Whether every release of Synod knows this type of message. The types from `watermark` on were added later. They may
- * be sent only to a peer whose release is new enough to skip types that it does not know.
+ * Whether the message is sent only to a peer whose handshake this member has accepted. That holds for the types from
+ * `watermark` on. A peer that was refused as too old may not know them, and one that is not connected cannot respond.
  */
-export function isSafeForEarlierReleases({ type }: PeerMessage<unknown>): boolean {
-  return type === 'protocol' || messageTypes[type].code < messageTypes.watermark.code
+export function needsConnectedPeer({ type }: PeerMessage<unknown>): boolean {
+  return type !== 'protocol' && messageTypes[type].code >= messageTypes.watermark.code
 }
 
 /** Whether the message relies on an honest sender, so that a Byzantine cluster must ignore it. */

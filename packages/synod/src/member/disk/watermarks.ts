@@ -188,7 +188,7 @@ export class Watermarks {
     // The peer gets no reports unless this new handshake passes the check below.
     this.reportedPositions.delete(from)
 
-    // The peer runs a release without watermarks, so there is nothing to check. Accept it.
+    // The peer keeps no watermarks, so there is nothing to check. Accept it.
     if (lastSeen === undefined) return undefined
 
     // The usual case: the peer has never shown a revert in this incarnation, and has seen no writes beyond what the

@@ -40,7 +40,7 @@ export class ForkCheck {
     this.directory = new Directory(core.ports.disk, core.ports.checksum)
   }
 
-  /** A Byzantine peer could invent a difference. Without watermarks, a member acts like the releases before them. */
+  /** A Byzantine peer could invent a difference. Without watermarks, a member compares nothing, like one of 0.5.0. */
   private get isEnabled(): boolean {
     return this.core.options.watermarks === true && !this.core.faultModel.isByzantine
   }
@@ -195,6 +195,8 @@ export class ForkCheck {
    * about its history, and all that can be compared with one of its snapshots. Returns true if the histories differ.
    */
   compareReport(peer: NodeId, { decided, decidedTerm }: LogReport): boolean {
+    if (!this.isEnabled) return false
+
     const { status } = this.core
     const termAt = (index: Index): Term | undefined =>
       index === status.snapshot?.index ? status.snapshot.term : termThrough(this.log, index)

@@ -25,7 +25,7 @@ export type ReportedCondition = (typeof reportedConditions)[number]
 
 /**
  * A member's health. Besides what it reports itself, there are three conditions that only others can conclude:
- * `unreachable`, `partitioned`, and `unknown` for a connected member whose release is too old to send health reports.
+ * `unreachable`, `partitioned`, and `unknown` for any peer of a member that exchanges no health reports.
  */
 export type Condition = ReportedCondition | 'unreachable' | 'partitioned' | 'unknown'
 
@@ -35,7 +35,7 @@ export type Condition = ReportedCondition | 'unreachable' | 'partitioned' | 'unk
  */
 export const conditions: Readonly<Record<Condition, { readonly votes: boolean; readonly text: string }>> = {
   healthy: { votes: true, text: 'is healthy' },
-  unknown: { votes: true, text: 'runs a release that does not report its health' },
+  unknown: { votes: true, text: 'does not report its health' },
   partitioned: { votes: true, text: 'cannot reach another voter' },
   isolated: { votes: true, text: 'gets no response from a quorum' },
   blocked: { votes: true, text: 'has a blocked state machine' },
@@ -48,9 +48,7 @@ export const conditions: Readonly<Record<Condition, { readonly votes: boolean; r
   stopping: { votes: false, text: 'is stopping' },
 }
 
-/**
- * A member whose release sends no health reports counts as healthy, so that a cluster stays operable during an upgrade.
- */
+/** Without health reports, every peer gets the benefit of the doubt. */
 export function isHealthy(condition: Condition): boolean {
   return condition === 'healthy' || condition === 'unknown'
 }

@@ -76,7 +76,7 @@ export class Health {
     this.core = core
     this.parts = parts
     this.own = new OwnHealth(core, parts)
-    this.peers = new PeerHealth(core.ports.clock, core.links)
+    this.peers = new PeerHealth(core.ports.clock)
     this.isShared = core.options.watermarks === true
     core.timers.on('health', () => this.check())
   }
@@ -92,11 +92,7 @@ export class Health {
 
     // Even without health reports, a peer says when its disk is full.
     if (!this.isShared) return this.peers.isFull(id) ? 'disk-full' : 'unknown'
-
-    // The leader's report can say more about a peer than this member knows. A Byzantine leader could lie in it.
-    const { engine, status } = this.core
-    const trustedLeader = engine.faultModel.isByzantine ? undefined : status.leader
-    return this.peers.conditionOf(id, trustedLeader)
+    return this.peers.conditionOf(id)
   }
 
   /** The round trip to the most distant peer. A round trip below 4 ms counts as 0. */
@@ -217,7 +213,7 @@ export class Health {
 
   /** Checks this member, and queries its peers. Runs once per election timeout. */
   check(): void {
-    const { timers, options, engine, status } = this.core
+    const { timers, options } = this.core
     this.revision++
 
     // While the leader is blocked as announced, a lack of responses says nothing about anybody's health.
@@ -235,12 +231,7 @@ export class Health {
     timers.set('health', options.electionTimeout)
     this.committedAtCheck = this.own.committed
 
-    // A peer of an earlier release answers no query, so it counts as failed if its consensus messages stop. But that is
-    // fair only while this member can expect such messages from every working peer. There are two such cases:
-    // - This member leads, so its peers respond to its heartbeats.
-    // - There is no leader, so its peers campaign.
-    const engineHearsAll = !engine.faultModel.isByzantine && (status.leading || status.leader === undefined)
-    this.peers.check(this.others, engineHearsAll)
+    this.peers.check(this.others)
     this.candidates.check(this.others, (id) => this.conditionOf(id) === 'healthy')
     this.updateAbsent()
 
@@ -294,10 +285,10 @@ export class Health {
 
   /**
    * Whether a response to the survey is still expected from the member `id`. None is expected from a member that is
-   * disconnected, or that runs an earlier release.
+   * disconnected.
    */
   awaits(id: NodeId, survey: number): boolean {
-    const canRespond = id === this.core.options.self || this.peers.exchangesReports(id)
+    const canRespond = id === this.core.options.self || this.core.links.isConnected(id)
     return canRespond && (this.lastAnsweredSurvey.get(id) ?? routineQuery) < survey
   }
 

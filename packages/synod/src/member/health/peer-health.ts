@@ -1,5 +1,4 @@
 import type { Clock, Index, Milliseconds, NodeId } from '../../core/index.ts'
-import type { PeerLinks } from '../base/peer-links.ts'
 import { checksMax, type Condition } from './condition.ts'
 import type { HealthReport } from './report.ts'
 
@@ -11,13 +10,9 @@ const fullValidFor: Milliseconds = 2000
  *
  * Once per election timeout, at a _check_, the member asks each peer for a health report. A peer that has not responded
  * for more than `checksMax` checks is called _silent_, and counts as unreachable.
- *
- * During an upgrade, a peer may run an `earlier` release, which knows no health reports. For such a peer, any message
- * counts as a response.
  */
 export class PeerHealth {
   private readonly clock: Clock
-  private readonly links: Pick<PeerLinks<never>, 'releaseOf'>
   /** Each peer's latest report. `lag` is the number of committed entries that the peer had not applied. */
   private readonly reports = new Map<NodeId, HealthReport & { readonly lag: number }>()
   /** For each peer, the number of checks since its last response. A missing entry means 0. */
@@ -25,9 +20,8 @@ export class PeerHealth {
   /** For each peer that has reported a full disk, when that report expires. */
   private readonly fullUntil = new Map<NodeId, Milliseconds>()
 
-  constructor(clock: Clock, links: Pick<PeerLinks<never>, 'releaseOf'>) {
+  constructor(clock: Clock) {
     this.clock = clock
-    this.links = links
   }
 
   disconnected(id: NodeId): void {
@@ -44,31 +38,14 @@ export class PeerHealth {
     if (report.survey !== undefined) this.checksSinceResponse.delete(id)
   }
 
-  /** Called for every message from the peer. For an earlier release, any message counts as a response. */
-  heard(id: NodeId): void {
-    if (this.links.releaseOf(id) === 'earlier') this.checksSinceResponse.delete(id)
-  }
-
-  /** Called for a `full` message, which every release sends when it refuses entries for lack of space. */
+  /** Called for a `full` message, which a peer sends when it refuses entries for lack of space. */
   reportedFull(id: NodeId): void {
     this.fullUntil.set(id, this.clock.now() + fullValidFor)
   }
 
-  /**
-   * Counts one more check for each peer. Called just before the peers are queried.
-   *
-   * A peer with an earlier release can be judged only by its consensus messages. `engineHearsAll` is true if every
-   * working peer should be sending those to this member, for example because this member leads. While it is false,
-   * silence from such a peer means nothing, so the peer's count is dropped.
-   */
-  check(peers: readonly NodeId[], engineHearsAll: boolean): void {
-    const expected = peers.filter((id) => engineHearsAll || this.links.releaseOf(id) !== 'earlier')
-    this.checksSinceResponse = new Map(expected.map((id) => [id, (this.checksSinceResponse.get(id) ?? 0) + 1]))
-  }
-
-  /** Whether the peer is connected, and runs a release that knows health reports. */
-  exchangesReports(id: NodeId): boolean {
-    return this.links.releaseOf(id) === 'current'
+  /** Counts one more check for each peer. Called just before the peers are queried. */
+  check(peers: readonly NodeId[]): void {
+    this.checksSinceResponse = new Map(peers.map((id) => [id, (this.checksSinceResponse.get(id) ?? 0) + 1]))
   }
 
   isSilent(id: NodeId): boolean {
@@ -90,18 +67,8 @@ export class PeerHealth {
     return this.clock.now() < (this.fullUntil.get(id) ?? -Infinity)
   }
 
-  /** `leader` is the member whose report about silent peers may be trusted, if there is one. */
-  conditionOf(id: NodeId, leader: NodeId | undefined): Condition {
-    if (this.links.releaseOf(id) === 'earlier') return this.conditionOfEarlierRelease(id, leader)
+  conditionOf(id: NodeId): Condition {
     return this.reportOf(id)?.condition ?? 'unreachable'
-  }
-
-  private conditionOfEarlierRelease(id: NodeId, leader: NodeId | undefined): Condition {
-    // Two followers exchange no consensus messages, so a follower relies on the list of silent peers in the leader's
-    // report.
-    const isSilentAtLeader = leader !== undefined && this.reportOf(leader)?.silent.includes(id) === true
-    if (this.isSilent(id) || isSilentAtLeader) return 'unreachable'
-    return this.isFull(id) ? 'disk-full' : 'unknown'
   }
 
   /** The peer's latest report, unless it has stopped responding. */

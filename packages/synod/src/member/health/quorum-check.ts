@@ -77,7 +77,7 @@ export class QuorumCheck {
     const deadline = survey.baseDeadline + timeForDisks
 
     // If the change is safe even without the awaited voters, there is no need to wait for them.
-    const awaited = voters.filter((id) => this.health.awaits(id, survey.id) || this.isUnproven(id, survey, now))
+    const awaited = voters.filter((id) => this.health.awaits(id, survey.id))
     const refusal = this.findRefusal(voters, awaited)
     if (refusal === undefined) return 'passed'
 
@@ -97,15 +97,6 @@ export class QuorumCheck {
     // The timer makes the leader call `advance` again.
     timers.ensureWithin('repeat', Math.min(survey.nextQueryAt, deadline) - now)
     return 'waiting'
-  }
-
-  /**
-   * Whether this voter runs an older release, and it is too soon to count on it. Such a release cannot answer a survey.
-   * Its condition is `unknown` while it seems to work, and turns to `unreachable` some time after it has failed. So the
-   * voter counts only if it is still `unknown` at the survey's base deadline.
-   */
-  private isUnproven(id: NodeId, survey: Survey, now: Milliseconds): boolean {
-    return now < survey.baseDeadline && this.health.conditionOf(id) === 'unknown'
   }
 
   /**

@@ -76,7 +76,7 @@ export class OtherVoters {
 
   /**
    * Whether the voter has answered the survey, and has a fast enough disk. A voter that cannot answer gets the benefit
-   * of the doubt: an unreachable one passes at once, and one whose release knows no surveys counts as having answered.
+   * of the doubt: an unreachable one passes at once, and one that is not connected counts as having answered.
    */
   private hasPassedTest(id: NodeId, limit: Milliseconds): boolean {
     if (this.health.conditionOf(id) === 'unreachable') return true

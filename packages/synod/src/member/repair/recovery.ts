@@ -343,7 +343,7 @@ export class Recovery {
     if (!isDamaged) return undefined
 
     const isLeftOnVoter = [...this.reports].some(([id, { report }]) => {
-      // A voter of release 0.3.0 does not tell the term of its last entry, which is at least that of its commit index.
+      // Until a voter's `logEnd` arrives, the term of its commit index is a lower bound for that of its last entry.
       const end = this.logEnds.get(id)?.end ?? { index: report.lastIndex, term: report.decidedTerm }
       return report.voters.includes(id) && !isLaterPosition(known, end)
     })

@@ -29,7 +29,7 @@ class Leader {
     return true
   }
 
-  /** `lowest` is one less than the oldest batch that the follower waits for. Up to 0.3.0, it is that batch itself. */
+  /** `lowest` is one less than the oldest batch that the follower waits for. */
   receive(origin: string, sequence: number, { lowest }: { lowest: number }): void {
     const command = { origin, sequence, checksum: 0, bytes: new Uint8Array(0) }
     this.batches.handle(origin, 1, lowest, command, true)
@@ -56,26 +56,6 @@ test('a follower whose only batch was refused starts over with the next one', ()
   leader.receive('b', 6, { lowest: 5 })
 
   expect(leader.proposed).toEqual(['b6'])
-})
-
-test('the later batches of a follower of release 0.3.0 are taken, until it is upgraded', () => {
-  const leader = new Leader()
-  const refuseOneAndOfferNext = (sequence: number, lowest: number): void => {
-    leader.free = 0
-    leader.receive('b', sequence, { lowest })
-    leader.free = Infinity
-    leader.receive('b', sequence + 1, { lowest })
-  }
-
-  leader.free = 1
-  leader.receive('b', 1, { lowest: 1 })
-  refuseOneAndOfferNext(2, 1)
-  expect(leader.proposed).toEqual(['b1', 'b3'])
-
-  // After a restart, the numbers come from the next epoch.
-  const firstAfterRestart = 2 ** 32 + 1
-  refuseOneAndOfferNext(firstAfterRestart, firstAfterRestart - 1)
-  expect(leader.proposed).toEqual(['b1', 'b3'])
 })
 
 test('a follower keeps its turn while its later batches are refused', () => {

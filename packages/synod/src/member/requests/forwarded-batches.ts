@@ -1,7 +1,6 @@
 import type { Command, NodeId, Term } from '../../core/index.ts'
 import type { Admission } from './admission.ts'
 import type { MemberCore } from '../base/member-core.ts'
-import { epochOf } from '../base/sequences.ts'
 
 type Core = Pick<MemberCore, 'status' | 'transmit'>
 
@@ -15,8 +14,6 @@ interface FollowerOutcomes {
   readonly bySequence: Map<number, Outcome>
   /** The sequence number of the last batch that `Admission` has refused, or 0 if there is none. */
   lastRefused: number
-  /** The last epoch in which the follower was found to run release 0.3.0 or an earlier one. */
-  earlierReleaseEpoch: number | undefined
 }
 
 /**
@@ -62,9 +59,6 @@ export class ForwardedBatches {
     // Ignore a late duplicate that the follower no longer waits for, and a batch that is not the sender's own.
     if (command.sequence < outcomes.lowest || command.origin !== from) return
 
-    // Only releases up to 0.3.0 send a batch's own number as `lowest`.
-    if (lowest === command.sequence) outcomes.earlierReleaseEpoch = epochOf(command.sequence)
-
     const earlierOutcome = outcomes.bySequence.get(command.sequence)
     const outcome = earlierOutcome ?? this.tryToPropose(command, outcomes, hasSpace)
     outcomes.bySequence.set(command.sequence, outcome)
@@ -87,7 +81,6 @@ export class ForwardedBatches {
       lowest: 0,
       bySequence: new Map<number, Outcome>(),
       lastRefused: 0,
-      earlierReleaseEpoch: undefined,
     }
     this.outcomes.set(follower, outcomes)
 
@@ -115,14 +108,7 @@ export class ForwardedBatches {
 }
 
 /** Whether the batch would overtake a refused one, whose operations the follower has yet to send again. */
-function mustWaitBehindRefused(
-  { sequence }: Command,
-  { lowest, lastRefused, earlierReleaseEpoch }: FollowerOutcomes,
-): boolean {
-  // A follower of an earlier release does not start over in one batch, but repeats each refused batch by itself. It
-  // would not keep the order anyway, and further refusals would starve it.
-  if (earlierReleaseEpoch === epochOf(sequence)) return false
-
+function mustWaitBehindRefused({ sequence }: Command, { lowest, lastRefused }: FollowerOutcomes): boolean {
   const hasStartedOver = lowest >= lastRefused
   return !hasStartedOver && sequence > lastRefused
 }

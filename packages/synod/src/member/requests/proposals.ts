@@ -42,7 +42,7 @@ type Core<Context> = Pick<
   | 'silence'
 >
 
-/** Every release and every engine can replicate an operation of this size. */
+/** Every engine can replicate an operation of this size. */
 export const defaultOperationBytes: number = 14 * 1024 * 1024
 
 /** A large batch takes long to arrive and to be stored, so its resend waits one retry interval per this many bytes. */
@@ -300,13 +300,9 @@ export class Proposals<Context> implements RequestTracker {
    */
   private mayProposeAnother(inFlight: InFlight<Context>, batchBytes: number, now: Milliseconds): boolean {
     const { batches, bytes, oldest, newest } = inFlight
-    const { engine, faultModel, status, links } = this.core
-    if (isByzantineEngine(engine)) {
-      // A Byzantine engine takes one batch at a time, unless it says that it can "pipeline" the next behind it.
-      if (engine.canPipeline?.(this.queue.nextBytes) !== true) return batches === 0
-      // A voter that runs a release from before pipelining cannot take part in it, so no further batch is added.
-      if (status.membership.voters.some((id) => links.releaseOf(id) === 'earlier')) return false
-    }
+    const { engine, faultModel, status } = this.core
+    // A Byzantine engine takes one batch at a time, unless it says that it can "pipeline" the next behind it.
+    if (isByzantineEngine(engine) && engine.canPipeline?.(this.queue.nextBytes) !== true) return batches === 0
 
     // Nothing is in flight.
     if (oldest === undefined || newest === undefined) return true
@@ -364,7 +360,7 @@ export class Proposals<Context> implements RequestTracker {
     this.core.transmit(pending.receiver, { type: 'forward', term: pending.term, lowest, command: pending.command })
   }
 
-  /** Releases up to 0.3.0 send the oldest pending number itself as `lowest`. The leader recognizes them by that. */
+  /** Not the oldest pending number itself: a leader of 0.5.0 would then not keep the batches in order. */
   private numberBelowPending(): number {
     const oldest = present(this.pending.keys().next().value, 'a batch is pending')
     return oldest - 1

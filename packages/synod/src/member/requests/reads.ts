@@ -225,9 +225,8 @@ export class Reads<Context> implements RequestTracker {
   private askLeader(leader: NodeId, term: number, id: ReadId): void {
     const { status, links } = this.core
     // With a `confirmingRead`, this member also confirms that it has not voted in a later term, which can save the
-    // leader a round trip. A member that has lost part of its journal cannot confirm that, and an earlier release of
-    // Synod does not know the message.
-    const confirms = !status.repairing && links.releaseOf(leader) === 'current'
+    // leader a round trip. A member that has lost part of its journal cannot confirm that.
+    const confirms = !status.repairing && links.isConnected(leader)
     this.core.transmit(leader, { type: confirms ? 'confirmingRead' : 'read', term, id })
     this.scheduleRepeat()
   }

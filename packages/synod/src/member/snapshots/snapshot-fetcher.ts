@@ -181,9 +181,7 @@ export class SnapshotFetcher {
 
     // The two extra requests are a margin.
     const needed = 2 + windowAfter(inFlight, ports.clock.now() - at, links.roundTrip(from))
-
-    // A peer with an earlier release ignores a request while it serves another, so it gets only one at a time.
-    const window = links.releaseOf(from) === 'current' ? Math.min(Math.round(needed), requestsMax) : 1
+    const window = Math.min(Math.round(needed), requestsMax)
     while (requests.length < window && (requests.at(-1)?.end ?? 0) < total) this.requestNext(fetching)
   }
 

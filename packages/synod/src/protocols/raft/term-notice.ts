@@ -20,7 +20,7 @@ export function termNotice(term: Term): Appended {
  * from an earlier term. The danger is in `round`, with which a leader numbers its heartbeats to confirm reads:
  *
  * 1. A leader sends heartbeat 50, restarts, and is elected again. It now counts rounds from 0.
- * 2. A peer responds to the old heartbeat with a term notice. If it runs an older release, it echoes round 50.
+ * 2. A peer responds to the old heartbeat with a term notice. Suppose that it echoes round 50, as 0.1.0 does.
  * 3. If the leader believed that, it would take the next 50 rounds for confirmed by this peer, and could serve reads
  *    without having heard from a quorum.
  */

@@ -129,22 +129,13 @@ export class LocalMember {
 
   /** Whether the peer is connected, and has responded within the last few election timeouts. */
   linkTo(peer: NodeId): 'working' | 'silent' | 'closed' {
-    if (this.member.core.links.releaseOf(peer) === undefined) return 'closed'
+    if (!this.member.core.links.isConnected(peer)) return 'closed'
     return this.member.health.peers.isSilent(peer) ? 'silent' : 'working'
   }
 
   /** The members that are down or unhealthy. */
   unhealthy(): NodeId[] {
     return this.member.health.view().members.flatMap(({ id, condition }) => (isHealthy(condition) ? [] : id))
-  }
-
-  /**
-   * Whether a connected peer runs one of the earliest builds of Synod, which support none of the features that a
-   * cluster can turn on. The connection's handshake shows that, as the release `earlier`, before the peer has published
-   * anything about itself.
-   */
-  greetedAsEarliest(peer: NodeId): boolean {
-    return this.member.core.links.releaseOf(peer) === 'earlier'
   }
 
   /** Whether the other initial members have yet to accept this one. */

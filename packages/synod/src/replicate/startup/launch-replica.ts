@@ -93,6 +93,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     // Each peer's configured URL. It is tried if the addresses that the cluster has recorded for that peer fail.
     given: Object.fromEntries(Object.entries(urls).map(([name, url]) => [name, [url]])),
     advertisedUrls: peerUrls,
+    requiresPeerUrls: true,
     tls,
     log,
     waits: startWaits(options, settings),

@@ -47,7 +47,6 @@ class ScriptedMember extends ManualTime {
   /** What the member learns when it catches up. */
   statusAfterRead: EngineStatus | undefined
   /** Whether c's handshake shows a build of level 0. */
-  handshakeShowsLevel0 = false
   readonly loggedFields: unknown[] = []
   readonly signals = new Signals()
   readonly raiser: LevelRaiser = new LevelRaiser({
@@ -63,10 +62,6 @@ class ScriptedMember extends ManualTime {
 
   unhealthy(): string[] {
     return []
-  }
-
-  greetedAsEarliest(peer: string): boolean {
-    return peer === 'c' && this.handshakeShowsLevel0
   }
 
   async waitFor(condition: () => boolean): Promise<boolean> {
@@ -101,7 +96,6 @@ function started(script: Partial<ScriptedMember>): ScriptedMember {
 // c has gone back to a release that supports only level 0. In the last row, a learns that only when it catches up.
 test.each<[string, Partial<ScriptedMember>]>([
   ['its metadata', { status: statusWith(atLevel0) }],
-  ['its handshake', { handshakeShowsLevel0: true }],
   ['an entry that this member lacks', { statusAfterRead: statusWith(atLevel0) }],
 ])('a member that has gone back prevents finalization, as shown by %s', async (_, script) => {
   const member = started(script)

@@ -11,16 +11,7 @@ import { MemberLevels } from './member-levels.ts'
 interface LevelRaiserParts {
   readonly member: Pick<
     LocalMember,
-    | 'self'
-    | 'status'
-    | 'now'
-    | 'electionTimeout'
-    | 'alarm'
-    | 'read'
-    | 'submit'
-    | 'waitFor'
-    | 'unhealthy'
-    | 'greetedAsEarliest'
+    'self' | 'status' | 'now' | 'electionTimeout' | 'alarm' | 'read' | 'submit' | 'waitFor' | 'unhealthy'
   >
   readonly machine: Pick<MachineState, 'level' | 'commands' | 'isUnused'>
   readonly signals: Signals

@@ -3,7 +3,7 @@ import { newestLevel } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { isHolding, levelSupport } from './level-support.ts'
 
-type ObservingMember = Pick<LocalMember, 'self' | 'status' | 'greetedAsEarliest'>
+type ObservingMember = Pick<LocalMember, 'self' | 'status'>
 
 /**
  * What this member knows about the cluster levels that the members support.
@@ -49,10 +49,6 @@ export class MemberLevels {
   private levelOf(id: NodeId): number {
     const { member } = this
     if (id === member.self) return newestLevel
-
-    // The member may have published a level, and then gone back to one of the earliest builds, which know no levels.
-    // Such a build is recognized by the handshake of its connection, which is more recent than the membership.
-    if (member.greetedAsEarliest(id)) return 0
 
     const { membership, committedMembership } = member.status
     const levels = [membership, committedMembership].flatMap((known) => levelSupport.of(known, id) ?? [])

@@ -53,11 +53,8 @@ export interface TransportContext {
   readonly limits: TransportLimits
   readonly answerInquiry?: AnswerInquiry | undefined
   readonly tunnelUser?: TunnelUser | undefined
-  /**
-   * Synod's first release (0.1.0, build 78bc5fe) lacks features that the cluster may have begun to use. Returns why a
-   * peer that runs it must be refused, or undefined to accept it.
-   */
-  readonly refuseFirstRelease: () => string | undefined
+  /** See `TransportOptions`. */
+  readonly requiresPeerUrls?: boolean | undefined
   /** The traffic counters for each peer, which the connections update. */
   readonly traffic: Traffic
   /** The round-trip time to a peer, or 0 if it is unknown or as short as on a local network. */

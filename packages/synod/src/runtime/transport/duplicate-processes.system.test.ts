@@ -13,16 +13,13 @@ import {
 import { eventually } from '../../../test/fixtures/transport/eventually.ts'
 
 // If two processes run with copies of one directory, peers accept the first and refuse the second. A member that was
-// restarted is accepted. Peers tell processes apart by a random ID in the greeting that begins each connection. Synod's
-// first release sends no such ID.
+// restarted is accepted. Peers tell processes apart by a random ID in the greeting that begins each connection.
 //
 // `start('a', { b: port }, limits)` starts a transport for member a over real sockets. Its `recorder` notes what the
 // member would receive.
 
 /** A short interval for the transport's timer, in milliseconds, so that the tests need not wait long. */
 const limits = { tick: 20 }
-/** The process ID in a greeting from Synod's first release. */
-const firstRelease = undefined
 const hello: Hello = { cluster, from: 'x', to: 'b', diskId: 'disk-x', protocol: 'raft', contact: '' }
 /** The answer to a greeting that is accepted. It names the format version. */
 const accepted = { version: 3 }
@@ -33,7 +30,7 @@ afterEach(cleanUp)
 const canSendToB = ({ transport }: TransportNode): boolean => transport.send('b', 'urgent', [Uint8Array.of(1)])
 
 /** Greets b as member x with this process ID, and returns the answer. The socket then stays open and silent. */
-async function greetAs(processId: string | undefined, b: TransportNode): Promise<unknown> {
+async function greetAs(processId: string, b: TransportNode): Promise<unknown> {
   const socket = await dial(b.port)
   socket.write(greeting({ process: processId, hello }))
   const [bytes] = (await once(socket, 'data')) as [Uint8Array]
@@ -82,21 +79,4 @@ test('a member is accepted again after its machine vanished without closing its 
   const answer = await greetAs('after the crash', b)
 
   expect(answer).toEqual(accepted)
-})
-
-test('earlier releases send no process ID, and are still accepted', async () => {
-  const b = await start('b', {}, limits)
-
-  for (const processId of ['new', firstRelease, 'newer']) expect(await greetAs(processId, b)).toEqual(accepted)
-})
-
-test('a peer of the first release is refused while the cluster uses features that it lacks', async () => {
-  // The transport asks `refuseFirstRelease` about each such peer, and accepts it as long as there is no reason.
-  let reason: string | undefined
-  const b = await start('b', {}, limits, { refuseFirstRelease: () => reason })
-  expect(await greetAs(firstRelease, b)).toEqual(accepted)
-
-  reason = 'the cluster has users'
-  expect(await greetAs(firstRelease, b)).toEqual({ refusal: { code: 'version', message: reason } })
-  expect(await greetAs('new', b)).toEqual(accepted)
 })

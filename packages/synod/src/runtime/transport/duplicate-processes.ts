@@ -16,7 +16,7 @@ import type { NodeId } from '../../core/index.ts'
 export interface ProcessConnection {
   /** The member that the process claims to be. */
   readonly from: NodeId | undefined
-  /** A random ID for each start of a process. Undefined if the peer runs the first release, which sends none. */
+  /** A random ID for each start of a process. Undefined until the greeting has arrived. */
   readonly process: string | undefined
   /** Bytes received so far. A live process sends something in nearly every tick. */
   readonly received: number
@@ -86,7 +86,6 @@ export class DuplicateProcesses<Connection extends ProcessConnection> {
   /** Returns the same member's accepted connection, if it is known to come from a different process. */
   private rivalOf({ from = '', process }: Connection): Connection | undefined {
     const current = this.connectionOf(from)
-    const isOther = process !== undefined && current?.process !== undefined && current.process !== process
-    return isOther ? current : undefined
+    return current?.process === process ? undefined : current
   }
 }

@@ -6,10 +6,7 @@ import { Malformed } from '../../core/index.ts'
  * connection. This file has the receiving side. `FrameBatch` is the sending side.
  */
 
-/**
- * The greatest length of a frame's body that is sent or accepted. The oldest builds of 0.1.0, those before commit
- * d088bcb2, accept only 16 MiB.
- */
+/** The greatest length of a frame's body that is sent or accepted. */
 export const frameMax: number = 40 * 1024 * 1024
 
 /** The size of a frame's head, which is its length as a little-endian u32. */

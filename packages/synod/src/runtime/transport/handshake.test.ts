@@ -29,7 +29,7 @@ const greeting: fc.Arbitrary<Greeting> = fc.record({
     contact: fc.string({ maxLength: 4096 }).map((text) => text.toWellFormed()),
   }),
   channel: fc.constantFrom<Channel>('urgent', 'bulk', 'snapshot'),
-  process: fc.option(id, { nil: undefined }),
+  process: fc.option(fc.stringMatching(/^[0-9a-f]{16}$/u), { nil: undefined }),
 })
 
 /** Decodes a greeting in the two steps that a connection takes. Returns undefined if it is incomplete. */

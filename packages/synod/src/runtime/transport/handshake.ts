@@ -30,7 +30,8 @@ import {
  *   channel    one byte that says which channel this connection is for, or that it is a tunnel (tunnel.ts)
  *   contact    the text in which the sender publishes its name and URLs
  *   protocol   the name of the sender's engine
- *   process    optional: the ID of the sender's process
+ *   process    the ID of the sender's process. After 0.5.0, `@` and the sender's release follow in the same text, where
+ *              0.5.0 takes them for a part of the ID.
  *   lastSeen   optional: a _watermark_, which says how far the receiver's disk had progressed when the sender last
  *              heard from it. If that disk is now behind, the receiver runs on an old copy of its directory.
  *   peerUrls   optional: the sender's addresses according to its settings, followed by three constant fields
@@ -48,10 +49,12 @@ export interface Greeting {
   readonly hello: Hello
   readonly channel: Channel | 'tunnel'
   /**
-   * Random for each start of a process. It distinguishes two processes that run with copies of one directory. The first
-   * release (0.1.0, build 78bc5fe) does not send it.
+   * Random for each start of a process. It distinguishes two processes that run with copies of one directory. Only a
+   * peer that is too old omits it.
    */
   readonly process?: string | undefined
+  /** The sender's release, such as "0.6.0". Releases up to 0.5.0 do not state it. */
+  readonly release?: string | undefined
 }
 
 /** The answer of the side that was dialed. */
@@ -113,9 +116,10 @@ export function encodeGreeting(greeting: Greeting): Uint8Array {
 }
 
 /** Each of these fields needs the ones before it. */
-function writeOptionalFields({ process, hello: { lastSeen, peerUrls = [], logSummary } }: Greeting, out: Writer): void {
+function writeOptionalFields({ process, release, hello }: Greeting, out: Writer): void {
+  const { lastSeen, peerUrls = [], logSummary } = hello
   if (process === undefined) return
-  out.text(process)
+  out.text(release === undefined ? process : `${process}@${release}`)
 
   if (lastSeen === undefined) return
   writeWatermark(lastSeen, out)
@@ -199,24 +203,25 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   const protocol = readId(input, 'engine')
   const greeting = { versions: head.versions, hello: { cluster, from, to, diskId, protocol, contact }, channel }
 
-  // The optional fields follow, which earlier releases lack.
+  // The optional fields follow.
   const bodyLength = head.length - greetingHeadLength
   const isAtEnd = (): boolean => input.at === bodyLength
   if (isAtEnd()) return greeting
 
-  const process = readId(input, 'process')
-  if (isAtEnd()) return { ...greeting, process }
+  const [process, release] = readId(input, 'process').split('@')
+  const sender = release === undefined ? { process } : { process, release }
+  if (isAtEnd()) return { ...greeting, ...sender }
 
   const hello = { ...greeting.hello, lastSeen: readWatermark(input) }
-  if (isAtEnd()) return { ...greeting, hello, process }
+  if (isAtEnd()) return { ...greeting, hello, ...sender }
 
   // An empty text takes the 4 bytes of its length.
   const urlBytesMin = 4
   const peerUrls = readList(input, urlBytesMin, () => input.text())
   skipJournalAccount(input)
-  if (isAtEnd()) return { ...greeting, hello: { ...hello, peerUrls }, process }
+  if (isAtEnd()) return { ...greeting, hello: { ...hello, peerUrls }, ...sender }
 
-  return { ...greeting, hello: { ...hello, peerUrls, logSummary: readLogSummary(input) }, process }
+  return { ...greeting, hello: { ...hello, peerUrls, logSummary: readLogSummary(input) }, ...sender }
 }
 
 /** Skips a flag, an epoch and a list of runs, which only release 0.5.0 fills in. A run takes 4 + 4 + 8 bytes. */

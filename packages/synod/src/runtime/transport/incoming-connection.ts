@@ -12,6 +12,7 @@ import {
 } from './handshake.ts'
 import { encodeInquiryAnswer, encodeIntroduction, isInquiry, isQuestion, readInquiry } from './introduction.ts'
 import { ReceiptSender } from './receipts.ts'
+import { refusalForRelease } from './releases.ts'
 import { TurnBudget } from './turn-budget.ts'
 import type { TransportContext } from './context.ts'
 import { isSilenceExplained } from './silence.ts'
@@ -64,7 +65,7 @@ export class IncomingConnection {
   /** The peer's ID. Like `channel` and `process`, it is set when the greeting has been read. */
   from: NodeId | undefined
   channel: Channel | undefined
-  /** A random ID of the peer's process. It stays undefined if the peer runs Synod's first release, which sends none. */
+  /** A random ID of the peer's process. */
   process: string | undefined
   /** The peer's address, saved because a socket that has failed no longer knows it. */
   readonly address: string
@@ -238,11 +239,9 @@ export class IncomingConnection {
 
     const { from: id, contact } = greeting.hello
 
-    // Synod's first release is refused once the cluster has begun to use features that it lacks.
-    const isFirstRelease = greeting.process === undefined
-    const releaseProblem = isFirstRelease ? this.context.refuseFirstRelease() : undefined
+    const releaseProblem = refusalForRelease(greeting, this.context)
     if (releaseProblem !== undefined) {
-      this.refuse({ code: 'version', message: releaseProblem })
+      this.refuse(releaseProblem)
       return
     }
 

@@ -18,6 +18,7 @@ import { Probes } from './probes.ts'
 import { ReceiptTracker } from './receipts.ts'
 import { isSilenceExplained } from './silence.ts'
 import type { PeerProcess, Traffic } from './traffic.ts'
+import { ownRelease } from './releases.ts'
 
 /** How long a member that stops waits for its last frames to leave, in milliseconds. */
 const closeTimeout = 500
@@ -240,7 +241,13 @@ export class OutgoingConnection {
 
     const hello = helloTo(this.peer.id, this.context)
     // `process` is a random ID for this start, by which the peer notices two processes that run as the same member.
-    const greeting = { versions: formatVersions, hello, channel: this.channel, process: this.context.process }
+    const greeting = {
+      versions: formatVersions,
+      hello,
+      channel: this.channel,
+      process: this.context.process,
+      release: ownRelease,
+    }
     socket.write(encodeGreeting(greeting))
   }
 

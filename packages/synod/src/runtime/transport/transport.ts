@@ -76,9 +76,11 @@ export interface TransportOptions {
   /** Whether a peer's traffic counters are deleted when it is no longer among the contacts. Default: false. */
   readonly forgetsFormerPeers?: boolean
   /**
-   * Returns why a peer that runs the first release (0.1.0, build 78bc5fe) must be refused, or undefined to accept it.
+   * Whether every peer of 0.5.0 or later names its peer URLs when it connects. One that does not is refused as too old.
+   *
+   * @internal
    */
-  readonly refuseFirstRelease?: () => string | undefined
+  readonly requiresPeerUrls?: boolean | undefined
 }
 
 /** The period for which warnings are rate-limited, in ticks of the transport's timer. It is a minute by default. */
@@ -147,7 +149,6 @@ export class Transport implements Links {
     const incomingAuthentication = this.options.listen.secure === true ? authentication : undefined
     const context: TransportContext = {
       ...this.options,
-      refuseFirstRelease: this.options.refuseFirstRelease ?? (() => undefined),
       authentication,
       incomingAuthentication,
       identity,

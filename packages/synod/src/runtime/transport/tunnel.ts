@@ -15,6 +15,7 @@ import { helloTo, type TransportContext } from './context.ts'
 import { dialPeer } from './dial.ts'
 import { encodeGreeting, readAnswer } from './handshake.ts'
 import type { Peer } from './peer.ts'
+import { ownRelease } from './releases.ts'
 
 /**
  * Tries the peer's addresses in order, and rejects with the last one's error. The caller must listen for the socket's
@@ -47,7 +48,15 @@ async function openAt(address: Address, id: NodeId, context: TransportContext, k
     if (problem !== undefined) throw new Error(`a different member is at this address: ${problem}`)
 
     const hello = helloTo(id, context)
-    socket.write(encodeGreeting({ versions: formatVersions, hello, channel: 'tunnel', process: context.process }))
+    socket.write(
+      encodeGreeting({
+        versions: formatVersions,
+        hello,
+        channel: 'tunnel',
+        process: context.process,
+        release: ownRelease,
+      }),
+    )
     await untilAccepted(socket)
     return socket
   } catch (error) {

@@ -78,12 +78,11 @@ export class HeldFrames<Simulated extends SimulatedNode> {
     const { world } = this
     const receiver = world.node(to)
 
-    // The receiver may have restarted while the frame was held. A message from version 0.1.0 can reach the new process
-    // too, if it had to wait for the sender's disk. But it needs a new connection, so the frame is dropped unless the
-    // new process has accepted the sender's handshake.
+    // The receiver may have restarted while the frame was held. Members must tolerate that it reaches the new process.
+    // But it needs a new connection, so it is dropped unless the new process has accepted the sender's handshake.
     const hasRestarted = receiver.life !== receiverLife
     if (hasRestarted && !world.node(from).welcomedBy.has(to)) return
-    // Later versions drop such messages, and for a few kinds of message, that is the only protection.
+    // A real sender drops such messages, and for a few kinds of message, that is the only protection.
     if (hasRestarted && this.system.isBoundToProcess(bytes)) return
 
     world.schedule.add(world.now, new FrameArrival(world, receiver, from, bytes, sentInEvent))

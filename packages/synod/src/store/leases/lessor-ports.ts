@@ -6,16 +6,14 @@ import type { Store } from '../store.ts'
 // What a `Lessor` needs from the member and the platform. The lessor is the part of a member that times and renews
 // leases, and that proposes their expiration while the member leads.
 
-/** Asks the leader to renew a lease, or only for its remaining time. */
+/**
+ * Asks the leader to renew a lease, or only for its remaining time. The sender has completed a linearizable read since
+ * the client's request, and has then checked the client's permissions.
+ */
 export interface LeaseQuery {
   readonly lease: bigint
   /** False if the query only asks for the remaining time. */
   readonly renews: boolean
-  /**
-   * True if the sender has completed a linearizable read since the client's request, and has then checked the client's
-   * permissions. Such a read proves that the leader had not been replaced at the time of the request.
-   */
-  readonly followsRead: boolean
 }
 
 /** Carries lease queries to the leader, without the log. */

@@ -53,8 +53,8 @@ function restart(countdown: Countdown, now: number): void {
  * The server forwards a follower's renewals to the leader by itself. For TTL requests, and as the fallback for renewals,
  * the lessor has two ways to reach the leader:
  *
- * - A lease query is a direct message. It is fast, but not always available. The member sends it in `renewWithoutRead`
- *   or `askAfterRead`, and the leader handles it in `respond`.
+ * - A lease query is a direct message. It is fast, but not always available. The member sends it in `askAfterRead`,
+ *   and the leader handles it in `respond`.
  * - A question goes through the log, and so does its response. Every member applies both, and its store then calls the
  *   method on the right:
  *
@@ -94,7 +94,7 @@ export class Lessor implements StoreObserver {
     if (leaseQueries === undefined) return
     leaseQueries.responder = (query) => this.respond(query)
     leaseQueries.recorder = (query, renewed) => {
-      if (!query.renews || !this.mayServe(query)) return false
+      if (!query.renews || !this.ensureLeadership()) return false
       return this.renewAfterCheckpoint(query.lease, renewed)
     }
   }
@@ -368,37 +368,6 @@ export class Lessor implements StoreObserver {
   // Requests to the leader
 
   /**
-   * Renews leases in one round trip to the leader, without the linearizable read that otherwise precedes a renewal.
-   * Returns false if nothing was sent: authentication is enabled, or the leader does not support lease queries.
-   * Otherwise calls `done` once: with the TTLs, or with undefined if the caller must fall back to a read.
-   */
-  renewWithoutRead(ids: readonly bigint[], done: (seconds: readonly number[] | undefined) => void): boolean {
-    const { replica, store } = this.member
-    if (store.users.enabled) return false
-
-    // `done` is called when every query that was sent has its response. No response arrives before this function has
-    // returned, so `sentCount` is final by then. `done` gets the TTLs only if all leases were renewed, which is not the
-    // case if a query was declined or could not be sent.
-    const ttls: number[] = []
-    let sentCount = 0
-    let responseCount = 0
-    let renewedCount = 0
-    for (const [index, lease] of ids.entries()) {
-      const responded = (seconds: number | undefined): void => {
-        ttls[index] = seconds ?? lostLease
-        if (seconds !== undefined) renewedCount++
-        responseCount++
-        if (responseCount === sentCount) done(renewedCount === ids.length ? ttls : undefined)
-      }
-
-      const isSent = replica.leaseQueries?.send({ lease, renews: true, followsRead: false }, responded) === true
-      if (!isSent) break
-      sentCount++
-    }
-    return sentCount > 0
-  }
-
-  /**
    * Like `ask`, but tries a lease query first, and goes through the log only if that fails. Call it only after a
    * linearizable read, which proves that the leader was still current when the client made its request.
    *
@@ -413,7 +382,7 @@ export class Lessor implements StoreObserver {
       else told(seconds)
     }
 
-    const query = { lease: id, renews: type === 'leaseRenew', followsRead: true }
+    const query = { lease: id, renews: type === 'leaseRenew' }
     const isSent = this.member.replica.leaseQueries?.send(query, responded) === true
     if (!isSent) return this.ask(type, id, told)
 
@@ -425,15 +394,8 @@ export class Lessor implements StoreObserver {
 
   /** Answers another member's lease query with a TTL in seconds, or with undefined if this member cannot. */
   private respond(query: LeaseQuery): number | undefined {
-    if (!this.mayServe(query)) return undefined
+    if (!this.ensureLeadership()) return undefined
     return query.renews ? this.renew(query.lease) : this.remaining(query.lease)
-  }
-
-  private mayServe({ followsRead }: LeaseQuery): boolean {
-    // With authentication, the sender must have checked the client's permissions after a linearizable read. A sender
-    // that has skipped the read may not even know yet that authentication is enabled.
-    if (!followsRead && this.member.store.users.enabled) return false
-    return this.ensureLeadership()
   }
 
   /**

@@ -38,7 +38,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.runningMember(leader).transfer(full)).toBe(false)
 
     const campaigns = (): boolean => (cluster.runningMember(full).engine.state as { role: string }).role !== 'follower'
-    // A leader of an earlier release does not know that the disk is full. Imitate it by asking the engine directly.
+    // Imitate a leader that does not know yet that the disk is full, by asking the engine directly.
     cluster.act(leader, () => void cluster.runningMember(leader).engine.transfer(full))
     expect(cluster.run(2 * electionTimeout, campaigns)).toBe(false)
 

@@ -1,6 +1,5 @@
-import { describe, expect, test, vi } from 'vitest'
-import { Member } from '../../../src/member/index.ts'
-import { electionTimeout, HealthCluster, type Fault } from '../../fixtures/health-cluster.ts'
+import { describe, expect, test } from 'vitest'
+import { electionTimeout, HealthCluster } from '../../fixtures/health-cluster.ts'
 
 // A membership change is accepted only if the new voters have a working quorum.
 //
@@ -58,28 +57,4 @@ test('a PBFT member does not consent to a removal that leaves no healthy quorum'
   for (const id of ['c', 'd']) cluster.beginStop(id)
 
   expect(cluster.change('b', { type: 'remove', id: 'e' })).toMatchObject(losesQuorum)
-})
-
-test.each<Fault>([
-  { what: 'has died', inflict: (cluster, id) => cluster.kill(id) },
-  { what: 'hangs', inflict: (cluster, id) => cluster.isolate(id) },
-  { what: 'has a full disk', inflict: (cluster, id) => cluster.fillDisks([id], { writingAt: cluster.leaderId }) },
-])('a member of an earlier release sends no reports, and counts until it $what', ({ inflict }) => {
-  // A member recognizes an earlier release by a handshake without the field `lastSeen`. Here, all members omit it.
-  using lastSeen = vi.spyOn(Member.prototype, 'lastSeen')
-  lastSeen.mockReturnValue(undefined)
-  const cluster = new HealthCluster('raft')
-  const leader = cluster.leaderId
-  const [first = '', second = ''] = cluster.followers()
-
-  cluster.run(5 * electionTimeout)
-  expect(cluster.healthSeenBy(leader)).toEqual({ tolerance: 1, [first]: 'unknown', [second]: 'unknown' })
-  // Without reports, the leader knows only its own lag.
-  const { members } = cluster.runningMember(leader).health.view()
-  expect(members.filter(({ lag }) => lag !== undefined)).toHaveLength(1)
-
-  // Now `first` no longer counts toward a quorum. So the cluster cannot do without `second`, but can without `first`.
-  inflict(cluster, first)
-  expect(cluster.change(leader, { type: 'remove', id: second })).toMatchObject(losesQuorum)
-  expect(cluster.change(leader, { type: 'remove', id: first })).toHaveProperty('index')
 })

@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { present } from '../../../src/core/index.ts'
 import { electionTimeout, type Fault } from '../../fixtures/health-cluster.ts'
 import { startLedByPreferredA } from '../../fixtures/member/priority-cluster.ts'
@@ -68,19 +68,5 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.node('a').disk.faults.capacity = Infinity
     cluster.putsAt('b', 1, 12)
     expect(cluster.becomesLeader('a', { withinTimeouts: 100 })).toBe(true)
-  })
-
-  test('a member that goes back to an earlier release loses its priority', () => {
-    const cluster = startLedByPreferredA(engine)
-    cluster.restartAfterFourTimeouts('a')
-
-    // An earlier release is recognized by a handshake without the field `lastSeen`.
-    const runningMember = cluster.runningMember('a')
-    vi.spyOn(runningMember, 'lastSeen').mockReturnValue(undefined)
-    cluster.runTimeouts(30)
-
-    // The leader does not know a's condition, but still reckons that the cluster can survive one failure.
-    expect(cluster.healthSeenBy(cluster.leaderId)).toEqual({ tolerance: 1, a: 'unknown' })
-    expect(cluster.priorityTransfers).toEqual([])
   })
 })

@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { regionalLink, slowestLink, startLedByA } from '../../fixtures/member/slow-links.ts'
 
 // Over long links, PBFT has several commands in flight without extra delay, and keeps its primary, the member a.
@@ -19,17 +19,6 @@ describe('PBFT between regions', () => {
     const margin = 1.2
     expect(Math.max(...atPrimary)).toBeLessThan(margin * (3 * messageDelay))
     expect(Math.max(...atBackups)).toBeLessThan(margin * (4 * messageDelay))
-  })
-
-  test('a member has one command in flight while a peer runs an earlier release', () => {
-    const { cluster, timeWrites } = startLedByA('pbft', { links: regionalLink })
-    vi.spyOn(cluster.runningMember('a').core.links, 'releaseOf').mockImplementation((id) =>
-      id === 'd' ? 'earlier' : 'current',
-    )
-
-    // A write takes 90 ms. The second begins 10 ms after the first, waits 80 ms for it, and then takes its own 90 ms.
-    const [, secondLatency] = timeWrites(['a'], { bytes: 100, count: 2, interval: 10 })
-    expect(secondLatency).toBeGreaterThan(170)
   })
 
   test('the operations of a skipped command are proposed again, and applied once', () => {

@@ -114,7 +114,7 @@ test('if no peer remembers the lost run, a command of that run in the log reveal
   restart(cluster, id)
   cluster.putsAt(id, 4, 4)
 
-  // The peers report no watermarks, like those of an earlier release.
+  // The peers report no watermarks.
   for (const each of cluster.members) cluster.runningMember(each).lastSeen = () => undefined
   cluster.kill(id)
   revert()

@@ -28,8 +28,6 @@ export interface Conditions {
   readonly isDistant: boolean
   readonly isSyncAlwaysSlow: boolean
   readonly recordsDecided: boolean
-  /** Whether messages reach their receivers in the form that the oldest supported release gives them. */
-  readonly imitatesOlderRelease: boolean
 }
 
 /** When `Arena.run` stops. It also stops if nothing is left to do. */
@@ -249,11 +247,6 @@ export class Arena<Message, Durable, State, Node extends ContestNode<State>> imp
   }
 
   // What the contestants call
-
-  wireForm(message: Message): Message {
-    const { engine, conditions, reports } = this
-    return conditions.imitatesOlderRelease ? (engine.asOlderRelease?.(message, reports.cause) ?? message) : message
-  }
 
   lifeOf(id: NodeId): number {
     return this.member(id).life

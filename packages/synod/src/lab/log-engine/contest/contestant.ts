@@ -38,8 +38,6 @@ export interface Surroundings<Message> {
   readonly reports: Reports<Message>
   /** Whether engines are told that each sync is slow. That must never matter for safety. */
   readonly isSyncAlwaysSlow: boolean
-  /** The message as its receiver will get it. */
-  wireForm(message: Message): Message
   /** The number of a member's current process. */
   lifeOf(id: NodeId): number
   /** `life` is the process of the receiver for which the packet was made. */
@@ -184,7 +182,7 @@ export class Contestant<Message, Durable, Node> {
     around.reports.said(id, to, message)
 
     const life = around.lifeOf(to)
-    const content = { message: around.wireForm(message) }
+    const content = { message }
     return () => around.transmit(id, to, content, life)
   }
 

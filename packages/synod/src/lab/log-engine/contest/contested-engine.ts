@@ -68,8 +68,6 @@ export interface ContestedEngine<Message, Durable, State, Node extends ContestNo
   typeOf(message: Message): string
   /** If a member can acknowledge entries beyond a gap in its log, the type of its request for the missing ones. */
   readonly catchUpRequest?: string
-  /** Returns the message that an older release would send instead, if that differs. */
-  asOlderRelease?(message: Message, cause: Message | undefined): Message | undefined
   /** Draws the settings for `tested.observe`. They must have the contests' `electionTimeout`. */
   drawSettings(stream: RandomState): unknown
 }

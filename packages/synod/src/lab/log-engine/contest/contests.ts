@@ -51,6 +51,5 @@ function drawConditions(stream: RandomState, settings: unknown): Conditions {
     isDistant: chance(stream, 0.3),
     isSyncAlwaysSlow: chance(stream, 0.3),
     recordsDecided: chance(stream, 0.5),
-    imitatesOlderRelease: chance(stream, 0.5),
   }
 }

@@ -143,7 +143,6 @@ export class RestartCheck<Message, Durable, State, Node extends ContestNode<Stat
       now: 0,
       reports,
       isSyncAlwaysSlow: false,
-      wireForm: (message) => message,
       transmit: ignore,
       lifeOf: nothing,
       roundTrip: nothing,

@@ -95,31 +95,16 @@ export class SimulatedLessor {
    * Renews a lease as the server's keep-alive stream does, but without retries. `onTtl` receives the new TTL in
    * seconds, `lostLease` (etcd's -1) if the lease is gone, or undefined if the request failed.
    *
-   * There are three ways, in this order:
-   * 1. Send a lease query to the leader at once. If that is not possible, or gives no result, go on.
-   * 2. Make a linearizable read. If the lease is then gone, or this member can renew it by itself, respond.
-   * 3. Ask the leader: with another lease query, or else through the log.
+   * After a linearizable read, this member's store shows whether the lease exists. If the member cannot renew it by
+   * itself, it asks the leader: with a lease query, or else through the log.
    */
   renew(id: bigint, onTtl: TtlCallback): void {
-    // The response has a TTL for each lease in the request, or is undefined if the query gave no result.
-    const onResponse = (ttls: readonly number[] | undefined): void => {
-      if (ttls === undefined) this.renewWithRead(id, onTtl)
-      else onTtl(ttls[0])
-    }
-
-    // Way 1. `renewWithoutRead` returns false if it cannot send the query, and then never calls `onResponse`.
-    const isSent = usesQueries(id) && this.lessor.renewWithoutRead([id], onResponse)
-    if (!isSent) this.renewWithRead(id, onTtl)
-  }
-
-  /** Ways 2 and 3. After the linearizable read, this member's store shows whether the lease exists. */
-  private renewWithRead(id: bigint, onTtl: TtlCallback): void {
     const { lessor, member } = this
 
     const afterRead = (): void => {
-      // Way 2. `renewHere` returns undefined if this member cannot renew the lease itself.
+      // `renewHere` returns undefined if this member cannot renew the lease itself.
       const seconds = member.store.leases.get(id) === undefined ? lostLease : lessor.renewHere(id)
-      // Otherwise way 3. `askAfterRead` tries a lease query before the log, and `ask` uses only the log.
+      // `askAfterRead` tries a lease query before the log, and `ask` uses only the log.
       if (seconds !== undefined) onTtl(seconds)
       else if (usesQueries(id)) lessor.askAfterRead('leaseRenew', id, onTtl)
       else lessor.ask('leaseRenew', id, onTtl)
@@ -156,9 +141,7 @@ function repeatingWith(after: SimulatedPorts['after']): LessorPorts['every'] {
   return every
 }
 
-/**
- * A leader from an older release supports no lease queries. To cover that case, every fourth lease does without them.
- */
+/** A renewal goes through the log if its query fails. To cover that often, every fourth lease does without queries. */
 function usesQueries(id: bigint): boolean {
   return id % 4n !== 0n
 }
