@@ -3,9 +3,9 @@ import { expect, test } from 'vitest'
 import { present } from '../../core/index.ts'
 import { replay, writeExploration } from '../../explorer/index.ts'
 import { exhibitFlp, type ToldStep } from './exhibit.ts'
-import { firstDetour } from './valence-tree.ts'
+import { firstDetour } from '../../../test/fixtures/flp/valence-tree.ts'
 import { flpSpace, termination } from './flp-model.ts'
-import { pictureOf } from './picture.ts'
+import { pictureOf } from '../../../test/fixtures/flp/picture.ts'
 import { FlpScheduler, type SchedulerChoice } from './scheduler.ts'
 
 // Goal: the impossibility result of Fischer, Lynch and Paterson (FLP) can be demonstrated on this library's Paxos.

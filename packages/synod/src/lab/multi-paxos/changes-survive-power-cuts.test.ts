@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { electionTimeout, EngineWorld } from '../log-engine/suite/engine-world.ts'
+import { electionTimeout, EngineWorld } from '../../../test/engine-suite/engine-world.ts'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
 
 // Goal: once any member treats the old voters as removed, the remaining members can recover without them. Method:

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { electionTimeout, EngineWorld } from '../log-engine/suite/engine-world.ts'
+import { electionTimeout, EngineWorld } from '../../../test/engine-suite/engine-world.ts'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
 
 // A change of voters takes effect α slots after it is chosen, and α is 32 here. So the first α slots are always

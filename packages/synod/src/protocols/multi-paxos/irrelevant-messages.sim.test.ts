@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { expect, test } from 'vitest'
 import { assert } from '../../core/index.ts'
-import { randomWorld } from '../../lab/log-engine/suite/random-world.ts'
+import { randomWorld } from '../../../test/engine-suite/random-world.ts'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
 import { isIrrelevant, MultiPaxos, type Message, type MultiPaxosEnvironment, type MultiPaxosOptions } from './index.ts'
 

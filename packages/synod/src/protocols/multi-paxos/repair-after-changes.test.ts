@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
 import type { NodeId } from '../../core/index.ts'
-import { electionTimeout, EngineWorld } from '../../lab/log-engine/suite/engine-world.ts'
+import { electionTimeout, EngineWorld } from '../../../test/engine-suite/engine-world.ts'
 import type { MultiPaxosNode } from './invariants.ts'
 import type { Durable, Message } from './messages.ts'
 import type { MultiPaxosState } from './state.ts'

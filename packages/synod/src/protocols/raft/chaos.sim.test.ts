@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { present } from '../../core/index.ts'
 import { chaos } from '../../../test/fixtures/raft/chaos.ts'
-import type { Dangers } from '../../lab/log-engine/suite/random-world.ts'
+import type { Dangers } from '../../../test/engine-suite/random-world.ts'
 
 // Goal: no schedule of lost messages, crashes and partitions violates an invariant, and every cluster makes progress
 // once the faults end. Method: `chaos(seed)` plays one random run, and checks all invariants after every event. It also

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import type { EngineNode } from '../../lab/log-engine/suite/engine-member.ts'
+import type { EngineNode } from '../../../test/engine-suite/engine-member.ts'
 import {
   constrainedAndBehind,
   linkFaults,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { writeLogToDisk } from '../../../../test/fixtures/raft/prepared-disk.ts'
 import { World } from '../../../../test/fixtures/raft/world.ts'
-import { commandOf } from '../../../lab/log-engine/suite/engine-world.ts'
+import { commandOf } from '../../../../test/engine-suite/engine-world.ts'
 
 // Mistakes in choosing the commit index. Pitfalls are listed by number in verify/pitfalls.md.
 //

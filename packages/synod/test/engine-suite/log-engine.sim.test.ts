@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { defaultRaftOptions, Raft, raftInvariants } from '../../../protocols/raft/index.ts'
-import { multiPaxosParts } from '../../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
+import { defaultRaftOptions, Raft, raftInvariants } from '../../src/protocols/raft/index.ts'
+import { multiPaxosParts } from '../fixtures/multi-paxos/multi-paxos-parts.ts'
 import type { EngineNode } from './engine-member.ts'
 import { electionTimeout } from './engine-world.ts'
 import { logEngineClaims } from './log-engine-suite.ts'

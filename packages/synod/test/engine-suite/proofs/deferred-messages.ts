@@ -1,4 +1,4 @@
-import { assert, present, type Milliseconds, type NodeId } from '../../../../core/index.ts'
+import { assert, present, type Milliseconds, type NodeId } from '../../../src/core/index.ts'
 import { electionTimeout } from '../engine-world.ts'
 import {
   assertEventually,

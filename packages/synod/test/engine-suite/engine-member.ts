@@ -1,4 +1,4 @@
-import type { Index, LogEngine, Membership, NodeId, SnapshotId, TimerName } from '../../../core/index.ts'
+import type { Index, LogEngine, Membership, NodeId, SnapshotId, TimerName } from '../../src/core/index.ts'
 
 // One member of an `EngineWorld`, the small simulator for log engines: its engine, its disk and its state machine, and
 // what a sync, a crash and a start do to them.

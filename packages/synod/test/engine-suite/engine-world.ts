@@ -20,8 +20,8 @@ import {
   type Term,
   type TimerName,
   type Watch,
-} from '../../../core/index.ts'
-import type { EngineEnvironment } from '../../../member/index.ts'
+} from '../../src/core/index.ts'
+import type { EngineEnvironment } from '../../src/member/index.ts'
 import {
   copyOf,
   cutPower,

@@ -6,7 +6,7 @@
 // leader, the members _consent_ instead: each publishes its approval in its own metadata, which is called its
 // `contact`.
 
-import { assert, isByzantineEngine, present, type MembershipChange, type NodeId } from '../../../core/index.ts'
+import { assert, isByzantineEngine, present, type MembershipChange, type NodeId } from '../../src/core/index.ts'
 import { electionTimeout, type EngineWorld } from './engine-world.ts'
 
 /** A guarantee that every log engine must give, with a test function that throws if the engine breaks it. */

@@ -5,7 +5,7 @@
 // "consent" instead: each member publishes its approval through the log. That uses up command numbers, which must keep
 // increasing. This is why the numbers below jump ahead after each change, as from 1 to 10.
 
-import { assert, membersOf, present, type MembershipChange, type NodeId } from '../../../core/index.ts'
+import { assert, membersOf, present, type MembershipChange, type NodeId } from '../../src/core/index.ts'
 import { electionTimeout } from './engine-world.ts'
 import {
   appliedCommands,

@@ -1,4 +1,4 @@
-import { assert, isJoint, membersOf, voteResult, type EngineStatus, type NodeId } from '../../../core/index.ts'
+import { assert, isJoint, membersOf, voteResult, type EngineStatus, type NodeId } from '../../src/core/index.ts'
 import { electionTimeout, type EngineWorld } from './engine-world.ts'
 
 /** What the recovery must know about the run's phase with faults. */

@@ -1,6 +1,6 @@
 // Draws the disk damage and the membership changes for a random test run of a log engine, such as Raft.
 
-import { choose, present, type MembershipChange, type NodeId, type RandomState } from '../../../core/index.ts'
+import { choose, present, type MembershipChange, type NodeId, type RandomState } from '../../src/core/index.ts'
 import type { EngineMember } from './engine-member.ts'
 
 /**

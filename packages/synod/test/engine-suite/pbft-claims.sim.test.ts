@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { pbftParts } from '../../../../test/fixtures/pbft/pbft-parts.ts'
-import { consentTo } from '../../pbft/contest/consents.ts'
+import { pbftParts } from '../fixtures/pbft/pbft-parts.ts'
+import { consentTo } from '../../src/lab/pbft/contest/consents.ts'
 import { logEngineClaims, type Claim } from './log-engine-suite.ts'
 
 // Runs the conformance suite for log engines (log-engine-suite.ts) on PBFT. The suite is a list of _claims_, each a

@@ -1,4 +1,4 @@
-import { assert, present, type Index, type NodeId, type ReadId } from '../../../core/index.ts'
+import { assert, present, type Index, type NodeId, type ReadId } from '../../src/core/index.ts'
 
 /**
  * The reads that are in flight in an `EngineWorld`. It checks that each read ends only once, and is linearizable: if

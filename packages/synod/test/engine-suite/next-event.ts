@@ -1,4 +1,4 @@
-import type { Milliseconds } from '../../../core/index.ts'
+import type { Milliseconds } from '../../src/core/index.ts'
 
 /**
  * Finds the event that an `EngineWorld` runs next. The world shows it all pending events, and it keeps the earliest.

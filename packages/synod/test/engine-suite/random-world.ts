@@ -1,4 +1,4 @@
-import { choose, present, random, seeded, type NodeId, type RandomState } from '../../../core/index.ts'
+import { choose, present, random, seeded, type NodeId, type RandomState } from '../../src/core/index.ts'
 import { EngineWorld, type EngineWorldOptions, type LogEngineParts } from './engine-world.ts'
 import { damageDisk, drawChanges } from './random-faults.ts'
 import { Recovery } from './recovery.ts'

@@ -1,4 +1,4 @@
-import { assert, present } from '../../../../core/index.ts'
+import { assert, present } from '../../../src/core/index.ts'
 import { electionTimeout } from '../engine-world.ts'
 import {
   appliedCommands,
