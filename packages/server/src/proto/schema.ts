@@ -291,7 +291,7 @@ export const messages = {
     /** PBFT orders the sequence numbers above `windowLow` and up to `windowHigh`. Both are 0 with other engines. */
     windowLow: [1003, 'uint64'],
     windowHigh: [1004, 'uint64'],
-    /** Each member's condition, as this one sees it. Empty if the server is etcd or an earlier release. */
+    /** Each member's condition, as this one sees it. Empty if the server is etcd. */
     conditions: [1005, 'synod.MemberCondition[]'],
     /** How many more voters can fail before writes stop. If negative, this many are missing from a quorum. */
     tolerance: [1006, 'int64'],

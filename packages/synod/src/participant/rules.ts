@@ -1,6 +1,5 @@
 // Keeps a blockchain's nodes on the same _rules_, the options that decide which blocks are valid. A node stores its
-// rules in the file `rules`, and sends them in its handshake. Release 0.2.0 does neither, and ignores both the file and
-// that part of the handshake.
+// rules in the file `rules`, and sends them in its handshake. A directory of release 0.2.0 lacks that file.
 
 import { DiskError, type Halt, type Hello, type OptionValues, type Refusal, type SharedRules } from '../core/index.ts'
 import { waitFor, waitOrThrow, type Task } from '../member/base/task.ts'

@@ -62,12 +62,6 @@ test('a member that is connected but unhealthy is named, with the reason', () =>
 
 const m1 = { name: 'm1', id: '1', clientUrls: [], isLearner: false, condition: 'healthy' } as const
 
-test('the fault tolerance is an upper bound while a member’s health is unknown', () => {
-  expect(bannerText(healthy, { members: [m1, { ...m1, name: 'm3', condition: 'unknown' }] })).toContain(
-    'tolerates at most 1 failure: the health of m3 is unknown',
-  )
-})
-
 test('a new member that has not joined yet does not count as a failure', () => {
   const added = { ...m1, name: 'm3', isLearner: true, condition: 'unreachable' } as const
 

@@ -42,9 +42,5 @@ export function toleranceText(cluster: Cluster): string {
 
   const fault = reportedFaultModel(engine).isByzantine ? 'faulty member' : 'failure'
   const faults = counted(spare, `${isDegraded ? 'more ' : ''}${fault}`)
-
-  // During a rolling upgrade, members of an older release do not report their health, so `spare` may be too high.
-  const unknown = voters.filter(({ condition }) => condition === 'unknown').map(({ name }) => name)
-  if (unknown.length === 0) return `The cluster tolerates ${faults}.`
-  return `The cluster tolerates at most ${faults}: the health of ${englishList.format(unknown)} is unknown until the upgrade is complete.`
+  return `The cluster tolerates ${faults}.`
 }

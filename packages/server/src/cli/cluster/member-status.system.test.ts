@@ -17,13 +17,6 @@ test.each([
     tolerance: 1,
     text: 'tolerates 1 more failure: 00000000000000b2 is unreachable\n',
   },
-  {
-    role: 'voters',
-    condition: 'unknown',
-    tolerance: 1,
-    text: 'tolerates at most 1 failure\nnot upgraded, so their health is unknown: 00000000000000b2',
-  },
-  { role: 'voters', condition: 'unknown', tolerance: 0, text: 'tolerates no failures: it has only 2 voters\n' },
   { role: 'learners', condition: 'unreachable', tolerance: 0, text: 'tolerates no failures: it has only 1 voter\n' },
 ] as const)(
   'status explains a tolerance of $tolerance if one of the $role is $condition',

@@ -71,7 +71,7 @@ function roundTripMs(a: ListedMember, b: ListedMember, statusById: StatusById): 
 function leaderCandidates(leaderStatus: Status, members: readonly ListedMember[], statusById: StatusById): Candidate[] {
   const voters = members.filter(({ isLearner }) => !isLearner)
   const isUnhealthy = (voter: ListedMember): boolean =>
-    leaderStatus.conditions.some(({ id, condition }) => id === voter.id && !['healthy', 'unknown'].includes(condition))
+    leaderStatus.conditions.some(({ id, condition }) => id === voter.id && condition !== 'healthy')
   const healthy = voters.filter((voter) => voter.id === leaderStatus.leader || !isUnhealthy(voter))
 
   return healthy.map((voter) => {

@@ -146,8 +146,7 @@ export class Pod {
           return {
             ordinal: this.peerUrls.ordinalOf(peerUrls),
             condition,
-            // `unknown` is the condition of a member whose older release reports none. It is assumed to be healthy.
-            isHealthy: condition === 'healthy' || condition === 'unknown',
+            isHealthy: condition === 'healthy',
           }
         })
 

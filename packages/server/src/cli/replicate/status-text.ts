@@ -56,7 +56,7 @@ function blockedSwitchLines({ blockedSwitch, replicates }: ClusterStatus): strin
 
 /** A line if some of the application's timers could not run their command. */
 function timerLines({ timers }: ClusterStatus): string[] {
-  if (timers === undefined || timers.failed + timers.waiting === 0) return []
+  if (timers.failed + timers.waiting === 0) return []
   return [`timers: ${timers.failed} failed, ${timers.waiting} waiting for a command; see \`synod replicate timers\``]
 }
 

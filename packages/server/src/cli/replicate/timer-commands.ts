@@ -16,7 +16,7 @@ export async function list(options: AdminOptions): Promise<number> {
   }))
 
   // Earlier releases do not keep failed timers. Until an upgrade from one is finalized, the list therefore lacks them.
-  if (status.timers?.keepsFailed === false)
+  if (!status.timers.keepsFailed)
     printWarning(
       'the cluster drops timers that fail until its upgrade is finalized: look for them in the members’ logs',
     )

@@ -68,7 +68,7 @@ export class LeaderPresence {
     if (!this.isPresent || member.faultModel.isByzantine) return false
     if (member.replica.health.own?.isQuorumLost === true) return false
 
-    // With a leader of an earlier release, a renewal may have to wait until this member has caught up.
+    // With a leader that has not published this feature, a renewal may have to wait until this member has caught up.
     return leaderHas(member, features.forwardedRenewals) || !this.isAnotherVoterHealthy
   }
 

@@ -33,6 +33,7 @@ function isIdle(state: RaftState): boolean {
 
 // The rest of this file serves only members that run 0.4.0 or earlier. Such a member also ends step 1 of its repair if
 // it has reports from all the members that those reports list, so it relies on more than a term and a length.
+// It is not supported as a peer, but cannot be refused, because its handshake is like that of 0.5.0.
 
 /** An only voter may have committed anything without us, so our report would understate what it has lost. */
 function isOnlyVoter(state: RaftState, id: NodeId): boolean {

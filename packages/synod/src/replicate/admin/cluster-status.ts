@@ -22,7 +22,7 @@ export interface ClusterStatus {
   readonly machineVersion: number
   /**
    * What a cluster of `synod/libsql` replicates, which is the meaning of its `machineVersion`. Absent for other
-   * machines, and until the member has a state. Members of 0.4.0 and earlier do not report it.
+   * machines, and until the member has a state.
    */
   readonly replicates?: 'pages' | 'statements'
   /**
@@ -40,13 +40,13 @@ export interface ClusterStatus {
     readonly finalized: boolean
     /** What keeps it from doing so. */
     readonly obstacle: string | null
-    /** The cluster level, which says which features are on. Members of 0.1.0 do not report it. */
-    readonly level?: number
+    /** The cluster level, which says which features are on. */
+    readonly level: number
     /** The level at which the cluster began. Absent if that was below level 3. */
     readonly initialLevel?: number
   }
-  /** The numbers of timers. Members of 0.1.0 do not report this. */
-  readonly timers?: {
+  /** The numbers of timers. */
+  readonly timers: {
     readonly pending: number
     /** Those whose command is missing from some member's code. */
     readonly waiting: number

@@ -24,11 +24,10 @@ export interface MemberStatus {
   /** Why the member cannot serve commands now. */
   readonly problem?: string | undefined
   /**
-   * Rises each time the cluster recovers after a majority has lost records, which may undo commands. Earlier releases
-   * do not send it.
+   * Rises each time the cluster recovers after a majority has lost records, which may undo commands.
    *
-   * In a cluster with a `lineage`, it begins at the time of the founding. Clients of 0.2.0 compare only this field, and
-   * so they too notice a new cluster in the place of a lost one.
+   * In a cluster with a `lineage`, it begins at the time of the founding. Members of 0.5.0 count that way, and clients
+   * compare the numbers of all members.
    */
   readonly generation?: number | undefined
   /**
@@ -36,7 +35,7 @@ export interface MemberStatus {
    * `problem` may not know it yet.
    */
   readonly lineage?: string | undefined
-  /** Set if the leader runs a command before it is in the log. Earlier releases do not send it. */
+  /** Set if the leader runs a command before it is in the log. */
   readonly runsOnLeader?: true | undefined
   /** The members' client addresses, by name. */
   readonly addresses: Readonly<Record<string, string>>
@@ -60,9 +59,9 @@ export interface CommandRequest {
    * call instead of perhaps applying it twice.
    */
   readonly since: number
-  /** For how many more milliseconds the client waits. Earlier releases neither send nor read it. */
+  /** For how many more milliseconds the client waits. */
   readonly timeLeft?: number
-  /** Set if an earlier attempt got no outcome, perhaps because the command is slow. Earlier releases ignore it. */
+  /** Set if an earlier attempt got no outcome, perhaps because the command is slow. */
   readonly isRetry?: true
 }
 

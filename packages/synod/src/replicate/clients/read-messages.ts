@@ -68,7 +68,7 @@ function isClientMessage(head: Head): boolean {
  * - `since` promises that this command is not among the first `since` commands that the cluster has applied.
  * - `key` is the caller's idempotency key, if any.
  *
- * `timeLeft` is for how many more milliseconds the client waits. Earlier releases send neither it nor `isRetry`.
+ * `timeLeft` is for how many more milliseconds the client waits.
  */
 function isCommandRequest({ id, name, key, sequence, lowest, since, timeLeft, isRetry }: Head): boolean {
   if (isRetry !== undefined && isRetry !== true) return false
@@ -98,7 +98,7 @@ function isMemberMessage(head: Head): boolean {
 
 /**
  * Checks what a member says about itself and its cluster, in a `welcome` or a `status` message. `problem` is why it
- * cannot serve commands now. `generation` rises with each recovery from lost data, and earlier releases do not send it.
+ * cannot serve commands now. `generation` rises with each recovery from lost data.
  */
 function isStatus({ member, leader, problem, generation, lineage, addresses }: Head): boolean {
   if (generation !== undefined && !isCount(generation)) return false

@@ -40,7 +40,7 @@ test("a peer's control characters are escaped in the error of a call", async () 
     disks: new Map(),
     list: '\u001B[2J',
     isRestored: false,
-    mark: undefined,
+    mark: '',
   })
   const peer = createServer((socket) => {
     // The asker closes its socket abruptly.

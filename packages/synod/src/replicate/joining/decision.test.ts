@@ -119,10 +119,6 @@ describe("the mark in a new cluster's ID", () => {
   test('is that of the earlier name, if two differ', () => {
     expect(decisionOn(empty('a'), empty('b', { mark: '00000001' }))).toEqual({ type: 'found', mark })
   })
-
-  test('is left out if a founder runs 0.3.0', () => {
-    expect(decisionOn(empty('a'), empty('b', { mark: undefined }))).toEqual({ type: 'found', mark: undefined })
-  })
 })
 
 describe('joining', () => {

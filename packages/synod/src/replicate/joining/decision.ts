@@ -12,7 +12,7 @@ import { addedIdentity } from '../../runtime/resolve-identity.ts'
 import { reportOf } from '../../runtime/seeds.ts'
 import { nameIn, nameOf } from '../base/names.ts'
 import { consentAdvice } from '../base/consent-advice.ts'
-import { agreedMark, newMark, noMarkYet, type FoundingMark } from './founding-mark.ts'
+import { agreedMark, newMark, noMarkYet } from './founding-mark.ts'
 import { foundingList, type Answer, type EmptyPeer, type MemberPeer } from './messages.ts'
 import { tokenIn } from './removed-names.ts'
 
@@ -34,7 +34,7 @@ export interface Newcomer {
 
 export type Decision =
   /** Start as an initial member of a new cluster. With `needsData`, nobody has consented to an empty one. */
-  | { readonly type: 'found'; readonly mark: FoundingMark; readonly needsData?: true }
+  | { readonly type: 'found'; readonly mark: string; readonly needsData?: true }
   /** Start as a member that the cluster has just added. */
   | { readonly type: 'join'; readonly identity: MemberIdentity }
   /** Start with the identity in the directory. */

@@ -1,6 +1,6 @@
 import { messageOf, type Hello, type Milliseconds } from '../../core/index.ts'
 import { decide, type Decision, type Newcomer, type Responses, type Waiting } from './decision.ts'
-import { noMarkYet, type FoundingMark } from './founding-mark.ts'
+import { noMarkYet } from './founding-mark.ts'
 import { foundingList, type Answer, type EmptyPeer, type Question } from './messages.ts'
 import { OldPeers } from './old-peers.ts'
 
@@ -28,7 +28,7 @@ export class Discovery {
   private readonly newcomer: Newcomer
   private readonly host: DiscoveryHost
   private readonly oldPeers: OldPeers
-  private mark: FoundingMark = noMarkYet
+  private mark: string = noMarkYet
 
   constructor(newcomer: Newcomer, host: DiscoveryHost) {
     this.newcomer = newcomer

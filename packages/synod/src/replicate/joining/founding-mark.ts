@@ -6,7 +6,7 @@
  */
 import { encodeUtf8, sha256 } from '../../core/index.ts'
 
-/** Eight hexadecimal digits. Undefined stands for no mark: the whole ID is then derived, as in 0.3.0. */
+/** Eight hexadecimal digits. Undefined stands for no mark: the whole ID is then derived, as without `join: 'auto'`. */
 export type FoundingMark = string | undefined
 
 /** What a founder answers until it knows the mark. */
@@ -29,10 +29,7 @@ export function withMark(derivedId: string, mark: FoundingMark): string {
 }
 
 /** Returns the mark that follows from these founders' answers, or `noMarkYet` if none of them has one. */
-export function agreedMark(founders: readonly { readonly name: string; readonly mark: FoundingMark }[]): FoundingMark {
-  // A founder of release 0.3.0 derives the ID, whatever the others say.
-  if (founders.some(({ mark }) => mark === undefined)) return undefined
-
+export function agreedMark(founders: readonly { readonly name: string; readonly mark: string }[]): string {
   const inOrder = founders.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   return inOrder.find(({ mark }) => mark !== noMarkYet)?.mark ?? noMarkYet
 }

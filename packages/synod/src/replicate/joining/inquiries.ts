@@ -22,7 +22,9 @@ export async function askPeer(
 
   const response = await inquire(address, defaultLimits.connectTimeout, tls, inquiry)
   if (isInstance(response, Uint8Array)) return decodeAnswer(response)
-  throw new Error("it runs a release before 0.3.0, or the etcd-compatible server, which do not support `join: 'auto'`")
+  throw new Error(
+    "it runs the etcd-compatible server, which does not support `join: 'auto'`, or a release before 0.5.0",
+  )
 }
 
 /** Turns a function that answers questions into the transport's callback. */

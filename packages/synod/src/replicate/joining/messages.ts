@@ -7,7 +7,7 @@
 import { Malformed, Reader, readList, readMembership, readOptional } from '../../core/index.ts'
 import { writeList, writeMembership, writeOptional, Writer } from '../../core/index.ts'
 import type { Introduction, NodeId } from '../../core/index.ts'
-import { noMarkYet, type FoundingMark } from './founding-mark.ts'
+import { noMarkYet } from './founding-mark.ts'
 
 export interface Question {
   /** The asker's name and peer URL. */
@@ -33,8 +33,8 @@ export interface EmptyPeer extends PeerFacts {
   readonly list: string
   /** Whether its directory was filled from a backup or an import. */
   readonly isRestored: boolean
-  /** The mark with which it founds the cluster, or `noMarkYet`. Release 0.3.0 sends none. */
-  readonly mark: FoundingMark
+  /** The mark with which it founds the cluster, or `noMarkYet`. */
+  readonly mark: string
   /** Whether it may begin a new, empty history. Releases up to 0.5.0 do not say, which counts as no. */
   readonly hasConsent: boolean
 }
@@ -77,8 +77,6 @@ export function encodeAnswer(answer: Answer): Uint8Array {
   if (answer.type === 'empty') {
     out.text(answer.list)
     out.flag(answer.isRestored)
-    if (answer.mark === undefined) return out.written
-
     out.text(answer.mark)
     out.flag(answer.hasConsent)
     return out.written
@@ -105,7 +103,9 @@ export function decodeAnswer(bytes: Uint8Array): Answer {
   if (type === 'empty') {
     const list = input.text()
     const isRestored = input.flag()
-    const mark = input.at === bytes.length ? undefined : readMark(input)
+    if (input.at === bytes.length) throw new Malformed('it runs a release of Synod before 0.5.0: upgrade it')
+
+    const mark = readMark(input)
     const hasConsent = input.at < bytes.length && input.flag()
     return { type, name, disks, list, isRestored, mark, hasConsent }
   }

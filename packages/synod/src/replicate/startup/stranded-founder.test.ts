@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { simpleMembership } from '../../core/index.ts'
 import { initialIdentity } from '../setup/identity.ts'
-import { noMarkYet, withMark, type FoundingMark } from '../joining/founding-mark.ts'
+import { noMarkYet, withMark } from '../joining/founding-mark.ts'
 import { foundingList, type Answer } from '../joining/messages.ts'
 import { haltIfStranded } from './stranded-founder.ts'
 
@@ -13,7 +13,7 @@ const derivedId = initialIdentity({ node: 'b', engine: 'raft', urls, publicKeys:
 const ownMark = '0000000b'
 const otherMark = '0000000f'
 
-function empty(name: string, mark: FoundingMark): Answer {
+function empty(name: string, mark: string): Answer {
   return {
     type: 'empty',
     name,
@@ -25,12 +25,13 @@ function empty(name: string, mark: FoundingMark): Answer {
   }
 }
 
-function member(name: string, mark: FoundingMark): Answer {
+function member(name: string, mark: string): Answer {
   const introduction = { cluster: withMark(derivedId, mark), protocol: 'raft', decided: 1, membership }
   return { type: 'member', name, self: name, disks: new Map(), introduction, obstacle: undefined }
 }
 
-async function halts(a: Answer, c: Answer, { cluster = withMark(derivedId, ownMark), isRestored = false } = {}) {
+async function halts(a: Answer, c: Answer, { isRestored = false } = {}) {
+  const cluster = withMark(derivedId, ownMark)
   const halt = vi.fn<() => void>()
   const replica = {
     local: { isJoining: true, halt },
@@ -45,14 +46,6 @@ async function halts(a: Answer, c: Answer, { cluster = withMark(derivedId, ownMa
 test('of two founders with different marks, the later name halts', async () => {
   expect(await halts(empty('a', otherMark), empty('c', ownMark))).toBe(true)
   expect(await halts(empty('a', noMarkYet), empty('c', otherMark))).toBe(false)
-})
-
-test('a founder with a mark halts if a peer runs 0.3.0, and one with the derived ID does not', async () => {
-  const a = empty('a', noMarkYet)
-  const c = empty('c', undefined)
-
-  expect(await halts(a, c)).toBe(true)
-  expect(await halts(a, c, { cluster: derivedId })).toBe(false)
 })
 
 test('a founder halts if its peers have formed only a cluster with another ID', async () => {

@@ -45,7 +45,7 @@ function whyPeerIsGone({ member, parts }: Replica, answers: readonly Answer[]): 
   )
 }
 
-/** Founders can end up with different IDs if one of them has restarted, or changed its release, while they decided. */
+/** Founders can end up with different IDs if one of them has restarted while they decided. */
 function whyIdIsOutdated({ member, parts }: Replica, urls: Urls, answers: readonly Answer[]): string | undefined {
   // A directory with restored data keeps its ID, so a restart would not help.
   if (parts.isRestored === true) return undefined

@@ -13,10 +13,7 @@ export interface CallNumber {
   readonly lowest: number
 }
 
-/**
- * The version of the descriptions. Release 0.4.0 has a JSON list in its place, and returns a bundle that has none. So
- * the members of both releases return each other's writes.
- */
+/** The version of the descriptions. A leader returns the writes of a bundle that has another one. */
 export const version = '2'
 
 /** Writes that must be applied in this order. The descriptions are JSON texts. */

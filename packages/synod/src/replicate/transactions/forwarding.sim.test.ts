@@ -543,7 +543,7 @@ describe('a write with a loop', () => {
   })
 })
 
-test('the leader returns the writes of release 0.4.0', async () => {
+test('the leader returns the writes of another version', async () => {
   await withClients({}, async (cluster) => {
     const [leader, follower] = ['a', 'b'].map((member) => replicaOf(cluster.replicas.replica(member)))
     const answers: unknown[] = []
@@ -553,7 +553,7 @@ test('the leader returns the writes of release 0.4.0', async () => {
 
     const call = { session: 1, sequence: 9, lowest: 9 }
     const writes = [{ call, description: JSON.stringify([true, true, 'number', [[insert('old'), []]]]) }]
-    const bundle = encodeForwardingMessage({ type: 'bundle', version: '[["0","0","0"],[]]', writes })
+    const bundle = encodeForwardingMessage({ type: 'bundle', version: '3', writes })
     follower?.local.enter(() => follower.local.sendToPeer(leader?.local.self ?? '', bundle))
     await cluster.until(() => answers.length > 0)
 

@@ -55,7 +55,7 @@ function toleranceNote(reports: readonly StatusReport[], members: readonly Membe
   if (health === undefined) return []
 
   // `tolerance` is the number of further failures that the cluster survives. It is negative once there are too many.
-  const { tolerance, unknown: votersOfUnknownHealth, reasons } = health
+  const { tolerance, reasons } = health
   const hasUnhealthyVoters = reasons.length > 0
   const why = hasUnhealthyVoters ? `: ${reasons.join('; ')}` : ''
 
@@ -68,11 +68,5 @@ function toleranceNote(reports: readonly StatusReport[], members: readonly Membe
 
   // For example, "1 failure" or "2 more failures".
   const failures = `${tolerance} ${hasUnhealthyVoters ? 'more ' : ''}${tolerance === 1 ? 'failure' : 'failures'}`
-  if (votersOfUnknownHealth.length === 0) return [`the cluster tolerates ${failures}${why}`]
-
-  // Members of older releases do not tell their peers how they are, so the tolerance is only an upper bound.
-  return [
-    `the cluster tolerates at most ${failures}${why}`,
-    `not upgraded, so their health is unknown: ${votersOfUnknownHealth.join(', ')}${askAllHint(reports, members)}`,
-  ]
+  return [`the cluster tolerates ${failures}${why}`]
 }

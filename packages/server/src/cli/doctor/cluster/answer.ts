@@ -27,8 +27,7 @@ export interface Responder {
  * A Synod member's `version` is only the version of etcd's API that it implements. Its release is in `synodVersion`.
  */
 export function releaseOf({ engine, version, synodVersion }: StatusResponse): string {
-  if (engine === '') return `etcd ${version}`
-  return synodVersion === '' ? 'an early build of Synod' : `Synod ${synodVersion}`
+  return engine === '' ? `etcd ${version}` : `Synod ${synodVersion}`
 }
 
 /** The member's name, or its ID if it has none. The ID 0 is what a member without a leader reports as its leader. */

@@ -48,18 +48,6 @@ test('a running member that is unhealthy does not count, even if it claims to be
   })
 })
 
-test('a member of an earlier release counts only if its own status shows no problem', () => {
-  // m2 and m3 run an earlier release, which shares no health with its peers. So m1 reports theirs as unknown.
-  const upgraded = responding(1n, { tolerance: 1, conditions: [2n, 3n].map((id) => ({ id, condition: 'unknown' })) })
-  expect(unhealthyChecks([upgraded, responding(2n), responding(3n)])).toEqual([])
-
-  const stalled = responding(3n, { errors: ['this member cannot apply new entries: the disk does not respond'] })
-  expect(quorumFinding([upgraded, responding(2n), stalled])).toMatchObject({
-    status: 'warning',
-    found: expect.stringContaining('0 more failures can be tolerated (m3 is not ready)'),
-  })
-})
-
 test('writes fail if too many disks are full, although all members are running', () => {
   const full = { tolerance: -1, conditions: [2n, 3n].map((id) => ({ id, condition: 'disk-full' })) }
   const answers = threeVoters.map(({ id }) => responding(id, full))

@@ -25,7 +25,7 @@ export function checkQuorum(answers: readonly Answer[], members: readonly Member
   const faultModel = reportedFaultModel(anyResponse?.engine)
 
   // There are two estimates of how many more voters may fail, and the lower one counts. One is the members' own, which
-  // etcd and older Synod releases do not report. The other comes from our count of the voters.
+  // etcd does not report. The other comes from our count of the voters.
   const { tolerance: reportedSpare = Infinity, reasons = [] } = reportedHealth(answers, members) ?? {}
   const countedSpare = running - repairing - needed
   const spareVoters = Math.min(reportedSpare, countedSpare)

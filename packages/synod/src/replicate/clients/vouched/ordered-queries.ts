@@ -97,7 +97,7 @@ export class OrderedQueries {
       return { name, key, address: url?.replace(/^https?:\/\//, '') }
     })
 
-    // Without a lineage, members of 0.2.0 may take part, and the result must have the same text as theirs.
+    // The result must have the same text on every member, and 0.5.0 omits a missing lineage.
     const overview = { cluster: parts.settings.cluster, index, commands, position, voters }
     return founding === undefined ? overview : { ...overview, lineage: founding.lineage }
   }
