@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { createAuthority } from '../../packages/server/src/tls/certificates/certificate.ts'
 import { root } from '../../scripts/release/artifacts.ts'
-import { chartRelease, whyUnavailable } from '../released/builds.ts'
+import { newestRelease, whyUnavailable } from '../released/builds.ts'
 import { Cluster } from './cluster/cluster.ts'
 import { chartImages } from './cluster/images.ts'
 import { Installation } from './installation.ts'
@@ -166,19 +166,13 @@ test.concurrent("with helm template on one node, users change and etcd's snapsho
 })
 
 test.concurrent('the released chart is upgraded, and rolled back', async ({ skip }) => {
-  skip(!cluster.host.images.has('synod:released'), whyUnavailable(chartRelease))
+  skip(!cluster.host.images.has('synod:released'), whyUnavailable(newestRelease))
   const site = await namespace('released', 3)
   const chart = join(tmpdir(), 'released-chart.tgz')
-  execFileSync('git', ['archive', `--output=${chart}`, `${chartRelease.commit}:packaging`, 'chart'], { cwd: root })
+  execFileSync('git', ['archive', `--output=${chart}`, `${newestRelease.commit}:packaging`, 'chart'], { cwd: root })
   const writer = await install(site, chart, 'synod:released')
   const members = await site.settled(3)
 
-  const repair = await site.failNode(0)
-  await site.run('kubectl wait statefulset/synod --for=jsonpath={.status.readyReplicas}=2')
-  await expect(site.upgrade('image=synod:current')).rejects.toThrow(/only 2 of 3 pods are ready/)
-
-  await repair()
-  await site.settled(3)
   await site.upgrade('image=synod:current')
   expect(await site.settled(3)).toEqual(members)
   await expectPermissions(site)

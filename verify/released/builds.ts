@@ -12,29 +12,18 @@ export interface Release {
   readonly hasNewestLevel?: boolean
 }
 
-/** The release from which the Helm chart's upgrade is checked. */
-export const chartRelease: Release = {
-  commit: 'd088bcb2',
-  lacks: ['finalization', 'repair by the leader', 'leader execution', 'libsql'],
-}
-
-/** The only release whose programs must keep working. Of the earlier ones, only the data must. */
+/** The only release whose programs must keep working, and whose members may run beside this source. Of the earlier ones, only the data must. */
 export const newestRelease: Release = { commit: '8fad422b6', lacks: [] } // 0.5.0
-
-/** The releases from which an upgrade under load is checked. */
-export const recentReleases: readonly Release[] = [
-  chartRelease,
-  { commit: '467ed4c1', lacks: ['repair by the leader', 'leader execution', 'libsql'] },
-  { commit: '3dc94087', lacks: ['libsql'] }, // 0.2.0
-  { commit: '727a1be0', lacks: ['pages'] }, // 0.3.0
-  { commit: '25f0aad6', lacks: [] }, // 0.4.0
-  newestRelease,
-]
 
 export const releases: readonly Release[] = [
   { commit: '78bc5fe', lacks: ['pbft', 'leases', 'users', 'backups', 'replicate', 'libsql'] },
   { commit: '1f14970', lacks: ['collections', 'sqlite', 'replica backups', 'leader execution', 'libsql'] },
-  ...recentReleases,
+  { commit: 'd088bcb2', lacks: ['leader execution', 'libsql'] },
+  { commit: '467ed4c1', lacks: ['leader execution', 'libsql'] },
+  { commit: '3dc94087', lacks: ['libsql'] }, // 0.2.0
+  { commit: '727a1be0', lacks: [] }, // 0.3.0
+  { commit: '25f0aad6', lacks: [] }, // 0.4.0
+  newestRelease,
 ]
 
 export interface Build {
@@ -60,7 +49,7 @@ const fromSource: BuildOptions = {
 }
 
 /** Returns why the release cannot be built, or undefined if it can. */
-export function whyUnavailable({ commit }: Release): string | undefined {
+export function whyUnavailable({ commit }: Pick<Release, 'commit'>): string | undefined {
   if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: repository }).status === 0) return undefined
   return `this clone lacks commit ${commit}: run git fetch --unshallow`
 }
@@ -71,7 +60,7 @@ export async function currentBuild(): Promise<Build> {
 }
 
 /** Builds a release from git history, with the third-party packages installed here. The build is kept in `.cache`. */
-export async function releasedBuild({ commit }: Release): Promise<Build> {
+export async function releasedBuild({ commit }: Pick<Release, 'commit'>): Promise<Build> {
   const root = join(repository, '.cache/releases', commit)
   // The command finds its package.json two folders up.
   const dir = join(root, 'packages/server/dist/command')

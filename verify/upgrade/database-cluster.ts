@@ -24,12 +24,12 @@ export interface Point {
   readonly acknowledged: readonly string[]
 }
 
-export const ballastRows = 1200
+const ballastRows = 1200
 
 const names = ['a', 'b', 'c']
 const repairWarning = 'this member gets the database from its peers'
 /** The archive has a write within five seconds. */
-export const archiveDelayMs = 6000
+const archiveDelayMs = 6000
 /** More entries than a run writes. */
 const longLogEntries = 1_000_000
 
@@ -57,7 +57,7 @@ export class Database extends Replica<Request> {
   }
 }
 
-/** Members of `synod/libsql` with an archive, and the checks that do not depend on how they replicate. */
+/** Members of `synod/libsql` with an archive, and the checks of its files, archive and backups. */
 export abstract class DatabaseCluster implements Cluster {
   readonly members: readonly Database[]
   private readonly setup: DatabaseSetup

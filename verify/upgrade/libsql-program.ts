@@ -5,7 +5,6 @@ import { failureOfCall, handOverTo, log, serve, type Failure } from './program-s
 
 /** What may differ from one start to the next. */
 export interface Start {
-  readonly switchToPages?: true
   readonly http?: { readonly listen: string }
   /** A backup to restore first. */
   readonly backup?: string
@@ -15,7 +14,7 @@ export type Request =
   | { readonly type: 'write'; readonly key: string }
   | { readonly type: 'handOver'; readonly to: string }
   | { readonly type: 'backUp'; readonly file: string }
-  | { readonly type: 'fill' | 'keys' | 'index' | 'leads' | 'useTemporaryTable' | 'replaceBallast' | 'hashBallast' }
+  | { readonly type: 'fill' | 'keys' | 'index' | 'replaceBallast' | 'hashBallast' }
 
 const { backup, ...start } = JSON.parse(process.argv[2] ?? '') as Start
 const config: Config = { ...(JSON.parse(process.argv[3] ?? '') as Config), ...start, log }
@@ -53,10 +52,6 @@ async function respond(request: Request): Promise<unknown> {
       return (await client.execute('SELECT key FROM list ORDER BY rowid')).rows.map(({ key }) => key)
     case 'index':
       return member.metrics().decidedIndex
-    case 'leads':
-      return member.leads
-    case 'useTemporaryTable':
-      return useTemporaryTable()
     case 'replaceBallast':
       return inTransaction(replaceBallast)
     case 'hashBallast':
@@ -102,14 +97,6 @@ async function hashBallast(source: Pick<Transaction, 'execute'>): Promise<string
   const hash = createHash('sha256')
   for (const { bytes } of rows) hash.update(new Uint8Array(bytes as ArrayBuffer))
   return hash.digest('hex')
-}
-
-/** Copies the ballast's IDs to a temporary table, and counts them in a later call. */
-async function useTemporaryTable(): Promise<unknown> {
-  await client.batch(['DROP TABLE IF EXISTS temp.ids', 'CREATE TEMP TABLE ids AS SELECT id FROM ballast'], 'write')
-
-  const { rows } = await client.execute('SELECT count(*) AS count FROM ids')
-  return rows[0]?.['count']
 }
 
 process.on('SIGTERM', () => void client.close().then(() => process.exit(0)))

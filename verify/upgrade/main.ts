@@ -2,28 +2,28 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readOptions, runProgram, positiveInteger, WrongOption } from '../../bench/src/options.ts'
-import { currentBuild, recentReleases, releasedBuild, whyUnavailable, type Release } from '../released/builds.ts'
+import { currentBuild, newestRelease, releasedBuild, whyUnavailable } from '../released/builds.ts'
 import type { Cluster, Place } from './member.ts'
 import { PageDatabases } from './page-databases.ts'
 import { programsOf, programsOfTarballs, tarballs, type Programs } from './programs.ts'
-import { ReplayDatabases } from './replay-databases.ts'
 import { Replicas } from './replicas.ts'
 import { RollingUpgrade } from './rolling-upgrade.ts'
 import { Servers } from './servers.ts'
 import { Services } from './services.ts'
+import { checkRefusal } from './too-old.ts'
 
-const usage = `Upgrades clusters from each recent release to this source and back, one member at a time, under load.
+const usage = `Upgrades clusters from the newest release to this source and back, one member at a time, under load.
 In each cluster, a member of each release falls behind and installs a snapshot from the other release.
 A server of each release also loses the end of its journal, and is repaired by the other release, also while idle.
 A cluster of replicate() then finalizes the upgrade, after which a release with a lower level must refuse its data.
 The service clusters add commands on the leader, keys, timers, effects, a client of the old release, and a new member.
 Those that are named automatic have no holdUpgrade, and do not go back.
-The libsql clusters have an archive. Those of 0.3.0 finally switch from the replay of statements to pages while a member
-is killed. The later ones have pages throughout, with large transactions and streams at the URL that cross the releases.
+The libsql clusters have an archive, and large transactions and streams at the URL that cross the releases.
+The too-old clusters run an earlier release. This source must refuse its members, and open its data once all have stopped.
 
   npm run upgrade
 
-  --only TEXT     only the clusters whose name contains the text, such as pbft, service or 3dc94087
+  --only TEXT     only the clusters whose name contains the text, such as pbft, service or too-old
   --artifacts     upgrade to the tarballs from npm run release, instead of this source
   --base-port N   the first of eight ports (default 32200)
 
@@ -45,52 +45,52 @@ const services = [
   { storage: 'sqlite', execution: 'default', engine: 'raft', holdUpgrade: true },
 ] as const
 
-const databases = [
-  { engine: 'raft', victim: 'leader' },
-  { engine: 'multi-paxos', victim: 'follower' },
-] as const
-
 interface Scenario {
   readonly name: string
-  /** Whether the members also go back to the old release. */
-  readonly isReversible: boolean
-  readonly create: (place: Place) => Cluster
+  /** The commit of the old release. */
+  readonly commit: string
+  readonly run: (place: Place, builds: Builds, report: (step: string) => void) => Promise<void>
 }
 
-const basicScenarios: readonly Scenario[] = Object.entries({ server: Servers, replicate: Replicas }).flatMap(
-  ([product, Product]) =>
-    engines.map((setup) => ({
-      name: `${product}-${setup.engine}`,
-      isReversible: true,
-      create: (place: Place) => new Product({ ...setup, ...place }),
-    })),
-)
-
-const serviceScenarios: readonly Scenario[] = services.map((setup) => ({
-  name: `service-${setup.storage}-on-${setup.execution}-${setup.holdUpgrade ? 'held' : 'automatic'}`,
-  isReversible: setup.holdUpgrade,
-  create: (place) => new Services({ ...setup, ...place }),
-}))
-
-function databaseScenariosOf({ lacks }: Release): readonly Scenario[] {
-  if (lacks.includes('libsql')) return []
-
-  const Databases = lacks.includes('pages') ? ReplayDatabases : PageDatabases
-  return databases.map((setup) => ({
-    name: `libsql-${setup.engine}`,
-    isReversible: true,
-    create: (place) => new Databases({ ...setup, ...place }),
-  }))
+interface Builds {
+  readonly old: Programs
+  readonly current: Programs
 }
 
-const clusters = recentReleases.flatMap((release) => {
-  const scenarios = [
-    ...basicScenarios,
-    ...(release.lacks.includes('leader execution') ? [] : serviceScenarios),
-    ...databaseScenariosOf(release),
-  ]
-  return scenarios.map((scenario) => ({ name: `${scenario.name}-${release.commit}`, release, scenario }))
-})
+/** `isReversible` says whether the members also go back to the old release. */
+function rolling(name: string, create: (place: Place) => Cluster, { isReversible } = { isReversible: true }): Scenario {
+  const addsLevel = newestRelease.hasNewestLevel !== true
+  return {
+    name,
+    commit: newestRelease.commit,
+    run: async (place, builds, report) =>
+      new RollingUpgrade(create(place), { ...builds, addsLevel }, report).run({ isReversible }),
+  }
+}
+
+function tooOld(product: string, commit: string, create: (place: Place) => Cluster): Scenario {
+  return {
+    name: `too-old-${product}`,
+    commit,
+    run: async (place, builds, report) => checkRefusal(create(place), builds, report),
+  }
+}
+
+const clusters: readonly Scenario[] = [
+  ...engines.map((setup) => rolling(`server-${setup.engine}`, (place) => new Servers({ ...setup, ...place }))),
+  ...engines.map((setup) => rolling(`replicate-${setup.engine}`, (place) => new Replicas({ ...setup, ...place }))),
+  ...services.map((setup) => {
+    const name = `service-${setup.storage}-on-${setup.execution}-${setup.holdUpgrade ? 'held' : 'automatic'}`
+    return rolling(name, (place) => new Services({ ...setup, ...place }), { isReversible: setup.holdUpgrade })
+  }),
+  ...(['raft', 'multi-paxos'] as const).map((engine) =>
+    rolling(`libsql-${engine}`, (place) => new PageDatabases({ engine, ...place })),
+  ),
+
+  // These are the newest releases that each product can recognize as too old: a build of 0.1.0, and 0.3.0.
+  tooOld('server', 'd088bcb2', (place) => new Servers({ ...engines[0], ...place })),
+  tooOld('replicate', '727a1be0', (place) => new Replicas({ ...engines[0], ...place })),
+]
 
 interface Options {
   readonly chosen: typeof clusters
@@ -119,7 +119,7 @@ function read(args: string[]): Options {
 }
 
 async function run({ chosen, artifacts, port }: Options): Promise<number> {
-  const why = chosen.map(({ release }) => whyUnavailable(release)).find((reason) => reason !== undefined)
+  const why = chosen.map((scenario) => whyUnavailable(scenario)).find((reason) => reason !== undefined)
   if (why !== undefined) {
     console.log(`skipped, because ${why}\n0 passed, 0 failed, ${chosen.length} skipped`)
     return 0
@@ -132,9 +132,10 @@ async function run({ chosen, artifacts, port }: Options): Promise<number> {
 
   const oldPrograms = new Map<string, Programs>()
   let failed = 0
-  for (const { name, release, scenario } of chosen) {
-    const old = oldPrograms.get(release.commit) ?? programsOf(await releasedBuild(release), root)
-    oldPrograms.set(release.commit, old)
+  for (const scenario of chosen) {
+    const { name, commit } = scenario
+    const old = oldPrograms.get(commit) ?? programsOf(await releasedBuild(scenario), root)
+    oldPrograms.set(commit, old)
 
     const folder = join(root, name)
     mkdirSync(folder)
@@ -143,12 +144,7 @@ async function run({ chosen, artifacts, port }: Options): Promise<number> {
     const report = (step: string): void =>
       console.log(`${name}, ${((performance.now() - began) / 1000).toFixed(1)} s: ${step}`)
     try {
-      const oldFinalizes = !release.lacks.includes('finalization')
-      const isOldRepairable = !release.lacks.includes('repair by the leader')
-      const addsLevel = release.hasNewestLevel !== true
-      const cluster = scenario.create({ folder, port })
-      const builds = { old, current, oldFinalizes, isOldRepairable, repairsWhenIdle: isOldRepairable, addsLevel }
-      await new RollingUpgrade(cluster, builds, report).run(scenario)
+      await scenario.run({ folder, port }, { old, current }, report)
       rmSync(folder, { recursive: true })
     } catch (error) {
       failed++

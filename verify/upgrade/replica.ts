@@ -8,13 +8,8 @@ import { advance, Member } from './member.ts'
 import type { MemberRequest, Options } from './program-side.ts'
 import { snapshotEntries, type Programs } from './programs.ts'
 
-/** What the releases say when they meet data that is too new for them. */
-const refusals = [
-  'the state of a newer Synod release',
-  'but this release supports',
-  'supports only levels up to',
-  'holds the state of a libsql-pages machine',
-]
+/** What the old release says when it meets data that is too new for it. */
+const refusals = ['but this release supports', 'supports only levels up to']
 
 /** A process that calls `replicate()` or `createClient`. `Request` is what its program responds to. */
 export abstract class Replica<Request extends { readonly type: string }> extends Member {
@@ -67,9 +62,9 @@ export abstract class Replica<Request extends { readonly type: string }> extends
    * Checks that the old release finds the finalization in this member's own files, and then starts the current one
    * again. Returns the files that the old release has changed, added or removed.
    */
-  async tryGoingBack(old: Programs, current: Programs, signal: NodeJS.Signals = 'SIGTERM'): Promise<string[]> {
+  async tryGoingBack(old: Programs, current: Programs): Promise<string[]> {
     await advance([this], snapshotEntries)
-    await this.stop(signal)
+    await this.stop('SIGTERM')
 
     const before = this.fileHashes()
     await this.startRefused(old)

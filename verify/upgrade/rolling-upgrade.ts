@@ -10,12 +10,6 @@ const repairComplete = 'repair complete'
 interface Builds {
   readonly old: Programs
   readonly current: Programs
-  /** Whether `old` has a finalization of its own. Its clusters have usually passed that before they are upgraded. */
-  readonly oldFinalizes: boolean
-  /** Whether `current` can repair a member of `old`. With Raft, 0.1.0 waits for reports that only a leader sends now. */
-  readonly isOldRepairable: boolean
-  /** Whether `old` needs no write to repair a member. With Raft, 0.1.0 does. */
-  readonly repairsWhenIdle: boolean
   /** Whether `current` has a higher cluster level than `old`. Otherwise there is nothing to finalize. */
   readonly addsLevel: boolean
 }
@@ -61,11 +55,11 @@ export class RollingUpgrade {
 
   private async startOld(): Promise<void> {
     const { cluster } = this
-    const { old, oldFinalizes } = this.builds
+    const { old } = this.builds
     for (const caller of this.callers) this.writers.add(caller)
 
     await Promise.all(cluster.members.map(async (member) => member.start(old)))
-    if (oldFinalizes) await cluster.finalizeOld?.()
+    await cluster.finalizeOld?.()
     await cluster.client?.start(old)
     await cluster.fill?.()
     await this.check('the old release runs')
@@ -85,7 +79,7 @@ export class RollingUpgrade {
       if (member === members.at(-1)) {
         await this.restartFromSnapshot(member, old)
         await this.check(`${member.name} runs the old release, and has installed a snapshot of this source`)
-        if (this.builds.isOldRepairable) await this.restartDamaged(member, old)
+        await this.restartDamaged(member, old)
       }
       await this.stop(member)
       await member.start(current)
@@ -188,7 +182,6 @@ export class RollingUpgrade {
     await this.stop(member, 'SIGKILL')
     await awaitRepair()
     await this.check(`${member.name} has lost the end of its journal, and the other release has repaired it`)
-    if (!this.builds.repairsWhenIdle) return
 
     await this.stop(member, 'SIGKILL')
     await writers.whileIdle(awaitRepair)

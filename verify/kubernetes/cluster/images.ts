@@ -3,7 +3,7 @@ import { join, relative } from 'node:path'
 import { cached } from '../../cache.ts'
 import { builtImage } from '../../deployment/image.ts'
 import type { Container, Image } from '../../deployment/image.ts'
-import { chartRelease, releasedBuild, whyUnavailable } from '../../released/builds.ts'
+import { newestRelease, releasedBuild, whyUnavailable } from '../../released/builds.ts'
 
 export type Mounts = NonNullable<Container['mounts']>
 /** The images that pods can pull, by name. */
@@ -20,9 +20,9 @@ export async function chartImages(): Promise<Images> {
   if (lstatSync(run, { throwIfNoEntry: false })?.isSymbolicLink() === true) rmSync(run)
 
   const all = new Map([['synod:current', { image, mounts: [] as Mounts }]])
-  if (whyUnavailable(chartRelease) !== undefined) return all
+  if (whyUnavailable(newestRelease) !== undefined) return all
 
-  const { root, command } = await releasedBuild(chartRelease)
+  const { root, command } = await releasedBuild(newestRelease)
   const script = `#!/bin/sh\nexec /opt/node /opt/synod/${relative(root, command)} "$@"\n`
   const launcher = cached('deployment/launcher', script, (folder) =>
     writeFileSync(join(folder, 'synod'), script, { mode: 0o755 }),
