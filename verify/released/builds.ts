@@ -12,7 +12,7 @@ export interface Release {
   readonly hasNewestLevel?: boolean
 }
 
-/** The only release whose programs must keep working, and whose members may run beside this source. Of the earlier ones, only the data must. */
+/** The only release whose programs must keep working, and which is a supported peer. The others' data must open. */
 export const newestRelease: Release = { commit: '8fad422b6', lacks: [] } // 0.5.0
 
 export const releases: readonly Release[] = [

@@ -217,7 +217,7 @@ export class DirectoryAdmission implements Admission {
       code: 'incompatible',
       message:
         `every member refuses the joiner ${identity.self} (${by}: ${message}). Check that \`group\` and \`members\` ` +
-        'are the same as on the members, and that they run Synod 0.2.0 or later',
+        'are the same as on the members',
     }
   }
 

@@ -4,8 +4,8 @@ import { askForTime } from './lease-time.ts'
 // A follower asks the leader to renew a lease, and asks again every 500 ms. It does so through its _lessor_, the part
 // of a member that manages leases.
 //
-// Here, a stub of its `askAfterRead` takes 900 ms to respond. So the first response arrives while a second request is in
-// flight, and the caller must still get exactly one answer.
+// Here, a stub of its `askAfterRead` takes 900 ms to respond. So the first response arrives while a second request is
+// in flight, and the caller must still get exactly one answer.
 
 const ttlSeconds = 10
 

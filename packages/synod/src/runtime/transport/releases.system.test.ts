@@ -14,8 +14,8 @@ import { noWatermark } from '../../core/index.ts'
 import type { Greeting } from './handshake.ts'
 import { ownRelease } from './releases.ts'
 
-// Goal: a peer is refused if its greeting shows that it is older than 0.5.0, and only then. Method: a bare socket greets
-// a transport with the fields that each release sends.
+// Goal: a peer is refused if its greeting shows that it is older than 0.5.0, and only then. Method: a bare socket
+// greets a transport with the fields that each release sends.
 
 const hello = { cluster, from: 'x', to: 'a', diskId: 'disk-x', protocol: 'raft', contact: '' }
 const withWatermark = { ...hello, lastSeen: noWatermark }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { electionTimeout, HealthCluster } from '../../fixtures/health-cluster.ts'
 
-// A new cluster is already running, and has the leader `leaderId`. A membership change that succeeds returns its `index`.
+// A new cluster is already running, and has the leader `leaderId`. A successful change returns its `index`.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('a dead member can be removed while another restarts', () => {
