@@ -13,6 +13,7 @@ import { limitOn, volumeOf, type Volume } from '../../runtime/index.ts'
 import type { LaunchedMember } from '../../runtime/index.ts'
 import type { StartWaits } from '../../runtime/start-waits.ts'
 import type { TunnelUser } from '../../runtime/transport/context.ts'
+import type { TransportOptions } from '../../runtime/transport/transport.ts'
 import { wrapPlatform } from '../ambient/platform-wrappers.ts'
 import { openArchive } from './archive-in-process.ts'
 import { batchVerifier } from '../clients/vouched/statements.ts'
@@ -64,6 +65,16 @@ export function startWaits(
   return { log: guardedLogger(options.log ?? standardErrorLogger), signal, onWait }
 }
 
+/** What the transport needs to know about the addresses. Every member of `replicate()` names its own. */
+function addressOptions(
+  urls: ParsedOptions['urls'],
+  advertisedUrls: readonly string[],
+): Pick<TransportOptions, 'given' | 'advertisedUrls' | 'requiresPeerUrls'> {
+  // Each peer's configured URL. It is tried if the addresses that the cluster has recorded for that peer fail.
+  const given = Object.fromEntries(Object.entries(urls).map(([name, url]) => [name, [url]]))
+  return { given, advertisedUrls, requiresPeerUrls: true }
+}
+
 /** Opens the data directory and the port for peers, and builds the replica. */
 export async function launchReplica<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
@@ -90,10 +101,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     directory: data,
     listen,
     isLone: isLone(options),
-    // Each peer's configured URL. It is tried if the addresses that the cluster has recorded for that peer fail.
-    given: Object.fromEntries(Object.entries(urls).map(([name, url]) => [name, [url]])),
-    advertisedUrls: peerUrls,
-    requiresPeerUrls: true,
+    ...addressOptions(urls, peerUrls),
     tls,
     log,
     waits: startWaits(options, settings),
