@@ -14,6 +14,13 @@ import { checkAndRaiseLevel } from './proposal-checks.ts'
 /** The parts of a running member from which a `LocalMember` is made. */
 export type Replicated = Pick<OpenedMember, 'identity' | 'replica' | 'machine' | 'applied' | 'mayLackUsersChange'>
 
+/** Keeps writes from being proposed for a while. */
+export interface WriteGate {
+  holds(operation: Operation): boolean
+  /** Takes over an encoded operation, and later submits it to the replica, or fails it. It must copy `bytes`. */
+  hold(bytes: Uint8Array, context: StoreContext): void
+}
+
 /**
  * The member that this process runs, as the handlers of etcd's API see it. Gives access to its replicated state, and
  * proposes operations.
@@ -36,6 +43,8 @@ export class LocalMember {
    */
   readonly mayLackUsersChange: boolean
   readonly faultModel: FaultModel
+  /** Holds the writes of a new cluster until it has its level. The server sets it before it listens for clients. */
+  gate: WriteGate | undefined
   /** One buffer for all operations: the replica copies what it is given. */
   private readonly writer = new Writer()
 
@@ -108,7 +117,8 @@ export class LocalMember {
     out.reset()
     encodeOperation(out, operation)
 
-    this.replica.submit(out.written, context)
+    if (this.gate?.holds(operation) === true) this.gate.hold(out.written, context)
+    else this.replica.submit(out.written, context)
   }
 
   /** Calls `readable` when the store is recent enough for a linearizable read. */

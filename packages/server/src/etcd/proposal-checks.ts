@@ -1,16 +1,15 @@
-import { present, type FaultModel } from 'synod/internal/core'
+import { present } from 'synod/internal/core'
 import {
   Budget,
   confusesRanges,
   levelOfRule,
   levels,
-  levelTooLow,
   raiseTo,
   rowOf,
   withoutCaller,
 } from 'synod/internal/store'
 import type { BareOperation, Operation, Store, StoreContext, StoreError } from 'synod/internal/store'
-import { membersLacking, nextAutomaticLevel } from './cluster/raise-conditions.ts'
+import { membersLacking } from './cluster/raise-conditions.ts'
 import type { OpenedMember } from './opened-member.ts'
 
 // The checks that an operation must pass before a member proposes it.
@@ -22,7 +21,6 @@ import type { OpenedMember } from './opened-member.ts'
 /** The member that is about to propose the operation. */
 interface Proposer extends Pick<OpenedMember, 'identity' | 'replica'> {
   readonly store: Store
-  readonly faultModel: FaultModel
   submit(operation: Operation, context: StoreContext): void
 }
 
@@ -44,7 +42,8 @@ export function checkAndRaiseLevel(member: Proposer, operation: Operation): Stor
   if (overBudget !== undefined) return overBudget
 
   const level = levelNeeded(member.store, bare)
-  const needsHigherLevel = level > 0 && level > member.store.level
+  // The operations of the other levels are applied whether or not the cluster has reached them.
+  const needsHigherLevel = levels[level]?.raise === 'on-demand' && level > member.store.level
   return needsHigherLevel ? raiseFor(member, operation, level) : undefined
 }
 
@@ -56,31 +55,16 @@ function levelNeeded(store: Store, operation: BareOperation): number {
 }
 
 /**
- * Makes sure that the cluster will have `level` when the operation is applied, or returns why that is not possible. In
- * the table of levels, the field `raise` says in which of three ways a level is reached:
- *
- * - An `implicit` level needs no entry in the log. It is enough that all members support it.
- * - An `automatic` level is raised by the leader, as soon as all members support it.
- * - Any other level is raised here, by proposing an entry. The operation follows that entry without waiting for it.
- *   That is safe: if the raise is lost or overtaken, every member rejects the operation. A change to a
- *   permission is applied at the lower level instead, and its result reports what that has done.
+ * Proposes the raise to `level`, or returns why that is not possible. The operation follows that entry without waiting
+ * for it. That is safe: if the raise is lost or overtaken, every member rejects the operation. A change to a permission
+ * is applied at the lower level instead, and its result reports what that has done.
  */
 function raiseFor(member: Proposer, operation: Operation, level: number): StoreError | undefined {
   const { store } = member
-  const { adds: featureName, raise } = present(levels[level], 'every operation has a level from the table')
-
-  // Every release that has Byzantine mode supports the implicit levels. The members' own claims are not consulted,
-  // because a faulty member could lie.
-  if (raise === 'implicit' && member.faultModel.isByzantine) return undefined
+  const { adds: featureName } = present(levels[level], 'every operation has a level from the table')
 
   const lacking = membersLacking(member, level)
   if (lacking.length > 0) return unsupported(featureName, lacking)
-  if (raise === 'implicit') return undefined
-
-  // Only the leader may raise the cluster to an automatic level. If `level` is one, or lies beyond one that has not
-  // been reached, the operation is refused for now. All members support that level, so the leader will raise it soon.
-  const automaticLevel = nextAutomaticLevel(store.level)
-  if (automaticLevel !== undefined && automaticLevel <= level) return levelTooLow(level, store.level)
 
   // A raise cannot be undone, so a request that is going to be rejected must not cause one.
   const forbidden = store.checkPermission(operation) ?? store.checkAlarms(operation)

@@ -10,6 +10,7 @@ import { openConsole } from '../observe/console/console.ts'
 import { connectionQuotas } from './connection-quotas.ts'
 import { AutomaticRaise } from '../etcd/cluster/automatic-raise.ts'
 import { publishedFeatures } from '../etcd/cluster/features.ts'
+import { InitialRaise } from '../etcd/cluster/initial-raise.ts'
 import { Readiness } from '../etcd/cluster/readiness.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
 import type { OpenedMember } from '../etcd/opened-member.ts'
@@ -96,12 +97,12 @@ export async function startObservedServer(
 
   // The background tasks, which start once the member listens:
   // - `records` keeps the logs and backups for the operator.
-  // - `levelRaiser` enables new features in the cluster when all members support them.
+  // - `levelRaiser` raises a new cluster, or one with old data, to its level.
   // - `lessor` expires leases, and `leader` tracks whether there is a leader.
   // - `space` enforces the storage quota and the memory limit, and `compactor` discards old revisions.
   const records = new RecordKeeping(etcd, opened.traffic, log)
   const readiness = new Readiness(etcd)
-  const levelRaiser = new AutomaticRaise(etcd.member)
+  const levelRaiser = createLevelRaiser(etcd.member, config)
   const tasks = [readiness, etcd.lessor, etcd.leader, etcd.space, etcd.compactor, records, levelRaiser]
 
   // The gRPC handlers, wrapped so that `records` sees each call.
@@ -163,6 +164,13 @@ export async function startObservedServer(
     await stop(0)
     throw error
   }
+}
+
+/** Also makes the member hold its clients' writes until a new cluster has its level. */
+function createLevelRaiser(member: LocalMember, { electionTimeout }: ServerConfig): AutomaticRaise {
+  const initialRaise = new InitialRaise(member, electionTimeout)
+  member.gate = initialRaise
+  return new AutomaticRaise(member, initialRaise)
 }
 
 /** The parts of a starting server that its HTTP endpoints use or report on. */

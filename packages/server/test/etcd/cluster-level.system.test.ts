@@ -1,18 +1,21 @@
 import { readdirSync } from 'node:fs'
 import type { Operation } from 'synod/internal/store'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { levelSupport } from '../../src/base/level-support.ts'
 import * as thisRelease from '../../src/member/server.ts'
 import * as thisSalvage from '../../src/snapshots/salvage-directory.ts'
 import { key, memberAt, put, startCluster, type Release } from '../fixtures/etcd/upgradable-members.ts'
+import { levelAt } from '../fixtures/etcd/cluster-levels.ts'
 import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { importNextRelease } from '../fixtures/next-release.ts'
+import { RealCluster } from '../fixtures/real-cluster.ts'
 
 // The cluster level says which operations the members may put in the log. This release supports levels up to 3. A member
 // that is asked for an operation of a higher level first logs a `raiseLevel`, provided that all members support that
 // level. From then on, an older release can no longer read the data.
 //
 // Goal: this release is ready for a further level. Method: real members run this release, or a "next release": a copy
-// of it that has level 4. `startCluster` starts one member for each given release, at level 2. `member.start` restarts
+// of it that has level 4. `startCluster` starts one member for each given release, at level 3. `member.start` restarts
 // a member with a release, and `supportedLevels` lists the members' highest levels as that member knows them.
 
 const nextRelease = await importNextRelease<Release>('member/server.ts')
@@ -44,7 +47,7 @@ test('a level is raised only when it is used and all members support it, and the
   // The first use raises the level.
   await second.start(nextRelease)
   await expect.poll(() => first.supportedLevels()).toBe('4 4')
-  expect(first.local.store.level).toBe(2)
+  expect(first.local.store.level).toBe(3)
   expect(await first.submit(touch)).toMatchObject({ type: 'put' })
   await expect.poll(() => second.local.store.level).toBe(4)
 })
@@ -61,7 +64,7 @@ test('a request without permission does not raise the level', async () => {
 
   // A raise would have been applied before this empty write.
   await member.submit({ type: 'nothing' })
-  expect(member.local.store.level).toBe(2)
+  expect(member.local.store.level).toBe(3)
 })
 
 // The raise stays in the log if snapshots are rare. If they are frequent, a few puts move it into a snapshot.
@@ -116,7 +119,7 @@ test('under PBFT, a faulty member can neither halt a member of this release nor 
   const touched = await new Promise((resolve) =>
     faulty.local.replica.submit(encodedTouch, { applied: resolve, failed: resolve, readable: () => {} }),
   )
-  expect(touched).toMatchObject({ message: expect.stringContaining('needs cluster level 4, but the level is 2') })
+  expect(touched).toMatchObject({ message: expect.stringContaining('needs cluster level 4, but the level is 3') })
   expect(await behind.submit(put)).toMatchObject({ revision: revision + 1 })
 
   // Once all members support the level, the same raise is admitted.
@@ -131,4 +134,18 @@ test('under PBFT, a faulty member can neither halt a member of this release nor 
   const { dataDir } = behind.options
   const { machine } = await nextSalvage.salvageDirectory(dataDir, await nextSalvage.memberOnDisk(dataDir))
   expect(machine.store).toMatchObject({ level: 4, revision: revision + 3 })
+})
+
+test('under PBFT, a member that publishes a low level does not keep a new cluster from serving', async () => {
+  const membersBelow = vi.spyOn(levelSupport, 'membersBelow').mockReturnValue(['faulty'])
+  const cluster = new RealCluster({ engine: 'pbft', electionTimeout: 500 })
+  onTestFinished(async () => {
+    membersBelow.mockRestore()
+    await cluster.stop()
+  })
+  await cluster.start(4)
+
+  await expect.poll(async () => cluster.ask(1, 'KV/Put', { key: btoa('key') })).toHaveProperty('header')
+
+  await expect.poll(async () => levelAt(cluster.member(1))).toBe(2)
 })

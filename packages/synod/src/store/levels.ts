@@ -28,36 +28,39 @@ export interface LevelRow {
   /** What the level adds, in words that complete the error message "… needs the support of all members". */
   readonly adds: string
   /**
-   * How a cluster reaches the level, once all members support it.
+   * How an existing cluster reaches the level.
    *
-   * - `on-demand`: a request that needs the level raises it. Until then, members can return to an earlier release.
-   * - `automatic`: the leader raises it unasked. Use this only if every release that users may go back to has the
-   *   level.
+   * - `on-demand`: a request that needs the level raises it, if all members support it. Until then, members can
+   *   return to an earlier release.
+   * - `automatic`: the leader raises it unasked. Use this only for levels up to `initialLevel`.
    * - `implicit`: no entry in the log raises it. It follows from the store's contents (see `impliedLevel`).
    */
   readonly raise: 'on-demand' | 'automatic' | 'implicit'
   /** The rules that begin at this level. */
   readonly rules?: readonly LevelRule[]
-  /** Releases before 0.2.0 know no level numbers. They announce, and look for, support for the level by this name. */
-  readonly feature?: string
 }
 
 /** The index of a row is its level. */
 export const levels: readonly LevelRow[] = [
   { release: '78bc5fe', adds: 'the store', raise: 'implicit' },
-  { release: '1f14970', adds: 'authentication', raise: 'implicit', feature: 'users' },
+  { release: '1f14970', adds: 'authentication', raise: 'implicit' },
   {
     release: 'd088bcb2',
     adds: 'lease checkpoints',
     raise: 'automatic',
     rules: ['lease-checkpoints', 'compacted-deletions'],
-    feature: 'store-5',
   },
   { release: '0.3.0', adds: 'telling similar permissions apart', raise: 'on-demand', rules: ['exact-ranges'] },
 ]
 
 /** The highest level that this release supports. */
 export const newestLevel: number = levels.length - 1
+
+/**
+ * The level at which a new cluster begins. It is the highest level of the oldest release that may run beside this one,
+ * so all initial members support it, including those that have not started yet.
+ */
+export const initialLevel = 3
 
 /**
  * Levels 0 to 2 were released before levels had numbers, and so are special in two ways. Each is encoded in its own way

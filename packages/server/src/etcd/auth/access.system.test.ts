@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { faultModels } from 'synod/internal/assembly/names'
 import { simpleMembership } from 'synod/internal/core'
 import { enableAuth, nodeAndClient } from '../../../test/fixtures/auth/authenticated-node.ts'
 import type { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
@@ -95,24 +94,9 @@ test('an unauthorized put with ignore_value does not use up the copy allowance',
   expect(await client.call('KV/Put', copy, { token: root })).toHaveProperty('header')
 })
 
-const notSupportedByAll = {
-  code: grpcCodes.failedPrecondition,
-  message: expect.stringContaining('support of all members: 77 was not started yet'),
-}
+test('a member that has never started does not block the first user', async () => {
+  const { node, client } = await nodeAndClient()
+  node.replica.membership = simpleMembership([node.replica.self, '77'])
 
-// A member of an older version would not enforce permissions. But under PBFT, one Byzantine member must not be able to
-// keep the cluster from having users.
-test.each([
-  { engine: 'raft', expected: { error: notSupportedByAll } },
-  { engine: 'pbft', expected: { header: expect.anything() } },
-] as const)(
-  'a member that has not published support for users blocks the first user, except under PBFT: $engine',
-  async ({ engine, expected }) => {
-    const { node, client } = await nodeAndClient()
-    Object.assign(node.etcd.member, { faultModel: faultModels[engine] })
-    // 77 is the ID of a member that has never started, and so has published nothing.
-    node.replica.membership = simpleMembership([node.replica.self, '77'])
-
-    expect(await client.call('Auth/RoleAdd', { name: 'first' })).toMatchObject(expected)
-  },
-)
+  expect(await client.call('Auth/RoleAdd', { name: 'first' })).toHaveProperty('header')
+})

@@ -1,9 +1,12 @@
-import { expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { askHttp } from '../../../test/fixtures/ask-http.ts'
+import { foundAtLevel2, levelAt } from '../../../test/fixtures/etcd/cluster-levels.ts'
 import { simulateMembers, type SimulatedCluster } from '../../../test/fixtures/simulated-cluster.ts'
 
 // Goal: a role keeps two permissions that releases up to 0.2.0 take for one, and only such a pair raises the cluster
-// level, which prevents a downgrade. Method: simulated members, numbered from 1.
+// level, which prevents a downgrade. Method: simulated members, numbered from 1, of a cluster that began below level 3.
+
+beforeEach(() => void foundAtLevel2())
 
 const first = { key: btoa('/a'), rangeEnd: btoa('/applications/z1') }
 const similar = { key: btoa('/a/applicati'), rangeEnd: btoa('ons/z') }
@@ -12,8 +15,7 @@ const unrelated = { key: btoa('/a/applicati'), rangeEnd: btoa('ons/y') }
 const portOf = (cluster: SimulatedCluster, member: number): number => Number(new URL(cluster.member(member).url).port)
 
 async function levelOf(cluster: SimulatedCluster): Promise<number> {
-  const { text } = await askHttp(portOf(cluster, 1), 'GET', '/metrics')
-  return Number(/^synod_cluster_level (\d+)$/m.exec(text)?.[1])
+  return levelAt(cluster.member(1))
 }
 
 async function grant(cluster: SimulatedCluster, member: number, perm: typeof first): Promise<unknown> {

@@ -1,5 +1,4 @@
 import { readContact } from 'synod/internal/member'
-import { levels } from 'synod/internal/store'
 import { levelSupport } from '../../base/level-support.ts'
 import { synodVersion } from '../../base/version.ts'
 import type { OpenedMember } from '../opened-member.ts'
@@ -26,14 +25,9 @@ const releasePrefix = 'release:'
 
 /** The list that this member publishes. Besides the `features` above, it has entries for the level and the release. */
 export function publishedFeatures(): string[] {
-  // The highest supported cluster level is published in two forms. Current releases read one entry with the level's
-  // number. Releases before 0.2.0 know no numbers, and look for a name for each level, such as `users`.
-  const highestLevelEntry = levelSupport.feature
-  const levelNames = levels.flatMap(({ feature }) => feature ?? [])
-
   // The release is published only so that it can be displayed.
   const releaseEntry = `${releasePrefix}${synodVersion()}`
-  return [...levelNames, ...Object.values(features), highestLevelEntry, releaseEntry]
+  return [...Object.values(features), levelSupport.feature, releaseEntry]
 }
 
 /** The Synod version in a member's metadata, or undefined if the member has published none. */

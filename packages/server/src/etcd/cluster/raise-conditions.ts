@@ -4,7 +4,6 @@
 // one.
 
 import { membersOf, type NodeId } from 'synod/internal/core'
-import { levels } from 'synod/internal/store'
 import { levelSupport } from '../../base/level-support.ts'
 import type { OpenedMember } from '../opened-member.ts'
 
@@ -24,14 +23,4 @@ export function membersLacking(
   const highestLevelOf = (id: NodeId): number => levelSupport.of(latest, id) ?? levelSupport.of(committed, id) ?? 0
 
   return [...members].filter((id) => id !== identity.self && highestLevelOf(id) < level)
-}
-
-/**
- * The leader raises the cluster to some levels automatically, while other levels wait until a request needs them.
- * Returns the first automatic level above `currentLevel`, or undefined if there is none.
- */
-export function nextAutomaticLevel(currentLevel: number): number | undefined {
-  // `levels[n]` describes level n.
-  const nextLevel = levels.findIndex(({ raise }, level) => level > currentLevel && raise === 'automatic')
-  return nextLevel === -1 ? undefined : nextLevel
 }

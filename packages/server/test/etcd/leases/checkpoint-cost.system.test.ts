@@ -1,7 +1,4 @@
-import { simpleMembership } from 'synod/internal/core'
-import { writeContact } from 'synod/internal/member'
 import { expect, test, vi } from 'vitest'
-import { publishedFeatures } from '../../../src/etcd/cluster/features.ts'
 import {
   startBeforeUpgrade,
   startCheckpointingNode,
@@ -68,28 +65,13 @@ test('leases that are renewed all the time cost two entries a minute, and no ren
   expect(node.replica.index - before).toBeLessThanOrEqual(1 + 2 * 3)
 })
 
-test('no checkpoint is written until every member supports checkpoints', async () => {
-  // Checkpoints need cluster level 2. This node starts at level 0, and `upgrade` raises it if all members support that.
+test('no checkpoint is written below cluster level 2', async () => {
   const node = await startBeforeUpgrade()
-  /** Adds a second member, whose metadata (its "contact") says that its release supports these features. */
-  const publish = (supported: readonly string[]): void => {
-    const contacts = { other: writeContact({ features: supported }) }
-    node.replica.membership = { ...simpleMembership([node.replica.self, 'other']), contacts }
-  }
-
-  // The other member runs an older release, so the level stays 0, and the grant is the only write.
-  publish(['users'])
   const submit = vi.spyOn(node.replica, 'submit')
-  await node.upgrade()
   await node.grant({ ttlSeconds: 10 })
   await node.wait(5000)
 
+  // The grant is the only write.
   expect(await node.renew()).toBe(1)
   expect(submit).toHaveBeenCalledTimes(1)
-  expect(node.etcd.member.store.level).toBe(0)
-
-  // Once the other member has all features of the current release, the level is raised.
-  publish(publishedFeatures())
-  await node.upgrade()
-  expect(node.etcd.member.store.level).toBe(2)
 })

@@ -4,8 +4,8 @@ import { LevelSupport } from './cluster-level.ts'
 import { writeContact } from './contact.ts'
 
 // The cluster level says which formats are in force, and may be raised once the members support the next one. Here,
-// this release supports level 2. An earlier release publishes no level: the feature `users` implies level 1.
-const support = new LevelSupport(2, (features) => (features.includes('users') ? 1 : 0))
+// this release supports level 2.
+const support = new LevelSupport(2)
 
 /** Returns a membership whose members have published these features. One with undefined has never started. */
 function membershipWith(features: Record<string, string[] | undefined>, learners: string[] = []) {
@@ -17,25 +17,23 @@ function membershipWith(features: Record<string, string[] | undefined>, learners
   return { ...simpleMembership(voters), learners, contacts: Object.fromEntries(contacts) }
 }
 
-test('a member supports the level that it publishes, or the one that its earlier release implies', () => {
+test('a member supports the level that it publishes, or else none', () => {
   const membership = membershipWith({
     thisRelease: [support.feature],
     laterRelease: ['level:7'],
-    earlierWithUsers: ['users'],
-    earlierWithoutUsers: [],
+    withoutLevel: ['users'],
     neverStarted: undefined,
   })
 
   expect(support.of(membership, 'thisRelease')).toBe(2)
   expect(support.of(membership, 'laterRelease')).toBe(7)
-  expect(support.of(membership, 'earlierWithUsers')).toBe(1)
-  expect(support.of(membership, 'earlierWithoutUsers')).toBe(0)
+  expect(support.of(membership, 'withoutLevel')).toBe(0)
   expect(support.of(membership, 'neverStarted')).toBeUndefined()
 })
 
 test('one member that lacks a level prevents the raise, even if it does not vote', () => {
   const learners = ['c']
-  const membership = membershipWith({ a: ['level:2'], b: ['level:2'], c: ['users'] }, learners)
+  const membership = membershipWith({ a: ['level:2'], b: ['level:2'], c: ['level:1'] }, learners)
 
   expect(support.membersBelow(membership, 2)).toEqual(['c'])
   expect(support.mayRaise(membership, 2)).toBe(false)

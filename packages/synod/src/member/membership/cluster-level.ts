@@ -19,14 +19,11 @@ const featurePattern = /^level:(\d{1,9})$/
 export class LevelSupport {
   /** The highest level that this release supports. */
   readonly newest: number
-  private readonly levelOfEarlierRelease: (features: readonly string[]) => number
   /** The level of each member that has started, by membership. Requests ask for it often, and parsing is slow. */
   private readonly cache = new WeakMap<Membership, ReadonlyMap<NodeId, number>>()
 
-  /** Releases before 0.2.0 publish no level, so `levelOfEarlierRelease` derives it from their other features. */
-  constructor(newest: number, levelOfEarlierRelease: (features: readonly string[]) => number) {
+  constructor(newest: number) {
     this.newest = newest
-    this.levelOfEarlierRelease = levelOfEarlierRelease
   }
 
   /** The feature that this member publishes in its metadata. */
@@ -72,18 +69,22 @@ export class LevelSupport {
       const { disk, features } = readContact(membership.contacts[member])
       // A member publishes its disk ID and its features when it first starts.
       const hasStarted = disk !== undefined || features.length > 0
-      if (hasStarted) levels.set(member, this.levelAmong(features))
+      if (hasStarted) levels.set(member, levelAmong(features))
     }
 
     this.cache.set(membership, levels)
     return levels
   }
+}
 
-  private levelAmong(features: readonly string[]): number {
-    for (const feature of features) {
-      const match = featurePattern.exec(feature)
-      if (match !== null) return Number(match[1])
-    }
-    return this.levelOfEarlierRelease(features)
+/**
+ * A member that has published no level counts as supporting none. In an old log, it may be a build from before 0.2.0.
+ * Those support no level about which `mayRaise` is asked.
+ */
+function levelAmong(features: readonly string[]): number {
+  for (const feature of features) {
+    const match = featurePattern.exec(feature)
+    if (match !== null) return Number(match[1])
   }
+  return 0
 }

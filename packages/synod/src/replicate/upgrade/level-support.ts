@@ -25,18 +25,10 @@
 import { membersOf, type Membership, type NodeId } from '../../core/index.ts'
 import { newestLevel, reservedKinds, reservedVersion } from '../../machine/index.ts'
 import { LevelSupport, readContact } from '../../member/index.ts'
-import { isMajorityKind, kindFeature, maySwitch, versionsAmong } from './versions.ts'
+import { isMajorityKind, kindFeature, maySwitch } from './versions.ts'
 
 /** Reads and writes the feature in which a member names the highest level that it supports. */
-export const levelSupport: LevelSupport = new LevelSupport(newestLevel, levelOfEarlyBuild)
-
-/**
- * Derives the level of an early build, which does not name it. Only one early build, 467ed4c1, supports level 1. It is
- * recognized by `reservedVersion` among the versions that it advertises.
- */
-function levelOfEarlyBuild(features: readonly string[]): number {
-  return versionsAmong(features)?.includes(reservedVersion) === true ? 1 : 0
-}
+export const levelSupport: LevelSupport = new LevelSupport(newestLevel)
 
 /** Returns the features with which a member consents to every level up to this one. */
 export function consentFeaturesUpTo(level: number): string[] {
