@@ -6,7 +6,7 @@ import { currentBuild, newestRelease, releasedBuild, whyUnavailable } from '../r
 import type { Cluster, Place } from './member.ts'
 import { PageDatabases } from './page-databases.ts'
 import { programsOf, programsOfTarballs, tarballs, type Programs } from './programs.ts'
-import { Replicas } from './replicas.ts'
+import { Replicas, UnfinalizedReplicas } from './replicas.ts'
 import { RollingUpgrade } from './rolling-upgrade.ts'
 import { Servers } from './servers.ts'
 import { Services } from './services.ts'
@@ -79,6 +79,7 @@ function tooOld(product: string, commit: string, create: (place: Place) => Clust
 const clusters: readonly Scenario[] = [
   ...engines.map((setup) => rolling(`server-${setup.engine}`, (place) => new Servers({ ...setup, ...place }))),
   ...engines.map((setup) => rolling(`replicate-${setup.engine}`, (place) => new Replicas({ ...setup, ...place }))),
+  rolling('replicate-raft-unfinalized', (place) => new UnfinalizedReplicas({ ...engines[0], ...place })),
   ...services.map((setup) => {
     const name = `service-${setup.storage}-on-${setup.execution}-${setup.holdUpgrade ? 'held' : 'automatic'}`
     return rolling(name, (place) => new Services({ ...setup, ...place }), { isReversible: setup.holdUpgrade })

@@ -57,6 +57,11 @@ export class Replicas implements Cluster {
   }
 }
 
+/** The old release holds the upgrade from its first start, so the first upgraded member must raise level 0. */
+export class UnfinalizedReplicas extends Replicas {
+  override async finalizeOld(): Promise<void> {}
+}
+
 /** Throws unless the members have the same history, with each acknowledged write exactly once. */
 export async function compareKeys(
   members: readonly Pick<ListReplica, 'name' | 'keys'>[],

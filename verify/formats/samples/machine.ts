@@ -1,5 +1,5 @@
 import { crc32, Malformed, type Disk, type Halt, type Ports } from '../../../packages/synod/src/core/index.ts'
-import { writeOperation, type Operation } from '../../../packages/synod/src/machine/index.ts'
+import type { Operation } from '../../../packages/synod/src/machine/index.ts'
 import { TablesSource } from '../../../packages/synod/src/machine/collections/table-snapshot.ts'
 import { TablesSink } from '../../../packages/synod/src/machine/collections/tables-sink.ts'
 import { Tree } from '../../../packages/synod/src/machine/collections/tree.ts'
@@ -14,6 +14,7 @@ import { PieceSink, PieceSource } from '../../../packages/synod/src/machine/valu
 import { MachineSink, MachineSnapshot } from '../../../packages/synod/src/machine/snapshots/snapshot.ts'
 import { systemLimits } from '../../../packages/synod/src/machine/system/limits.ts'
 import { SystemState } from '../../../packages/synod/src/machine/system/system-state.ts'
+import { writeAtLevel } from '../../../packages/synod/test/fixtures/replicate/earlier-writer.ts'
 import { fileFormat } from '../file-format.ts'
 import { snapshotBytes, valuesOf, written, type Format, type Sample } from '../format.ts'
 
@@ -38,7 +39,7 @@ function sampleAt(level: number, name: string, value: Operation): Sample {
   return {
     name,
     value,
-    encode: () => written((out) => writeOperation(value, rulesAt(level), out)),
+    encode: () => written((out) => writeAtLevel(level, value, out)),
     decode: (bytes) => readEntry(written((out) => out.bytes(bytes)))[0],
   }
 }

@@ -1,13 +1,5 @@
 import { present } from 'synod/internal/core'
-import {
-  Budget,
-  confusesRanges,
-  levelOfRule,
-  levels,
-  raiseTo,
-  rowOf,
-  withoutCaller,
-} from 'synod/internal/store'
+import { Budget, confusesRanges, levelOfRule, levels, raiseTo, rowOf, withoutCaller } from 'synod/internal/store'
 import type { BareOperation, Operation, Store, StoreContext, StoreError } from 'synod/internal/store'
 import { membersLacking } from './cluster/raise-conditions.ts'
 import type { OpenedMember } from './opened-member.ts'

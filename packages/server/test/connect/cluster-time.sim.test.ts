@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { clockMax } from 'synod/internal/machine'
 import { expect, test } from 'vitest'
+import { serveAtLevel2 } from '../../../../verify/old-level.ts'
 import { connectAs, withJournal, type JournalCluster, type JournalMember } from '../fixtures/signed-journal.ts'
 
 // Goal: under PBFT, commands see a recent time, even after the cluster was idle or its time was set far ahead.
@@ -43,9 +44,10 @@ test('a faulty proposer cannot give a signed command the time at which the clust
   expect(await lagAfter(15_000, proposeWithoutWaiting)).toBeLessThanOrEqual(10_000)
 })
 
-test('finalizing the upgrade corrects a time that a faulty member has set, without waiting for a command', async () => {
+test('the raise to level 3 corrects a time that a faulty member has set, without waiting for a command', async () => {
+  const oldRelease = serveAtLevel2()
   await withJournal('', async (_, cluster) => {
-    for (const name of 'abcd') cluster.start(name, 'abcd', { holdUpgrade: true })
+    for (const name of 'abcd') cluster.start(name, 'abcd')
     await cluster.untilReady('abcd')
     const faulty = memberOf(cluster, 'd')
     const { state } = memberOf(cluster, 'a')['replica'].machine
@@ -53,7 +55,8 @@ test('finalizing the upgrade corrects a time that a faulty member has set, witho
     Object.assign(faulty['replica'].clock, { read: () => true, reading: clockMax })
     expect(await faulty.propose(['time'] as never)).toBe(clockMax)
 
-    await Promise.all([...cluster.members.values()].map(async (member) => member.finalizeUpgrade()))
+    oldRelease.mockRestore()
+    await memberOf(cluster, 'a').finalizeUpgrade()
     await sleep(1000)
 
     expect(Math.abs(Date.now() - state.clock)).toBeLessThan(2000)

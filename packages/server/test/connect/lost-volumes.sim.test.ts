@@ -3,6 +3,7 @@ import { createConnection } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { collections, connect, replicate, table, type CommandContext } from 'synod'
 import { expect, test } from 'vitest'
+import { serveAtLevel2 } from '../../../../verify/old-level.ts'
 import { today } from 'synod/internal/runtime'
 import type { World } from '../../src/simulation/world.ts'
 import { members, names, noMembers } from '../fixtures/connect/volume-copies.ts'
@@ -34,7 +35,6 @@ const refusal = { ...rejected('denied'), message: expect.stringContaining('start
 /** The options that differ between deployments. */
 interface Deployment {
   readonly data: string
-  readonly holdUpgrade?: boolean
 }
 
 /** The members a, b and c of `shop`. */
@@ -159,13 +159,14 @@ test('the effects of a new cluster do not get the IDs of lost ones', async () =>
   })
 })
 
-// With `holdUpgrade`, a cluster begins without a lineage, like those of earlier releases.
+// A cluster that began below level 3 has no lineage.
 test('a client follows a cluster without a lineage through its upgrade, and notices its loss', async () => {
-  await withShop({ data: 'first', holdUpgrade: true }, async (cluster) => {
+  const oldRelease = serveAtLevel2()
+  await withShop({ data: 'first' }, async (cluster) => {
     const running = connectToShop()
     await running.queries.count()
 
-    // Without the option, the members finalize the upgrade once they are all healthy.
+    oldRelease.mockRestore()
     cluster.redeploy({ data: 'first' })
     await sleep(10_000)
     await running.commands.place('tea')
@@ -180,7 +181,8 @@ test('a client is denied by a new cluster without a lineage', async () => {
     const running = connectToShop()
     await running.commands.place('tea')
 
-    cluster.redeploy({ data: 'second', holdUpgrade: true })
+    serveAtLevel2()
+    cluster.redeploy({ data: 'second' })
 
     await expect(running.queries.count()).rejects.toMatchObject(refusal)
   })

@@ -41,23 +41,6 @@ test('a client follows the replacement of a member', async () => {
   })
 })
 
-test('a client is refused until the upgrade is finalized', async () => {
-  const finalize = async (member: JournalMember): Promise<void> => {
-    await sleep(5000)
-    await member.finalizeUpgrade()
-  }
-
-  await withJournal(noMembers, async (_, cluster) => {
-    for (const name of 'abcd') cluster.start(name, 'abcd', { holdUpgrade: true, main: finalize })
-    await cluster.untilReady('abcd')
-    const { commands } = connectAs('alice')
-
-    await expect(commands.append('early')).rejects.toThrow('needs a finalized upgrade')
-    await sleep(7000)
-    expect(await commands.append('later')).toBe(0)
-  })
-})
-
 test('a client is refused by a cluster that runs Raft', async () => {
   await withLedger('abcd', async () => {
     const addresses = ['a:8000', 'b:8000', 'c:8000', 'd:8000']

@@ -55,16 +55,17 @@ export { storedOutcomes } from './values/stored-outcomes.ts'
 // The operations in the log, and their encoding
 export type { Head } from './log/head.ts'
 export { notesIn, readEntry, writeOperation } from './log/codec.ts'
-export { nextLevel, reservedKinds, reservedVersion } from './log/earlier-encoding.ts'
+export { firstPlainLevel, reservedKinds, reservedVersion } from './log/earlier-encoding.ts'
 export {
   newestLevel,
+  servingLevel,
   standaloneRules,
   usualCommandRules,
   type CommandRules,
   type Rules,
   type RulesInForce,
 } from './log/levels.ts'
-export type { ClockNote, ContentNote, Note, VotesNote } from './log/notes.ts'
+export type { ClockNote, Note, VotesNote } from './log/notes.ts'
 export type { Digest, DigestDetails, Operation } from './log/operations.ts'
 export type { CallIdentity, CommandOperation, PageWrites, RunOperation, WayOfExecution } from './log/operations.ts'
 export { readTexts, writeTexts } from './log/fields.ts'

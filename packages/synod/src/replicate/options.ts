@@ -108,9 +108,9 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    */
   readonly acceptRevertedMajority?: boolean | string
   /**
-   * Keeps an upgrade of Synod reversible until `finalizeUpgrade` is called. The cluster keeps its level until
-   * then, and lacks what later levels add. Default: false, which finalizes the upgrade once all members run this
-   * release.
+   * Keeps an upgrade of Synod reversible until `finalizeUpgrade` is called. Until then, the cluster stays at level 3,
+   * which release 0.5.0 supports, and lacks what later levels add. Default: false, which finalizes the upgrade once all
+   * members run this release.
    */
   readonly holdUpgrade?: boolean
 }

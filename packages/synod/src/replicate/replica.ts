@@ -92,7 +92,7 @@ export class Replica {
 
   /** Each part gets only parts that were built before it. Throws if the machine's initial state is invalid. */
   constructor(parts: ReplicaParts) {
-    const { code, host, log, timeout, holdUpgrade = false, commandTimeLimit = defaultCommandTimeLimit } = parts
+    const { code, host, log, timeout, commandTimeLimit = defaultCommandTimeLimit } = parts
     const { faultModel } = engines[parts.engine]
     const { isByzantine } = faultModel
     const { state, signals } = this
@@ -114,7 +114,12 @@ export class Replica {
     const clock = new ClusterClock({ ...shared, host })
     this.timeRefresher = new TimeRefresher({ ...shared, host })
     const keyRetention = keyRetentionOf(parts)
-    const { advertisement, levelRaiser, versionSwitch } = buildUpgradeParts(parts, shared, clock, this.timeRefresher)
+    const { advertisement, levelRaiser, versionSwitch } = buildUpgradeParts(
+      parts,
+      { ...shared, state },
+      clock,
+      this.timeRefresher,
+    )
     this.clock = clock
     this.levelRaiser = levelRaiser
     this.versionSwitch = versionSwitch
@@ -140,7 +145,7 @@ export class Replica {
     const onLeader = mayRunOnLeader
       ? new OnLeader({ ...serving, machine, handlers, host, clock, commandTimeLimit })
       : undefined
-    const execution = new ExecutionChoice({ ...serving, handlers, holdUpgrade, onEveryMember, onLeader })
+    const execution = new ExecutionChoice({ ...serving, handlers, onEveryMember, onLeader })
     this.onLeader = onLeader
     this.execution = execution
     new ExecutionSwitch({ ...serving, execution }).start()
@@ -209,7 +214,7 @@ interface SharedParts {
 /** Builds and starts the parts that upgrade the cluster, to a new release of Synod or a new version of the machine. */
 function buildUpgradeParts(
   parts: ReplicaParts,
-  shared: SharedParts,
+  shared: SharedParts & { readonly state: ReplicaState },
   clock: ClusterClock,
   timeRefresher: TimeRefresher,
 ): { advertisement: Advertisement; levelRaiser: LevelRaiser; versionSwitch: VersionSwitch } {
@@ -217,13 +222,10 @@ function buildUpgradeParts(
   const { isByzantine } = engines[parts.engine].faultModel
 
   const offer = { code, description, runtime: host.runtime, holdUpgrade, keyRetention: keyRetentionOf(parts) }
-  const advertisement = new Advertisement({ ...shared, ...offer, hasArchive: parts.archive !== undefined })
+  const advertisement = new Advertisement({ ...shared, ...offer, isByzantine, hasArchive: parts.archive !== undefined })
 
-  // A cluster that was restored from a backup would reuse the IDs of effects until the feature `lineages` is on, so
-  // raising its level is urgent.
-  const isUrgent = (): boolean => parts.isRestored === true && !shared.machine.rules.lineages
   const { finalLevel } = code
-  const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, finalLevel, isByzantine, isUrgent })
+  const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, finalLevel, isByzantine })
 
   const versionSwitch = new VersionSwitch({ ...shared, code, clock, timeRefresher, advertisement, levelRaiser })
   new OldCodeWatch({ ...shared, code }).start()

@@ -12,7 +12,7 @@ interface TransitionsParts {
   readonly member: Pick<LocalMember, 'status' | 'isJoining'>
   readonly catchUp: Pick<CatchUp, 'isComplete'>
   readonly comparison: Pick<Comparison, 'requiredState' | 'hasReplayDiffered' | 'hint'>
-  readonly levelRaiser: Pick<LevelRaiser, 'isImminent'>
+  readonly levelRaiser: Pick<LevelRaiser, 'isImminent' | 'whyCallsWait'>
   readonly versionSwitch: Pick<VersionSwitch, 'isReady' | 'whyNotReady'>
 }
 
@@ -63,7 +63,7 @@ export class Transitions {
     if (requiredState === 'disputed' || requiredState === 'repairing') return requiredState
     if (!catchUp.isComplete) return 'catchingUp'
 
-    // If the cluster level is about to be raised, calls wait, because they may need the features of the new level. That
+    // If the cluster level has yet to be raised, calls wait, because they may need the features of the new level. That
     // happens after an old backup is restored, for example. A replica that is already closing does not wait again.
     const awaitsUpgrade = levelRaiser.isImminent || !versionSwitch.isReady
     if (awaitsUpgrade && state.name !== 'closing') return 'awaitingUpgrade'
@@ -75,14 +75,17 @@ export class Transitions {
 
   /** Why calls must wait. Undefined if they need not. */
   get obstacle(): string | undefined {
-    const { state, versionSwitch } = this.parts
+    const { state, levelRaiser, versionSwitch } = this.parts
     switch (state.name) {
       case 'catchingUp':
         return this.whyNotCaughtUp()
       case 'awaitingUpgrade':
-        return versionSwitch.isReady
-          ? 'no quorum of the members has finalized the Synod upgrade'
-          : versionSwitch.whyNotReady()
+        return (
+          levelRaiser.whyCallsWait ??
+          (versionSwitch.isReady
+            ? 'no quorum of the members has raised the cluster level'
+            : versionSwitch.whyNotReady())
+        )
       case 'comparing':
         return 'this member has restarted or received a snapshot, and a majority has not confirmed its state yet'
       case 'disputed':

@@ -41,16 +41,3 @@ test('failed timers are shown, retried and dropped', async () => {
   // An empty name is invalid.
   expect(await cluster.run('drop-timers', '')).toMatchObject(failure(1, '1 to 256 characters'))
 })
-
-// With `holdUpgrade`, the cluster keeps the rules of earlier Synod releases, which drop a timer that fails.
-test('the list of timers warns while failures are not kept', async () => {
-  const cluster = await Cluster.withPortsFor(1)
-  await cluster.start('a', { holdUpgrade: true })
-
-  const held = await cluster.run('timers')
-  await cluster.run('finalize')
-  const finalized = await cluster.run('timers')
-
-  expect(held.stderr).toContain('drops timers that fail')
-  expect(finalized).toMatchObject({ code: 0, stderr: '' })
-})

@@ -1,5 +1,5 @@
 import { Unknown } from 'synod/internal/core'
-import type { ClusterStatus, ListedTimer } from 'synod/internal/replicate/admin'
+import type { ListedTimer } from 'synod/internal/replicate/admin'
 import { CommandError, exitCodes } from '../../base/exit.ts'
 import { printJson, printLine, printWarning, reader, table } from '../../terminal/output.ts'
 import { withMembers, type AdminOptions } from './admin-session.ts'
@@ -10,16 +10,7 @@ import { withMembers, type AdminOptions } from './admin-session.ts'
 
 /** `synod replicate timers`: lists the failed and the waiting timers. */
 export async function list(options: AdminOptions): Promise<number> {
-  const { timers, status } = await withMembers(options, async ([member]) => ({
-    timers: (await member.call('timers')) as ListedTimer[],
-    status: (await member.call('status')) as ClusterStatus,
-  }))
-
-  // Earlier releases do not keep failed timers. Until an upgrade from one is finalized, the list therefore lacks them.
-  if (!status.timers.keepsFailed)
-    printWarning(
-      'the cluster drops timers that fail until its upgrade is finalized: look for them in the members’ logs',
-    )
+  const timers = await withMembers(options, async ([member]) => (await member.call('timers')) as ListedTimer[])
 
   if (options.json === true) printJson({ timers })
   else printLine(timers.length === 0 ? 'There are no failed or waiting timers' : timersText(timers))

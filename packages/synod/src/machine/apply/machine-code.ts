@@ -1,6 +1,6 @@
 import { crc32, encodeUtf8 } from '../../core/index.ts'
 import type { Head } from '../log/head.ts'
-import { newestLevel } from '../log/levels.ts'
+import { newestLevel, servingLevel } from '../log/levels.ts'
 import { plainKind, storageMachineOf, type AnyMachine } from '../plain/plain-machine.ts'
 import { StorageFailure, type StorageMachine } from '../contract/storage.ts'
 
@@ -58,7 +58,7 @@ export class MachineCode {
    * `synod/libsql` stays below it, and its members can go back to 0.5.0.
    */
   get finalLevel(): number {
-    return this.isLibsql ? 3 : newestLevel
+    return this.isLibsql ? servingLevel : newestLevel
   }
 
   /** Whether this is the machine of `synod/libsql`, which has none of the user's code. */

@@ -9,12 +9,6 @@ export interface DatabaseStorage {
   compactedSnapshot(scratch: string): SnapshotSource
 
   /**
-   * Whether the migrations to this version of the machine use SQL that the first releases of Synod refuse. Such SQL is
-   * allowed only under the rule `allMigrations`, which takes effect once every member runs a release that has it.
-   */
-  needsAllMigrations(version: number): boolean
-
-  /**
    * Returns the reason why the migrations to this version must not be proposed, if they would make members diverge, or
    * store predictable random values. A switch that is already in the log runs them all the same.
    *

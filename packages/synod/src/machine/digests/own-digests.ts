@@ -24,7 +24,7 @@ interface Work {
 
 /**
  * Scheduled digests stop after this many commands, by which time most bugs have shown up. Later digests follow only a
- * request or a migration. This is the rule `comparisonOnRequest`.
+ * request or a migration.
  */
 const earlyCommands = 1000
 
@@ -103,13 +103,13 @@ export class OwnDigests {
    * must call this after every entry.
    */
   private advanceSchedule(): boolean {
-    const { schedule, commands, rules } = this.state
+    const { schedule, commands } = this.state
     if (!advanceIfDue(schedule, commands)) return false
 
     // Scheduled digests stop because they do harm under load. No member can finish them all, so one might report the
     // digest for index 5,000, and another that for 6,000. Those cannot be compared. Worse, the cluster keeps only the
     // reports for the two newest indexes, so such reports would push out the ones that can be compared.
-    if (rules.comparisonOnRequest && commands > earlyCommands) return false
+    if (commands > earlyCommands) return false
 
     // A scheduled digest does not interrupt one that is partly computed. It does replace one that has not had a step
     // yet, as happens during a replay, because the newer digest is the one that will be compared.

@@ -1,13 +1,9 @@
 import { firstPlainLevel, reservedKinds, reservedVersion } from './earlier-encoding.ts'
 
-// Keeps release 0.1.0 from discarding a snapshot that a newer release has written.
+// From cluster level 1 on, a snapshot begins with a _barrier_: a fake head in the format of level 0, followed by the real
+// one. It made release 0.1.0 stop, instead of discarding the snapshot as damaged.
 //
-// A snapshot normally begins with its head. From cluster level 1 on, the head has a format that 0.1.0 cannot read, so
-// that release would discard the snapshot as damaged.
-//
-// Such a snapshot therefore begins with a _barrier_: a fake head in the old format, followed by the real one. The
-// barrier names `reservedVersion`, a version that no user's state machine has. When 0.1.0 reads a valid head with a
-// version that its machine lacks, it stops and keeps its files.
+// It is still written because release 0.5.0 writes it, and under PBFT all members must write the same bytes.
 
 /** Returns a barrier. `kind` goes where a real head names the kind of state machine, such as `sqlite`. */
 function barrierWith(kind: string): string {
@@ -16,10 +12,7 @@ function barrierWith(kind: string): string {
   return JSON.stringify({ v: 2, ...empty, digests: { next: 1, reports: [] }, clock: 0, version: reservedVersion, kind })
 }
 
-/**
- * The barriers for levels 1 and 2. Each has a made-up kind of machine, such as "newer Synod release's", which 0.1.0
- * prints in its error.
- */
+/** The barriers for levels 1 and 2. Each has a made-up kind of machine. */
 const barriers = new Map([...reservedKinds].map(([level, kind]) => [level, barrierWith(kind)]))
 
 /** Returns the barrier for a snapshot at this level. Level 0 has none. `firstPlainLevel` (2) and up share one. */

@@ -6,14 +6,12 @@
  * writer follows the cluster's level. The reader accepts both encodings, because the log may be old, and operations are
  * in flight while the level is raised.
  *
- * Old releases must be able to read the earlier encoding, so it _disguises_ newer operations as ones that they know.
- * For example, a _note_ (a message to the other members) is written as a command of session 0. That session never
- * exists, so an old release skips it. `undisguised` returns the real operation.
+ * The earlier encoding _disguises_ some operations as others. `undisguised` returns the real operation.
  *
  * @module
  */
 import { assert, Malformed, Reader, type Writer } from '../../core/index.ts'
-import { isEarlierCommand, readEarlier, undisguised, writeEarlier } from './earlier-encoding.ts'
+import { readEarlier, undisguised, writeEarlier } from './earlier-encoding.ts'
 import type { Rules } from './levels.ts'
 import type { Note } from './notes.ts'
 import { isNote, type Operation } from './operations.ts'
@@ -32,7 +30,9 @@ export function writeOperation(operation: Operation, rules: Rules, out: Writer):
   assert(type !== 'content' && type !== 'nothing', 'the operation has a plain encoding')
 
   const encoding = encodingOf(type)
-  assert(encoding.needs === undefined || rules[encoding.needs], 'the cluster level allows the operation')
+  // Without PBFT, release 0.5.0 reads the plain encoding at any level, so one raise can go from level 0 to any other.
+  const isAllowed = encoding.needs === undefined || rules[encoding.needs] || type === 'raise'
+  assert(isAllowed, 'the cluster level allows the operation')
   out.u8(encoding.kind)
   encoding.write(out, operation)
 }
@@ -88,7 +88,7 @@ export function notesIn(entry: Uint8Array): Note[] {
     const start = at + 4
     at = start + view.getUint32(at, true)
 
-    const note = mayBeNote(view, start) ? readNote(entry.subarray(start, at)) : undefined
+    const note = mayBeNote(view.getUint8(start)) ? readNote(entry.subarray(start, at)) : undefined
     if (note !== undefined) notes.push(note)
   }
   return notes
@@ -100,19 +100,9 @@ const runKind = encodingOf('run').kind
 const partKind = encodingOf('part').kind
 const inputsKind = encodingOf('inputs').kind
 
-/**
- * Looks at the first bytes of the operation at `start`, and returns false if it is certainly no note. Every member
- * calls `notesIn` for every entry, so this saves decoding the frequent kinds of operations.
- */
-function mayBeNote(view: DataView, start: number): boolean {
-  const kind = view.getUint8(start)
-  if (!isEarlierCommand(kind))
-    return kind !== commandKind && kind !== runKind && kind !== partKind && kind !== inputsKind
-
-  // An earlier command may be a disguised note if its session is 0. The session's number directly follows the kind.
-  // Only its low four bytes are tested. If that lets a real command through, `readNote` drops it.
-  const sessionAt = start + 1
-  return sessionAt + 4 <= view.byteLength && view.getUint32(sessionAt, true) === 0
+/** Every member calls `notesIn` for every entry, so this saves decoding the frequent kinds of operations. */
+function mayBeNote(kind: number): boolean {
+  return kind !== commandKind && kind !== runKind && kind !== partKind && kind !== inputsKind
 }
 
 /** Returns undefined if the operation is malformed, or is not a note. */

@@ -1,30 +1,25 @@
 /**
- * How log operations are encoded at cluster levels 0 and 1. At these two levels, a member of an earlier release, back
- * to 0.1.0, may still have to read the log. Later levels use plain-encoding.ts.
+ * Reads the log operations of cluster levels 0 and 1. Later levels use plain-encoding.ts.
  *
- * An earlier release cannot read a new field or a new kind of operation. Each addition is therefore disguised as
- * something that such a release either ignores or safely stops at. No other module knows these disguises:
+ * Release 0.1.0 could not read a new field or a new kind of operation. So these levels _disguise_ each addition as
+ * something that it either ignored or safely stopped at:
  *
- * - The flag `isStrict` is written as a space before the command's JSON text. A _rich_ text, which has values beyond
- *   JSON, gets no space, because it is always strict.
- * - The flag `isAmongDialects` is written as a tab after the text.
- * - A _note_, which is a message between members, is written as JSON in a command of session 0. That session never
- *   exists. The same is done for an entry's _inputs_: the time and the random seed of its commands.
- * - A _raise_ of the cluster level is written as an `upgrade`, the operation that switches the user's machine to
- *   another version. It names `reservedVersion`.
+ * - The flag `isStrict` is a space before the command's JSON text. A _rich_ text, which has values beyond JSON, has no
+ *   space, because it is always strict.
+ * - The flag `isAmongDialects` is a tab after the text.
+ * - A _note_, which is a message between members, is JSON in a command of session 0. That session never exists. The
+ *   same holds for an entry's _inputs_: the time and the random seed of its commands.
+ * - A _raise_ of the cluster level is an `upgrade`, the operation that switches the user's machine to another version.
+ *   It names `reservedVersion`.
  *
- * | Operation | Written as | An earlier release |
- * |---|---|---|
- * | The strict command `[1]` | A command with the text `" [1]"` | Parses the same JSON |
- * | The note `compare` | A command of session 0 with the text `{"type":"compare"}` | Skips it: no such session |
- * | A raise to level 1 | An upgrade to `reservedVersion` | Stops: its machine lacks that version |
+ * No member serves at these levels, so `writeEarlier` writes only what a member needs until the cluster has left them.
  *
  * @module
  */
 import { Malformed, present, type Reader, type Writer } from '../../core/index.ts'
 import { isRichText } from '../values/values.ts'
-import { noteText, parseNote } from './earlier-notes.ts'
-import { commandParts, partsOf, readClient, readDigest, readKey, readTime, writeDigest, writeParts } from './fields.ts'
+import { parseNote } from './earlier-notes.ts'
+import { commandParts, readClient, readDigest, readKey, readTime } from './fields.ts'
 import type { CommandOperation, Operation } from './operations.ts'
 import { encodingOf } from './plain-encoding.ts'
 
@@ -36,19 +31,12 @@ import { encodingOf } from './plain-encoding.ts'
  */
 const kinds = { command: 2, digest: 4, timedCommand: 5, identifiedCommand: 7 } as const
 
-/**
- * A version that no machine has. When the level is raised, a member of release 0.1.0 must stop and keep its files. That
- * is how it reacts to an upgrade to a version that its machine lacks. The two obvious alternatives do not work:
- *
- * - An unknown operation would be skipped under PBFT.
- * - A snapshot in an unknown format would be discarded as damaged.
- */
+/** A version that no machine has. */
 export const reservedVersion: number = Number.MAX_SAFE_INTEGER
 
 /**
  * An `upgrade` also names the kind of machine, such as `sqlite`. A disguised raise has no field for its level, so it
- * uses one of these made-up machine kinds, by level. They are worded to fit into the error that release 0.1.0 prints:
- * "the log holds the state of a … machine".
+ * uses one of these made-up machine kinds, by level.
  */
 export const reservedKinds: ReadonlyMap<number, string> = new Map([
   [1, "newer Synod release's"],
@@ -59,77 +47,25 @@ export const reservedKinds: ReadonlyMap<number, string> = new Map([
 export const firstPlainLevel = 2
 
 /**
- * Returns the level to which one raise can take the cluster on its way to `target`. `reservedKinds` has no name for a
- * level above `firstPlainLevel`. So a cluster that goes from level 1 to level 4 is raised to 2 first, and then to 4.
+ * Writes the operation and returns true. Returns false, and writes nothing, if it has only its plain encoding.
+ *
+ * Under PBFT, members skip an entry with the plain encoding until level 2. So the raise to that level is disguised, and
+ * so are the inputs of its entry. Members of 0.5.0 may serve until then, and need this member's clock and votes.
  */
-export function nextLevel(current: number, target: number): number {
-  return current < firstPlainLevel ? Math.min(target, firstPlainLevel) : target
-}
-
-/** Writes the operation and returns true. Returns false, and writes nothing, if it has only its plain encoding. */
 export function writeEarlier(operation: Operation, out: Writer): boolean {
-  // oxlint-disable-next-line switch-exhaustiveness-check -- an operation that is added later has no earlier encoding
-  switch (operation.type) {
-    case 'command':
-      writeCommand(operation, markedText(operation), out)
-      return true
-    case 'digest':
-      out.u8(kinds.digest)
-      writeDigest(out, operation.digest)
-      return true
-    case 'raise':
-      writeRaise(operation.level, out)
-      return true
-    // The inputs, and all kinds of notes.
-    case 'inputs':
-    case 'clock':
-    case 'compare':
-    case 'votes':
-    case 'content':
-    case 'nothing':
-      writeCommand(noteCarrier, noteText(operation), out)
-      return true
-    default:
-      return false
+  if (operation.type === 'raise' && operation.level <= firstPlainLevel) {
+    writeRaise(operation.level, out)
+    return true
   }
-}
 
-/** The empty command of session 0 whose text carries a note. */
-const noteCarrier: CommandOperation = {
-  type: 'command',
-  session: 0,
-  sequence: 0,
-  lowest: 0,
-  text: '',
-  time: undefined,
-  key: undefined,
-  client: undefined,
-  isStrict: false,
-  isAmongDialects: false,
-}
+  const isDisguisedAsCommand = operation.type === 'inputs' || operation.type === 'clock' || operation.type === 'votes'
+  if (!isDisguisedAsCommand) return false
 
-/** Adds the leading space for `isStrict`, and the trailing tab for `isAmongDialects`. */
-function markedText({ text, isStrict, isAmongDialects }: CommandOperation): string {
-  const prefix = isStrict && !isRichText(text) ? ' ' : ''
-  const suffix = isAmongDialects ? '\t' : ''
-  return prefix + text + suffix
-}
-
-function writeCommand(command: CommandOperation, text: string, out: Writer): void {
-  const parts = partsOf(command)
-  const isIdentified = (parts & (commandParts.key | commandParts.client)) !== 0
-
-  if (isIdentified) out.u8(kinds.identifiedCommand)
-  else if (parts === commandParts.time) out.u8(kinds.timedCommand)
-  else out.u8(kinds.command)
-
-  out.u53(command.session)
-  out.u53(command.sequence)
-  out.u53(command.lowest)
-  out.text(text)
-  // For the other two kinds, the kind itself says which parts follow.
-  if (isIdentified) out.u8(parts)
-  writeParts(out, command)
+  // The command's session, sequence and lowest sequence are all 0.
+  out.u8(kinds.command)
+  for (let field = 0; field < 3; field++) out.u53(0)
+  out.text(JSON.stringify(operation))
+  return true
 }
 
 function writeRaise(level: number, out: Writer): void {
@@ -140,7 +76,7 @@ function writeRaise(level: number, out: Writer): void {
   encoding.write(out, { type: 'upgrade', version: reservedVersion, time: 0, kind: machineKind })
 }
 
-export function isEarlierCommand(kind: number): boolean {
+function isEarlierCommand(kind: number): boolean {
   return kind === kinds.command || kind === kinds.timedCommand || kind === kinds.identifiedCommand
 }
 
@@ -161,7 +97,7 @@ function readCommand(kind: number, input: Reader): CommandOperation {
   const key = readKey(input, parts)
   const client = readClient(input, parts)
 
-  // Undo `markedText`. A space before a rich text is not a mark, since no writer puts one there. It is left in the
+  // Remove the marks. A space before a rich text is not a mark, since no writer puts one there. It is left in the
   // text, so that decoding the command fails.
   const hasSpace = marked.startsWith(' ') && !isRichText(marked.slice(1))
   const isStrict = hasSpace || isRichText(marked)

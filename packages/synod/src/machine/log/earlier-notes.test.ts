@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { commandWith, entryOf, standaloneMachine } from '../../../test/fixtures/replicate/standalone-machine.ts'
 import { notesIn, type VotesNote } from '../index.ts'
-import { parseNote } from './earlier-notes.ts'
 
 // A _note_ is a message from one member to the others that travels through the log. `entryOf` builds a log entry in the
 // encoding of earlier releases, where a note is disguised as a command: it has session 0, and JSON as its text.
@@ -34,12 +33,4 @@ test('notes leave the snapshot unchanged', () => {
   machine.apply(/* index */ 1, entryWithMalformedNotesAndValidOne(), /* contexts */ undefined)
 
   expect(machine.snapshot().next()).toEqual(before)
-})
-
-// An entry begins with its _inputs_: the time and the random seed for its commands. They are encoded like a note.
-// `parseNote` reads their usual form with a regular expression, but a seed with quotes makes it use `JSON.parse`.
-test.each(['5f-0a', '', 'a "b"'])('the inputs with the seed %j are read as they were written', (seed) => {
-  const note = { type: 'inputs', time: Date.UTC(2030, 0, 1), seed }
-
-  expect(parseNote(JSON.stringify(note))).toEqual(note)
 })

@@ -1,11 +1,10 @@
 /**
- * Writes and parses the JSON form of two kinds of log operations:
+ * Parses the JSON form of two kinds of log operations:
  *
  * - _notes_, which are messages that members send each other through the log
  * - _inputs_, which begin every entry, and have the time and the random seed for its commands
  *
- * The JSON form is used at cluster levels 0 and 1, where the cluster may still have members of a release before 0.2.0.
- * earlier-encoding.ts puts the text into a dummy command.
+ * The JSON form belongs to cluster levels 0 and 1. earlier-encoding.ts takes the text from a dummy command.
  *
  * @module
  */
@@ -19,24 +18,10 @@ type Fields = Readonly<Record<string, unknown>>
 /** An operation without any effect, which takes the place of a text that cannot be parsed. */
 const nothing: JsonOperation = { type: 'nothing' }
 
-export function noteText(operation: JsonOperation): string {
-  if (operation.type !== 'compare') return JSON.stringify(operation)
-
-  // `compare` is the only note whose JSON form has other fields than the operation: `resetsSum` is named `reset`, and
-  // `isUrgent` does not exist.
-  return JSON.stringify(operation.resetsSum ? { type: 'compare', reset: true } : { type: 'compare' })
-}
-
-/** Inputs are parsed for every entry, and matching their usual form costs less than `JSON.parse`. */
-const usualInputs = /^\{"type":"inputs","time":([1-9]\d{0,14}),"seed":"([\w-]*)"\}$/
-
 /**
  * Returns the operation `nothing` for a text that is malformed or has an unknown type, as a Byzantine member may write.
  */
 export function parseNote(text: string): JsonOperation {
-  const match = usualInputs.exec(text)
-  if (match !== null) return { type: 'inputs', time: Number(match[1]), seed: match[2] ?? '' }
-
   const fields = parseObject(text)
   if (fields === undefined) return nothing
 
@@ -69,18 +54,11 @@ function isValid(fields: Fields): boolean {
       const { voters, rejected, applied } = fields
       return Number.isSafeInteger(voters) && areIntegers(rejected) && areIntegers(applied)
     }
-    case 'content': {
-      const { index, sum, content, extra = [] } = fields
-      return areIntegers([index, sum]) && isSum(content) && Array.isArray(extra) && extra.every(isSum)
-    }
+    case 'content':
+      return true
     default:
       return false
   }
-}
-
-/** A checksum is null if it is unknown. */
-function isSum(value: unknown): boolean {
-  return value === null || Number.isSafeInteger(value)
 }
 
 function areIntegers(value: unknown): boolean {

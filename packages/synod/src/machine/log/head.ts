@@ -6,8 +6,8 @@
  *
  * - The _cluster level_ says which of Synod's features are in force. It rises once all members run a newer release.
  * - The _version_ is that of the user's machine. It is 0 if the machine declares none.
- * - The _format_ of the head is stored in its field `v`. It follows from the other two, as this table shows. It is
- *   always the oldest format that can hold the head, so that earlier releases can read it.
+ * - The _format_ of the head is stored in its field `v`. It follows from the other two, as this table shows. A member
+ *   may have to write a snapshot while it replays an old log, so all formats are still written.
  *
  * | `v` | Cluster | Further fields |
  * |---|---|---|

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import { entryAt, entryOf, standaloneMachine } from '../../../test/fixtures/replicate/standalone-machine.ts'
+import {
+  commandWith,
+  entryAt,
+  entryOf,
+  standaloneMachine,
+} from '../../../test/fixtures/replicate/standalone-machine.ts'
 import { joinBytes, type Halt } from '../../core/index.ts'
 import { framed } from '../values/pieces.ts'
 import type { ReplicatedMachine } from '../replicated-machine.ts'
@@ -29,13 +34,12 @@ function snapshotOf(machine: ReplicatedMachine): Buffer {
   return Buffer.concat(chunks)
 }
 
-// A snapshot begins with a _head_, which names the version and the kind of its machine. A build that knows no levels
-// would discard an unknown format as damaged. So a snapshot of a higher level begins with a decoy head in the old
-// format (`v: 2`), whose made-up version and kind make such a build stop instead.
+// A snapshot begins with a _head_, which names the version and the kind of its machine. From level 1 on, a decoy head
+// in the old format (`v: 2`) precedes it. Under PBFT, members of 0.5.0 expect those very bytes.
 test.each([
   { level: 1, kind: "newer Synod release's" },
   { level: 2, kind: "newer Synod release's level-2" },
-])('a snapshot of level $level begins with a head at which earlier builds stop', ({ level, kind }) => {
+])('a snapshot of level $level begins with the barrier that 0.5.0 writes', ({ level, kind }) => {
   const bytes = snapshotOf(machineAt(level))
   // A head is JSON, preceded by its length.
   const lengthBytes = 4
@@ -57,6 +61,18 @@ test('the level never decreases', () => {
   machine.apply(2, entryOf({ type: 'raise', level: 1 }), undefined)
 
   expect(machine.state.level).toBe(2)
+})
+
+test.each([0, 1])('a rejection in an old log keeps its code only from level 1: %i', (level) => {
+  const fail = (): never => {
+    throw Object.assign(new Error('no'), { code: 7 })
+  }
+  const machine = standaloneMachine({ initial: () => 0, apply: fail })
+  if (level > 0) machine.apply(1, entryOf({ type: 'raise', level }), undefined)
+
+  machine.apply(2, entryOf({ type: 'open', member: 'a', opening: 1 }, commandWith({ text: '1' })), undefined)
+
+  expect(snapshotOf(machine).includes('"code":7')).toBe(level > 0)
 })
 
 const unknownLevel = newestLevel + 1

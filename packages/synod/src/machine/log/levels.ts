@@ -19,10 +19,8 @@ const levels = [
     'keysAndClients', // A command may have an idempotency key, or come from `connect()`.
     'timersAndEvents', // A command may set timers and emit events.
     'errorDetails', // A rejection keeps the error's code and data.
-    'largeCommands', // A command may have 19 MiB, except under PBFT.
     'iterationLimit', // A command may visit only a limited number of a collection's rows.
     'hoistedDates', // SQLite evaluates a constant date expression once for each statement.
-    'allMigrations', // A migration may use the SQL that level 0 refuses.
   ],
 
   // 2: release 0.2.0.
@@ -43,9 +41,7 @@ const levels = [
     'ormChecks', // A command fails if it drops an ORM's write, or if a Kysely plugin would change its rows.
     'reverseAsText', // A command's `range` reads text such as 'false' in `reverse` as what it says.
     'emptyBlobs', // A command binds every empty array as an empty blob, also on a Node.js that binds some as NULL.
-    'checkedRuns', // A run carries its change to the row checksum, with which every member checks its replay.
     'foundings', // A new cluster gets a random lineage, and the IDs of its effects begin at the time.
-    'slowCommands', // The leader may ask its followers to wait while it runs a command.
     'transactions', // Any member may make the run of an interactive transaction, and a write lock orders the members.
     'archiveLineages', // The log may name the folder in which the cluster's history is archived.
     'agreedTime', // Under PBFT, a command's time comes from the clocks of f + 1 voters, and not from its proposer.
@@ -66,6 +62,12 @@ export type Rules = Readonly<Record<Rule, boolean>>
 
 /** The highest level that this release supports. */
 export const newestLevel: number = levels.length - 1
+
+/**
+ * No member serves below this level, which is the highest of release 0.5.0. A cluster is raised to it first. The rules
+ * up to here therefore matter only to a member that replays an old log, or waits for that raise.
+ */
+export const servingLevel = 3
 
 export function rulesAt(level: number): Rules {
   const entries = levels.flatMap((added, addedAt) => added.map((rule) => [rule, addedAt <= level]))

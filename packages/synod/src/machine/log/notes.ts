@@ -1,5 +1,4 @@
 import type { Index } from '../../core/index.ts'
-import type { ExtraSums } from '../digests/extra-sums.ts'
 
 // A _note_ is a message from one member, its _origin_, to all the others. It travels through the log, like a command.
 
@@ -43,21 +42,10 @@ export interface VotesNote {
   readonly applied: readonly number[]
 }
 
-/**
- * Carries further checksums for a digest that the origin has reported. It is needed only while the cluster uses the
- * older format of digests, which has no place for them.
- */
+/** Below cluster level 2, this note had the further checksums of a digest. Old logs have it, and members ignore it. */
 export interface ContentNote {
   readonly type: 'content'
-  /** The log index at which the digest was taken. Together with `sum`, it identifies the digest. */
   readonly index: Index
-  /** The digest's main checksum. */
   readonly sum: number
-  /**
-   * With SQLite, or with a machine's own `snapshot` function, equal states can have different values of `sum`. This
-   * second checksum depends only on the content. It is null if it could not be computed.
-   */
   readonly content: number | null
-  /** Checksums of the parts of the state that `sum` omits. */
-  readonly extra?: ExtraSums | undefined
 }

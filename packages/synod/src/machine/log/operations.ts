@@ -165,7 +165,7 @@ export interface RunOperation {
   readonly requested: Requested
   /**
    * What the command has added to the storage's row checksum, as an unsigned 32-bit integer. A replay must add the same.
-   * It needs the rule `checkedRuns`.
+   * Runs from below cluster level 3 lack it.
    */
   readonly rowSumChange?: number | undefined
   /** The seed of the command's random numbers. Undefined if it drew none, or ran below the rule `secretRandom`. */
@@ -223,7 +223,7 @@ export interface Digest {
   readonly sum: number
   /** The length of the serialized state. Large states are compared less often. */
   readonly length: number
-  /** Present once the rule `comparisonOnRequest` is on. Before that, a `ContentNote` has the further checksums. */
+  /** Present once the rule `comparisonOnRequest` is on. A digest without it is not compared. */
   readonly details?: DigestDetails
 }
 

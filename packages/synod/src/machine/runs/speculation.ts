@@ -248,7 +248,7 @@ export class Speculation {
           ? recorder.recordSql(command, context, writes)
           : recorder.record(command, context, writes)
 
-      const rowSumChange = state.rules.checkedRuns ? rowSumChangeSince(rowSumBefore, recorder) : undefined
+      const rowSumChange = rowSumChangeSince(rowSumBefore, recorder)
       changes = changesOf(transaction, answer, writes, { rowSumChange, seed })
       isChanged = state.storage.commit()
     } catch (error) {

@@ -6,9 +6,7 @@ import { chunkBytesMax, framed, FrameReader, PieceSource } from '../values/piece
 /**
  * Streams a snapshot of the replicated state in chunks. Its parts are, in order:
  *
- * 1. The _barrier_, a text that makes members of release 0.1.0 stop with an error. They cannot read what follows, and
- *    would otherwise discard the snapshot as damaged. There is no barrier while such members may still take part, that
- *    is, while the cluster's _level_ is 0.
+ * 1. The _barrier_, a fixed text that readers skip. A snapshot of cluster level 0 has none.
  * 2. The _head_, a text with Synod's own bookkeeping, such as its counters and the effects that are still to be done.
  * 3. The _pages_, texts with the timers, idempotency keys, events and clients, if there are any.
  * 4. The bytes of the storage, which holds the user's data.

@@ -52,8 +52,6 @@ export interface ClusterStatus {
     readonly waiting: number
     /** Those whose command has thrown an error. */
     readonly failed: number
-    /** False at a cluster level that discards a timer when its command throws. */
-    readonly keepsFailed: boolean
   }
   /** Absent if the member has no option `archive`. */
   readonly archive?: ArchiveStatus
@@ -108,7 +106,6 @@ export function clusterStatus(replica: Replica): ClusterStatus {
       pending: pending.size,
       waiting: waiting.size,
       failed: failed.size,
-      keepsFailed: machine.state.rules.keptTimers,
     },
     ...(archiver !== undefined && { archive: archiver.status }),
     members: members.map(({ id, condition, lag }) => {

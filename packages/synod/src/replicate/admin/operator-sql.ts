@@ -74,7 +74,7 @@ async function writeOnLeader(replica: Replica, request: WriteRequest): Promise<W
         code: 'undeclared',
       },
     )
-  if (execution.current !== onLeader || !machine.state.rules.runs)
+  if (execution.current !== onLeader)
     throw new Rejected('commands do not run on the leader yet: finish the deployment, and finalize the upgrade', {
       code: 'version-pending',
     })

@@ -7,7 +7,7 @@ import type { Quarantine } from './quarantine.ts'
 import type { Reporter } from './reporter.ts'
 
 interface RequestsParts {
-  readonly member: Pick<LocalMember, 'status' | 'electionTimeout' | 'peersRespondTo' | 'now' | 'alarm' | 'submit'>
+  readonly member: Pick<LocalMember, 'status' | 'electionTimeout' | 'now' | 'alarm' | 'submit'>
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests'>
   readonly quarantine: Pick<Quarantine, 'doubt'>
   readonly reporter: Pick<Reporter, 'own' | 'catchUp'>
@@ -23,20 +23,6 @@ const digestedPerMs = { background: 250, urgent: 10_000 }
 /** Estimates how many milliseconds a digest takes, from the size of the state in this member's last one. */
 export function estimateDigestMs({ own }: Pick<Reporter, 'own'>, speed: 'background' | 'urgent'): number {
   return (own?.length ?? 0) / digestedPerMs[speed]
-}
-
-/**
- * Whether the peers report a digest when a `compare` note asks for one. A peer with an older release does not, and
- * reports only at fixed counts of commands. No note may be sent then: the cluster keeps only the digests of the two
- * newest indexes, so the responses to the notes would displace that peer's digests.
- */
-export function peersRespondToCompare(parts: {
-  readonly member: Pick<LocalMember, 'peersRespondTo'>
-  readonly machine: Pick<ReplicatedMachine, 'state'>
-}): boolean {
-  const { member, machine } = parts
-  // The rule is on once the whole cluster is upgraded. Until then, this depends on what each peer has announced.
-  return machine.state.rules.comparisonOnRequest || member.peersRespondTo('compare')
 }
 
 /**
@@ -99,9 +85,12 @@ export class ComparisonRequests {
 
   private get needsComparison(): boolean {
     const { machine, quarantine, state } = this.parts
-    const { commands, version, storage } = machine.state
+    const { commands, version, storage, rules } = machine.state
+    // An old log cannot carry the reports. The cluster is about to raise its level.
+    if (!rules.comparisonOnRequest) return false
+
     // This member must ask by itself, because the notes of other members do not have `resetsSum`.
-    if (this.lacksRunningSum && peersRespondToCompare(this.parts)) return true
+    if (this.lacksRunningSum) return true
     // In this phase, the member serves no calls until a comparison has confirmed its data.
     if (state.name === 'comparing') return true
 
@@ -148,7 +137,7 @@ export class ComparisonRequests {
 
     // Catch up first, because the rest of the log may already contain the comparison that this member needs.
     const hasCaughtUp = await reporter.catchUp()
-    if (hasCaughtUp && this.needsComparison && peersRespondToCompare(this.parts))
+    if (hasCaughtUp && this.needsComparison)
       await member.submit({ type: 'compare', resetsSum: this.lacksRunningSum, isUrgent: !state.allows.calls })
 
     this.isAsking = false

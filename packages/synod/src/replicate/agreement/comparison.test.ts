@@ -59,18 +59,6 @@ test('a state counts as a copy as soon as the engine has adopted a snapshot, bef
   expect(member.quarantine.isCopy).toBe(true)
 })
 
-test('at cluster level 2, a member asks for its comparison even if no peer has announced support for that', async () => {
-  const member = new ComparingMember()
-  member.havePeersAnnouncedCompare = false
-  const comparison = await member.start()
-
-  member.state.enter('comparing')
-  await member.runUntil(0)
-
-  // The state is confirmed, so the member must have asked.
-  expect(comparison.requiredState).toBeUndefined()
-})
-
 test('a replay that differs starts a comparison without a pause, even if the state was compared before', async () => {
   const member = new ComparingMember()
   const comparison = await member.start()

@@ -6,20 +6,19 @@ import type { LocalMember } from '../base/local-member.ts'
 import { nameIn } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
-import { ComparisonRequests, peersRespondToCompare } from './comparison-requests.ts'
+import { ComparisonRequests } from './comparison-requests.ts'
 import { DivergedHalt } from './diverged-halt.ts'
 import type { Hints } from './hints.ts'
-import { LoggedReports } from './logged-reports.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 import type { Quarantine } from './quarantine.ts'
 import { Reporter, type ComputedReport } from './reporter.ts'
 import { ServingGate } from './serving-gate.ts'
-import { findDifference, findingOf, hasAgreedMajority, tallyOf, type Tally } from './tally.ts'
+import { findDifference, findingOf, hasAgreedMajority, tallyOf, type Report, type Tally } from './tally.ts'
 
 interface ComparisonParts {
   readonly member: Pick<
     LocalMember,
-    'self' | 'status' | 'applied' | 'electionTimeout' | 'peersRespondTo' | 'now' | 'alarm' | 'enter' | 'read' | 'submit'
+    'self' | 'status' | 'applied' | 'electionTimeout' | 'now' | 'alarm' | 'enter' | 'read' | 'submit'
   >
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests' | 'hasSaved' | 'requestSnapshot'>
   readonly guard: Pick<OutcomeGuard, 'discardedThrough' | 'awaitsVerdict' | 'discardReports'>
@@ -59,7 +58,6 @@ export class Comparison {
   /** When a majority last confirmed this member's state. */
   sharedAt: number | undefined
   private readonly parts: ComparisonParts & { readonly reporter: Reporter }
-  private readonly reports: LoggedReports
   private readonly requests: ComparisonRequests
   private readonly divergedHalt: DivergedHalt
   private readonly gate: ServingGate
@@ -73,7 +71,6 @@ export class Comparison {
     const { member, machine, state, signals } = givenParts
     const parts = { ...givenParts, reporter: new Reporter(givenParts, this) }
     this.parts = parts
-    this.reports = new LoggedReports(member, machine.state, signals)
     this.requests = new ComparisonRequests(parts)
     this.divergedHalt = new DivergedHalt(parts)
     this.judgeAlarm = member.alarm(() => this.judge())
@@ -117,7 +114,14 @@ export class Comparison {
   isPendingFor(commands: number): boolean {
     const { self, status } = this.parts.member
     const hasPeers = status.committedMembership.voters.some((voter) => voter !== self)
-    return commands > this.sharedCommands && hasPeers && peersRespondToCompare(this.parts)
+    return commands > this.sharedCommands && hasPeers
+  }
+
+  /** The reports that the state keeps. Those from below cluster level 2 lack checksums, and cannot be compared. */
+  private get reports(): Report[] {
+    return this.parts.machine.state.schedule.reports.flatMap(({ member, index, sum, details }) =>
+      details === undefined ? [] : { member, index, sum, ...details },
+    )
   }
 
   // Events
@@ -196,10 +200,7 @@ export class Comparison {
   /** Treats a peer's snapshot as an unconfirmed copy. Under PBFT that is needless, as several members vouch for it. */
   private onSnapshotInstalled(): void {
     const { machine, quarantine, faultModel, signals } = this.parts
-    const { rules, commands } = machine.state
-
-    // A confirmation can be requested only once the whole cluster is upgraded to a release that has `compare` notes.
-    if (rules.comparisonOnRequest && commands > 0 && !faultModel.isByzantine) {
+    if (machine.state.commands > 0 && !faultModel.isByzantine) {
       quarantine.markCopy()
       this.gate.requireNewConfirmation()
       this.likelySince = undefined
@@ -223,7 +224,7 @@ export class Comparison {
     if (!quarantine.isCopy) return
 
     const { snapshot, committedMembership } = member.status
-    const later = this.reports.all().filter(({ index }) => index >= (snapshot?.index ?? 0))
+    const later = this.reports.filter(({ index }) => index >= (snapshot?.index ?? 0))
     if (hasAgreedMajority(later, committedMembership.voters)) quarantine.unmarkCopy()
   }
 
@@ -240,7 +241,7 @@ export class Comparison {
     // The log may have reports of this member on a state that it has since thrown away, in a repair or at a restart.
     // Those say nothing about its present state, so they are left out.
     const { discardedThrough } = this.gate
-    const reports = this.reports.all().filter((report) => report.member !== self || report.index > discardedThrough)
+    const reports = this.reports.filter((report) => report.member !== self || report.index > discardedThrough)
     const difference = findDifference(reports, self, own, voters)
     const tally = own && tallyOf(reports, self, own, voters)
 

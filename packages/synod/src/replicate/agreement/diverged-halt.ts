@@ -1,14 +1,13 @@
 import type { Index } from '../../core/index.ts'
 import type { MachineState, ReplicatedMachine } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { peersRespondToCompare } from './comparison-requests.ts'
 import type { Hints } from './hints.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 import type { Quarantine } from './quarantine.ts'
 import type { Difference, Tally } from './tally.ts'
 
 interface DivergedHaltParts {
-  readonly member: Pick<LocalMember, 'applied' | 'electionTimeout' | 'peersRespondTo' | 'now'>
+  readonly member: Pick<LocalMember, 'applied' | 'electionTimeout' | 'now'>
   readonly machine: Pick<ReplicatedMachine, 'state' | 'hasSaved'>
   readonly guard: Pick<OutcomeGuard, 'awaitsVerdict' | 'discardReports'>
   readonly quarantine: Quarantine
@@ -56,10 +55,8 @@ export class DivergedHalt {
     this.differsSince ??= now
 
     // In a split, every member must halt. But the peers see the split only once a heartbeat has told them that the last
-    // report is committed, so keep running for one more election timeout. Peers with an older release do not respond to
-    // comparisons, so there is no point in waiting for those.
-    const stopsAll = type === 'split' && peersRespondToCompare(this.parts)
-    if (stopsAll && now < this.splitSince(index, now) + member.electionTimeout) return true
+    // report is committed, so keep running for one more election timeout.
+    if (type === 'split' && now < this.splitSince(index, now) + member.electionTimeout) return true
 
     // There are two more reasons to wait, for at most `delayMaxMs`. One is this member's own report. The other is a
     // verdict: if its command has caused the difference, then a restart is enough to repair the state.
@@ -73,7 +70,7 @@ export class DivergedHalt {
    */
   private owesReport({ logged, different, voters }: Tally): boolean {
     const isOutvotedBeforeReporting = logged === undefined && 2 * different.length > voters
-    return isOutvotedBeforeReporting && !this.isUnderRepair && peersRespondToCompare(this.parts)
+    return isOutvotedBeforeReporting && !this.isUnderRepair
   }
 
   /** Whether this member's state is already being repaired from its peers. */

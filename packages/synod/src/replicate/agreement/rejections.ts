@@ -3,11 +3,10 @@ import type { Thrown } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
-import { membersWithout } from '../base/release-features.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 
 interface RejectionsParts {
-  readonly member: Pick<LocalMember, 'status' | 'refusal' | 'alarm' | 'enter' | 'submit' | 'waitFor'>
+  readonly member: Pick<LocalMember, 'alarm' | 'enter' | 'submit' | 'waitFor'>
   readonly guard: OutcomeGuard
   readonly signals: Signals
 }
@@ -50,24 +49,11 @@ export class Rejections {
    */
   async isFinal(thrown: Thrown, until: number): Promise<boolean> {
     const { member, guard } = this.parts
-    await member.waitFor(() => guard.verdictOn(thrown) !== 'pending' || this.hasOldVoter, until)
+    await member.waitFor(() => guard.verdictOn(thrown) !== 'pending', until)
 
-    // This may still be `pending`. It is `unknown` if a snapshot has covered the command, so that this member may never
-    // see the votes.
-    const verdict = guard.verdictOn(thrown)
-    if (verdict === 'rejected') return true
-
-    // A member has a `refusal`, the error for new calls, only once it has stopped.
-    const isRunning = member.refusal === undefined
-    // With an old voter, a verdict may never come. This member's own rejection then counts, unless the vote has gone
-    // against it, or the member has stopped.
-    return this.hasOldVoter && verdict !== 'applied' && isRunning
-  }
-
-  /** Whether a voter runs a release that is too old to vote on commands, because it lacks the feature `notes`. */
-  private get hasOldVoter(): boolean {
-    const { membership } = this.parts.member.status
-    return membersWithout('notes', membership).some((member) => membership.voters.includes(member))
+    // The verdict may still be `pending`. It is `unknown` if a snapshot has covered the command, so that this member may
+    // never see the votes.
+    return guard.verdictOn(thrown) === 'rejected'
   }
 
   /** Puts the guard's votes into the log, one note at a time, until it has no more. */

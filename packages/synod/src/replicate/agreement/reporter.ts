@@ -81,7 +81,7 @@ export class Reporter {
   }
 
   private compute(): void {
-    const { machine, quarantine } = this.parts
+    const { quarantine } = this.parts
     const digest = this.takeSteps(this.isUrgent ? urgentSteps : 1)
     this.schedule()
     if (digest === undefined) return
@@ -90,10 +90,7 @@ export class Reporter {
     //
     // - `isCopy`: it came from a peer's snapshot, so it agrees with that peer even if both are wrong.
     // - `isDisputed`: an earlier comparison has found a difference that no majority has settled.
-    //
-    // Older releases do not know `isCopy`. So it also needs the rule `comparisonOnRequest`, which the cluster turns on
-    // once all members are upgraded.
-    const isCopy = quarantine.isCopy && machine.state.rules.comparisonOnRequest
+    const { isCopy } = quarantine
     const isDisputed = quarantine.doubt === 'disputed'
     this.own = { ...digest, isCopy, isDisputed }
     void this.catchUpAndReport(this.own)
@@ -141,16 +138,11 @@ export class Reporter {
   private async submitReport(report: ComputedReport): Promise<boolean> {
     const { index, sum, length, content, extra, isCopy, isDisputed } = report
     const { member, machine } = this.parts
-    const digest = { member: member.self, index, sum, length }
+    // An old log cannot carry the report. The members compare their states once the cluster has raised its level.
+    if (!machine.state.rules.comparisonOnRequest) return true
 
-    if (machine.state.rules.comparisonOnRequest) {
-      const details = { content: content ?? null, extra: extra ?? [], isCopy, isDisputed }
-      return !isError(await member.submit({ type: 'digest', digest: { ...digest, details } }))
-    }
-
-    // The cluster may still have members of an older release, which cannot read `details`. So the further checksums are
-    // sent in a separate operation, and the two flags are not sent at all.
-    if (content !== undefined) void member.submit({ type: 'content', index, sum, content, extra })
+    const details = { content: content ?? null, extra: extra ?? [], isCopy, isDisputed }
+    const digest = { member: member.self, index, sum, length, details }
     return !isError(await member.submit({ type: 'digest', digest }))
   }
 }

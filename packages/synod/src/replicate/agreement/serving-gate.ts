@@ -4,13 +4,13 @@ import type { Alarm } from '../base/alarm.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
-import { estimateDigestMs, peersRespondToCompare } from './comparison-requests.ts'
+import { estimateDigestMs } from './comparison-requests.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 import type { Quarantine } from './quarantine.ts'
 import type { Reporter } from './reporter.ts'
 
 interface GateParts {
-  readonly member: Pick<LocalMember, 'electionTimeout' | 'peersRespondTo' | 'now'>
+  readonly member: Pick<LocalMember, 'electionTimeout' | 'now'>
   readonly machine: Pick<ReplicatedMachine, 'state'>
   readonly guard: Pick<OutcomeGuard, 'discardedThrough' | 'discardReports'>
   readonly quarantine: Quarantine
@@ -66,13 +66,10 @@ export class ServingGate {
   /** The state that the replica must stay in, or undefined if it may serve. */
   get requiredState(): 'comparing' | 'disputed' | 'repairing' | undefined {
     const { quarantine, machine } = this.parts
-    // While a peer's release cannot compare, a doubt could never end, so it is ignored.
-    if (quarantine.doubt !== undefined && peersRespondToCompare(this.parts)) return quarantine.doubt
+    if (quarantine.doubt !== undefined) return quarantine.doubt
 
-    // A member waits after its start only if it can ask for a comparison, which takes a fully upgraded cluster, and if
-    // there is something to compare: at least one command has been applied.
-    const { rules, commands } = machine.state
-    return this.isUnproven && rules.comparisonOnRequest && commands > 0 ? 'comparing' : undefined
+    // Before the first command, there is nothing to compare.
+    return this.isUnproven && machine.state.commands > 0 ? 'comparing' : undefined
   }
 
   /**

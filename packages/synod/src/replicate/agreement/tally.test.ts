@@ -56,24 +56,20 @@ test('a learner has no vote, but must match the majority', () => {
 })
 
 // Some machines can write different snapshots of equal states, so they also report a checksum of the `content`. It is
-// null if the state has no such checksum, and undefined if the checksum is not known. In each case below, c's snapshot
-// differs from those of a and b. It is spared only if the contents are equal, or could still turn out to be.
+// null if the state has no such checksum. In each case below, c's snapshot
+// differs from those of a and b. It is spared only if the contents are equal.
 test.each([
   { why: 'the contents are equal', peersContent: 5, ownContent: 5, halts: false },
-  { why: 'the peers’ content is unknown', peersContent: undefined, ownContent: 5, halts: false },
   { why: 'the contents differ', peersContent: 5, ownContent: 6, halts: true },
   { why: 'the peers have no content checksum', peersContent: null, ownContent: 5, halts: true },
   { why: 'no member has a content checksum', peersContent: null, ownContent: null, halts: true },
-])(
-  'a member whose snapshot differs halts unless its content may be equal: $why',
-  ({ peersContent, ownContent, halts }) => {
-    const peer = { sum: 1, content: peersContent }
+])('a member whose snapshot differs halts unless its content is equal: $why', ({ peersContent, ownContent, halts }) => {
+  const peer = { sum: 1, content: peersContent }
 
-    const reason = haltReasonOf('c', { a: peer, b: peer, c: { sum: 2, content: ownContent } })
+  const reason = haltReasonOf('c', { a: peer, b: peer, c: { sum: 2, content: ownContent } })
 
-    expect(reason !== undefined).toBe(halts)
-  },
-)
+  expect(reason !== undefined).toBe(halts)
+})
 
 /** A state that came from a peer's snapshot. Such a copy agrees with its source even if that is wrong. */
 const copy = { sum: 1, isCopy: true }

@@ -18,16 +18,8 @@ import { isSame, type OwnDigest, type Sums } from '../../machine/index.ts'
  *
  * - `sum` is the checksum of the state's snapshot.
  * - `content` is a second checksum, for machines that can write different snapshots of equal states. It is null if the
- *   state has none, and undefined if its value is not known here.
+ *   state has none.
  * - `extra` has checksums of the parts of the state that `sum` omits, if there are any.
- *
- * Unless an `extra` checksum differs, two digests compare as follows:
- *
- *     `sum`      `content`               result
- *     matches    anything                `isSame`
- *     differs    the same number         `isSame`
- *     differs    undefined in either     neither, because the contents may still turn out to match
- *     differs    anything else           `isDifferent`
  */
 export interface Report extends Sums {
   readonly member: NodeId
@@ -48,16 +40,6 @@ export interface Difference {
   readonly index: Index
 }
 
-/** Whether the states are known to differ. This is not simply the opposite of `isSame`: see the table above. */
-function isDifferent(a: Sums, b: Sums): boolean {
-  return !isSame(a, b) && a.content !== undefined && b.content !== undefined
-}
-
-/** Gives `own` the form of a report. No checksum of `own` is unknown, so a missing `content` means that it has none. */
-function sumsOf(own: OwnDigest): Sums {
-  return { content: null, ...own }
-}
-
 /** Returns why this member must halt, or undefined if it need not. Each index with reports is judged separately. */
 export function findDifference(
   reports: readonly Report[],
@@ -70,7 +52,7 @@ export function findDifference(
     const voterReports = reportsAtIndex.filter(({ member }) => voters.includes(member))
 
     if (own?.index === index) {
-      if (isOutvoted(sumsOf(own), voterReports, voters.length)) return { type: 'outvoted', index }
+      if (isOutvoted(own, voterReports, voters.length)) return { type: 'outvoted', index }
       if (isSplit(voterReports, voters.length)) return { type: 'split', index }
     } else {
       // This process has no digest for the index, but the member's report in the log can still be outvoted.
@@ -83,17 +65,17 @@ export function findDifference(
 
 /** Whether a majority of the voters, without counting copies, has one and the same state, which differs from `sums`. */
 function isOutvoted(sums: Sums, voterReports: readonly Report[], voterCount: number): boolean {
-  const opposing = voterReports.filter((report) => !report.isCopy && isDifferent(sums, report))
+  const opposing = voterReports.filter((report) => !report.isCopy && !isSame(sums, report))
   const agreeingWith = (report: Report): Report[] => opposing.filter((other) => isSame(report, other))
   return opposing.some((report) => isMajority(agreeingWith(report), voterCount))
 }
 
-/** Whether all voters have reported, and no majority of them can have the same state. */
+/** Whether all voters have reported, and no majority of them has the same state. */
 function isSplit(voterReports: readonly Report[], voterCount: number): boolean {
-  const possiblyEqualTo = (report: Report): Report[] => voterReports.filter((other) => !isDifferent(report, other))
-  const isMajorityPossible = voterReports.some((report) => isMajority(possiblyEqualTo(report), voterCount))
+  const agreeingWith = (report: Report): Report[] => voterReports.filter((other) => isSame(report, other))
+  const hasMajority = voterReports.some((report) => isMajority(agreeingWith(report), voterCount))
   const haveAllReported = voterCount > 0 && voterReports.length === voterCount
-  return haveAllReported && !isMajorityPossible
+  return haveAllReported && !hasMajority
 }
 
 function isMajority(group: readonly unknown[], voterCount: number): boolean {
@@ -116,27 +98,21 @@ export interface Tally {
   readonly same: readonly Pick<Report, 'isCopy' | 'isDisputed'>[]
   /** The voters with a different state. */
   readonly different: readonly NodeId[]
-  /** How this member's report in the log compares with `own`. Undefined without a report, or if that is unknown. */
+  /** How this member's report in the log compares with `own`. Undefined without a report. */
   readonly logged: 'same' | 'different' | undefined
 }
 
 /** Sorts the reports for the index of `own` by whether they agree with `own`. */
 export function tallyOf(reports: readonly Report[], self: NodeId, own: OwnReport, voters: readonly NodeId[]): Tally {
-  const ownSums = sumsOf(own)
   const reportsAtIndex = reports.filter(({ index }) => index === own.index)
   const peerReports = reportsAtIndex.filter(({ member }) => member !== self && voters.includes(member))
 
-  const samePeers = peerReports.filter((report) => isSame(ownSums, report))
+  const samePeers = peerReports.filter((report) => isSame(own, report))
   const same = voters.includes(self) ? [own, ...samePeers] : samePeers
-  const different = peerReports.filter((report) => isDifferent(ownSums, report)).map(({ member }) => member)
+  const different = peerReports.filter((report) => !isSame(own, report)).map(({ member }) => member)
 
   const logged = reportsAtIndex.find(({ member }) => member === self)
-  return { voters: voters.length, same, different, logged: logged && relationOf(ownSums, logged) }
-}
-
-function relationOf(a: Sums, b: Sums): Tally['logged'] {
-  if (isSame(a, b)) return 'same'
-  return isDifferent(a, b) ? 'different' : undefined
+  return { voters: voters.length, same, different, logged: logged && (isSame(own, logged) ? 'same' : 'different') }
 }
 
 /**

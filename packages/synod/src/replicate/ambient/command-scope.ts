@@ -10,10 +10,7 @@
 import type { CommandInputs } from '../../machine/index.ts'
 import { Draws } from './draws.ts'
 
-/**
- * Supplies the time and the random values of the command that is running, and remembers whether the command has used
- * any (`isUsed`). Undefined between commands.
- */
+/** Supplies the time and the random values of the command that is running. Undefined between commands. */
 let runningCommand: Draws | undefined
 let areStandInsInstalled = false
 /** Rebuilt whenever the originals have changed, since a test's fake timers may replace those at any time. */
@@ -87,17 +84,6 @@ function installStandIns(): void {
   // Libraries recognize a date by `value.constructor === Date`.
   standIns.realDate.prototype.constructor = standIns.date
   Math.random = standIns.random
-}
-
-/** Returns a variant of `withInputs` that calls `onUse` after each command that has read the clock or drawn a value. */
-export function watchingInputs(onUse: () => void): typeof withInputs {
-  return (inputs, change) => {
-    // `runningCommand` is cleared when `withInputs` returns, so `isUsed` must be read before that.
-    const changeAndCheck = (): unknown[] => [change(), runningCommand?.isUsed]
-    const [result, isUsed] = withInputs(inputs, changeAndCheck) as unknown[]
-    if (isUsed === true) onUse()
-    return result
-  }
 }
 
 interface StandIns {

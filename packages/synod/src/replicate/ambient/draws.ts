@@ -25,11 +25,6 @@ export class Draws {
     this.inputs = inputs
   }
 
-  /** Whether the command has read the clock or drawn a random value. Every random value needs at least one block. */
-  get isUsed(): boolean {
-    return this.clockReadings > 0 || this.blockCounts !== undefined
-  }
-
   /** Returns undefined if the command has no time, in which case the real clock applies. */
   now(): number | undefined {
     const { time } = this.inputs

@@ -561,9 +561,6 @@ export class Archiver {
 
 /** Throws if a restore could not replay this cluster's log. */
 function checkArchivable({ machine: { state } }: ArchiveParts): void {
-  if (!state.rules.archiveLineages)
-    throw new Error('the Synod upgrade is not finalized: upgrade all members, and finalize it if it is held')
-
   const hasCommands = handlersOf(state.code.machine) !== undefined
   if (state.version === 0 || (hasCommands && state.execution !== 'leader'))
     throw new Error('commands do not run on the leader yet: finish the deployment, and finalize the Synod upgrade')

@@ -10,7 +10,7 @@ import type { Signals } from './signals.ts'
 const validForMs = { certain: 600_000, guess: 10_000 }
 
 interface ClockParts {
-  readonly member: Pick<LocalMember, 'self' | 'status' | 'electionTimeout' | 'peersRespondTo' | 'alarm' | 'submit'>
+  readonly member: Pick<LocalMember, 'self' | 'status' | 'electionTimeout' | 'alarm' | 'submit'>
   readonly host: Pick<MemberHost, 'now' | 'wallClock' | 'random'>
   /** `clock` is the cluster's time, as the replicated state has it. */
   readonly machine: { readonly clock: number; readonly collectsTimeReports: boolean }
@@ -81,11 +81,11 @@ export class ClusterClock {
     const hasJumped = Math.abs(ownOffset - this.lastResult.ownOffset) > toleranceMs
     if (now >= this.lastResult.expiresAt || hasJumped) {
       const isAlone = member.status.committedMembership.voters.every((voter) => voter === member.self)
-      if (!isAlone && member.peersRespondTo('clock')) {
+      if (!isAlone) {
         if (this.check === undefined) void this.beginCheck(ownOffset)
         return false
       }
-      // There are no peers, or they run a release that does not respond. Trust this member's clock for a short while.
+      // There are no other voters. Trust this member's clock for a short while.
       this.adopt({ ownOffset, chosenOffset: ownOffset, confidence: 'guess' })
     }
 

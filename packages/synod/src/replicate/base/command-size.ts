@@ -14,10 +14,7 @@ export function operationBytesFor(isByzantine: boolean): number {
   return isByzantine ? defaultOperationBytes : largeCommandBytes + mebibyte
 }
 
-/**
- * Throws `Rejected` if an encoded command is too large. `allowsLarge` is false with PBFT, and until the whole cluster
- * has been upgraded to a release that supports large commands.
- */
+/** Throws `Rejected` if an encoded command is too large. `allowsLarge` is false with PBFT. */
 export function checkCommandSize(text: string, allowsLarge: boolean): void {
   const limit = allowsLarge ? largeCommandBytes : defaultOperationBytes
 

@@ -8,7 +8,6 @@ import type { CatchUp } from './catch-up.ts'
 import type { MemberHost } from './member-host.ts'
 import { nameIn } from './names.ts'
 import { OperationEncoder } from './operation-encoder.ts'
-import { membersWithout } from './release-features.ts'
 import type { Signals } from './signals.ts'
 import type { ReplicaState } from './states.ts'
 import { Waits } from './waits.ts'
@@ -113,14 +112,6 @@ export class LocalMember {
   incarnation(): number {
     // The member numbers its proposals. Such a number is (the count of its starts) × 2^32 + (a counter).
     return Math.floor(this.member.nextSequence() / 2 ** 32)
-  }
-
-  /**
-   * Whether the peers will respond to this type of note, which is a request sent through the log. False if any peer is
-   * known to run a release that ignores it.
-   */
-  peersRespondTo(type: 'compare' | 'clock'): boolean {
-    return membersWithout(type, this.status.committedMembership).every((member) => member === this.self)
   }
 
   isUnreachable(peer: NodeId): boolean {

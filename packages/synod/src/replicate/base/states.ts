@@ -27,7 +27,7 @@ import { Signal } from './signals.ts'
 export type StateName =
   /** It has just started, and has yet to apply everything that was committed before. */
   | 'catchingUp'
-  /** The cluster is about to raise its level, or has yet to reach a version of the machine that this code can run. */
+  /** The cluster has yet to raise its level, or has yet to reach a version of the machine that this code can run. */
   | 'awaitingUpgrade'
   /** It has restarted or received a snapshot, and a majority has yet to confirm its data. */
   | 'comparing'
@@ -52,15 +52,9 @@ export type StateName =
 const upgradeDue = 'the level or the version must change first'
 const awaitsConfirmation = 'its data is not confirmed yet'
 const differenceFound = 'a replay or a comparison finds a difference, and no majority has this replica’s data yet'
-const doubtEnded = 'a majority has the same data, or a member has gone back to a build that cannot compare'
+const doubtEnded = 'a majority has the same data'
 const snapshotInstalled = 'a peer’s snapshot has replaced its data'
 const closedMeanwhile = 'it could begin serving, but `close` was called meanwhile'
-/**
- * A repair is marked by the file `repairing`, and ends when the peers confirm the new data. The earliest releases
- * cannot compare data on request, so a repair could never end while one of them is a member. The replica therefore
- * ignores the file until that member is upgraded.
- */
-const peersUpgraded = 'it has the file `repairing`, and the last member that could not compare has been upgraded'
 const memberStopped = 'the member has stopped'
 
 const transitions: { readonly [From in StateName]: { readonly [To in StateName]?: string } } = {
@@ -77,7 +71,6 @@ const transitions: { readonly [From in StateName]: { readonly [To in StateName]?
     comparing: `the upgrade is done or postponed, and ${awaitsConfirmation}`,
     serving: 'the upgrade is done or postponed',
     disputed: differenceFound,
-    repairing: peersUpgraded,
     closing: closedMeanwhile,
     stopped: memberStopped,
   },
@@ -92,7 +85,6 @@ const transitions: { readonly [From in StateName]: { readonly [To in StateName]?
     awaitingUpgrade: upgradeDue,
     comparing: snapshotInstalled,
     disputed: differenceFound,
-    repairing: peersUpgraded,
     closing: '`close` is called',
     stopped: `a majority has other data, or ${memberStopped}`,
   },
@@ -111,7 +103,6 @@ const transitions: { readonly [From in StateName]: { readonly [To in StateName]?
     stopped: `a majority has other data, or ${memberStopped}`,
   },
   closing: {
-    repairing: peersUpgraded,
     disputed: differenceFound,
     comparing: snapshotInstalled,
     stopped: memberStopped,

@@ -1,8 +1,9 @@
-import { Malformed, type Index, type Membership, type NodeId } from '../../core/index.ts'
+import { Malformed, membersOf, type Index, type Membership, type NodeId } from '../../core/index.ts'
 import { readUntrustedEntry } from '../../machine/index.ts'
 import type { AdmittedEntry, EntryFilter, MachineState, Operation } from '../../machine/index.ts'
+import { readContact } from '../../member/index.ts'
 import { mayPropose, type Decided } from './permissions.ts'
-import { membersWithout } from '../base/release-features.ts'
+import { perMembership } from '../base/per-membership.ts'
 
 /**
  * A member proposes its commands in a session. It needs only one, and a few more if responses are lost. A faulty member
@@ -67,15 +68,26 @@ export class ByzantineFilter implements EntryFilter {
   }
 }
 
+/**
+ * A command may be marked as _strict_, which turns on checks for mistakes in the user's code. The earliest builds of
+ * Synod did not know that mark. An old entry from a time when one of them was a member must be read as it was then, so
+ * this rule must never change.
+ */
+const knowStrict = perMembership((membership) =>
+  membersOf(membership).every((member) => {
+    const { disk, features } = readContact(membership.contacts[member])
+    const hasStarted = disk !== undefined
+    return !hasStarted || features.includes('strict')
+  }),
+)
+
 /** Returns the entry's operations, or undefined if it is malformed or some member could not read it. */
 function readOrSkip(
   entry: Uint8Array,
   membership: Membership | undefined,
   { rules, version }: MachineState,
 ): Operation[] | undefined {
-  // A command may be marked as _strict_, which turns on checks for mistakes in the user's code. The earliest builds of
-  // Synod do not know that mark. While one of them may be a member, all members must read the entry as it would.
-  const allKnowStrict = membership === undefined || membersWithout('strict', membership).length === 0
+  const allKnowStrict = membership === undefined || knowStrict(membership)
   try {
     return readUntrustedEntry(entry, { rules, version, allKnowStrict })
   } catch (error) {

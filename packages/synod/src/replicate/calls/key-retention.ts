@@ -9,7 +9,7 @@ import type { ReplicaState } from '../base/states.ts'
 
 interface KeyRetentionParts {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'electionTimeout' | 'alarm' | 'read' | 'submit'>
-  readonly machine: Pick<MachineState, 'system' | 'rules'>
+  readonly machine: Pick<MachineState, 'system'>
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
   readonly state: ReplicaState
   readonly signals: Signals
@@ -56,7 +56,7 @@ export class KeyRetention {
     const { keys } = machine.system
     // A cluster without keys needs no retention. A replica that is not serving, for example because it is catching up,
     // proposes nothing.
-    if (keys.size === 0 || !machine.rules.sharedKeyRetention || state.name !== 'serving') return undefined
+    if (keys.size === 0 || state.name !== 'serving') return undefined
 
     const membership = member.status.committedMembership
     if (this.published?.membership !== membership)

@@ -50,13 +50,3 @@ test('a command that is aborted while it waits is rejected, and never sent', asy
   expect(await other).toBe(7)
   expect(submitted).toMatchObject([{ type: 'open' }, { sequence: 1, text: '"y"' }])
 })
-
-test('a command that a peer could not read is rejected, and later ones are sent', async () => {
-  // The scripted cluster has a peer of an earlier release, which cannot read a BigInt.
-  const { proposer } = scriptedProposer(sessionOpened(1), appliedWith(7))
-
-  const [withBigInt, later] = await Promise.allSettled([proposer.propose(1n), proposer.propose('x')])
-
-  expect(withBigInt).toMatchObject({ reason: { detail: { code: 'malformed' } } })
-  expect(later).toMatchObject({ value: 7 })
-})

@@ -11,7 +11,7 @@
  */
 import { assert, hasGivenUp, isError, Queue, Rejected, Unknown, type Caller, type Failure } from '../../core/index.ts'
 import { encodeValue, fingerprintOf, isClientCall, isName, rejectionOf } from '../../machine/index.ts'
-import type { ClientCall, CommandRules, MachineState, Outcome, Thrown } from '../../machine/index.ts'
+import type { ClientCall, MachineState, Outcome, Thrown } from '../../machine/index.ts'
 import type { Rejections } from '../agreement/rejections.ts'
 import { abortedBefore, abortedMeanwhile } from '../base/abort.ts'
 import type { Alarm } from '../base/alarm.ts'
@@ -25,7 +25,7 @@ import type { Execution, SentCommand } from '../execution/execution.ts'
 import { CallStats } from './call-stats.ts'
 import type { PeerFailures } from '../base/peer-failures.ts'
 import type { Transitions } from '../transitions.ts'
-import { commandRulesFor } from './command-rules.ts'
+import { hasDialects } from '../upgrade/libraries.ts'
 import { checkCommandSize } from '../base/command-size.ts'
 
 interface ProposerParts {
@@ -33,7 +33,7 @@ interface ProposerParts {
     LocalMember,
     'self' | 'status' | 'incarnation' | 'now' | 'enter' | 'alarm' | 'submit' | 'refusal' | 'explained'
   >
-  readonly machine: Pick<MachineState, 'rules' | 'version' | 'isSupported'>
+  readonly machine: Pick<MachineState, 'version' | 'isSupported'>
   readonly execution: Pick<ExecutionChoice, 'current'>
   readonly state: ReplicaState
   readonly signals: Signals
@@ -220,8 +220,7 @@ export class Proposer {
     // expire at once.
     if (this.isOpening || this.member.incarnation() === 0) return
 
-    // A restored backup is migrated at once, whereas other states may have to wait for an upgrade of Synod itself. The
-    // cluster recognizes a restored backup by its lack of sessions, so no session may be opened before the migration.
+    // The cluster recognizes a restored backup by its lack of sessions, so no session may be opened before the migration.
     if (this.parts.machine.isSupported) void this.open()
   }
 
@@ -251,10 +250,9 @@ export class Proposer {
       if (pending.isSettled) continue
       assert(pending.numbered === undefined, 'a queued command has no number, so it cannot be applied under two')
 
-      const rules = this.rulesFor(pending)
-      if (rules === undefined) continue
+      if (this.rejectIfTooLarge(pending)) continue
 
-      const numbered = new NumberedCommand(this, pending, session, rules)
+      const numbered = new NumberedCommand(this, pending, session, hasDialects(this.member.status.membership))
       pending.numbered = numbered
       // `send` looks for the lowest sequence number in flight, so this command must be among them first.
       this.inFlight.add(numbered)
@@ -263,23 +261,15 @@ export class Proposer {
     }
   }
 
-  /**
-   * Returns the command's rules. If the cluster cannot take the command, rejects it and returns undefined. The checks
-   * need the membership, which is known by the time a session is open.
-   */
-  private rulesFor(pending: PendingCommand): CommandRules | undefined {
-    const { machine, isByzantine } = this.parts
-    const { text, key, client } = pending
+  /** Returns whether it has rejected the command. */
+  private rejectIfTooLarge(pending: PendingCommand): boolean {
     try {
-      const hasKeyOrClient = key !== undefined || client !== undefined
-      if (hasKeyOrClient && !machine.rules.keysAndClients) throw needsHigherLevel()
-      const allowsLarge = machine.rules.largeCommands && !isByzantine
-      checkCommandSize(text, allowsLarge)
-      return commandRulesFor(text, this.member.status.membership, machine.version)
+      checkCommandSize(pending.text, /* allowsLarge */ !this.parts.isByzantine)
+      return false
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
       pending.reject(error)
-      return undefined
+      return true
     }
   }
 
@@ -288,9 +278,8 @@ export class Proposer {
     assert(!numbered.isRetired, 'a retired command is not sent again, since the members may forget its outcome')
 
     const { machine, clock, execution, keyRetention } = this.parts
-    const { pending, session, sequence } = numbered
+    const { pending, session, sequence, isAmongDialects } = numbered
     const { text, client } = pending
-    const { isStrict, isAmongDialects } = numbered.rules
 
     const lowest = this.inFlight.lowestSequenceIn(session)
     const time = machine.version === unversioned ? undefined : clock.reading
@@ -305,7 +294,7 @@ export class Proposer {
       time,
       key,
       client,
-      isStrict,
+      isStrict: true,
       isAmongDialects,
     } as const
     if (pending.via !== undefined) return pending.via.send(command, numbered)
@@ -568,7 +557,8 @@ class NumberedCommand implements SentCommand {
   readonly pending: PendingCommand
   readonly session: number
   readonly sequence: number
-  readonly rules: CommandRules
+  /** Whether the members' versions of SQLite differed when it was first sent. See `CommandRules`. */
+  readonly isAmongDialects: boolean
   /** The way in which its latest attempt was sent: straight to the log, or to the leader, which runs it first. */
   execution: Execution | undefined
   /** Its approximate size as it was sent. */
@@ -580,8 +570,8 @@ class NumberedCommand implements SentCommand {
   private readonly proposer: Proposer
 
   /** Takes the session's next sequence number. */
-  constructor(proposer: Proposer, pending: PendingCommand, session: Session, rules: CommandRules) {
-    this.rules = rules
+  constructor(proposer: Proposer, pending: PendingCommand, session: Session, isAmongDialects: boolean) {
+    this.isAmongDialects = isAmongDialects
     this.proposer = proposer
     this.pending = pending
     this.session = session.number
@@ -677,20 +667,12 @@ class CommandsInFlight {
 const refusals = {
   'key-reused': 'this idempotency key was already used for a different command or input: give each request its own key',
   'too-many-keys':
-    'the idempotency keys have reached their limit of 256 MiB, and none has expired yet: lower `keyRetention` on all members, and finalize the Synod upgrade if it is held at level 1. Smaller results let more keys fit',
+    'the idempotency keys have reached their limit of 256 MiB, and none has expired yet: lower `keyRetention` on all members. Smaller results let more keys fit',
   expired: 'the cluster no longer remembers this client’s earlier calls',
 } as const
 
 function refused(code: keyof typeof refusals): Rejected {
   return new Rejected(refusals[code], { code })
-}
-
-/** The cluster level still allows releases that support neither idempotency keys nor clients. */
-function needsHigherLevel(): Rejected {
-  return new Rejected(
-    'idempotency keys and clients need a finalized upgrade: run this Synod release on all members, and finalize it',
-    { code: 'malformed' },
-  )
 }
 
 function overloaded(): Rejected {

@@ -24,13 +24,12 @@ interface Situation {
 
 function choiceIn({ level, own, peerFeatures, logged = 'all', log = silent }: Situation): ExecutionChoice {
   const membership = simpleMembership(['a', 'b'], { b: writeContact({ disk: '5f', features: peerFeatures }) })
-  const state = { rules: rulesAt(level), version: 1, commands: 1, recorder: {} as WriteRecorder }
+  const state = { rules: rulesAt(level), version: 1, recorder: {} as WriteRecorder }
 
   return new ExecutionChoice({
     member: { status: { membership } as EngineStatus },
     machine: { ...state, execution: logged, executionSetting: () => own },
     handlers: new Handlers({ commands: { add: () => undefined } }, 1, own),
-    holdUpgrade: false,
     log,
     onEveryMember,
     onLeader,
@@ -38,8 +37,8 @@ function choiceIn({ level, own, peerFeatures, logged = 'all', log = silent }: Si
 }
 
 test('a member follows the option of a peer, even if the log has not recorded it', () => {
-  expect(choiceIn({ level: 2, own: 'all', peerFeatures: [] }).current).toBe(onEveryMember)
-  expect(choiceIn({ level: 2, own: 'all', peerFeatures: [leaderExecutionFeature] }).current).toBe(onLeader)
+  expect(choiceIn({ level: 3, own: 'all', peerFeatures: [] }).current).toBe(onEveryMember)
+  expect(choiceIn({ level: 3, own: 'all', peerFeatures: [leaderExecutionFeature] }).current).toBe(onLeader)
 })
 
 test('the default counts as the option only from level 4, and a member warns until then', () => {

@@ -14,10 +14,9 @@ const publishedSettings = perMembership((membership: Membership) => {
 
 interface ChoiceParts {
   readonly member: Pick<LocalMember, 'status'>
-  readonly machine: Pick<MachineState, 'rules' | 'version' | 'commands' | 'recorder' | 'execution' | 'executionSetting'>
+  readonly machine: Pick<MachineState, 'rules' | 'version' | 'recorder' | 'execution' | 'executionSetting'>
   /** The commands that the user's machine declares. Undefined if the machine has a single `apply` function instead. */
   readonly handlers: Handlers | undefined
-  readonly holdUpgrade: boolean
   readonly log: Logger
   readonly onEveryMember: Execution
   /** Undefined if the user's machine, or the consensus engine, does not support running commands on the leader. */
@@ -42,10 +41,9 @@ export class ExecutionChoice {
 
   get current(): Execution {
     const { onEveryMember, onLeader } = this.parts
-    const shouldRunOnLeader = onLeader !== undefined && this.isLeaderRequested && this.canVersionRunOnLeader
-    if (shouldRunOnLeader && !this.mustKeepRunningEverywhere) return onLeader
+    if (onLeader !== undefined && this.isLeaderRequested && this.canVersionRunOnLeader) return onLeader
 
-    if (shouldRunOnLeader || this.isDefaultPending) this.warnOnce()
+    if (this.isDefaultPending) this.warnOnce()
     return onEveryMember
   }
 
@@ -113,31 +111,6 @@ export class ExecutionChoice {
   private get canVersionRunOnLeader(): boolean {
     const { machine, handlers } = this.parts
     return handlers?.at(machine.version) !== undefined && machine.recorder !== undefined
-  }
-
-  /**
-   * Whether commands must stay on every member for now, despite the option.
-   *
-   * They can run on the leader only once an upgrade from Synod 0.1.0 is _finalized_, which means that the cluster has
-   * turned on the later features. An operator can postpone that by _holding_ the upgrade. Until then:
-   *
-   *     situation                                      result   commands
-   *     commands have run, and there is no hold        true     keep running on every member
-   *     no command has run yet, or there is a hold     false    go to `onLeader`, where they wait for the upgrade
-   *
-   * The first case arises if one deployment brings both this release and the option. In the second, the commands may
-   * have been written for the leader alone, and be unfit to run on every member.
-   */
-  private get mustKeepRunningEverywhere(): boolean {
-    const { machine, handlers, holdUpgrade } = this.parts
-
-    // The hold counts only if this member's own machine has the option. A member without the option is about to be
-    // redeployed, and its new settings may not have the hold.
-    const isHeld = holdUpgrade && handlers?.runsOnLeader === true
-    // Finalizing the upgrade turns on the rule `runs`, which allows the leader's runs of commands in the log.
-    const isFinalized = machine.rules.runs
-    const hasRunCommands = machine.commands > 0
-    return !isFinalized && hasRunCommands && !isHeld
   }
 
   private warnOnce(): void {

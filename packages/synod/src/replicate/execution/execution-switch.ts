@@ -8,7 +8,7 @@ import type { ExecutionChoice } from './choice.ts'
 
 interface ExecutionSwitchParts {
   readonly member: Pick<LocalMember, 'status' | 'alarm' | 'submit'>
-  readonly machine: Pick<MachineState, 'rules' | 'version' | 'execution'>
+  readonly machine: Pick<MachineState, 'version' | 'execution'>
   readonly execution: Pick<ExecutionChoice, 'wanted'>
   readonly state: ReplicaState
   readonly signals: Signals
@@ -40,7 +40,7 @@ export class ExecutionSwitch {
   /** The way of execution that this member has to propose now, if any. */
   private get due(): WayOfExecution | undefined {
     const { member, machine, execution, state } = this.parts
-    const mayPropose = machine.rules.loggedExecution && member.status.leading && state.allows.leaderWork
+    const mayPropose = member.status.leading && state.allows.leaderWork
     if (!mayPropose || this.isProposing) return undefined
 
     const { wanted } = execution

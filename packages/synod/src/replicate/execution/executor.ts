@@ -135,11 +135,10 @@ export class Executor {
   }
 
   private get mayRun(): boolean {
-    const { state, machine, slowCommands } = this.parts
+    const { state, slowCommands } = this.parts
     if (slowCommands.hasRunInFlight) return false
 
-    const isEnabledInCluster = machine.state.rules.runs
-    const isReady = state.allows.calls && isEnabledInCluster && this.storageRecordsWrites
+    const isReady = state.allows.calls && this.storageRecordsWrites
     return isReady && this.member.status.leading && !this.chain.isBroken && this.chain.hasCapacity
   }
 

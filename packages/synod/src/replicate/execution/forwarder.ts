@@ -15,7 +15,7 @@
  */
 import { assert, hasGivenUp, present, Rejected, Unknown, Writer } from '../../core/index.ts'
 import type { Failure, NodeId, Term } from '../../core/index.ts'
-import type { CallIdentity, CommandOperation, Handlers, MachineState, Outcome } from '../../machine/index.ts'
+import type { CallIdentity, CommandOperation, Handlers, Outcome } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
@@ -32,7 +32,6 @@ interface ForwarderParts {
     LocalMember,
     'self' | 'status' | 'now' | 'electionTimeout' | 'alarm' | 'enter' | 'closingRefusal' | 'requestTick' | 'sendToPeer'
   >
-  readonly machine: Pick<MachineState, 'rules'>
   readonly handlers: Handlers
   readonly intake: Pick<Intake, 'accept'>
   readonly signals: Signals
@@ -107,11 +106,6 @@ export class Forwarder {
     return this.calls.isEmpty
   }
 
-  /** Commands can run on the leader only once all members have a Synod release that can, and the upgrade is final. */
-  private get isEnabledInCluster(): boolean {
-    return this.parts.machine.rules.runs
-  }
-
   // 1. Taking a command
 
   /** Call it inside `member.enter`. */
@@ -138,7 +132,7 @@ export class Forwarder {
     // A leader needs no message. It hands the call over at once, so that the command still runs at the end of this
     // tick, unless that would overtake calls in the outbox.
     const { leading, term } = this.member.status
-    if (leading && this.outbox.length === 0 && this.isEnabledInCluster) this.handOver(call, term)
+    if (leading && this.outbox.length === 0) this.handOver(call, term)
     else this.sendSoon(call)
   }
 
@@ -162,7 +156,7 @@ export class Forwarder {
     if (this.outbox.length === 0) return
 
     const { leader, term } = this.member.status
-    const canSend = leader !== undefined && this.isEnabledInCluster
+    const canSend = leader !== undefined
     const calls: ForwardedCall[] = []
     for (const call of this.outbox) {
       call.isInOutbox = false
@@ -208,7 +202,7 @@ export class Forwarder {
   private transmit(calls: readonly ForwardedCall[], leader: NodeId, term: Term): void {
     const { out } = this
     const now = this.member.now()
-    const hasSuspects = this.parts.machine.rules.slowCommands && calls.some((call) => isSuspect(call, term))
+    const hasSuspects = calls.some((call) => isSuspect(call, term))
 
     let next = 0
     while (next < calls.length) {
@@ -251,7 +245,6 @@ export class Forwarder {
 
   /** Records that a call was sent, and plans when to send it again. */
   private noteAttempt(call: ForwardedCall, number: AttemptNumber, term: Term, now: number): void {
-    assert(this.isEnabledInCluster, 'a call goes to the leader only once all members can apply runs')
     assert(number > (call.attempts.at(-1)?.number ?? 0), 'attempt numbers rise, so that a refusal names only one')
 
     const delay = (halfTimeoutsUntilResend(call) * this.member.electionTimeout) / 2
@@ -381,13 +374,7 @@ export class Forwarder {
     if (call.refusal !== undefined) return call.refusal
     if (call.attempts.length > 0)
       return new Unknown('timed out: the command may have been applied, or may still be', { code: 'timeout' })
-    if (this.isEnabledInCluster) return new Rejected('no leader can be reached', { code: 'no-leader' })
-
-    return new Rejected(
-      "`execution: 'leader'` needs a finalized upgrade: run this Synod release on all members, and call " +
-        '`finalizeUpgrade()` if one has `holdUpgrade`',
-      { code: 'version-pending' },
-    )
+    return new Rejected('no leader can be reached', { code: 'no-leader' })
   }
 }
 

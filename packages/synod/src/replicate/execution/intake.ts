@@ -164,7 +164,6 @@ class CallJob implements Job {
   private readonly intake: Intake
   private readonly command: CommandOperation
   private readonly attempts: ReceivedAttempt[]
-  private hasStalled = false
 
   constructor(intake: Intake, first: ReceivedAttempt) {
     this.until = first.until
@@ -201,10 +200,6 @@ class CallJob implements Job {
     return speculation.runCall(command)
   }
 
-  stalled(): void {
-    this.hasStalled = true
-  }
-
   overran(tookMs: number): JobOperation {
     const reason = tooSlow(tookMs, this.intake.commandTimeLimit)
     this.intake.overruns.add(this.command, reason, this.until)
@@ -226,10 +221,6 @@ class CallJob implements Job {
     // If the outcome is unknown, the command may still be applied, so a refusal would be a false promise. The origin
     // hears nothing, sends the call again, and remembers that this attempt may have been applied.
     if (!(reason instanceof Rejected)) return
-
-    // Without a pause, the command would cost the next leader its place as well. Stay silent here too. The origin
-    // counts the leaders that never responded, and abandons the command before it can stall many more.
-    if (this.hasStalled && reason.detail.code === 'no-leader') return
 
     this.refuseAttempts(this.intake.overruns.reasonOf(this.command) ?? reason)
   }

@@ -34,8 +34,6 @@ export interface Job {
   readonly isSuspect: boolean
   /** Runs the job's command, if necessary. Returns the operation to propose, or undefined if there is none. */
   start(turn: Turn): JobOperation | undefined
-  /** Called after `start` if the command was slow, in a cluster whose level does not allow pauses yet. */
-  stalled(): void
   /**
    * Called after `start` if the command took longer than `commandTimeLimit`. Its run is discarded, and the result of
    * this method takes its place.

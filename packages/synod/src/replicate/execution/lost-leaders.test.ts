@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import { callTimeout, command, noLeader, startCall } from '../../../test/fixtures/replicate/forwarded-call.ts'
-import { rulesAt } from '../../machine/log/levels.ts'
 import type { Turn } from './job.ts'
 import { readMessage } from './messages.ts'
 
@@ -22,29 +21,13 @@ test('a leader that is replaced and refuses the call does not count as lost', as
   expect(a.forwarder.isQueued(sent)).toBe(true)
 })
 
-test('a leader that is replaced after a slow command counts as lost, if the cluster has no pauses yet', async () => {
-  const { a, b } = await startCall()
-  b.receive(a.outbox[0])
-
-  b.jobs[0]?.stalled()
-  b.jobs[0]?.dropped(noLeader)
-
-  // The command may have caused the election, so b sends no refusal.
-  expect(b.outbox).toEqual([])
-})
-
-test.each([
-  { level: 3, marks: [false, true] },
-  // A member of 0.2.0 could not read the marked request.
-  { level: 2, marks: [false, false] },
-])('a call is marked as suspect for its second leader only from level 3: $level', async ({ level, marks }) => {
+test('a call is marked as suspect for its second leader', async () => {
   const { time, a } = await startCall()
-  a.machine.rules = rulesAt(level)
 
   a.learn({ term: 2 })
   await time.runUntil(10)
 
-  expect(a.outbox.map((bytes) => readMessage(bytes))).toMatchObject(marks.map((isSuspect) => ({ isSuspect })))
+  expect(a.outbox.map((bytes) => readMessage(bytes))).toMatchObject([{ isSuspect: false }, { isSuspect: true }])
 })
 
 test('a call that was too slow is rejected, with its time and the limit', async () => {

@@ -94,7 +94,7 @@ export interface Overrun {
 
 export type Message = Requests | Refusal | Pause | PauseAccepted | Overrun
 
-/** The first byte of a message. The kinds from 3 on may be sent only with the rule `slowCommands`. */
+/** The first byte of a message. */
 const kinds = { requests: 1, refusal: 2, suspectRequests: 3, pause: 4, pauseAccepted: 5, overrun: 6 } as const
 
 /** The byte that says how a request encodes `unvalidated`. */

@@ -7,7 +7,7 @@ import type { Execution, SentCommand } from './execution.ts'
 
 interface OnEveryMemberParts {
   readonly member: Pick<LocalMember, 'status' | 'send' | 'isQueued' | 'submit'>
-  readonly machine: Pick<MachineState, 'rules' | 'version'>
+  readonly machine: Pick<MachineState, 'version'>
   readonly clock: Pick<ClusterClock, 'reading'>
 }
 
@@ -46,10 +46,6 @@ export class OnEveryMember implements Execution {
 
     // Before the operation is applied, the cluster may switch to a version of the machine that lacks the timer's
     // command. `fireInVersion` guards against that: it does nothing if the version has changed.
-    //
-    // Earlier Synod releases know only `fire`.
-    const mayUseNewerOperation = machine.rules.keptTimers
-    if (!mayUseNewerOperation) return { type: 'fire', ...fields }
     return { type: 'fireInVersion', version: machine.version, ...fields }
   }
 }

@@ -49,7 +49,7 @@ export class OnLeader implements Execution {
 
   constructor(parts: OnLeaderParts) {
     const pauses = new Pauses({ ...parts, began: () => this.executor.checkWaitingSoon() })
-    const slowCommands = new SlowCommands({ ...parts, machine: parts.machine.state, pauses })
+    const slowCommands = new SlowCommands({ ...parts, pauses })
     const executor = new Executor({ ...parts, pauses, slowCommands })
     const intake = new Intake({ ...parts, executor, refuseOwn: (refusal) => this.forwarder.refused(refusal) })
 
@@ -57,7 +57,7 @@ export class OnLeader implements Execution {
     this.pauses = pauses
     this.intake = intake
     this.executor = executor
-    this.forwarder = new Forwarder({ ...parts, machine: parts.machine.state, intake })
+    this.forwarder = new Forwarder({ ...parts, intake })
     this.timerJobs = new TimerJobs({ ...parts, machine: parts.machine.state, executor })
   }
 

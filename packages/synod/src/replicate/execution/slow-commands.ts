@@ -1,12 +1,11 @@
 import type { Logger } from '../../core/index.ts'
-import { commandNameIn, type MachineState } from '../../machine/index.ts'
+import { commandNameIn } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { Job, JobOperation } from './job.ts'
 import type { Pauses } from './pauses.ts'
 
 interface SlowCommandsParts {
   readonly member: Pick<LocalMember, 'now' | 'electionTimeout'>
-  readonly machine: Pick<MachineState, 'rules'>
   readonly pauses: Pick<Pauses, 'isAnnounced' | 'mayBlock' | 'renew' | 'end'>
   readonly log: Logger
   /** How long a command may take, in milliseconds. */
@@ -50,12 +49,7 @@ export class SlowCommands {
 
   private needsPause({ isSuspect, text }: Job): boolean {
     const wasSlow = this.slowNames.size > 0 && this.slowNames.has(commandNameIn(text))
-    return (isSuspect || wasSlow) && this.canPause
-  }
-
-  /** Members of earlier releases know no pauses. */
-  private get canPause(): boolean {
-    return this.parts.machine.rules.slowCommands
+    return isSuspect || wasSlow
   }
 
   /** Called when a job's command has run. Returns the operation to propose: its run, unless it was too slow. */
@@ -69,10 +63,6 @@ export class SlowCommands {
     const command = commandNameIn(job.text)
     this.slowNames.add(command)
     this.slowRunAt = member.now()
-    if (!this.canPause) {
-      job.stalled()
-      return run
-    }
 
     pauses.renew()
     if (tookMs <= commandTimeLimit) return run

@@ -18,7 +18,7 @@ import { writeOverrun, type Overrun } from './messages.ts'
 
 interface TimerJobsParts {
   readonly member: Pick<LocalMember, 'submit' | 'enter' | 'sendToPeers'>
-  readonly machine: Pick<MachineState, 'system' | 'clock' | 'rules'>
+  readonly machine: Pick<MachineState, 'system' | 'clock'>
   readonly handlers: Handlers
   readonly clock: Pick<ClusterClock, 'reading'>
   /** This leader's executor. Its `id` identifies the leader in a timer's list of attempts. */
@@ -53,10 +53,7 @@ export class TimerJobs {
 
   /** Fires up to `count` timers that are due. Returns false if the caller should pause and then try again. */
   async fire(count: number): Promise<boolean> {
-    const { member, machine, executor } = this.parts
-
-    const mayRunOnLeader = machine.rules.runs
-    if (!mayRunOnLeader) return false
+    const { member, executor } = this.parts
 
     const timers = this.chooseTimers(count)
     const names = timers.map(({ name }) => name)
@@ -99,7 +96,6 @@ export class TimerJobs {
         isSuspect: attemptsOfOthers(attempted, executor.id) > 0,
         start: (turn) => this.startJob(name, turn),
         // The timer's attempts are in the log, so nobody needs to be told.
-        stalled: () => undefined,
         overran: (tookMs) => {
           void this.reportOverrun({ type: 'overrun', name, time, executor: executor.id, tookMs })
           return undefined

@@ -15,7 +15,7 @@ import { Timers } from './timers.ts'
 // manual time, which records the operations that `Timers` submits.
 //
 // A leader does not trust its wall clock unchecked. It submits a `clock` operation, to which its peers respond with
-// their own time. The result of that check is valid for 10 minutes. A `fire` operation fires the timers that are due.
+// their own time. The result of that check is valid for 10 minutes. A `fireInVersion` operation fires the timers that are due.
 
 const minute = 60_000
 
@@ -28,7 +28,7 @@ interface Scenario {
 
 /**
  * Runs a leader for 30 minutes in this state, with one timer. Returns the type of each operation that it submits, with
- * the minute, as in `fire 15`.
+ * the minute, as in `fireInVersion 15`.
  */
 async function writtenWhile(stateName: StateName, { dueAt, wallClock = (now) => now }: Scenario): Promise<string[]> {
   const time = new ManualTime()
@@ -48,7 +48,7 @@ async function writtenWhile(stateName: StateName, { dueAt, wallClock = (now) => 
     async submit(operation: Operation) {
       written.push(`${operation.type} ${time.now() / minute}`)
 
-      // Imitate the effect. Member b responds to `clock` with the test's time, and `fire` removes the timer.
+      // Imitate the effect. Member b responds to `clock` with the test's time, and a firing removes the timer.
       if (operation.type === 'clock')
         signals.noteDecided.emit({ index: 1, origin: 'b', note: { ...operation, time: time.now() } })
       else machine.system.timers.pending.deleteFirst()
@@ -73,7 +73,7 @@ async function writtenWhile(stateName: StateName, { dueAt, wallClock = (now) => 
 
 test('a leader checks its clock once, and writes nothing more until a timer is due', async () => {
   // The first check of the clock has expired by minute 15, so it is repeated before the timer fires.
-  expect(await writtenWhile('serving', { dueAt: 15 * minute })).toEqual(['clock 0', 'clock 15', 'fire 15'])
+  expect(await writtenWhile('serving', { dueAt: 15 * minute })).toEqual(['clock 0', 'clock 15', 'fireInVersion 15'])
 })
 
 test('a timer fires at once if it becomes due between two readings of the clock', async () => {
@@ -88,7 +88,7 @@ test('a timer fires at once if it becomes due between two readings of the clock'
 
   const written = await writtenWhile('serving', { dueAt, wallClock })
 
-  expect(written).toEqual(['clock 0', 'fire 0.1'])
+  expect(written).toEqual(['clock 0', 'fireInVersion 0.1'])
 })
 
 // In these states, a replica waits for an upgrade, or its data is not confirmed by a majority.

@@ -11,7 +11,7 @@ import { suspendOrResume } from './timer-suspension.ts'
 
 interface TimersParts {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'alarm' | 'submit' | 'isUnreachable'>
-  readonly machine: Pick<MachineState, 'system' | 'clock' | 'rules' | 'version'>
+  readonly machine: Pick<MachineState, 'system' | 'clock' | 'version'>
   readonly execution: Pick<ExecutionChoice, 'current'>
   readonly code: MachineCode
   readonly clock: Pick<ClusterClock, 'read' | 'reading' | 'estimate'>
@@ -122,11 +122,7 @@ export class Timers {
 
   /** Returns the operation that suspends or resumes timers, if one is needed. */
   private neededSuspendOrResume(): Operation | undefined {
-    const { machine } = this.parts
-    // Timers can be suspended only after the Synod upgrade that sets the rule `keptTimers`.
-    if (!machine.rules.keptTimers || !this.mayFire) return undefined
-
-    return suspendOrResume(this.parts)
+    return this.mayFire ? suspendOrResume(this.parts) : undefined
   }
 
   /** Returns the number of timers that can be fired now, up to `limit`. */
@@ -180,10 +176,9 @@ export class Timers {
   }
 
   private reportRejection(name: string, command: unknown, error: Rejected): void {
-    const { machine, log, events } = this.parts
+    const { log, events } = this.parts
 
-    const fate = machine.rules.keptTimers ? 'is kept as failed: see `synod replicate timers`' : 'will not be retried'
-    log.error(`a timer’s command was rejected, and ${fate}`, { name, error })
+    log.error('a timer’s command was rejected, and is kept as failed: see `synod replicate timers`', { name, error })
     events.report({ type: 'timer-rejected', name, command, error })
   }
 }

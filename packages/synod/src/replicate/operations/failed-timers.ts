@@ -83,8 +83,8 @@ export async function changeTimers(
   const failure = await reads.untilLinearizable()
   if (failure !== undefined) throw failure
 
-  // Propose nothing if no timer is affected. A cluster with PBFT, or one whose Synod upgrade is not finalized far
-  // enough, would not accept the operation. It never has failed or waiting timers, so it always returns here.
+  // Propose nothing if no timer is affected. A cluster with PBFT would not accept the operation. It never has
+  // failed or waiting timers, so it always returns here.
   const change = { type, names: [...new Set(names)] }
   if (machine.state.system.timers.affectedBy(change).length === 0) return []
 

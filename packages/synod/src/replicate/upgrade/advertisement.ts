@@ -1,16 +1,17 @@
-import type { MachineCode, MachineState } from '../../machine/index.ts'
+import { newestLevel, servingLevel, type MachineCode, type MachineState } from '../../machine/index.ts'
 import type { MemberDescription } from '../../member/index.ts'
 import type { Alarm } from '../base/alarm.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
+import type { ReplicaState } from '../base/states.ts'
 import { featuresOf } from './features.ts'
-import { commonLevelOf } from './level-support.ts'
 
 interface AdvertisementParts {
-  readonly member: Pick<LocalMember, 'self' | 'status' | 'alarm' | 'enter' | 'publish'>
+  readonly member: Pick<LocalMember, 'alarm' | 'enter' | 'publish'>
   readonly signals: Signals
   readonly code: MachineCode
-  readonly machine: Pick<MachineState, 'version' | 'executionSetting'>
+  readonly machine: Pick<MachineState, 'version' | 'level' | 'executionSetting'>
+  readonly state: ReplicaState
   /** The rest of this member's metadata, which is published unchanged. */
   readonly description: Omit<MemberDescription, 'features'>
   /** The JavaScript runtime that this member runs on. */
@@ -19,6 +20,7 @@ interface AdvertisementParts {
   readonly keyRetention: number
   /** The option with which an operator keeps the cluster at its level, so that members can still be downgraded. */
   readonly holdUpgrade: boolean
+  readonly isByzantine: boolean
   readonly hasArchive: boolean
 }
 
@@ -53,8 +55,8 @@ export class Advertisement {
     // Publish at once, before the member opens. Metadata without features would look like that of an earlier release.
     this.publish()
     parts.signals.opened.on(() => this.publish())
-    // The status includes the peers' features, on which this member's consent depends.
-    parts.signals.statusChanged.on(this.alarm.soon)
+    // See `consentedLevel`. `progressed` follows a catch-up, a raise and a snapshot.
+    if (parts.holdUpgrade && parts.isByzantine) parts.signals.progressed.on(this.alarm.soon)
     if (parts.code.optionalVersion !== undefined) parts.signals.applied.on(() => this.reviewVersions())
   }
 
@@ -91,13 +93,23 @@ export class Advertisement {
     this.alarm.soon()
   }
 
+  /**
+   * Under PBFT, even the raise to `servingLevel` needs the consent of most voters, so a hold makes an exception for it.
+   * A member that is catching up does not know the cluster's level yet.
+   */
+  private get consentedLevel(): number {
+    const { machine, state, isByzantine } = this.parts
+    if (!this.isHolding) return newestLevel
+
+    const isRaiseNeeded = isByzantine && state.name !== 'catchingUp' && machine.level < servingLevel
+    return isRaiseNeeded ? servingLevel : 0
+  }
+
   private publish(): void {
     const { member, code, machine, description, runtime, keyRetention, hasArchive } = this.parts
     this.publishedAtVersion = machine.version
 
-    // Level 0 is the lowest, so consenting to it allows no raise. A member that is not holding consents to the highest
-    // level that all its peers support.
-    const consentedLevel = this.isHolding ? 0 : commonLevelOf(member.status.membership, member.self)
+    const { consentedLevel } = this
     const execution = machine.executionSetting()
     const offer = { versions: this.versions, consentedLevel, runtime, keyRetention, hasArchive, execution }
     const features = featuresOf(code, offer)

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { adder, encoded, FilteredLog, votersWith } from '../../../test/fixtures/replicate/filtered-log.ts'
 import { bytesAt } from '../../../test/fixtures/replicate/standalone-machine.ts'
-import { MachineCode } from '../../machine/index.ts'
+import { MachineCode, newestLevel, reservedVersion } from '../../machine/index.ts'
 import { versioned } from '../../machine/plain/versioned.ts'
 import { featuresOf } from './features.ts'
-import { versionsFeature } from './versions.ts'
+import { kindFeature, versionsFeature } from './versions.ts'
 
 // The cluster's _level_ says which of Synod's formats and rules are in force. Raising it finalizes an upgrade of Synod,
 // and needs the support of all voters and the consent of most. The `ByzantineFilter` skips any other raise.
@@ -17,16 +17,21 @@ const machineCode = new MachineCode(adder)
 /** Settings that `featuresOf` requires, but that are the same for all voters here. */
 const otherSettings = { versions: [0], runtime: 'Node.js', keyRetention: 1 }
 
-// The features that four kinds of voter publish:
+// The features that five kinds of voter publish:
 
-/** Supports level 2, and consents to it. */
-const upgraded = featuresOf(machineCode, { ...otherSettings, consentedLevel: 2 })
-/** Supports level 2, but its operator withholds consent. */
+/** Consents to every level. Releases up to 0.5.0 also published the kind for level 1, as old logs show. */
+const upgraded = [
+  ...featuresOf(machineCode, { ...otherSettings, consentedLevel: newestLevel }),
+  kindFeature("newer Synod release's", [reservedVersion]),
+]
+/** Its operator withholds consent. */
 const holding = featuresOf(machineCode, { ...otherSettings, consentedLevel: 0 })
+/** Its operator withholds consent, but the cluster has yet to reach level 3. */
+const holdingAboveLevel3 = featuresOf(machineCode, { ...otherSettings, consentedLevel: 3 })
 /** Runs an earlier release, which supports only level 0. */
 const supportsLevel0 = ['strict', versionsFeature([0])]
 /** Runs the early build that supports level 1, and does not name its level among its features. */
-const supportsLevel1 = upgraded.filter((feature) => !feature.includes('level'))
+const supportsLevel1 = upgraded.filter((feature) => !feature.startsWith('level:'))
 
 /** Returns the level after a raise from level 0. The voters a to d are `upgraded`, except for those in `others`. */
 function levelAfterRaiseTo(level: number, others: Record<string, string[]>): number {
@@ -49,6 +54,15 @@ test.each([1, 2])('a Byzantine member cannot finalize level %i after a voter’s
 test('a Byzantine member cannot raise the level beyond what a voter supports', () => {
   expect(levelAfterRaiseTo(1, { d: supportsLevel1 })).toBe(1)
   expect(levelAfterRaiseTo(2, { d: supportsLevel1 })).toBe(0)
+})
+
+test('a Byzantine member cannot use the consent to level 3 for a higher level', () => {
+  const log = new FilteredLog()
+  log.membership = votersWith({ a: holdingAboveLevel3, b: holdingAboveLevel3, c: holdingAboveLevel3, d: upgraded })
+  log.append('d', encoded({ type: 'raise', level: 2 }))
+
+  expect(log.append('d', bytesAt(2, { type: 'raise', level: newestLevel }))).toBe('skipped')
+  expect(log.append('d', bytesAt(2, { type: 'raise', level: 3 }))).toBe('admitted')
 })
 
 test('a Byzantine member cannot halt the others with a level that none of them knows', () => {

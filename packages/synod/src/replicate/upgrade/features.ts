@@ -6,9 +6,8 @@
  */
 import { reservedVersion, type ExecutionSetting, type MachineCode } from '../../machine/index.ts'
 import { placesFeature } from '../base/place-message.ts'
-import { releaseFeatures } from '../base/release-features.ts'
 import { commandsFeature, defaultExecutionFeature, leaderExecutionFeature, retentionFeature } from './published.ts'
-import { consentFeaturesUpTo, levelSupport } from './level-support.ts'
+import { levelFeatures } from './level-support.ts'
 import { codePrefix, libraryPrefix, runtimePrefix } from './libraries.ts'
 import { kindFeatures, migrationFeatures, versionsFeature } from './versions.ts'
 
@@ -16,7 +15,7 @@ import { kindFeatures, migrationFeatures, versionsFeature } from './versions.ts'
 interface Offer {
   /** The versions of the machine to which the member would switch. */
   readonly versions: readonly number[]
-  /** The level to which the member would raise the cluster. It is 0 if the operator has set `holdUpgrade`. */
+  /** The level to which the member would raise the cluster. It is 0 if the member allows no raise. */
   readonly consentedLevel: number
   /** The JavaScript runtime that the member runs on. */
   readonly runtime: string
@@ -26,6 +25,9 @@ interface Offer {
   /** Where the member wants commands to run. Default: on all members. */
   readonly execution?: ExecutionSetting
 }
+
+/** Release 0.5.0 takes a member without these for one that cannot vote on commands, or respond to its requests. */
+const releaseFeatures = ['notes', 'strict', 'compare', 'clock']
 
 const executionFeatures: Record<ExecutionSetting, readonly string[]> = {
   leader: [leaderExecutionFeature],
@@ -40,8 +42,7 @@ export function featuresOf(code: MachineCode, offer: Offer): string[] {
   return [
     // What the Synod release supports, and which raise of the level the member agrees to.
     ...releaseFeatures,
-    levelSupport.feature,
-    ...consentFeaturesUpTo(consentedLevel),
+    ...levelFeatures(consentedLevel),
     ...(hasArchive ? [placesFeature] : []),
 
     // The versions of the machine, how each stores its state, and their migrations. `reservedVersion` is not a real

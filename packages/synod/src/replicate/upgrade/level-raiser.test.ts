@@ -1,13 +1,12 @@
 import { expect, test } from 'vitest'
 import { ManualTime } from '../../../test/fixtures/replicate/manual-time.ts'
 import { simpleMembership, type EngineStatus } from '../../core/index.ts'
-import { MachineCode, newestLevel, reservedVersion, type Operation } from '../../machine/index.ts'
+import { MachineCode, newestLevel, type Operation } from '../../machine/index.ts'
 import { writeContact } from '../../member/index.ts'
 import { silent } from '../options.ts'
 import { Signals } from '../base/signals.ts'
 import { featuresOf } from './features.ts'
 import { LevelRaiser } from './level-raiser.ts'
-import { kindFeature, versionsFeature } from './versions.ts'
 
 // The cluster level says which of Synod's formats and rules are in force. Raising it "finalizes" an upgrade, because
 // members can then no longer go back to an earlier release.
@@ -19,22 +18,21 @@ import { kindFeature, versionsFeature } from './versions.ts'
 const code = new MachineCode({ initial: () => 0, apply: (sum: number, add: number) => sum + add })
 const contactWith = (features: string[]): string => writeContact({ disk: 'd', features })
 
-const upgraded = contactWith(
-  featuresOf(code, { versions: [0], consentedLevel: newestLevel, runtime: 'Node.js', keyRetention: 1 }),
-)
-// The metadata of two earlier releases. The first supports only level 0. The second supports up to level 1, which it
-// shows by listing `reservedVersion`, a version that no machine has.
-// `versionsFeature` lists a member's versions, and `kindFeature` says which kind of state some of them have.
-const atLevel0 = contactWith([versionsFeature([0])])
-const atLevel1 = contactWith([
-  versionsFeature([0, reservedVersion]),
-  kindFeature("newer Synod release's", [reservedVersion]),
-])
+const featuresWith = (consentedLevel: number): string[] =>
+  featuresOf(code, { versions: [0], consentedLevel, runtime: 'Node.js', keyRetention: 1 })
 
-/** Members a and b vote and are upgraded. The non-voter c has the given metadata. */
-function statusWith(contactOfC: string): EngineStatus {
-  const contacts = { a: upgraded, b: upgraded, c: contactOfC }
-  const membership = { ...simpleMembership(['a', 'b']), learners: ['c'], contacts }
+/** The metadata of an earlier release, which supports the levels up to this one. */
+function earlierRelease(level: number, { holds = false } = {}): string {
+  const features = featuresWith(holds ? 0 : newestLevel)
+  return contactWith(features.map((feature) => (feature.startsWith('level:') ? `level:${level}` : feature)))
+}
+
+const upgraded = contactWith(featuresWith(newestLevel))
+const heldAt050 = earlierRelease(3, { holds: true })
+
+/** The members a, b and c all vote. Those that are not listed are upgraded. */
+function statusWith(others: Record<string, string>): EngineStatus {
+  const membership = simpleMembership(['a', 'b', 'c'], { a: upgraded, b: upgraded, c: upgraded, ...others })
   return { membership, committedMembership: membership } as unknown as EngineStatus
 }
 
@@ -43,22 +41,29 @@ class ScriptedMember extends ManualTime {
   readonly self = 'a'
   readonly electionTimeout = 1000
   readonly machine = { level: 0, commands: 0, isUnused: true }
-  status = statusWith(upgraded)
+  status = statusWith({})
   /** What the member learns when it catches up. */
   statusAfterRead: EngineStatus | undefined
-  /** Whether c's handshake shows a build of level 0. */
+  readonly isNewCluster = false
+  /** The levels of the raises that this member has proposed. */
+  readonly raises: number[] = []
   readonly loggedFields: unknown[] = []
   readonly signals = new Signals()
-  readonly raiser: LevelRaiser = new LevelRaiser({
-    member: this,
-    machine: this.machine,
-    signals: this.signals,
-    advertisement: { setHolding: () => undefined },
-    holdUpgrade: false,
-    finalLevel: newestLevel,
-    isByzantine: false,
-    log: { ...silent, info: (_, fields) => this.loggedFields.push(fields) },
-  })
+  readonly raiser: LevelRaiser
+
+  constructor(isByzantine: boolean) {
+    super()
+    this.raiser = new LevelRaiser({
+      member: this,
+      machine: this.machine,
+      signals: this.signals,
+      advertisement: { setHolding: () => undefined },
+      holdUpgrade: false,
+      finalLevel: newestLevel,
+      isByzantine,
+      log: { ...silent, info: (_, fields) => this.loggedFields.push(fields) },
+    })
+  }
 
   unhealthy(): string[] {
     return []
@@ -74,7 +79,10 @@ class ScriptedMember extends ManualTime {
   }
 
   async submit(operation: Operation): Promise<{ outcome: undefined; session: number }> {
-    if (operation.type === 'raise') this.machine.level = operation.level
+    if (operation.type === 'raise') {
+      this.machine.level = operation.level
+      this.raises.push(operation.level)
+    }
     return { outcome: undefined, session: 0 }
   }
 
@@ -86,34 +94,67 @@ class ScriptedMember extends ManualTime {
 }
 
 /** Returns a running member, with these fields replaced. */
-function started(script: Partial<ScriptedMember>): ScriptedMember {
-  const member = Object.assign(new ScriptedMember(), script)
+function started(script: Partial<ScriptedMember>, { isByzantine = false } = {}): ScriptedMember {
+  const member = Object.assign(new ScriptedMember(isByzantine), script)
   // This signal makes the raiser look at the membership.
   member.signals.statusChanged.emit()
   return member
 }
 
-// c has gone back to a release that supports only level 0. In the last row, a learns that only when it catches up.
+test.each([
+  { isByzantine: false, raises: [newestLevel] },
+  { isByzantine: true, raises: [2, newestLevel] },
+])('a new cluster proposes the raises $raises if isByzantine is $isByzantine', async ({ isByzantine, raises }) => {
+  const member = started({}, { isByzantine })
+
+  await member.runUntil(0)
+
+  expect(member.raises).toEqual(raises)
+})
+
+test.each([
+  ['most members of 0.5.0 hold the upgrade', { b: heldAt050, c: heldAt050 }],
+  ['a member has not started since it ran 0.2.0', { c: earlierRelease(2) }],
+])('without PBFT, the cluster is raised to level 3 even if %s', async (_, others) => {
+  expect(await started({ status: statusWith(others) }).levelAt(0)).toBe(3)
+})
+
+test.each([
+  { others: { b: heldAt050, c: heldAt050 }, advice: '`holdUpgrade` is set on b, c: finalize the upgrade there' },
+  { others: { c: earlierRelease(1) }, advice: 'which c must support: upgrade or remove' },
+])('under PBFT, calls wait for a raise that the members would skip: $advice', async ({ others, advice }) => {
+  const member = started({ status: statusWith(others) }, { isByzantine: true })
+  expect(await member.levelAt(10_000)).toBe(0)
+  expect(member.raiser.isImminent).toBe(true)
+  expect(member.raiser.whyCallsWait).toContain(advice)
+
+  // A minority cannot hold the cluster below level 3.
+  member.status = statusWith({ c: heldAt050 })
+  member.signals.statusChanged.emit()
+  expect(await member.levelAt(10_000)).toBe(3)
+})
+
+// c has gone back to 0.5.0. In the last row, a learns that only when it catches up.
 test.each<[string, Partial<ScriptedMember>]>([
-  ['its metadata', { status: statusWith(atLevel0) }],
-  ['an entry that this member lacks', { statusAfterRead: statusWith(atLevel0) }],
+  ['its metadata', { status: statusWith({ c: earlierRelease(3) }) }],
+  ['an entry that this member lacks', { statusAfterRead: statusWith({ c: earlierRelease(3) }) }],
 ])('a member that has gone back prevents finalization, as shown by %s', async (_, script) => {
   const member = started(script)
-  expect(await member.levelAt(0)).toBe(0)
+  expect(await member.levelAt(0)).toBe(3)
 
   const deadline = 0
   const failure = await member.raiser.finalize(deadline)
 
   expect(failure?.message).toContain('an earlier release still runs on c')
-  expect(member.machine.level).toBe(0)
+  expect(member.machine.level).toBe(3)
 })
 
 test('the level rises to the highest that all members support, and further when the last one is upgraded', async () => {
-  const member = started({ status: statusWith(atLevel1) })
-  expect(await member.levelAt(10_000)).toBe(1)
+  const member = started({ status: statusWith({ c: earlierRelease(3) }) })
+  expect(await member.levelAt(10_000)).toBe(3)
   expect(member.raiser.obstacle).toContain('an earlier release still runs on c')
 
-  member.status = statusWith(upgraded)
+  member.status = statusWith({})
   member.signals.statusChanged.emit()
 
   // No more time needs to pass.
@@ -131,7 +172,7 @@ test('the log does not name a field `level`, which is the severity of a JSON lin
 
 test('a new cluster waits only briefly for a member that has never started', async () => {
   // A member that has never started has no metadata.
-  const member = started({ status: statusWith('') })
+  const member = started({ status: statusWith({ c: '' }) })
   const waitMs = 2 * member.electionTimeout
 
   expect(await member.levelAt(waitMs - 1)).toBe(0)

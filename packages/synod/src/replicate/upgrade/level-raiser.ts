@@ -1,17 +1,26 @@
 import { isError, Rejected, Unknown, type Failure, type Logger, type NodeId } from '../../core/index.ts'
-import { nextLevel, type MachineState } from '../../machine/index.ts'
+import { firstPlainLevel, servingLevel, type MachineState } from '../../machine/index.ts'
 import type { Alarm } from '../base/alarm.ts'
 import { asRejected, type LocalMember } from '../base/local-member.ts'
 import { nameOf } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
 import type { Advertisement } from './advertisement.ts'
-import { mayRaise } from './level-support.ts'
+import { consents, mayRaise, membersBelow } from './level-support.ts'
 import { MemberLevels } from './member-levels.ts'
 
 interface LevelRaiserParts {
   readonly member: Pick<
     LocalMember,
-    'self' | 'status' | 'now' | 'electionTimeout' | 'alarm' | 'read' | 'submit' | 'waitFor' | 'unhealthy'
+    | 'self'
+    | 'status'
+    | 'now'
+    | 'electionTimeout'
+    | 'alarm'
+    | 'read'
+    | 'submit'
+    | 'waitFor'
+    | 'unhealthy'
+    | 'isNewCluster'
   >
   readonly machine: Pick<MachineState, 'level' | 'commands' | 'isUnused'>
   readonly signals: Signals
@@ -21,11 +30,6 @@ interface LevelRaiserParts {
   /** The level at which the upgrade is finalized. */
   readonly finalLevel: number
   readonly isByzantine: boolean
-  /**
-   * Whether the raise cannot wait for unhealthy members. That is the case after a restore from a backup, when the
-   * cluster would reuse the IDs of earlier effects at its current level.
-   */
-  readonly isUrgent?: () => boolean
   readonly log: Logger
 }
 
@@ -48,6 +52,9 @@ const unknownMemberTimeouts = 2
  *
  * Without an obstacle, the raise is automatic: `advance` waits until it is due, and then calls `propose`. The operator
  * can override the last two obstacles by calling `finalize`.
+ *
+ * No member serves below `servingLevel`, so the obstacles do not apply to the levels up to that one. Release 0.5.0
+ * supports it, and follows such a raise even if it has `holdUpgrade`. Only PBFT can refuse it: see `whyCallsWait`.
  */
 export class LevelRaiser {
   private readonly parts: LevelRaiserParts
@@ -60,7 +67,6 @@ export class LevelRaiser {
   private nextAttempt = -Infinity
   /** Since when nothing has stood in the way of a raise. Undefined while something does. */
   private possibleSince: number | undefined
-  private hasWarnedOfClockOrRandom = false
   private loggedObstacle: string | undefined
 
   constructor(parts: LevelRaiserParts) {
@@ -71,6 +77,7 @@ export class LevelRaiser {
     const { signals } = parts
     signals.statusChanged.on(this.alarm.soon)
     signals.healthChanged.on(this.alarm.soon)
+    signals.progressed.on(this.alarm.soon)
   }
 
   /** Whether the cluster has the highest level that its machine needs. */
@@ -78,25 +85,57 @@ export class LevelRaiser {
     return this.parts.machine.level >= this.parts.finalLevel
   }
 
-  /** Whether the level is about to be raised automatically. Calls and migrations wait for that. */
+  /** Whether the level must be raised, or is about to be raised automatically. Calls and migrations wait for that. */
   get isImminent(): boolean {
-    return !this.isFinished && this.target > this.parts.machine.level && this.holdOrHealthObstacle === undefined
+    return this.automaticLevel > this.parts.machine.level
+  }
+
+  /**
+   * Why the cluster cannot reach `servingLevel`, and what to do about it. Under PBFT, all members judge a raise by
+   * `mayRaise`, which this member cannot override.
+   */
+  get whyCallsWait(): string | undefined {
+    const { member, machine, isByzantine } = this.parts
+    if (!isByzantine || machine.level >= servingLevel) return undefined
+
+    const membership = member.status.committedMembership
+    const problem = `this release serves only from cluster level ${servingLevel}`
+    const tooOld = membersBelow(membership, servingLevel).filter((id) => id !== member.self)
+    if (tooOld.length > 0) return `${problem}, which ${this.names(tooOld)} must support: upgrade or remove that member`
+
+    const isHeldByEarlierRelease = (id: NodeId): boolean =>
+      !consents(membership, id) && this.levels.outdated.includes(id)
+    const holders = membership.voters.filter(isHeldByEarlierRelease)
+    if (2 * holders.length < membership.voters.length) return undefined
+    return `${problem}, but \`holdUpgrade\` is set on ${this.names(holders)}: finalize the upgrade there, or upgrade those members too`
   }
 
   /** Why the upgrade is not finalized automatically, and what to do about it. */
   get obstacle(): string | undefined {
-    return this.isFinished ? undefined : (this.releaseObstacle ?? this.holdOrHealthObstacle)
+    return this.isFinished ? undefined : (this.whyCallsWait ?? this.releaseObstacle ?? this.holdOrHealthObstacle)
   }
 
-  /**
-   * The level to propose next. A raise is possible only if this is above the current level.
-   *
-   * It is normally the highest level that all members support, not counting those that have never started. But one
-   * raise cannot go past level 2 from below. So from level 1 to level 4, for example, `nextLevel` returns 2 first.
-   */
-  private get target(): number {
-    const { machine, finalLevel } = this.parts
-    return nextLevel(machine.level, Math.min(this.levels.commonLevel, finalLevel))
+  /** The highest level that all members support, not counting those that have never started. */
+  private get supportedLevel(): number {
+    return Math.max(servingLevel, Math.min(this.levels.commonLevel, this.parts.finalLevel))
+  }
+
+  /** The level that the cluster should have without the operator's request. */
+  private get automaticLevel(): number {
+    const mayGoFurther = !this.isFinished && this.holdOrHealthObstacle === undefined
+    return mayGoFurther ? this.supportedLevel : servingLevel
+  }
+
+  /** The level to propose on the way to `level`. Under PBFT, a raise from the earlier encoding cannot skip its end. */
+  private stepTo(level: number): number {
+    const { machine, isByzantine } = this.parts
+    return isByzantine && machine.level < firstPlainLevel ? firstPlainLevel : level
+  }
+
+  /** Whether the members allow a raise to this level. */
+  private allows(level: number): boolean {
+    const { member, isByzantine } = this.parts
+    return (level <= servingLevel && !isByzantine) || mayRaise(member.status.committedMembership, level)
   }
 
   /** Describes obstacle 1, members with an earlier release, if there are any. */
@@ -116,9 +155,8 @@ export class LevelRaiser {
       return `\`holdUpgrade\` is set on ${this.names([...holders])}: call \`finalizeUpgrade()\`, or run \`synod replicate finalize\``
 
     // If a member fails with this release, the operator must be able to go back, so the raise waits for all to be
-    // healthy. It does not wait in a new cluster, which has nothing to go back to, nor if it is urgent.
-    const skipsHealthCheck = machine.commands === 0 || this.parts.isUrgent?.() === true
-    const failed = skipsHealthCheck ? [] : member.unhealthy()
+    // healthy. It does not wait in a new cluster, which has nothing to go back to.
+    const failed = machine.commands === 0 ? [] : member.unhealthy()
     return failed.length === 0 ? undefined : `waiting for ${this.names(failed)} to be healthy`
   }
 
@@ -144,15 +182,16 @@ export class LevelRaiser {
   /** Notes since when the raise has been possible, and returns the time to propose it, or Infinity if it is not. */
   private updateDueTime(): number {
     const { member } = this.parts
-    const { committedMembership } = member.status
-    if (!this.isImminent || !mayRaise(committedMembership, this.target)) {
+    const target = this.stepTo(this.automaticLevel)
+    if (!this.isImminent || !this.allows(target)) {
       this.possibleSince = undefined
       return Infinity
     }
 
     // The raise is due at once, unless some member has never started. It gets a moment to show which release it runs.
     this.possibleSince ??= member.now()
-    return this.possibleSince + (this.levels.hasUnknown ? unknownMemberTimeouts * member.electionTimeout : 0)
+    const awaitsUnknown = target > servingLevel && this.levels.hasUnknown
+    return this.possibleSince + (awaitsUnknown ? unknownMemberTimeouts * member.electionTimeout : 0)
   }
 
   /** Submits the automatic raise. If that has no effect, the next attempt waits for an election timeout. */
@@ -165,7 +204,7 @@ export class LevelRaiser {
     // earlier release, or holds the upgrade. The read only waits, so its callback takes nothing from the state.
     const read = await member.read(() => undefined)
     if (!isError(read) && this.updateDueTime() <= member.now())
-      await member.submit({ type: 'raise', level: this.target })
+      await member.submit({ type: 'raise', level: this.stepTo(this.automaticLevel) })
 
     if (machine.level === levelBefore) this.nextAttempt = member.now() + member.electionTimeout
     this.isProposing = false
@@ -188,7 +227,7 @@ export class LevelRaiser {
     // Under PBFT, this member suspends its hold for the duration of the call, and waits for most voters to do the same.
     this.finalizeCalls++
     advertisement.setHolding(false)
-    const isAgreed = (): boolean => this.isFinished || mayRaise(member.status.committedMembership, this.target)
+    const isAgreed = (): boolean => this.isFinished || this.allows(this.stepTo(this.supportedLevel))
 
     const hasConsent = await member.waitFor(isAgreed, until)
     const failure = hasConsent ? await this.raiseToNewest() : noMajority()
@@ -203,7 +242,8 @@ export class LevelRaiser {
   private async raiseToNewest(): Promise<Failure | undefined> {
     const { member, machine } = this.parts
     while (!this.isFinished) {
-      const { releaseObstacle, target } = this
+      const { releaseObstacle } = this
+      const target = this.stepTo(this.supportedLevel)
       if (releaseObstacle !== undefined)
         return new Rejected(`cannot finalize the upgrade: ${releaseObstacle}`, { code: 'malformed' })
 
@@ -216,9 +256,11 @@ export class LevelRaiser {
 
   /** Called when the machine has applied a raise. */
   announceRaise(level: number): void {
-    const { machine, signals } = this.parts
-    // A new cluster raises its level too, but that is not an upgrade.
-    if (!machine.isUnused) this.logRaise(level)
+    const { member, machine, signals } = this.parts
+    // A new cluster raises its level too, also if it begins with imported or restored data. That is not an upgrade,
+    // unless something has held it back.
+    const isFounding = machine.isUnused || (member.isNewCluster && this.loggedObstacle === undefined)
+    if (!isFounding) this.logRaise(level)
 
     // Calls may have been waiting for the raise.
     signals.progressed.emit()
@@ -235,28 +277,14 @@ export class LevelRaiser {
   }
 
   private logObstacle(): void {
-    const { member, log } = this.parts
-    const { obstacle } = this
+    const { member, machine, log } = this.parts
+    // The other obstacles do not keep the cluster from `servingLevel`.
+    const obstacle = machine.level < servingLevel ? this.whyCallsWait : this.obstacle
     const isNew = obstacle !== undefined && obstacle !== this.loggedObstacle
     if (!isNew || member.status.leader === undefined) return
 
     this.loggedObstacle = obstacle
     log.info(`the Synod upgrade is not finalized: ${obstacle}`)
-  }
-
-  /**
-   * Called when a command has used `Date` or a random function. This release gives all members the same values, but the
-   * release of level 0 does not, so going back to it may be unsafe. That is only a warning, because programs written
-   * for that release may read the clock just for their logs.
-   */
-  warnOfClockOrRandom(): void {
-    if (this.hasWarnedOfClockOrRandom || this.parts.machine.level > 0) return
-
-    this.hasWarnedOfClockOrRandom = true
-    this.parts.log.warn(
-      'a command has used `Date` or a random function, which build d088bcb2 of Synod does not replicate. If it stores ' +
-        'the result, members cannot go back despite `holdUpgrade`: use `context.now` and `context.random()`',
-    )
   }
 }
 

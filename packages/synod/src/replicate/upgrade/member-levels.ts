@@ -1,7 +1,7 @@
 import { membersOf, type NodeId } from '../../core/index.ts'
 import { newestLevel } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { isHolding, levelSupport } from './level-support.ts'
+import { isHolding, supportedLevelOf } from './level-support.ts'
 
 type ObservingMember = Pick<LocalMember, 'self' | 'status'>
 
@@ -37,7 +37,7 @@ export class MemberLevels {
   /** Whether the committed membership lacks some member's level, as it does until that member has first started. */
   get hasUnknown(): boolean {
     const { committedMembership } = this.member.status
-    return this.members.some((id) => levelSupport.of(committedMembership, id) === undefined)
+    return this.members.some((id) => supportedLevelOf(committedMembership, id) === undefined)
   }
 
   private get members(): NodeId[] {
@@ -51,7 +51,7 @@ export class MemberLevels {
     if (id === member.self) return newestLevel
 
     const { membership, committedMembership } = member.status
-    const levels = [membership, committedMembership].flatMap((known) => levelSupport.of(known, id) ?? [])
+    const levels = [membership, committedMembership].flatMap((known) => supportedLevelOf(known, id) ?? [])
     return levels.length === 0 ? newestLevel : Math.min(...levels)
   }
 }

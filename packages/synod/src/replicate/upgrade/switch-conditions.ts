@@ -1,5 +1,5 @@
 import type { Logger, NodeId } from '../../core/index.ts'
-import { databaseStorageOf, handlersOf, type MachineCode, type MachineState } from '../../machine/index.ts'
+import { type MachineCode, type MachineState } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { hasDialects } from './libraries.ts'
 import { isMajorityKind, maySwitch, migrationConflict, outdatedLearners } from './versions.ts'
@@ -7,10 +7,7 @@ import { isMajorityKind, maySwitch, migrationConflict, outdatedLearners } from '
 interface SwitchConditionsParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'now' | 'electionTimeout' | 'isUnreachable'>
   readonly code: MachineCode
-  readonly machine: Pick<
-    MachineState,
-    'version' | 'commands' | 'isSupported' | 'sessions' | 'rules' | 'storage' | 'recorder' | 'refusalOfSwitch'
-  >
+  readonly machine: Pick<MachineState, 'version' | 'commands' | 'refusalOfSwitch'>
   readonly log: Logger
 }
 
@@ -47,7 +44,6 @@ export class SwitchConditions {
     const { membership } = this.parts.member.status
 
     if (this.whyMigrationIsRefused(version) !== undefined) return false
-    if (this.whyAwaitsSynodUpgrade(version) !== undefined) return false
     if (this.awaitedLearners(version).length > 0) return false
 
     if (!this.isNewCluster && this.awaitsOneDialect) return false
@@ -73,48 +69,6 @@ export class SwitchConditions {
   /** Returns why this member never proposes the switch to this version, or undefined if it may. */
   whyMigrationIsRefused(version: number): string | undefined {
     return this.parts.machine.refusalOfSwitch(version)
-  }
-
-  /** Returns why the switch to this version must wait for an upgrade of Synod, or undefined if it need not. */
-  whyAwaitsSynodUpgrade(version: number): string | undefined {
-    return this.whyMigrationWaits(version) ?? this.whyExecutionWaits(version)
-  }
-
-  /**
-   * A version that cannot run on the leader has its commands proposed for every member, right up to the switch. Those in
-   * flight would then run the next version's code, which may be written for the leader alone. Only the rule
-   * `loggedExecution` prevents that.
-   */
-  private whyExecutionWaits(version: number): string | undefined {
-    const { machine, code } = this.parts
-    const handlers = handlersOf(code.machine)
-    if (machine.rules.loggedExecution || handlers?.at(version)?.runsOnLeader !== true) return undefined
-
-    // No command is in flight before the first version is chosen, or while the code cannot run the current one.
-    const takesCommands = machine.isSupported && !this.isNewCluster
-    const sendsThemToLeader = machine.recorder !== undefined && handlers.at(machine.version) !== undefined
-    if (!takesCommands || sendsThemToLeader) return undefined
-    return "it is the first version with `execution: 'leader'`, so it waits until the Synod upgrade is finalized"
-  }
-
-  /**
-   * Until an upgrade of Synod is finalized, members must be able to go back to an earlier build of Synod, such as d088bcb2.
-   * That build refuses some SQL in migrations, so a migration with that SQL has to wait. It need not wait in a new or
-   * restored cluster, which has nothing to go back to.
-   */
-  private whyMigrationWaits(version: number): string | undefined {
-    const { rules, isSupported: canRunCurrentVersion, sessions, storage } = this.parts.machine
-    // Finalizing the upgrade turns on the rule that allows all SQL in migrations.
-    const isFinalized = rules.allMigrations
-
-    // A restored state is recognized by its lack of _sessions_, the records with which members number their commands. A
-    // backup contains none, and a member opens one only once it can run the state's version.
-    const isRestored = !canRunCurrentVersion && sessions.count === 0
-    if (isFinalized || isRestored || this.isNewCluster) return undefined
-
-    const isRefusedByEarlierRelease = databaseStorageOf(storage)?.needsAllMigrations(version) === true
-    if (!isRefusedByEarlierRelease) return undefined
-    return 'build d088bcb2 of Synod refuses its migration, so it waits until the Synod upgrade is finalized'
   }
 
   /**

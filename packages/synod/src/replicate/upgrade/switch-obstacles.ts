@@ -64,11 +64,7 @@ export class SwitchObstacles {
     // different migrations, because their libraries are different dialects, or because the migration needs an upgrade
     // of Synod itself. Each of these is a text if it applies, and otherwise undefined.
     const dialectMismatch = conditions.awaitsOneDialect ? differingLibraries(membership) : undefined
-    const reason =
-      conditions.whyMigrationIsRefused(version) ??
-      conditions.migrationMismatch ??
-      dialectMismatch ??
-      conditions.whyAwaitsSynodUpgrade(version)
+    const reason = conditions.whyMigrationIsRefused(version) ?? conditions.migrationMismatch ?? dialectMismatch
     return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
   }
 

@@ -33,12 +33,9 @@ interface VersionSwitchParts {
     | 'commands'
     | 'isSupported'
     | 'awaitsMigration'
-    | 'sessions'
     | 'rules'
-    | 'storage'
     | 'execution'
     | 'executionSetting'
-    | 'recorder'
     | 'refusalOfSwitch'
   >
   readonly signals: Signals
@@ -155,8 +152,6 @@ export class VersionSwitch {
   /** Returns the way of execution that a switch to this version must record, or undefined if it need not record any. */
   private executionAt(version: number): WayOfExecution | undefined {
     const { machine } = this.parts
-    if (!machine.rules.loggedExecution) return undefined
-
     const setting = machine.executionSetting(version)
     if (setting === 'default' && !machine.rules.leaderByDefault) return undefined
     if (setting !== 'all') return 'leader'

@@ -13,7 +13,7 @@ import { hashOf, ReplicatedMachine, type MachineObserver } from '../../machine/i
 import { Member } from '../../member/index.ts'
 import { OutcomeGuard } from '../agreement/outcome-guard.ts'
 import { Quarantine } from '../agreement/quarantine.ts'
-import { watchingInputs, withInputs, withStandIns } from '../ambient/command-scope.ts'
+import { withInputs, withStandIns } from '../ambient/command-scope.ts'
 import { ByzantineFilter } from '../byzantine/filter.ts'
 import { libraryManual } from '../base/manual.ts'
 import { operationBytesFor } from '../base/command-size.ts'
@@ -91,8 +91,7 @@ function createMachine(
     limits,
     loadsInSteps,
     verifyBatch,
-    // A command that uses `Date` or a random function may keep a held upgrade from being undone.
-    withInputs: parts.holdUpgrade === true ? watchingInputs(() => outer.levelRaiser.warnOfClockOrRandom()) : withInputs,
+    withInputs,
     // Installing the stand-ins for those functions once for many commands is cheaper.
     aroundStep: withStandIns,
     // Seeds the in-memory hash index of timers and idempotency keys. It may differ between members.

@@ -42,7 +42,7 @@ export interface OuterParts {
   readonly state: ReplicaState
   readonly clock: Pick<ClusterClock, 'checkedNow'>
   readonly archiver: Pick<Archiver, 'entryEnded'> | undefined
-  readonly levelRaiser: Pick<LevelRaiser, 'announceRaise' | 'warnOfClockOrRandom'>
+  readonly levelRaiser: Pick<LevelRaiser, 'announceRaise'>
   readonly libraryWatch: Pick<LibraryWatch, 'hasEntriesBeforeChange'>
   readonly comparison: Pick<Comparison, 'contradicted'>
   readonly onLeader: Pick<OnLeader, 'received' | 'endTick' | 'concluded' | 'hasCalls'> | undefined

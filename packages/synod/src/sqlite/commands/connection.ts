@@ -31,11 +31,6 @@ import { VirtualRowids } from './statements/virtual-rowids.ts'
 export class Connection extends BaseConnection {
   /** The names of the columns that store floats (REAL affinity), in any table. */
   floatColumns: ReadonlySet<string> = new Set()
-  /**
-   * The migrations that have run here, and that use SQL which the earliest release of Synod refuses. A cluster has to
-   * finish its upgrade of Synod before it may run them.
-   */
-  readonly scriptsNeedingUpgrade: Set<string> = new Set()
   /** The migrations that have run here, but that must not be proposed, each with the reason. */
   readonly refusedScripts: Map<string, string> = new Map()
   /** The migrations that have drawn random numbers here without a seed from the log, as they do in a new cluster. */
@@ -264,8 +259,6 @@ export class Connection extends BaseConnection {
         rest = rest.slice(length)
       }
 
-      // The earliest release allows neither suspended foreign keys nor a byte-order mark.
-      if (foreignKeys.isSuspended || sql !== withoutByteOrderMark(sql)) this.scriptsNeedingUpgrade.add(sql)
       if (foreignKeys.isSuspended) this.runMigrationChore(inputs, () => checkForeignKeys(this.db))
     } finally {
       this.foreignKeys = undefined

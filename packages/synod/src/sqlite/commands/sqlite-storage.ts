@@ -314,14 +314,6 @@ export class SqliteStorage<Command, Result, Effect>
 
   // Questions about upgrades
 
-  /**
-   * Whether a migration on the way to `version` uses SQL that the earliest release refuses. Such a migration needs the
-   * cluster's rule `allMigrations`, and so must wait until the Synod upgrade is finalized.
-   */
-  needsAllMigrations(version: number): boolean {
-    return this.migrations.slice(this.version, version).some((sql) => this.preview.scriptsNeedingUpgrade.has(sql))
-  }
-
   refusalOfMigrations(version: number, emptyAt?: number): string | undefined {
     for (let done = this.version; done < version; done++) {
       const refusal = this.preview.refusedScripts.get(this.migrations[done] ?? '')

@@ -70,23 +70,3 @@ test('newer code accepts a backup of an early build, which kept its clock, but o
   expect(() => new MachineCode(version2).checkUsable({ ...head, version: 1 })).not.toThrow()
   expect(() => new MachineCode(version1).checkUsable({ ...head, version: 2 })).toThrow('cannot be downgraded')
 })
-
-test('a migration that the previous release refuses waits until the upgrade is finalized', async () => {
-  // With `holdUpgrade`, members must stay able to return to the previous release of Synod until `finalizeUpgrade`.
-  const options = { ...(await singleMember(version1)), holdUpgrade: true }
-  const old = await start(options)
-  await old.propose('SELECT 1')
-  await old.close()
-
-  // That release refuses this pragma in a migration.
-  const machine = sqlite({ previous: version1, migrations: [schema, 'PRAGMA foreign_keys = OFF'], apply })
-  const member = await start({ ...options, machine })
-
-  // The member reports that it cannot switch to version 2, and further commands do not change that.
-  for await (const event of member.events({ all: true })) if (event.type === 'switch-blocked') break
-  for (let i = 0; i < 100; i++) await member.propose('SELECT 1')
-  expect(member.version).toBe(1)
-
-  await member.finalizeUpgrade()
-  await expect.poll(() => member.version, { timeout: 60_000 }).toBe(2)
-})

@@ -5,6 +5,7 @@ import { reply } from '../../../src/machine/index.ts'
 import { backupFromDirectory, restoreFromBackup } from '../../../src/replicate/index.ts'
 import { crash } from '../../fixtures/replicate/crash.ts'
 import { counter, LocalCluster } from '../../fixtures/replicate/local-cluster.ts'
+import { serveAtLevel2 } from '../../../../../verify/old-level.ts'
 
 // What a restored member does with the old member's rejections, pending effects and time. A _recovery_,
 // `backupFromDirectory`, makes a backup by replaying the log of a stopped member.
@@ -48,12 +49,13 @@ test('each restore of a backup from a lower level gives new effects unused IDs',
   const file = join(cluster.root, 'backup')
   // Each command also requests its number as an effect.
   const machine = { ...counter, apply: (total: number, add: number) => reply(total + add, null, [add]) }
-  // `holdUpgrade` keeps the cluster at a lower _level_, at which Synod's newer features are off. The member has no
-  // `perform`, so its effect stays pending.
-  const old = await cluster.start({ ...cluster.options('a', 'a', 'old'), machine, holdUpgrade: true })
+  // The member has no `perform`, so its effect stays pending.
+  const oldRelease = serveAtLevel2()
+  const old = await cluster.start({ ...cluster.options('a', 'a', 'old'), machine })
   await old.propose(5)
   await old.backup(file)
   await old.close()
+  oldRelease.mockRestore()
 
   const ids: number[] = []
   for (const directory of ['first', 'second']) {

@@ -2,13 +2,12 @@ import { expect, test } from 'vitest'
 import { collections } from '../../../src/api/index.ts'
 import { simulateReplicas } from '../../../src/api/simulate-replicas.ts'
 import { smallMemberOptions } from '../../../src/testing/member-world.ts'
-import { withoutFaults, rejected, schema } from '../../fixtures/replicate/declared-commands.ts'
+import { withoutFaults, schema } from '../../fixtures/replicate/declared-commands.ts'
 import { LocalCluster } from '../../fixtures/replicate/local-cluster.ts'
 
 // The details of a rejection, and the limit on a command's size.
 //
-// With `holdUpgrade`, even a new cluster keeps the formats and limits of earlier Synod releases, so that its members
-// could go back to one. `finalizeUpgrade()` ends that. `cluster.options(node, members)` gives the options of member
+// `cluster.options(node, members)` gives the options of member
 // `node`, in a cluster with one member for each letter of `members`.
 
 test('a rejection keeps its code and data through a retry, a restart and a snapshot', async () => {
@@ -52,30 +51,13 @@ test('a rejection keeps its code and data through a retry, a restart and a snaps
   })
 })
 
-test('a command carries 14 MiB of binary data once the upgrade is finalized', async () => {
+test('a command carries 14 MiB of binary data', async () => {
   const cluster = await LocalCluster.create()
   const machine = collections(schema, { execution: 'all', commands: { measure: (_, blob: Uint8Array) => blob.length } })
   const start = async (node: string) =>
-    cluster.start({ ...cluster.options(node, 'ab'), machine, holdUpgrade: true, electionTimeout: 2000 })
+    cluster.start({ ...cluster.options(node, 'ab'), machine, electionTimeout: 2000 })
   const [a] = await Promise.all([start('a'), start('b')])
   const blob = new Uint8Array(14 * 2 ** 20)
 
-  await expect(a.commands.measure(blob)).rejects.toMatchObject(rejected('too-large'))
-
-  await a.finalizeUpgrade()
   expect(await a.commands.measure(blob)).toBe(blob.length)
-})
-
-test('a rejection has no errorCode until the upgrade is finalized, because earlier releases store none', async () => {
-  const cluster = await LocalCluster.create()
-  const fail = (): never => {
-    throw Object.assign(new Error('no'), { code: 7 })
-  }
-  const machine = collections(schema, { execution: 'all', commands: { fail } })
-  const member = await cluster.start({ ...cluster.options('a', 'a'), machine, holdUpgrade: true })
-
-  await expect(member.commands.fail()).rejects.toHaveProperty('detail', { code: 'thrown' })
-
-  await member.finalizeUpgrade()
-  await expect(member.commands.fail()).rejects.toHaveProperty('detail', { code: 'thrown', errorCode: 7 })
 })

@@ -60,24 +60,6 @@ test.each(['raft', 'multi-paxos'] as const)(
   },
 )
 
-test('while an upgrade of Synod is held, the switch to the first version for the leader waits', async () => {
-  const holding = new Set(['a', 'b', 'c'])
-  const options = { ...withoutFaults, holding, machine: convertedSales(), upgradeFrom: immutableSales }
-
-  await simulateReplicas(options, async (replicas) => {
-    await replicas.replica('a').commands.sell('tea')
-    for (const member of replicas.members) replicas.deploy(member)
-    await replicas.sleep(5000)
-    const versionWhileHeld = replicas.replica('a').version
-
-    await replicas.replica('a').finalizeUpgrade()
-    await replicas.sleep(5000)
-
-    expect(versionWhileHeld).toBe(1)
-    expect(replicas.replica('a').version).toBe(2)
-  })
-})
-
 test('a version for the leader stays there while the next one, for every member, waits for its switch', async () => {
   const pooledId = createIdPool()
   const previous = salesInTables('leader', pooledId)

@@ -6,7 +6,6 @@ import {
   createIdPool,
   withoutFaults,
   deployUnderLoad,
-  salesInDatabase,
   salesInTables,
   type SalesReplicas,
 } from '../../fixtures/replicate/sales-deployment.ts'
@@ -15,7 +14,7 @@ import {
 // effect. `deployUnderLoad` restarts each member in turn with other code, and fails unless all concurrent calls
 // succeed.
 //
-// The option needs the cluster to have raised its "level", which says which of Synod's formats are in force. The members
+// The default needs the cluster to have raised its "level", which says which of Synod's formats are in force. The members
 // in `holding` start with `holdUpgrade`, which postpones that raise until they restart without it, or until
 // `finalizeUpgrade()` is called.
 
@@ -114,41 +113,4 @@ test('a deployment that also raises the cluster level fails no call', async () =
 
     expect(await runsOfOneCall(replicas, counter)).toBe(1)
   })
-})
-
-test('until the cluster level is raised, an existing cluster runs commands on every member', async () => {
-  const counter = { runs: 0 }
-
-  await simulateReplicas(
-    { ...withoutFaults, holding: new Set(['c']), machine: countingMachine('all', counter) },
-    async (replicas) => {
-      await replicas.replica('a').commands.sell({ item: 'tea' })
-      // Member a gets the option, but c still holds the upgrade.
-      replicas.deploy('a', countingMachine('leader', counter))
-
-      expect(await runsOfOneCall(replicas, counter)).toBe(runsOnAll)
-    },
-  )
-})
-
-// Here all members have the option from the start. Their command `sell` stores a receipt with a random ID, so it could
-// not run on every member in the meantime.
-test.each(['a', 'c'])('in a new cluster in which a holds the upgrade, a call on %s waits for it', async (member) => {
-  await simulateReplicas(
-    { ...withoutFaults, holding: new Set(['a']), machine: salesInDatabase('sale') },
-    async (replicas) => {
-      const { commands, queries } = replicas.replica(member)
-      await expect(commands.sell({ item: 'tea' })).rejects.toMatchObject({
-        name: 'Rejected',
-        detail: { code: 'version-pending' },
-        message: expect.stringContaining('finalizeUpgrade()'),
-      })
-
-      const waiting = commands.sell({ item: 'tea' })
-      await replicas.replica('a').finalizeUpgrade()
-
-      const receipt = await waiting
-      expect(await queries.sales()).toEqual([receipt])
-    },
-  )
 })

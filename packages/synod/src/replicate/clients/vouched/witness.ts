@@ -147,14 +147,6 @@ export class Witness {
    * Returns the parsed batch if it has commands, and undefined if it has queries.
    */
   private parseBatch({ about, text }: Question): CommandBatch | undefined {
-    const { machine, state, transitions } = this.replica
-    if (!machine.state.rules.signedBatches) {
-      // Signed batches are off until the cluster has finalized an upgrade. But a member that does not serve calls may
-      // just not have applied that upgrade yet, so it says why it does not serve.
-      const whyNotServing = state.allows.calls ? undefined : transitions.obstacle
-      throw whyNotServing === undefined ? needsUpgrade() : new Rejected(whyNotServing, { code: 'no-leader' })
-    }
-
     try {
       // Most batches need not be converted to be measured, since a character takes at most three bytes in UTF-8.
       if (3 * text.length > batchBytesMax && encodeUtf8(text).length > batchBytesMax)
@@ -216,11 +208,4 @@ export class Witness {
 
 function forged(): Rejected {
   return new Rejected('the batch has no valid signature for this cluster', { code: 'denied' })
-}
-
-function needsUpgrade(): Rejected {
-  return new Rejected(
-    'a client with `signing` needs a finalized upgrade: run this Synod release on all members, and finalize it',
-    { code: 'denied' },
-  )
 }
