@@ -190,7 +190,7 @@ test('a timer that exceeds the limit is kept as failed, with its time and the li
 })
 
 test('an endless call blocks only two leaders, and the others go on', async () => {
-  await simulate({}, async ({ replicas, runs }) => {
+  await simulate({ seed: 2 }, async ({ replicas, runs }) => {
     // In this seed, e is not the second leader, so it stays awake.
     const caller = replicas.replica('e')
 
