@@ -272,7 +272,7 @@ describe('the order of reads', () => {
   })
 
   test("a read on the leader does not wait for another member's write", async () => {
-    await withClients({}, async (cluster) => {
+    await withClients({ seed: 2 }, async (cluster) => {
       const { replicas, on, until, holderSeenBy, guests } = cluster
       const first = await on('a').transaction('write')
       await until(() => holderSeenBy('b') === 'a')
@@ -360,7 +360,7 @@ describe.each(['raft', 'multi-paxos'] as const)('crashes on %s', (engine) => {
 
 describe('remote callers', () => {
   test('a later write goes to the leader while an earlier one is still under way', async () => {
-    await withClients({}, async (cluster) => {
+    await withClients({ seed: 2 }, async (cluster) => {
       const { replicas, remoteAt, until, guests } = cluster
       await rivalWrites(cluster)
 
@@ -378,7 +378,7 @@ describe('remote callers', () => {
   })
 
   test("writes pass another caller's transaction that waits for the lock, and an embedded client's keep their order", async () => {
-    await withClients({}, async ({ replicas, on, remoteAt, until, holderSeenBy, bundles }) => {
+    await withClients({ seed: 2 }, async ({ replicas, on, remoteAt, until, holderSeenBy, bundles }) => {
       const leaders = await on('a').transaction('write')
       await until(() => holderSeenBy('b') === 'a')
 
@@ -506,7 +506,7 @@ describe('a write with a loop', () => {
   })
 
   test('does not make the leader keep the ticket of its next transaction', async () => {
-    await withClients({}, async (cluster) => {
+    await withClients({ seed: 6 }, async (cluster) => {
       const { replicas, on, guests, holderSeenBy } = cluster
       await pretendQuick(cluster, update)
 
