@@ -18,7 +18,7 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
   runtime: ['core', 'chain', 'protocols', 'journal', 'member', 'participant', 'assembly', 'platform'],
   replicate: ['core', 'protocols', 'member', 'assembly', 'runtime', 'machine', 'platform'],
   sqlite: ['core', 'machine', 'platform', 'runtime', 'replicate'],
-  libsql: ['core', 'machine', 'platform', 'runtime', 'replicate', 'sqlite'],
+  libsql: ['core', 'member', 'machine', 'platform', 'runtime', 'replicate', 'sqlite'],
   simulator: ['core', 'history', 'journal', 'member', 'participant'],
   explorer: ['core'],
   grpc: ['core', 'platform'],

@@ -1,9 +1,4 @@
-import { Writes } from '../../../packages/synod/src/machine/runs/writes.ts'
-import {
-  readRecorded,
-  StatementRecorder,
-  type RecordedStatement,
-} from '../../../packages/synod/src/sqlite/replay/recorded-statements.ts'
+import { readRecorded, type RecordedStatement } from '../../../packages/synod/src/sqlite/replay/recorded-statements.ts'
 import type { Format } from '../format.ts'
 
 type Write = RecordedStatement | 'foreign keys off'
@@ -16,14 +11,23 @@ const transaction: readonly Write[] = [
   { sql: insert, values: [2n ** 63n - 1n, Buffer.from([0, 255]), -Infinity], seed: undefined, code: 2067 },
 ]
 
+/** No release writes this format any more, so these are the bytes of the last one that did. */
 function encode(): Uint8Array {
-  const writes = new Writes()
-  const recorder = new StatementRecorder(writes)
-  for (const write of transaction) {
-    if (write === 'foreign keys off') recorder.addForeignKeysOff()
-    else recorder.add(write)
-  }
-  return Buffer.from(writes.textIfFitsWith([]))
+  const lines = [
+    'foreign-keys-off',
+    [insert, ['line\nbreak', 1.5, null]],
+    ['UPDATE t SET a = random()', [], { seed: 'secret' }],
+    [
+      0,
+      [
+        ['i', '9223372036854775807'],
+        ['b', 'AP8='],
+        ['f', '-Infinity'],
+      ],
+      { code: 2067 },
+    ],
+  ]
+  return Buffer.from(lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
 }
 
 function decode(bytes: Uint8Array): Write[] {

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { aBoolean, aFunction, anyValue, aPositiveNumber, aString, checkOptions } from '../core/index.ts'
+import { aFunction, anyValue, aPositiveNumber, aString, checkOptions } from '../core/index.ts'
 import { isPlainObject, messageOf, oneOf } from '../core/index.ts'
 import { WaitMeter } from '../platform/wait-meter.ts'
 import type { Advice, Logger, Rule, Rules } from '../core/index.ts'
@@ -20,7 +20,6 @@ import type { Client as SqlClient, IntMode } from './client/client-interface.ts'
 import { pathInFileUrl } from './file-url.ts'
 import { checkHttp, type HttpOptions, type HttpSettings } from './http-options.ts'
 import { libsqlMachine } from './machine.ts'
-import { loadedReplayCode } from './replay-code.ts'
 import { usableMemory } from './usable-memory.ts'
 
 /** The options with which the member is started. */
@@ -67,10 +66,7 @@ export interface Config extends Undefinable<SharedOptions> {
    * cluster. It is an error if `data` has a database that began empty.
    */
   readonly url?: string | undefined
-  /**
-   * The files of SQLite extensions, which are loaded into every connection. Give all members the same ones. A cluster
-   * that still replays statements does not use them.
-   */
+  /** The files of SQLite extensions, which are loaded into every connection. Give all members the same ones. */
   readonly extensions?: readonly string[] | undefined
   /** Lets other programs use the database at a URL, with the clients that libSQL has. The port keeps the process alive. */
   readonly http?: HttpOptions | undefined
@@ -102,11 +98,6 @@ export interface Config extends Undefinable<SharedOptions> {
   readonly statementTimeLimit?: number | undefined
   /** How long `setup` may take, in milliseconds. Replicating its statements does not count. Default: 600,000. */
   readonly setupTimeLimit?: number | undefined
-  /**
-   * Switches a cluster that was created with Synod 0.3.0 from the replay of statements to pages, for good, once all its
-   * members run with this option. Each first checks its free space, and writes a backup. New clusters use pages anyway.
-   */
-  readonly switchToPages?: boolean | undefined
   /** Ignored. It is accepted because `@libsql/client` has it. */
   readonly concurrency?: number | undefined
   /** Must be undefined or empty, because there is no remote database. */
@@ -134,7 +125,7 @@ export interface Settings extends ClientSettings, Pick<Config, 'signal'> {
   readonly importedFile: string | undefined
   readonly reads: NonNullable<Config['reads']>
   readonly transactionTimeLimits: TimeLimits
-  readonly switchToPages: boolean
+  readonly statementOptions: StatementOptions
 }
 
 /** The settings in which the clients of one member may differ. */
@@ -188,7 +179,6 @@ const rules = {
   transactionTimeLimit: aTimeLimit,
   statementTimeLimit: aTimeLimit,
   setupTimeLimit: aTimeLimit,
-  switchToPages: aBoolean,
   signal: { expected: 'an AbortSignal', accepts: (value: unknown) => 'addEventListener' in Object(value) },
   ...sharedRules,
 }
@@ -212,6 +202,7 @@ const advice: Advice = {
   machine: 'its state is always a SQLite database. To run a machine of your own, use `replicate`',
   migrations: 'run your migrator in `setup`',
   holdUpgrade: 'transactions need cluster level 3, and no later one, so there is no upgrade to hold: remove the option',
+  switchToPages: 'remove the option. If the data still needs a conversion, the start then says how to do that',
   commandTimeLimit: 'use `transactionTimeLimit`',
 }
 
@@ -227,7 +218,7 @@ export function readConfig(config: Config): Settings {
   checkOptions('createClient', given, rules, advice)
 
   const { url, setup, signal, intMode = 'number', reads = 'linearizable' } = config
-  const { transactionTimeLimit, statementTimeLimit = 600_000, setupTimeLimit = 600_000, switchToPages = false } = config
+  const { transactionTimeLimit, statementTimeLimit = 600_000, setupTimeLimit = 600_000 } = config
   const transactionTimeLimits = {
     contended: transactionTimeLimit ?? 5000,
     uncontended: transactionTimeLimit ?? 600_000,
@@ -240,13 +231,14 @@ export function readConfig(config: Config): Settings {
 
   // The callers of a URL can keep all threads busy, and their memory is outside its budget.
   const memoryBytes = config.http === undefined ? undefined : usableMemory()
-  const member = memberConfigOf(given, { statementTimeLimit, readTimeLimit, memoryBytes, extensions, ...counters })
+  const statementOptions = { statementTimeLimit, readTimeLimit, memoryBytes, extensions, ...counters }
+  const member = memberConfigOf(given, statementOptions)
   const http = config.http === undefined ? undefined : checkHttp(config.http, member)
   const importedFile = readJoin(config.join) === true ? undefined : file
 
-  const optionTexts = optionTextsOf({ ...given, url: file, extensions, reads, statementTimeLimit, switchToPages })
+  const optionTexts = optionTextsOf({ ...given, url: file, extensions, reads, statementTimeLimit })
   const own = { setup, signal, intMode, setupTimeLimit }
-  const shared = { member, http, optionTexts, importedFile, extensions, reads, transactionTimeLimits, switchToPages }
+  const shared = { member, http, optionTexts, importedFile, extensions, reads, transactionTimeLimits, statementOptions }
   return { ...own, ...shared, ...counters }
 }
 
@@ -325,7 +317,7 @@ function memberConfigOf(
     log: standardErrorLogger,
     ...shared,
     data: resolve(data),
-    machine: libsqlMachine(loadedReplayCode, statementOptions),
+    machine: libsqlMachine(statementOptions),
   }
 
   checkReplicateOptions(member)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { inspect } from 'node:util'
 import type { Client as LocalClient } from '@libsql/client'
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
-import { clusterOf, column, directoryOnReplay, open, patiently, runScript } from '../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, open, runScript } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { singleMember, start, version1 } from '../../test/fixtures/sqlite/two-versions.ts'
 import { silent } from '../replicate/options.ts'
@@ -223,13 +223,4 @@ test('the logs call a member that began alone by the name that it has taken', as
 
   expect(lines).toContainEqual(expect.stringMatching(/^connected to a .*peer: 'a'/s))
   expect(lines.filter((line) => /\b_local\b/.test(line))).toEqual([])
-})
-
-test('a cluster that replays statements warns of that, and names the page about the switch', async () => {
-  const lines: string[] = []
-
-  await open({ data: await directoryOnReplay(), log: loggerInto(lines) }).execute('SELECT 1')
-
-  const warning = /it would refuse less SQL.*`switchToPages: true`.*libsql-differences\.md#clusters-of-release-030/
-  await expect.poll(() => lines, patiently).toContainEqual(expect.stringMatching(warning))
 })

@@ -1,5 +1,5 @@
-import { describe, expect, test } from 'vitest'
-import { column, directoryOnReplay, open } from '../../test/fixtures/libsql/members.ts'
+import { expect, test } from 'vitest'
+import { column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import type { Client } from './client/client-interface.ts'
 
@@ -29,54 +29,49 @@ async function taggedPosts(client: Client): Promise<unknown[]> {
   return column(client, 'SELECT post FROM tags ORDER BY post')
 }
 
-describe.for([
-  ['pages', async () => folder()],
-  ['the replay', directoryOnReplay],
-] as const)('with %s', ([, directory]) => {
-  test.for([
-    ['CASCADE', blog],
-    ['SET NULL', blog.replace('CASCADE', 'SET NULL')],
-    ['SET DEFAULT', blog.replace('CASCADE', 'SET DEFAULT')],
-    ["a trigger that an action on the table's own rows fires", `${thread} CREATE ${untag}`],
-    [
-      "an ON UPDATE action behind an action on the table's own rows",
-      `CREATE TABLE posts (blog, id, parent, UNIQUE (blog, id),
+test.for([
+  ['CASCADE', blog],
+  ['SET NULL', blog.replace('CASCADE', 'SET NULL')],
+  ['SET DEFAULT', blog.replace('CASCADE', 'SET DEFAULT')],
+  ["a trigger that an action on the table's own rows fires", `${thread} CREATE ${untag}`],
+  [
+    "an ON UPDATE action behind an action on the table's own rows",
+    `CREATE TABLE posts (blog, id, parent, UNIQUE (blog, id),
          FOREIGN KEY (blog, parent) REFERENCES posts (blog, id) ON DELETE SET NULL);
        CREATE TABLE tags (post, id, FOREIGN KEY (post, id) REFERENCES posts (blog, id) ON UPDATE CASCADE);
        INSERT INTO posts VALUES (1, 1, NULL), (1, 2, 1), (2, 3, NULL), (2, 4, 3); INSERT INTO tags VALUES (1, 2), (2, 4)`,
-    ],
-  ] as const)('a DROP TABLE is refused if it would run %s', async ([, script]) => {
-    const client = await openWith(script, await directory())
+  ],
+] as const)('a DROP TABLE is refused if it would run %s', async ([, script]) => {
+  const client = await openWith(script, folder())
 
-    for (const sql of ['DROP TABLE posts', 'drop table if exists main."POSTS";', "DROP TABLE 'posts' -- a.b"])
-      await expect(client.execute(sql)).rejects.toMatchObject(refusal)
+  for (const sql of ['DROP TABLE posts', 'drop table if exists main."POSTS";', "DROP TABLE 'posts' -- a.b"])
+    await expect(client.execute(sql)).rejects.toMatchObject(refusal)
 
-    expect(await taggedPosts(client)).toEqual([1, 2])
-  })
+  expect(await taggedPosts(client)).toEqual([1, 2])
+})
 
-  test.for([
-    ['it is empty', `${blog} PRAGMA foreign_keys = OFF; DELETE FROM posts; PRAGMA foreign_keys = ON`],
-    ['no row refers to it', `${blog} UPDATE tags SET post = NULL`],
-    ['only its own rows refer to it', thread],
-    ['foreign keys are off', `${blog} PRAGMA foreign_keys = OFF`],
-  ] as const)('a table is dropped if %s', async ([, script]) => {
-    const client = await openWith(script, await directory())
-    const before = await taggedPosts(client)
+test.for([
+  ['it is empty', `${blog} PRAGMA foreign_keys = OFF; DELETE FROM posts; PRAGMA foreign_keys = ON`],
+  ['no row refers to it', `${blog} UPDATE tags SET post = NULL`],
+  ['only its own rows refer to it', thread],
+  ['foreign keys are off', `${blog} PRAGMA foreign_keys = OFF`],
+] as const)('a table is dropped if %s', async ([, script]) => {
+  const client = await openWith(script, folder())
+  const before = await taggedPosts(client)
 
-    await client.executeMultiple('DROP TABLE posts; DROP TABLE IF EXISTS posts')
+  await client.executeMultiple('DROP TABLE posts; DROP TABLE IF EXISTS posts')
 
-    await expect(client.execute('SELECT * FROM posts')).rejects.toThrow('no such table')
-    expect(await taggedPosts(client)).toEqual(before)
-  })
+  await expect(client.execute('SELECT * FROM posts')).rejects.toThrow('no such table')
+  expect(await taggedPosts(client)).toEqual(before)
+})
 
-  test('a rebuild keeps the children with `migrate`, and is refused in a transaction that ignores its pragma', async () => {
-    const client = await openWith(blog, await directory())
+test('a rebuild keeps the children with `migrate`, and is refused in a transaction that ignores its pragma', async () => {
+  const client = await openWith(blog, folder())
 
-    await expect(client.batch(['PRAGMA foreign_keys = OFF', ...rebuild])).rejects.toMatchObject(refusal)
-    await client.migrate(rebuild)
+  await expect(client.batch(['PRAGMA foreign_keys = OFF', ...rebuild])).rejects.toMatchObject(refusal)
+  await client.migrate(rebuild)
 
-    expect(await taggedPosts(client)).toEqual([1, 2])
-  })
+  expect(await taggedPosts(client)).toEqual([1, 2])
 })
 
 test('a `setup` that would delete the children fails', async () => {

@@ -16,8 +16,7 @@ import { backupFromInteractiveDatabase, type ImportOptions } from '../sqlite/tra
 import { backupFromDatabase } from '../sqlite/commands/transfer/import.ts'
 import { loadDump, type LoadOptions } from '../sqlite/transfer/load-dump.ts'
 import { sourceKindOf } from '../sqlite/transfer/source-kind.ts'
-import { libsqlMachine } from './machine.ts'
-import { loadReplayCode } from './replay-code.ts'
+import { convertingMachine } from './conversion/converting-machine.ts'
 
 export interface Conversion extends ImportOptions, LoadOptions {
   /** The path that the user has given. */
@@ -101,16 +100,12 @@ async function fromBackup({ machine }: Conversion, path: string, backup: string)
     throw new Error(`it is the backup of a ${kind} machine, and not of synod/libsql: restore it with ${way}`)
   }
 
-  // The backup may be from a cluster that has not switched to pages.
-  await loadReplayCode()
   await copyFile(path, backup, constants.COPYFILE_FICLONE)
   return hashOf(backup)
 }
 
 async function fromDirectory({ source: data, machine }: Conversion, backup: string): Promise<string> {
-  await loadReplayCode()
-
-  if (machine === undefined) await backupFromDirectory({ data, machine: libsqlMachine() }, backup)
+  if (machine === undefined) await backupFromDirectory({ data, machine: convertingMachine() }, backup)
   else await backupFromDirectory({ data, machine }, backup)
   return hashOf(backup)
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { createClient as createFileClient } from '@libsql/client'
 import { expect, onTestFinished, test } from 'vitest'
-import { clusterOf, column, directoryOnReplay, open, patiently } from '../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, open, patiently } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
 import { exportDatabase } from '../sqlite/transfer/export.ts'
@@ -62,21 +62,6 @@ test('a file with a WAL is imported whole, is not modified, and can be exported 
   expect(await column(exported, 'SELECT id FROM orders')).toEqual([42])
   expect(await column(exported, "SELECT text FROM search('green')")).toEqual(['green tea'])
   expect(await column(exported, "SELECT name FROM sqlite_master WHERE name LIKE '%synod%'")).toEqual([])
-})
-
-test("the export of a member that replays statements has the user's version, and none of Synod's tables", async () => {
-  const backup = join(folder(), 'backup')
-  const plain = join(folder(), 'plain.db')
-  const client = open({ data: await directoryOnReplay() })
-  await client.executeMultiple('CREATE TABLE t (v); PRAGMA user_version = -13')
-  await (await client.member).backup(backup)
-
-  await exportDatabase(backup, plain)
-
-  const exported = createFileClient({ url: `file:${plain}` })
-  onTestFinished(() => exported.close())
-  expect(await column(exported, 'PRAGMA user_version')).toEqual([-13])
-  expect(await column(exported, 'SELECT name FROM sqlite_master')).toEqual(['t'])
 })
 
 test('a file inside the data directory is imported, and later starts ignore it even if it is gone', async () => {

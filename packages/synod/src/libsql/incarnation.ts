@@ -18,7 +18,6 @@ import { claimDirectory, releaseDirectory, type Attachment, type Claimant } from
 import { Gate } from './gate.ts'
 import { clientMember } from './member.ts'
 import { sqlMetrics } from './metrics.ts'
-import { offerSwitchToPages } from './page-switch.ts'
 import { PendingCalls } from './pending-calls.ts'
 import { runSetup } from './setup.ts'
 import type { SqlSource } from './source.ts'
@@ -64,7 +63,7 @@ export class Incarnation implements Claimant {
   private readonly begunSetups = new WeakSet<object>()
   private readonly pendingCalls = new PendingCalls()
   private readonly stopRequest = withResolvers<void>()
-  /** Ends the waits of a member that has not started yet, and the backup before a switch to pages. */
+  /** Ends the waits of a member that has not started yet. */
   private readonly startCanceler = new AbortController()
   private readonly starting: Promise<Running>
   /** Resolves once the newest client's gate is open or shut. It is undefined if the start has failed. */
@@ -229,17 +228,13 @@ export class Incarnation implements Claimant {
 
   /** Starts what the member does by itself whenever it is ready, and has finished `setup`. */
   private startMaintenance({ replicated, transactions }: Running): ReturnType<typeof startInterval> {
-    const { log, settings } = this
+    const { log } = this
     const upkeep = new Upkeep({ replica: replicaOf(replicated), source: transactions, log })
-    const switchParts = { replicated, log, data: settings.member.data, isRequested: settings.switchToPages }
-    let hasOfferedSwitch = false
 
     const timer = startInterval(() => {
       const servesCalls = [...this.gates].some((gate) => gate.isOpen)
       if (!servesCalls || !replicated.ready) return
 
-      if (!hasOfferedSwitch) void offerSwitchToPages({ ...switchParts, signal: this.startCanceler.signal })
-      hasOfferedSwitch = true
       void upkeep.review()
     }, maintenancePeriod)
     return timer.unref()

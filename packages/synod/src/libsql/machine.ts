@@ -3,30 +3,32 @@ import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { nodeSqlite } from '../sqlite/node-sqlite.ts'
 import type { StatementOptions } from '../sqlite/pages/page-storage.ts'
 import { libraryName } from '../sqlite/statements/dialect.ts'
-import { loadedReplayCode, type ReplayCode } from './replay-code.ts'
 import { LibsqlStorage } from './storage.ts'
+
+export type LibsqlMachine = StorageMachine<SqlState, never, never>
 
 /**
  * Creates the machine behind `createClient`. Its state is a SQLite database that starts empty. It has no commands,
- * because only interactive transactions change it. Its two versions are the two ways of replicating those.
+ * because only interactive transactions change it. Only conversion/ passes another `Storage`.
  */
 export function libsqlMachine(
-  replayCode: () => ReplayCode = loadedReplayCode,
   statementOptions: StatementOptions = {},
-): StorageMachine<SqlState, never, never> {
+  Storage: typeof LibsqlStorage = LibsqlStorage,
+): LibsqlMachine {
   // This throws if Node.js is too old.
   nodeSqlite()
 
   return {
-    versions: [libsqlVersions.replay, libsqlVersions.pages],
+    versions: [libsqlVersions.pages],
     kindOf: () => 'libsql',
     library: libraryName(),
+    convertBackup: async (...given) => (await import('./conversion/backup.ts')).convertBackup(...given),
     open(options) {
       if (options.isByzantine)
         throw new TypeError(
           'synod/libsql does not work with the pbft engine, because a faulty member could write anything: use another engine',
         )
-      return new LibsqlStorage(options, replayCode, statementOptions)
+      return new Storage(options, statementOptions).open()
     },
   }
 }

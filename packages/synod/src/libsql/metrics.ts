@@ -15,7 +15,7 @@ export const sqlMetrics: readonly Metric<SqlCounters>[] = [
     type: 'counter',
     help:
       'Statements that this member has run, by their path, such as at once, in a group, on a thread, or for another ' +
-      'member. A statement that runs again counts again. A cluster that replicates statements counts none.',
+      'member. A statement that runs again counts again.',
     label: 'path',
     read: ({ paths }) => paths.byPath,
   },

@@ -8,7 +8,6 @@ import type { DirectoryBackup } from '../replicate/backup/log-replay.ts'
 import type { SurvivorChoice } from '../replicate/backup/offline.ts'
 import * as offline from '../replicate/backup/offline.ts'
 import { readConfig, type Config } from './config.ts'
-import { loadReplayCode } from './replay-code.ts'
 
 /**
  * Given the backups that `backupFromDirectory` has written on several survivors, restores the one that an election would
@@ -39,7 +38,6 @@ export async function restoreFromBackup(
   files: string | readonly string[],
   settings: { readonly acceptLoss?: boolean | undefined } = {},
 ): Promise<SurvivorChoice | void> {
-  await loadReplayCode()
   const { restore } = await import('../replicate/backup/restore.ts')
   return restore(readConfig(config).member, files, settings)
 }
@@ -57,9 +55,9 @@ export async function backupFromDirectory(
   }: Config & { readonly skipDamaged?: boolean; readonly otherSurvivors?: readonly string[] | undefined },
   file: string,
 ): Promise<DirectoryBackup> {
-  const { data, machine } = readConfig(config).member
-  await loadReplayCode()
-  return offline.backupFromDirectory({ data, machine, skipDamaged, otherSurvivors }, file)
+  const { data } = readConfig(config).member
+  const { convertingMachine } = await import('./conversion/converting-machine.ts')
+  return offline.backupFromDirectory({ data, machine: convertingMachine(), skipDamaged, otherSurvivors }, file)
 }
 
 /**

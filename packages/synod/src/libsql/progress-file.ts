@@ -1,6 +1,6 @@
 /**
- * Holds Synod's own records at the two times when no database can: before the cluster has chosen how it replicates, and
- * in the middle of the switch to pages.
+ * Holds Synod's own records at the two times when no database can: before the cluster has chosen its version, and
+ * while conversion/ applies the switch to pages in an old log.
  *
  * @module
  */

@@ -14,10 +14,11 @@ import { databaseName } from '../sqlite/database-name.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { ChangedOutside, hasPageFiles } from '../sqlite/pages/state/recovery.ts'
 import type { MemberConfig, Settings } from './config.ts'
+import { hasUnfinishedExchange } from './conversion/exchange.ts'
+import { holdsStatements } from './conversion/old-directory.ts'
 import type { HttpSettings } from './http-options.ts'
 import { fingerprintOf, hasChangedSinceImport, recordFingerprint, type Fingerprint } from './imported-file.ts'
 import { refuseRepeatedImport, writeReceipt } from './import-receipt.ts'
-import { loadReplayCode } from './replay-code.ts'
 
 const repairAttemptsMax = 10
 const repairPauseMs = 1000
@@ -30,10 +31,14 @@ export async function startDatabase(
 ): Promise<Replicated<SqlState, never, unknown>> {
   const { member, http } = settings
   const launch = { ...given, hasProtectedUrl: http !== undefined && isProtected(http) }
-  if (mayNeedReplay(member)) await loadReplayCode()
+
+  if (holdsStatements(member.data) || hasUnfinishedExchange(member.data)) {
+    const { convertAtStart } = await import('./conversion/convert.ts')
+    await convertAtStart(member.data, hasPeers(member), startWaits(member, launch))
+  }
 
   try {
-    return await importAndStart(settings, log, launch)
+    return await importAndStart(await withReader(settings), log, launch)
   } catch (error) {
     const change = outsideChangeIn(error)
     if (change === undefined || !hasPeers(member)) throw error
@@ -47,8 +52,7 @@ export async function startDatabase(
       oldState,
     })
 
-    await loadReplayCode()
-    return importAndStart(settings, log, launch)
+    return importAndStart(await withReader(settings), log, launch)
   }
 }
 
@@ -73,12 +77,17 @@ function hasPeers({ members }: MemberConfig): boolean {
   return Object.keys(members).length > 1
 }
 
-/** A member with an empty directory may join an older cluster, or restore its archive. */
-function mayNeedReplay(member: MemberConfig): boolean {
+/** Returns the settings with a machine that can read whatever history the member may get. */
+async function withReader(settings: Settings): Promise<Settings> {
+  const { member, statementOptions } = settings
   const path = join(member.data, databaseName)
-  if (hasPageFiles(path)) return false
 
-  return hasPeers(member) || member.archive !== undefined || hasMember(member.data) || existsSync(path)
+  // A member without pages may join a cluster whose log begins with statements, or restore such an archive.
+  const hasHistory = hasPeers(member) || member.archive !== undefined || hasMember(member.data) || existsSync(path)
+  if (hasPageFiles(path) || !hasHistory) return settings
+
+  const { convertingMachine } = await import('./conversion/converting-machine.ts')
+  return { ...settings, member: { ...member, machine: convertingMachine(statementOptions) } }
 }
 
 /** Searches the error and its causes. The outer errors add advice for a repair by hand. */

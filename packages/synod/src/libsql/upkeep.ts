@@ -17,7 +17,7 @@ const pauseAfterFailureMs = 60_000
 
 /**
  * Makes the transactions that the database needs for its own sake, on the leader. They return unused space to the file
- * system. And after the switch to pages, the first transaction of any kind gives all members the same file.
+ * system. And after statements were converted to pages, the first transaction of any kind gives all members the same file.
  */
 export class Upkeep {
   private readonly parts: UpkeepParts

@@ -1,5 +1,4 @@
 import { Rejected, type Logger } from '../core/index.ts'
-import { libsqlVersions } from '../machine/index.ts'
 import { replicaOf, type Replicated } from '../replicate/replicated.ts'
 import type { StartWaits } from '../runtime/start-waits.ts'
 import type { TunnelUser } from '../runtime/transport/context.ts'
@@ -30,13 +29,12 @@ export class UrlService {
   }
 
   started(replicated: Replicated<unknown, never, unknown>, sqlMetrics: () => string): void {
-    const { local, machine } = replicaOf(replicated)
+    const { local } = replicaOf(replicated)
 
     this.server?.serveFor({
       id: local.self,
       isReady: () => this.gate.isOpen && replicated.ready,
       canHandOver: () => this.gate.isOpen && replicated.members.length > 1,
-      usesReplay: () => machine.state.version === libsqlVersions.replay,
       prometheusMetrics: () => replicated.prometheusMetrics() + sqlMetrics(),
     })
   }

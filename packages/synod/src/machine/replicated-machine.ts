@@ -358,7 +358,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
   /** Whether `speculate` can run commands now. It cannot while the storage is busy, or after a halt. */
   get canSpeculate(): boolean {
-    return !this.hasHalted && this.state.storage.files?.isBusy?.() !== true && !this.awaitsSaveAfterMigration
+    return !this.hasHalted && this.state.storage.files?.isBusy?.() !== true
   }
 
   private get awaitsSaveAfterMigration(): boolean {
@@ -464,8 +464,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
   /** Returns undefined if there is no state yet: no command was applied, and this code lacks the cluster's version. */
   private storageSnapshot(scratch: string | undefined): SnapshotSource | undefined {
-    const { storage, isSupported, commands } = this.state
-    if (!isSupported && commands === 0) return undefined
+    const { storage, version, commands } = this.state
+    if (!this.parts.code.canRead(version) && commands === 0) return undefined
 
     const database = databaseStorageOf(storage)
     return scratch === undefined || database === undefined ? storage.snapshot() : database.compactedSnapshot(scratch)
@@ -504,7 +504,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     for (const [key, text] of headRecords) records.set(key, text)
 
     // There is no user data to install if no command has been applied and this code lacks the snapshot's version.
-    const hasState = head.commands > 0 || code.versions.includes(version)
+    const hasState = head.commands > 0 || code.canRead(version)
     const storageSink = hasState ? this.state.storage.install(version, { index, records }) : undefined
 
     // The member calls these in order: `write` for each chunk, `prepare` until it returns false, and then `finish`.

@@ -77,11 +77,6 @@ function primaryCodeOf(error: unknown): number {
   return codeOf(error) & 0xff
 }
 
-/** Whether an extended result code is a kind of SQLITE_CONSTRAINT. */
-export function isConstraintCode(code: number): boolean {
-  return (code & 0xff) === 19
-}
-
 /** Whether another member that runs the same statement might not get this error. */
 export function isLocalError(error: unknown): boolean {
   return codeOf(error) !== corruptVirtualTable && localCodes.has(primaryCodeOf(error))

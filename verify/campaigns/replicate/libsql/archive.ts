@@ -17,7 +17,7 @@ import { SimulatedStore, type StoreChange } from '../archive/simulated-store.ts'
 import { Violation } from '../guarantees.ts'
 import type { LibsqlGuarantee } from './guarantees.ts'
 import { append, hasBulkRows, readDatabase, statesOf, type FinalState } from './ledger.ts'
-import { fullMachine } from './machines.ts'
+import { libsqlMachine } from '../../../../packages/synod/src/libsql/machine.ts'
 import type { ArchivePlan } from './plan.ts'
 import type { LibsqlTrial } from './trial.ts'
 
@@ -234,7 +234,7 @@ export async function restoreDatabase(
   lineage: string | undefined = lineagesIn(store)[0],
 ): Promise<FinalState> {
   const survey = await surveyLineage(store, present(lineage, 'the archive has a lineage'), {})
-  const replayed = await replayArchive(survey, target, { store, machineFor: () => fullMachine() })
+  const replayed = await replayArchive(survey, target, { store, machineFor: () => libsqlMachine() })
 
   try {
     // A restore works around a bad object if it can, but there must be none.

@@ -28,8 +28,6 @@ export interface EmbeddedCaller extends Caller {
   /** Lends `use` a client that no other caller has meanwhile. */
   borrowClient(use: (client: WholeClient) => Promise<unknown>): Promise<void>
   newClient(): LibsqlClient
-  /** Whether its member replicates pages. The replay allows a client neither temporary objects nor most settings. */
-  hasPages(): boolean
   readonly checks: LibsqlChecks
 }
 

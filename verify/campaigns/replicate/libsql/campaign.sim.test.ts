@@ -30,13 +30,12 @@ function freshPlan(isSuitable: (plan: LibsqlPlan) => boolean, kind = 'long'): Li
   }
 }
 
-test('a fresh seed with ample limits and a switch to pages with threads makes every check, and passes it', async () => {
+test('a fresh seed with ample limits and threads makes every check, and passes it', async () => {
   const plan = freshPlan(
-    ({ faults, limits, load, storage, hasThreads, hasLargeTransactions, hasMigrations, archive }) =>
+    ({ faults, limits, load, hasThreads, hasLargeTransactions, hasMigrations, archive }) =>
       faults === 'aimed' &&
       load.weights['counters'] === dominantWeight &&
       limits.timeLimits.contended === ampleTimeLimit &&
-      storage === 'switch' &&
       hasThreads &&
       !hasLargeTransactions &&
       hasMigrations &&
@@ -52,11 +51,10 @@ test('a fresh seed with ample limits and a switch to pages with threads makes ev
 
 test('a fresh seed with a short time limit and large transactions violates no guarantee', async () => {
   const plan = freshPlan(
-    ({ faults, limits, storage, hasThreads, hasLargeTransactions, hasMigrations, archive }) =>
+    ({ faults, limits, hasThreads, hasLargeTransactions, hasMigrations, archive }) =>
       faults === 'random' &&
       areAmple(limits.timeouts) &&
       limits.timeLimits.contended === 30 &&
-      storage === 'pages' &&
       !hasThreads &&
       hasLargeTransactions &&
       !hasMigrations &&

@@ -27,8 +27,6 @@ interface Probe {
 
 /** Changes a setting. Then each of some writes must see it, and the rowid that the write before it has inserted. */
 export async function useCounters(shared: EmbeddedCaller, id: string): Promise<void> {
-  if (!shared.hasPages()) return
-
   await shared.borrowClient(async (client) => {
     const caller = { ...shared, client }
     const isCaseSensitive = caller.choose(2) === 0
@@ -67,8 +65,6 @@ export async function useCounters(shared: EmbeddedCaller, id: string): Promise<v
 
 /** Hides the counter behind a temporary table. The writes must then count there, and leave the stored one alone. */
 export async function useTemporaryTable(shared: EmbeddedCaller, id: string): Promise<void> {
-  if (!shared.hasPages()) return
-
   const client = shared.newClient()
   const caller = { ...shared, client }
   let isUsable = await succeeds(client.batch(hideCounter, 'write'))

@@ -42,7 +42,7 @@ export async function fillAndClear(trial: LibsqlTrial): Promise<void> {
 }
 
 async function call(trial: LibsqlTrial, maker: string, action: BulkChange): Promise<Call> {
-  const program = changeBulk(action, { hasPages: trial.hasPages(maker) })
+  const program = changeBulk(action)
   return recordCall(trial.callerOf(maker), { id: trial.newId(maker), kind: action }, program)
 }
 

@@ -33,10 +33,9 @@ export function drawLimits(stream: RandomState, allowance: Allowance): Limits {
   }
 }
 
-export function limitsTexts({ timeouts, timeLimits, storage }: Limits, { hasPages }: { hasPages: boolean }): string[] {
+export function limitsTexts({ timeouts, timeLimits, storage }: Limits): string[] {
   const { contended, uncontended, statement } = timeLimits
   const texts = [timeoutsText(timeouts), `transactions of up to ${contended} ms, or ${uncontended} ms if nobody waits`]
-  if (!hasPages) return texts
 
   const storageText = `a checkpoint at ${storage.checkpointFrames} frames, and upkeep above ${storage.sparePages} free pages`
   return [...texts, `statements of up to ${statement} ms`, storageText]

@@ -80,10 +80,10 @@ export async function migrate({ caller, id, after }: Attempt): Promise<Outcome> 
   return 'committed'
 }
 
-/** Replaces the rows of the bulk table, or removes them. With `hasPages`, the latter also shrinks the file. */
-export function changeBulk(change: BulkChange, { hasPages }: { readonly hasPages: boolean }): Program {
+/** Replaces the rows of the bulk table, or removes them. The latter also shrinks the file. */
+export function changeBulk(change: BulkChange): Program {
   return async ({ caller, id, before, after }) => {
-    const shrink = hasPages ? ['PRAGMA incremental_vacuum'] : []
+    const shrink = ['PRAGMA incremental_vacuum']
     const changes = ['DELETE FROM bulk', ...(change === 'fill' ? [{ sql: fillBulk, args: [id] }] : shrink)]
     const statements = [selectState, ...changes, { sql: append, args: [id, change] }, selectState]
     const results = await caller.client.batch(statements, 'write')

@@ -309,7 +309,7 @@ function slowStatementMs(trial: LibsqlTrial): number {
   return trial.replicas.choose(2) === 0 ? slowStatementMsMax : anyLength(trial, slowStatementMsMax)
 }
 
-/** Blocks the member, and then the others, as their replay does. */
+/** Blocks the member, and then the others, as applying its pages may. */
 async function slowStatement(trial: LibsqlTrial, member: string): Promise<void> {
   const { replicas, noteFault } = trial
   const milliseconds = slowStatementMs(trial)

@@ -42,8 +42,6 @@ export interface LibsqlPlan {
   readonly archive: ArchivePlan | undefined
   /** Whether members are restarted with migrations in `setup`, after the other faults. */
   readonly hasMigrations: boolean
-  /** How the database is replicated. With `switch`, the cluster begins with the replay, and switches during the faults. */
-  readonly storage: 'pages' | 'replay' | 'switch'
   /** Whether some transactions change so many pages that they are staged in parts. */
   readonly hasLargeTransactions: boolean
   /** Whether statements that may be slow run on threads, where some of them take long. */
@@ -70,12 +68,6 @@ const faultTexts: Readonly<Record<LibsqlPlan['faults'], string>> = {
   none: 'no faults in the cluster',
 }
 
-const storageTexts: Readonly<Record<LibsqlPlan['storage'], string>> = {
-  pages: 'pages',
-  replay: 'the replay of statements',
-  switch: 'a switch to pages',
-}
-
 export function libsqlPlanOf(seed: number): LibsqlPlan {
   const plan = drawPlan(seed)
   const kind = kindOfRun(seed)
@@ -96,7 +88,6 @@ export function libsqlPlanOf(seed: number): LibsqlPlan {
     url,
     limits: drawLimits(stream, url.isClusterHealthy ? 'all ample' : allowance),
     faults: chance(stream, 0.25) ? 'random' : 'aimed',
-    storage: 'pages',
     archive: undefined,
     hasMigrations: false,
     hasLargeTransactions: false,
@@ -118,7 +109,6 @@ function asPipelinePlan(plan: LibsqlPlan): LibsqlPlan {
     load: drawPipelineLoad(stream),
     sleepsPerFault: pick(stream, [25, 100, 400]),
     keepsLog: chance(stream, 0.8),
-    storage: 'pages',
   }
 }
 
@@ -154,7 +144,6 @@ function asShortPlan(plan: LibsqlPlan, focus: Focus): LibsqlPlan {
     focus,
     members: 3,
     faults: 'aimed',
-    storage: plan.storage === 'switch' ? 'pages' : plan.storage,
     archive: undefined,
     hasMigrations: false,
     hasLargeTransactions: false,
@@ -167,7 +156,7 @@ function drawPlan(seed: number): LibsqlPlan {
   const faults = pick(stream, ['aimed', 'aimed', 'aimed', 'random', 'random', 'lone', 'failovers'] as const)
   const transition = transitionPlanOf(seed)
   const allowance = transition === undefined ? drawAllowance(stream, faults) : 'ample timeouts'
-  const storage = drawStorage(draws.for('storage'), faults)
+  const storage = drawStorage(draws.for('storage'))
 
   // The checks of the archive and of migrations need calls that succeed.
   const hasAmpleTimeouts = allowance !== 'short timeouts'
@@ -183,7 +172,7 @@ function drawPlan(seed: number): LibsqlPlan {
     engine,
     members,
     limits: drawLimits(draws.for('limits'), allowance),
-    load: drawLoad(draws.for('load'), drawUsualWeights(stream, faults, storage), members),
+    load: drawLoad(draws.for('load'), drawUsualWeights(stream, faults), members),
     faults,
     sleepsPerFault: pick(stream, [8, 25, 80]),
     keepsLog: chance(stream, faults === 'failovers' ? 0.5 : 0.2),
@@ -198,26 +187,18 @@ function drawAllowance(stream: RandomState, faults: LibsqlPlan['faults']): Allow
   return chance(stream, 0.4) ? 'short timeouts' : 'ample timeouts'
 }
 
-/** Only short writes are forwarded to the leader, and only with pages. */
-function drawUsualWeights(stream: RandomState, faults: LibsqlPlan['faults'], { storage }: StoragePlan): Weights {
-  const prefersShortWrites = storage !== 'replay' && faults !== 'failovers' && chance(stream, 0.4)
+/** Only short writes are forwarded to the leader. */
+function drawUsualWeights(stream: RandomState, faults: LibsqlPlan['faults']): Weights {
+  const prefersShortWrites = faults !== 'failovers' && chance(stream, 0.4)
 
   if (faults === 'lone') return prefersShortWrites ? usualWeights['short and lone'] : usualWeights.lone
   return prefersShortWrites ? usualWeights.short : usualWeights.all
 }
 
-type StoragePlan = Pick<LibsqlPlan, 'storage' | 'hasLargeTransactions' | 'hasThreads'>
+type StoragePlan = Pick<LibsqlPlan, 'hasLargeTransactions' | 'hasThreads'>
 
-function drawStorage(stream: RandomState, faults: LibsqlPlan['faults']): StoragePlan {
-  if (chance(stream, 0.15)) return { storage: 'replay', hasLargeTransactions: false, hasThreads: false }
-
-  // A switch restarts members, and a plan with failovers has no phase in which calls may fail.
-  const switches = faults !== 'failovers' && chance(stream, 0.3)
-  return {
-    storage: switches ? 'switch' : 'pages',
-    hasLargeTransactions: chance(stream, 0.35),
-    hasThreads: chance(stream, 0.75),
-  }
+function drawStorage(stream: RandomState): StoragePlan {
+  return { hasLargeTransactions: chance(stream, 0.35), hasThreads: chance(stream, 0.75) }
 }
 
 function drawArchivePlan(stream: RandomState): ArchivePlan {
@@ -231,7 +212,7 @@ function drawArchivePlan(stream: RandomState): ArchivePlan {
 export function libsqlPlanText(plan: LibsqlPlan): string {
   if (plan.transition !== undefined) return transitionPlanText(plan.transition, plan.engine)
 
-  const parts = [`${plan.members} members of ${plan.engine}`, storageTexts[plan.storage], faultTexts[plan.faults]]
+  const parts = [`${plan.members} members of ${plan.engine}`, faultTexts[plan.faults]]
   if (plan.url !== undefined) parts.push(urlPlanText(plan.url))
   if (plan.focus !== undefined) parts.push(`a short run of ${plan.focus}`)
   if (plan.keepsLog) parts.push('a long log')
@@ -239,7 +220,7 @@ export function libsqlPlanText(plan: LibsqlPlan): string {
   if (plan.hasMigrations) parts.push('migrations')
   if (plan.hasLargeTransactions) parts.push('large transactions')
   if (plan.hasThreads) parts.push('threads')
-  parts.push(loadText(plan.load), ...limitsTexts(plan.limits, { hasPages: plan.storage !== 'replay' }))
+  parts.push(loadText(plan.load), ...limitsTexts(plan.limits))
   return parts.join('; ')
 }
 

@@ -122,7 +122,6 @@ async function readBesideTransaction(trial: LibsqlTrial, backUp: () => Promise<v
 async function writeBesideReadTransaction(trial: LibsqlTrial): Promise<void> {
   const { members } = trial.replicas
   const reader = chooseFrom(trial.replicas, members)
-  if (!trial.hasPages(reader)) return
 
   const callsBefore = trial.calls.length
   const writeOn = async (member: string): Promise<Call> =>

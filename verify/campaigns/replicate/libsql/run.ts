@@ -9,7 +9,7 @@ import { archiverWith } from '../../../../packages/synod/src/replicate/archive/a
 import { ArchiveTrial } from './archive.ts'
 import type { LibsqlCoverageGoal, LibsqlGuarantee } from './guarantees.ts'
 import type { LibsqlChecks } from './history.ts'
-import { fullMachine, replayMachine } from './machines.ts'
+import { libsqlMachine } from '../../../../packages/synod/src/libsql/machine.ts'
 import type { LibsqlPlan } from './plan.ts'
 import { playLibsqlScenario } from './scenario.ts'
 import { playShortRun } from './short-runs.ts'
@@ -41,7 +41,7 @@ export async function runLibsqlPlan(
 
   const replicas: LibsqlReplicas = campaignReplicas(
     {
-      machine: plan.storage === 'pages' ? fullMachine(statementOptions) : replayMachine(),
+      machine: libsqlMachine(statementOptions),
       engine: plan.engine,
       members: memberNames.slice(0, plan.members),
       disturbances: plan.faults === 'random' || plan.faults === 'lone',

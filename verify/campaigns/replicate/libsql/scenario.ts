@@ -9,9 +9,8 @@ import { chooseFrom, failureOf, recordCall } from './caller.ts'
 import { checkHistory } from './history.ts'
 import { writeLargeTransactions } from './large-transactions.ts'
 import { createSchema, hasBulkRows, readDatabase, type FinalState } from './ledger.ts'
-import { fullMachine } from './machines.ts'
+import { libsqlMachine } from '../../../../packages/synod/src/libsql/machine.ts'
 import { playMigrations } from './migrations.ts'
-import { deployCodeForPages, switchToPages } from './page-switch.ts'
 import { checkLargeTransactions, checkProgress, checkRecovery } from './progress.ts'
 import type { LibsqlTrial } from './trial.ts'
 import { callOnce, mixOf } from './workload.ts'
@@ -71,25 +70,15 @@ export async function callAlone(trial: LibsqlTrial, weights: Weights): Promise<v
 }
 
 async function loadWithFaults(trial: LibsqlTrial): Promise<void> {
-  const { plan, replicas, checks, calls } = trial
+  const { plan, checks, calls } = trial
 
-  await trial.underLoad(mixOf(plan.load.weights), async () => {
-    const healing = new AbortController()
-    const deployment = plan.storage === 'switch' ? deployCodeForPages(trial) : undefined
-
-    const faults = playFaults(trial, deployment).then(() => healing.abort())
-    await Promise.all([faults, deployment?.then(async () => switchToPages(trial, healing.signal))])
-
-    // The switch may have restarted a member since.
-    await replicas.heal()
-  })
+  await trial.underLoad(mixOf(plan.load.weights), async () => playFaults(trial))
 
   // A wrong result is a better clue than the failed calls that it may cause later.
   checkHistory(checks, calls, await finalStates(trial))
 }
 
-/** The restarts of `deployment` count among the faults. */
-async function playFaults(trial: LibsqlTrial, deployment: Promise<void> | undefined): Promise<void> {
+async function playFaults(trial: LibsqlTrial): Promise<void> {
   const { plan, replicas, aimedFaults } = trial
   const { timeouts } = plan.limits
   const operation = new AbortController()
@@ -98,7 +87,6 @@ async function playFaults(trial: LibsqlTrial, deployment: Promise<void> | undefi
   aimedFaults.begin()
   await Promise.all([
     operate(trial).then(() => operation.abort()),
-    deployment,
     keepBackingUp(trial, operation.signal),
     !areAmple(timeouts) && outlastTimeouts(trial, timeouts, operation.signal),
     plan.hasLargeTransactions && writeLargeTransactions(trial, backUp, operation.signal),
@@ -149,7 +137,7 @@ async function backUpAndRestore(trial: LibsqlTrial): Promise<void> {
 
   await recordCall(trial.callerOf(member), { id, kind: 'backup' }, async ({ before }) => {
     await replicas.replica(member).backup(id)
-    backups.restore(id, fullMachine(), (state) => before.push(...readDatabase(state as SqlState).summary))
+    backups.restore(id, libsqlMachine(), (state) => before.push(...readDatabase(state as SqlState).summary))
     if (hasBulkRows(before)) checks.count('backups with the rows of a large transaction')
     return 'confirmed'
   })

@@ -5,7 +5,6 @@ import { Gate } from '../../../../packages/synod/src/libsql/gate.ts'
 import { runSetup } from '../../../../packages/synod/src/libsql/setup.ts'
 import type { SqlSource } from '../../../../packages/synod/src/libsql/source.ts'
 import { Upkeep } from '../../../../packages/synod/src/libsql/upkeep.ts'
-import { libsqlVersions } from 'synod/internal/machine'
 import type { Replica } from '../../../../packages/synod/src/replicate/replica.ts'
 import { replicaOf } from '../../../../packages/synod/src/replicate/replicated.ts'
 import { Transactions } from '../../../../packages/synod/src/replicate/transactions/transactions.ts'
@@ -91,11 +90,6 @@ export class LibsqlTrial {
     return ++this.ticks
   }
 
-  /** Whether the member's latest incarnation replicates pages. */
-  hasPages(member: string): boolean {
-    return replicaOf(this.replicas.replica(member)).machine.state.version === libsqlVersions.pages
-  }
-
   /** Returns the caller of the member's latest incarnation. */
   callerOf(member: string): SimulatedCaller {
     const handle = this.replicas.replica(member)
@@ -174,7 +168,6 @@ export class LibsqlTrial {
       client: new LibsqlClient(source, { intMode: 'number', close }),
       borrowClient,
       newClient,
-      hasPages: () => replica.machine.state.version === libsqlVersions.pages,
       checks,
       transactions,
       remote: countingWrites(exceptions.watching(transactions.remote), { checks, replica, replicaNamed }),

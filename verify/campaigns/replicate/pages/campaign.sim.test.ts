@@ -23,7 +23,10 @@ test.runIf(isLinux).each<{ title: string; kind: Partial<PagesPlan> }>([
   { title: 'with large transactions', kind: { writesIndex: true, hasLargeTransactions: true } },
   { title: 'with all accidents', kind: { kind: 'random', writesIndex: true, accidents } },
   { title: 'of episodes', kind: { kind: 'episodes', writesIndex: true, hasLargeTransactions: false } },
-  { title: 'with threads and a switch', kind: { writesIndex: true, beginsWithReplay: true, shareOnThread: 0.7 } },
+  {
+    title: 'with threads and other bytes at first',
+    kind: { writesIndex: true, beginsUnshared: true, shareOnThread: 0.7 },
+  },
   { title: 'in the slower way', kind: { writesIndex: false } },
 ])('a fresh seed $title violates no guarantee', async ({ kind }) => {
   const plan = freshPlan(kind)

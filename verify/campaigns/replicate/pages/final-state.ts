@@ -59,7 +59,7 @@ async function settle(host: Host): Promise<void> {
   checks.demand('all work ends after the faults', isSettled(), details)
 }
 
-/** After the switch from the replay, only a transaction makes the members' files equal. */
+/** If they began with other bytes, only a transaction makes the members' files equal. */
 function write(host: Host): void {
   const { reference, log } = host.trial
   const sql = `CREATE TABLE written_by_${host.name} (v)`

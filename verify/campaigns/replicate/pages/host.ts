@@ -113,8 +113,6 @@ export class Host {
   backgroundError: Error | undefined
   /** Whether the next log entry waits for a statement, or is a large run that is partly written to the WAL. */
   isPreparing = false
-  /** Whether the member has yet to complete the switch to pages. */
-  isSwitching = false
   /** Undefined while its files are intact. */
   damage: Damage | undefined
   /** Whether its process has lost SQLite's locks at some time. */

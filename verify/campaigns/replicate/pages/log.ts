@@ -9,7 +9,7 @@ export class Log {
   lastRunIndex = 0
   /** The runs that a damaged member has made. */
   readonly suspectRuns: Set<Entry> = new Set()
-  /** After a switch from the replay, the first entry has no pages. An empty member installs this in its place. */
+  /** If the members begin with other bytes, the first entry has no pages. An empty member installs this in its place. */
   firstSnapshot: readonly Uint8Array[] | undefined
   private readonly reference: Reference
   /** It begins with the state before the first entry. */

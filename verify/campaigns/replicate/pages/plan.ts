@@ -16,8 +16,8 @@ export interface PagesPlan {
    * - `episodes`: the steps come from episodes.ts.
    */
   readonly kind: 'random' | 'busy' | 'episodes'
-  /** Whether the members begin with the replay of statements, and switch to pages. */
-  readonly beginsWithReplay: boolean
+  /** Whether the members begin with the same rows but other bytes, as after a conversion. */
+  readonly beginsUnshared: boolean
   /** Without virtual tables and deferred keys, the statements of a group share a transaction. */
   readonly hasPlainSchema: boolean
   /** Whether some transactions are staged in parts. A database of that size makes a run several times slower. */
@@ -106,7 +106,7 @@ export function pagesPlanOf(seed: number): PagesPlan {
     hidesIndexWrites: !writesIndex && chance(stream, 0.5),
     steps: stepsOf(subject, writesIndex),
     kind,
-    beginsWithReplay: chance(stream, kind === 'random' ? 0.6 : 0.15),
+    beginsUnshared: chance(stream, kind === 'random' ? 0.6 : 0.15),
     hasPlainSchema: theme !== 'virtual tables' && chance(stream, kind === 'random' ? 0.2 : 0.9),
     hasLargeTransactions: subject.hasLargeTransactions ?? (kind === 'random' && chance(stream, 0.3)),
     hasSmallCache,
@@ -138,7 +138,7 @@ export function pagesPlanText(plan: PagesPlan): string {
   const parts = [plan.writesIndex ? 'pages through the WAL index' : 'pages in the slower way']
   if (plan.hidesIndexWrites) parts.push('a file system that hides writes to the index')
   parts.push(`${plan.steps} steps${kindTexts[plan.kind]}`)
-  if (plan.beginsWithReplay) parts.push('a switch from the replay')
+  if (plan.beginsUnshared) parts.push('other bytes at first')
   if (plan.hasPlainSchema) parts.push('no virtual tables')
   if (plan.hasLargeTransactions) parts.push('large transactions')
   if (plan.theme !== undefined) parts.push(`mostly ${plan.theme}`)

@@ -30,7 +30,7 @@ export function checkReadOnly({ checks, log }: PagesTrial, client: Client, { run
   const { isReadOnly } = client.session
   if (!isReadOnly && !hasQueryOnly(client, script)) return
 
-  // The log's first run with pages is exempt. After a switch from the replay, it has all of them, whatever it does.
+  // The log's first run with pages is exempt. After a conversion, it has all of them, whatever it does.
   const hasWritten = hasPages(run) && log.entries.some(hasPages)
   const details = (): string => inspect({ observed, run }, { maxStringLength: 80 })
   checks.demand(guarantee, !hasWritten, details)

@@ -5,9 +5,7 @@
  */
 import { choose, isError, messageOf } from 'synod/internal/core'
 import { StorageFailure } from 'synod/internal/machine'
-import { syncDirectory } from 'synod/internal/runtime'
 import { pick } from 'synod/internal/simulator'
-import { databaseName } from '../../../../packages/synod/src/sqlite/database-name.ts'
 import { Violation } from '../guarantees.ts'
 import type { Host } from './host.ts'
 import { lookAfterCrash } from './other-programs.ts'
@@ -88,7 +86,7 @@ export function survives(host: Host, work: () => void, diesOneIn = 3): boolean {
 
   const isAlive = !volume.hasDeadProcess
   volume.callsLeft = Infinity
-  if (!isAlive) trial.checks.count('crashes within a start, a stop, a switch or an installation')
+  if (!isAlive) trial.checks.count('crashes within a start, a stop or an installation')
   return isAlive
 }
 
@@ -149,10 +147,7 @@ export function restart(host: Host, losesPower: boolean = oneIn(host.trial, 2)):
   const { member } = host
   host.endProcess()
   if (losesPower) losePower(host)
-  if (!host.isSwitching && oneIn(host.trial, 2)) lookAfterCrash(host)
-
-  // SQLite syncs the directory of a new WAL before the conversion changes anything, which the volume cannot see.
-  if (host.isSwitching) syncDirectory(member.directory)
+  if (oneIn(host.trial, 2)) lookAfterCrash(host)
 
   try {
     const hasStarted = survives(host, () => member.start())
@@ -177,7 +172,6 @@ export function restart(host: Host, losesPower: boolean = oneIn(host.trial, 2)):
 function noteStart(host: Host): void {
   host.note(`starts at index ${host.member.index}`)
   checkProgress(host)
-  host.isSwitching = false
   host.hasLostPower = false
   host.isAheadOfUndoLog = false
 
@@ -190,11 +184,8 @@ function losePower(host: Host): void {
   host.noteFault('loses power')
   host.hasLostPower = true
   checks.count('power failures')
-  if (host.isSwitching) checks.count('power failures during the switch to pages')
 
-  // Until the switch is complete, SQLite syncs its own files, which node:fs does not notice.
-  const isSynced = (name: string): boolean => host.isSwitching && [databaseName, `${databaseName}-wal`].includes(name)
-  host.volume.losePower(random, isSynced)
+  host.volume.losePower(random)
   if (host.isAheadOfUndoLog) host.damage ??= 'undo'
 }
 

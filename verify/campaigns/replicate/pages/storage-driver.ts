@@ -12,7 +12,8 @@ import { SqlError, type SqlContext } from '../../../../packages/synod/src/sqlite
 import { SqlSession } from '../../../../packages/synod/src/sqlite/interactive/session.ts'
 import type { PageChange } from '../../../../packages/synod/src/sqlite/pages/page-change.ts'
 import type { StatementOptions } from '../../../../packages/synod/src/sqlite/pages/page-storage.ts'
-import * as replayCode from '../../../../packages/synod/src/sqlite/replay/index.ts'
+import { encodeSnapshotHeader } from '../../../../packages/synod/src/sqlite/pages/state/snapshot-header.ts'
+import { SnapshotHeaderReader } from '../../../../packages/synod/src/sqlite/pages/state/snapshot-header.ts'
 
 export interface Run {
   readonly type: 'run'
@@ -57,13 +58,13 @@ export class StorageDriver {
     this.path = join(parts.directory, databaseName)
   }
 
-  /** Opens the storage from its files alone. `version` applies if there are none. */
-  start(version: number = libsqlVersions.pages): void {
+  /** Opens the storage from its files alone. */
+  start(): void {
     // A member does this before it opens its storage.
     for (const name of readdirSync(this.directory)) if (name.endsWith('-aside')) rmSync(join(this.directory, name))
 
     this.opened = this.parts.open()
-    this.opened.reset(version)
+    this.opened.reset(libsqlVersions.pages)
 
     this.index = this.files.saved()?.index ?? 0
     this.forgetDraft()
@@ -217,6 +218,17 @@ export class StorageDriver {
     this.draft?.keepRun(now)
   }
 
+  /** Makes the file one that a conversion has left, of which the other members have other bytes. */
+  markUnshared(): void {
+    this.discard()
+    this.save()
+
+    const reader = new SnapshotHeaderReader()
+    const pages = chunksOf(this.storage.snapshot()).map((chunk) => reader.read(chunk))
+    const header = encodeSnapshotHeader({ ...present(reader.header, 'a snapshot has a header'), isShared: false })
+    this.install([header, ...pages], this.index)
+  }
+
   private replay({ pages }: Run): void {
     if (pages === undefined) this.recorder.replay('', { now, random: Math.random })
     else this.pages.replay(pages)
@@ -248,7 +260,7 @@ export class StorageDriver {
 
 export function openStorage(directory: string, log: Logger, limits: StatementOptions): LibsqlStorage {
   const options = { directory, isByzantine: false, checksum: crc32, rules: standaloneRules, log }
-  return new LibsqlStorage(options, () => replayCode, limits)
+  return new LibsqlStorage(options, limits).open()
 }
 
 export function contextOf(session: SqlSession = new SqlSession(), isAutocommit = false): SqlContext {

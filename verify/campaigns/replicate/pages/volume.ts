@@ -123,16 +123,14 @@ export class Volume {
    * Each sector that was not synced is then old or new. So are the names, and the size of each file. `isSynced` chooses
    * the files that were synced without node:fs.
    */
-  losePower(random: RandomState, isSynced: (name: string) => boolean): void {
+  losePower(random: RandomState): void {
     this.noteListing()
     const listing = pick(random, this.listings)
 
     // Each file has a stream of its own, because the order of a listing differs between file systems.
     const draws = new Draws(choose(random, 2 ** 31))
-    const contentAfter = (name: string, file: KnownFile): Buffer =>
-      isSynced(name) ? contentOf(file.descriptor) : remainsOf(file, draws.for(name))
 
-    this.replaceFiles([...listing].map(([name, file]) => [name, contentAfter(name, file)]))
+    this.replaceFiles([...listing].map(([name, file]) => [name, remainsOf(file, draws.for(name))]))
   }
 
   /** Keeps only the directory's durable names, and of each file its durable content, unless `isWritten` chooses it. */

@@ -1,9 +1,10 @@
-// The `synod replicate` commands that work on the data directory of a stopped member: `import`, `backup --data` and
-// `repair`.
+// The `synod replicate` commands that work on the data directory of a stopped member: `import`, `backup --data`,
+// `convert` and `repair`.
 
 import { statSync } from 'node:fs'
 import { setImmediate as nextTick } from 'node:timers/promises'
-import { backupFromDirectory, importFile, repairFromPeers, type FileImport } from 'synod/internal/libsql/admin'
+import { backupFromDirectory, convertDirectories, importFile, repairFromPeers } from 'synod/internal/libsql/admin'
+import type { FileImport } from 'synod/internal/libsql/admin'
 import type { SurvivorChoice } from 'synod/internal/member'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { size } from '../../base/size.ts'
@@ -94,6 +95,22 @@ export async function backupDirectory(file: string, options: DirectoryBackupOpti
   const bytes = statSync(file).size
   const text = `Backup saved at ${file} (${size(bytes)}), with ${countOf(contents.commands, 'command')}`
   printResult(options, { file, bytes, ...contents }, text)
+  return exitCodes.ok
+}
+
+export async function convert(paths: readonly string[], options: { readonly json?: boolean }): Promise<number> {
+  requireSqlite('convert')
+
+  const converted = await convertDirectories(paths).catch(throwAsFailure)
+  const { directories, cluster, nonVoters, choice } = converted
+  reportChoice(choice, options)
+  for (const data of nonVoters) printWarning(`the member of ${data} does not vote: start it with an empty directory`)
+
+  const text =
+    directories.length === 0
+      ? 'Nothing was converted, because no voter among these members has data of release 0.3.0'
+      : `Converted ${directories.join(', ')} to cluster ${cluster}. Once all members have that ID, start them`
+  printResult(options, converted, text)
   return exitCodes.ok
 }
 

@@ -78,6 +78,21 @@ Example:
   synod replicate repair --data data/a --node a \\
     --members a=127.0.0.1:7001,b=127.0.0.1:7002,c=127.0.0.1:7003`
 
+const convertHelp = `
+It is for a cluster of synod/libsql that was created with Synod 0.3.0, and has
+not switched to pages. Stop all members first. A single member needs no command.
+
+Name the directories of all members, or at least of a majority. If they are on
+several machines, write a backup of each with \`backup --data\`, and copy those to
+every machine. There, name its own directory and all the backups.
+
+It keeps the old files in the subdirectory before-pages. If it is interrupted,
+run it again before you start any member.
+
+Examples:
+  synod replicate convert data/a data/b data/c
+  synod replicate convert data/a a.backup b.backup c.backup`
+
 type BackupOptions = Omit<AdminOptions, 'endpoints'> & Partial<AdminOptions & Commands.DirectoryBackupOptions>
 
 /** Adds the commands that back up, restore and repair a member. `common` are the flags for reaching a member. */
@@ -105,6 +120,14 @@ export function addRecoveryCommands(group: Command, common: readonly Setting[], 
     .addHelpText('after', importHelp)
     .action(async (sources: [string, ...string[]], options: Commands.ImportOptions) =>
       done(await (await loadCommands()).importInto(sources, options)),
+    )
+
+  const jsonFlag = common.filter(({ flag }) => flag === '--json')
+  addCommand(group, 'convert', 'Convert the directories of a stopped cluster of release 0.3.0.', jsonFlag)
+    .argument('<path...>')
+    .addHelpText('after', convertHelp)
+    .action(async (paths: string[], options: { json?: boolean }) =>
+      done(await (await loadCommands()).convert(paths, options)),
     )
 
   addCommand(group, 'repair', "Set a stopped member's state aside, so that it gets that of its peers.", [

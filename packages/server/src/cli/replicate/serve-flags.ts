@@ -106,5 +106,6 @@ export const optionSettings: readonly OptionSetting[] = [
   text('--leader-priority', 'number', 'leaderPriority', 'Leadership moves to the highest. Default: 0'),
   text('--snapshot-entries', 'number', 'snapshotEntries', 'Log entries between snapshots. Default: 100000'),
   text('--accept-reverted-majority', 'name', 'acceptRevertedMajority', 'A name for a restore of all volumes'),
-  toggle('--switch-to-pages', 'switchToPages', 'Switch a cluster of release 0.3.0 to pages, for good'),
+  // `createClient` says what to do instead.
+  { ...toggle('--switch-to-pages', 'switchToPages', 'Always refused'), hidden: true },
 ]

@@ -44,14 +44,11 @@ function upgradeLines({ upgrade }: ClusterStatus): string[] {
 }
 
 /** A line if the members cannot yet switch to a new version of the application's state machine. */
-function blockedSwitchLines({ blockedSwitch, replicates }: ClusterStatus): string[] {
+function blockedSwitchLines({ blockedSwitch }: ClusterStatus): string[] {
   if (blockedSwitch === null) return []
   const { version, failed, reason } = blockedSwitch
 
-  // For `synod/libsql`, the only switch is that to pages, and its reason may be a whole sentence about it.
-  if (reason.startsWith('the switch to pages')) return [reason]
-  const target = replicates === undefined ? `machine version ${version}` : 'pages'
-  return [`the switch to ${target} ${failed ? 'has failed' : 'is waiting'}: ${reason}`]
+  return [`the switch to machine version ${version} ${failed ? 'has failed' : 'is waiting'}: ${reason}`]
 }
 
 /** A line if some of the application's timers could not run their command. */

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { type Client, createClient as createFileClient, type IntMode, type ResultSet } from '@libsql/client'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { type Call, scenarios, schema, valueCalls } from '../../../test/fixtures/libsql/compared-calls.ts'
-import { column, directoryOnReplay } from '../../../test/fixtures/libsql/members.ts'
+import { column } from '../../../test/fixtures/libsql/members.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { isError } from '../../core/index.ts'
 import { silent } from '../../runtime/guarded-logger.ts'
@@ -76,20 +76,15 @@ const cases: readonly (readonly [name: string, calls: readonly Call[], intMode: 
   ['integers as strings', valueCalls, 'string'],
 ]
 
-describe.each([
-  { storage: 'pages', createDirectory: async () => folder() },
-  { storage: 'the replay', createDirectory: directoryOnReplay },
-])('with $storage', ({ createDirectory }) => {
-  test.each(cases)('the outcomes are those of a local file: %s', async (_name, calls, intMode) => {
-    const expected = await outcomesOf(fileClient(intMode), calls)
+test.each(cases)('the outcomes are those of a local file: %s', async (_name, calls, intMode) => {
+  const expected = await outcomesOf(fileClient(intMode), calls)
 
-    const actual = await outcomesOf(replicatedClient(await createDirectory(), intMode), calls)
+  const actual = await outcomesOf(replicatedClient(folder(), intMode), calls)
 
-    for (const [index, outcome] of actual.entries()) {
-      const call = calls[index]
-      expect.soft(outcome, `call ${index} ${typeof call === 'string' ? call : ''}`).toEqual(expected[index])
-    }
-  })
+  for (const [index, outcome] of actual.entries()) {
+    const call = calls[index]
+    expect.soft(outcome, `call ${index} ${typeof call === 'string' ? call : ''}`).toEqual(expected[index])
+  }
 })
 
 const largeText = 'x'.repeat(20 * 2 ** 20)
@@ -102,13 +97,4 @@ test('a transaction may be larger than a log entry', async () => {
   await client.batch(largeBatch)
 
   expect(await column(client, 'SELECT length(v) FROM t')).toEqual([1, largeText.length])
-})
-
-test('with the replay, a transaction that is too large fails with SQLITE_TOOBIG, and changes nothing', async () => {
-  const client = replicatedClient(await directoryOnReplay(), 'number')
-  await client.execute('CREATE TABLE t (v)')
-
-  await expect(client.batch(largeBatch)).rejects.toMatchObject({ code: 'SQLITE_TOOBIG' })
-
-  expect((await client.execute('SELECT * FROM t')).rows).toEqual([])
 })

@@ -1,14 +1,6 @@
 import { expect, test } from 'vitest'
-import { column, directoryOnReplay, open } from '../../../test/fixtures/libsql/members.ts'
-import {
-  remote,
-  roundRobin,
-  send,
-  servedAlone,
-  servedCluster,
-  unlessBlocked,
-  withUrl,
-} from '../../../test/fixtures/libsql/url.ts'
+import { column } from '../../../test/fixtures/libsql/members.ts'
+import { remote, roundRobin, servedAlone, servedCluster, unlessBlocked } from '../../../test/fixtures/libsql/url.ts'
 import { GatedThreads } from '../../../test/fixtures/sqlite/gated-threads.ts'
 
 // Goal: the unmodified `@libsql/client` works. Method: real members, alone and behind a round robin.
@@ -213,12 +205,4 @@ test('a read transaction keeps its state, and delays no writer', { tags: 'linux'
 
   expect((await reading.execute(all)).rows).toEqual([])
   await reading.commit()
-})
-
-test('a cluster that still replays statements says that it must switch', async () => {
-  const { config, url } = await withUrl({ data: await directoryOnReplay() })
-  await open(config).execute('SELECT 1')
-
-  await expect(remote(url).execute('SELECT 1')).rejects.toThrow('switchToPages')
-  expect(await send(`${url}/health`, '', { method: 'GET' })).toMatchObject({ status: 503 })
 })

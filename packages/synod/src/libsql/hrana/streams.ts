@@ -48,8 +48,6 @@ interface StreamsParts extends Omit<StatementsParts, 'failures'> {
   readonly source: SqlSource
   /** This member's ID, or undefined before its start. */
   readonly self: () => NodeId | undefined
-  /** Returns why no statement can run on this cluster, if that is so. */
-  readonly obstacle: () => LibsqlError | undefined
 }
 
 interface KeptStream {
@@ -138,7 +136,7 @@ export class Streams {
     const { endpoint } = message
     const requests = isVersion1(endpoint) ? guardedRequests(message.requests) : message.requests
     const stream = this.resume(message.baton, caller) ?? this.open(message, caller)
-    stream.refusal ??= this.parts.obstacle() ?? refusalOfFutileStatement(message, stream.isForMigration)
+    stream.refusal ??= refusalOfFutileStatement(message, stream.isForMigration)
 
     caller.onGone = () => {
       stream.close()

@@ -27,7 +27,7 @@ export class MachineCode {
   readonly machine: StorageMachine<unknown, unknown, unknown, unknown>
   /** The versions that this code supports, in ascending order. */
   readonly versions: readonly number[]
-  /** The kind of each of those versions. */
+  /** The kind of each of those versions, and of a retired one. */
   readonly kinds: Map<number, string> = new Map()
   /** A checksum of the source text of each version, from which members notice changed or differing code. */
   readonly sums: Record<number, number> = {}
@@ -39,6 +39,9 @@ export class MachineCode {
     const machine = storageMachineOf(given)
     this.machine = machine
     this.versions = machine.versions
+
+    const { retired } = machine
+    if (retired !== undefined) this.kinds.set(retired.version, machine.kindOf?.(retired.version) ?? 'custom')
 
     for (const version of machine.versions) {
       const kind = machine.kindOf?.(version) ?? 'custom'
@@ -63,12 +66,12 @@ export class MachineCode {
 
   /** Whether this is the machine of `synod/libsql`, which has none of the user's code. */
   get isLibsql(): boolean {
-    return this.kinds.get(1) === 'libsql'
+    return this.kinds.get(libsqlVersions.pages) === 'libsql'
   }
 
-  /** The version to which a running cluster switches only at its operator's request, if there is one. */
-  get optionalVersion(): number | undefined {
-    return this.isLibsql ? libsqlVersions.pages : undefined
+  /** Whether this code can load the state of a version, and apply its runs. */
+  canRead(version: number): boolean {
+    return this.versions.includes(version) || version === this.machine.retired?.version
   }
 
   /**
@@ -89,7 +92,7 @@ export class MachineCode {
     this.checkKind('the snapshot', version, storedKind)
     if (this.canMigrate(version)) return
 
-    const isUnsupported = hasData ? !this.versions.includes(version) : this.isOlderThan(version)
+    const isUnsupported = hasData ? !this.canRead(version) : this.isOlderThan(version)
     if (isUnsupported) throw this.unsupported(version)
   }
 
@@ -162,6 +165,9 @@ export class MachineCode {
    * which this code can migrate but cannot run.
    */
   besideOldCode(version: number, members: readonly string[]): string {
+    const { retired } = this.machine
+    if (version === retired?.version) return retired.refusal
+
     const running = `version ${version} of the state machine still runs on ${members.join(', ')}`
     return `${running}, but ${this.supportedVersionsText}. ${migrationAdvice}`
   }

@@ -104,7 +104,7 @@ export class Upgrader {
     this.state.setVersion(version)
     if (!this.state.hasAgreedTime) this.state.clock = Math.min(time, clockMax)
     // Code that has only version 3, for example, cannot create the state of version 2. It waits for the next upgrade.
-    if (!this.state.isSupported) return
+    if (!code.canRead(version)) return
 
     this.state.storage.reset(version)
     observer?.changed()

@@ -41,6 +41,20 @@ export interface StorageMachine<State, Command, Result, Effect = never> {
    */
   readonly keepsAllMigrations?: boolean
   /**
+   * @internal A version before all of `versions`, whose snapshots and runs the storage can still read, and then migrate.
+   * A member can thus catch up on a log that begins with that version, but it serves nothing before the migration.
+   */
+  readonly retired?: {
+    readonly version: number
+    /** Why a member stops if its peers go on running that version, and what to do. */
+    readonly refusal: string
+  }
+  /**
+   * @internal Called before a backup is restored. If it has an outdated format, this writes one in the current format
+   * to `target`, and returns true. Unless `isOnlyCopy`, other members do the same, and may get other bytes.
+   */
+  readonly convertBackup?: (file: string, target: string, options: { isOnlyCopy: boolean }) => Promise<boolean>
+  /**
    * Called once per start of a member, while its directory is locked. Returns a storage with the initial state of the
    * oldest version. Throwing fails the start.
    */

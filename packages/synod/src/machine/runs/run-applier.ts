@@ -119,7 +119,7 @@ export class RunApplier {
 
   /** Makes a run's writes, and returns the outcome that its command had. */
   private performRun(entry: Entry, run: RunOperation): Outcome {
-    if (!this.state.isSupported) throw this.parts.code.unsupported(this.state.version)
+    if (!this.parts.code.canRead(this.state.version)) throw this.parts.code.unsupported(this.state.version)
 
     const place = { index: entry.index, version: this.state.version }
     return this.state.speculation.canKeep(run) ? this.keepRun(place, run) : this.replayRun(place, run)

@@ -1,5 +1,4 @@
 import type { EngineName } from '../../assembly/names/index.ts'
-import { libsqlVersions } from '../../machine/index.ts'
 import { readContact, type Condition } from '../../member/index.ts'
 import { nameOf } from '../base/names.ts'
 import type { ArchiveStatus } from '../archive/archiver.ts'
@@ -20,11 +19,8 @@ export interface ClusterStatus {
   readonly tolerance: number
   /** The version of the user's machine that the cluster runs. */
   readonly machineVersion: number
-  /**
-   * What a cluster of `synod/libsql` replicates, which is the meaning of its `machineVersion`. Absent for other
-   * machines, and until the member has a state.
-   */
-  readonly replicates?: 'pages' | 'statements'
+  /** Set for a cluster of `synod/libsql`, once the member has its pages. */
+  readonly replicates?: 'pages'
   /**
    * Set if a newer version of the machine is deployed on some or all members, but the cluster does not switch to it.
    */
@@ -91,7 +87,7 @@ export function clusterStatus(replica: Replica): ClusterStatus {
     leader: leader === undefined ? null : nameOf(leader, member.status.membership),
     tolerance,
     machineVersion: machine.state.version,
-    ...(parts.code.isLibsql && replicatedAt(machine.state.version)),
+    ...(parts.code.isLibsql && machine.state.isSupported && { replicates: 'pages' }),
     blockedSwitch:
       blocked === undefined
         ? null
@@ -122,13 +118,6 @@ export function clusterStatus(replica: Replica): ClusterStatus {
       }
     }),
   }
-}
-
-function replicatedAt(libsqlVersion: number): Pick<ClusterStatus, 'replicates'> {
-  // A member without state cannot know it yet.
-  if (libsqlVersion === 0) return {}
-
-  return { replicates: libsqlVersion === libsqlVersions.replay ? 'statements' : 'pages' }
 }
 
 /** Returns the first URL as `host:port`, or null if there is none. */

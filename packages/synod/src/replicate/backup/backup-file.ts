@@ -10,7 +10,7 @@ import { basename, dirname, join } from 'node:path'
 import { text as readAsText } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isError, Malformed, messageOf, present, simpleMembership } from '../../core/index.ts'
-import type { Digest, SnapshotId, SnapshotSource } from '../../core/index.ts'
+import type { Digest, Membership, SnapshotId, SnapshotSource } from '../../core/index.ts'
 import { MachineSink, snapshotCheck, StorageFailure, type Head } from '../../machine/index.ts'
 import { chooseSurvivor, parseSurvivor, readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
 import type { Candidate, Survivor, SurvivorChoice } from '../../member/index.ts'
@@ -31,6 +31,12 @@ const partialName = 'backup'
 const memberFileName =
   /^(?:identity|peers|openings|watermarks|log-summary|removed|forked|outcomes|diverged|damaged|state\.sqlite(?:-wal|-shm)?|journal-\d{10}|snapshot-\d+-\d+)$/
 
+/** A survivor, as a backup of its directory describes it. */
+export interface RecoveredSurvivor extends Survivor {
+  /** The membership at the end of its log. Absent unless the directory is intact, so that the member could be elected. */
+  readonly membership?: Membership | undefined
+}
+
 /** The state to back up. */
 export interface BackupSource extends SnapshotSource {
   /** Set if the state is from a stopped member's directory. */
@@ -48,16 +54,19 @@ function headerFor(survivor: Survivor | undefined): SnapshotId {
   return { ...backupHeader, membership: simpleMembership([member], { [member]: JSON.stringify(survivor) }) }
 }
 
+/** Verifies a backup, and describes the stopped member from whose directory it was written, if it was. */
+export async function survivorIn(file: string): Promise<RecoveredSurvivor | undefined> {
+  const { index, membership } = await readState(file, () => undefined)
+  const [json] = index === backupHeader.index ? Object.values(membership.contacts) : []
+  return json === undefined ? undefined : parseSurvivor(json)
+}
+
 /** Verifies the backups of several survivors, and returns the one that an election would choose. */
 export async function chooseBackup(files: readonly string[]): Promise<SurvivorChoice> {
   if (files.length === 0) throw new TypeError('the list of backups is empty')
 
   const candidates: Candidate[] = []
-  for (const path of files) {
-    const { index, membership } = await readState(path, () => undefined)
-    const [json] = index === backupHeader.index ? Object.values(membership.contacts) : []
-    candidates.push({ path, survivor: json === undefined ? undefined : parseSurvivor(json) })
-  }
+  for (const path of files) candidates.push({ path, survivor: await survivorIn(path) })
 
   const choice = chooseSurvivor(candidates)
   if (isError(choice)) throw choice

@@ -77,7 +77,7 @@ export async function importOnce<State, Command, Result, Piece, Effect>(
     const origin = await source.writeBackup(file)
     const digest = await readBackup(file, () => undefined)
     const { needsArchiveCheck = false, foundingMark } = source
-    await writeRestoredMember(options, { file, digest, origin, needsArchiveCheck, foundingMark })
+    await writeRestoredMember(options, { file, digest, origin, needsArchiveCheck, foundingMark }, scratch)
   }
   return fillOnce(options.data, source.files, fill, waits)
 }

@@ -4,18 +4,19 @@ import { engines, neverStarted } from '../../assembly/index.ts'
 import { isByzantineEngine, isError, Malformed } from '../../core/index.ts'
 import type { Halt, LogEngine, SnapshotSink } from '../../core/index.ts'
 import { notesIn, ReplicatedMachine, StorageFailure, type MachineCode } from '../../machine/index.ts'
-import { salvageMember, survivorOf, type Salvaged, type Survivor, type SurvivorChoice } from '../../member/index.ts'
+import { salvageMember, survivorOf, type Salvaged, type SurvivorChoice } from '../../member/index.ts'
 import { nativeChecksum, nativeDigest, ReadOnlyDisk, type NodeDisk } from '../../runtime/index.ts'
 import { OutcomeGuard } from '../agreement/outcome-guard.ts'
 import { withInputs } from '../ambient/command-scope.ts'
 import { wrapPlatform } from '../ambient/platform-wrappers.ts'
 import { ByzantineFilter } from '../byzantine/filter.ts'
 import { batchVerifier } from '../clients/vouched/statements.ts'
+import type { RecoveredSurvivor } from './backup-file.ts'
 import { loadKeptState } from './kept-state.ts'
 import { silent } from '../options.ts'
 import { reportingErrors } from '../base/reporting-errors.ts'
 import { EntryPlayer } from '../base/entry-player.ts'
-import type { StoppedMember } from './stopped-member.ts'
+import { isSuspect, type StoppedMember } from './stopped-member.ts'
 
 // The main step of `backupFromDirectory`: rebuilding a stopped member's state from its snapshot and its log.
 //
@@ -38,7 +39,7 @@ export interface DirectoryBackup {
 export interface Rebuilt {
   /** The description of the backup, for the user. */
   readonly result: DirectoryBackup
-  readonly survivor: Survivor | undefined
+  readonly survivor: RecoveredSurvivor | undefined
 }
 
 /**
@@ -127,7 +128,9 @@ export class Recovery {
     const lastIndex = log.snapshotIndex + log.commands.length
     const committedIndex = log.decided
     const uncommittedEntries = lastIndex - committedIndex
-    const survivor = end === undefined ? undefined : { ...end, founding: machine.state.founding?.lineage }
+    const isIntact = log.damage.length === 0 && !isSuspect(data)
+    const membership = isIntact ? this.engine?.status.membership : undefined
+    const survivor = end === undefined ? undefined : { ...end, founding: machine.state.founding?.lineage, membership }
     return { result: { commands: machine.state.commands, uncommittedEntries, damage: log.damage }, survivor }
   }
 

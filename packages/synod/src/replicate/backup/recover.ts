@@ -64,7 +64,8 @@ interface StoppedDirectory {
   readonly skipDamaged: boolean
 }
 
-async function backUpNewest(
+/** Writes a backup from the directory that an election would choose. */
+export async function backUpNewest(
   directories: readonly StoppedDirectory[],
   code: MachineCode,
   file: string,

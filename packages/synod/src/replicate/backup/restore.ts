@@ -28,7 +28,7 @@ export async function restore<State, Command, Result, Piece, Effect>(
   let choice: SurvivorChoice | undefined
 
   // The files are read only in here, so that the directory keeps the mark of a failure.
-  const wasFilled = await fillOnce(data, [], async () => {
+  const wasFilled = await fillOnce(data, [], async (scratch) => {
     let file = files
     if (typeof file !== 'string') {
       choice = await chooseBackup(file)
@@ -40,7 +40,7 @@ export async function restore<State, Command, Result, Piece, Effect>(
     if (archive !== undefined && !acceptsLoss) await checkBackupAgainstArchive(archive, file)
 
     const needsArchiveCheck = archive === undefined && !acceptsLoss
-    await writeRestoredMember(options, { file, digest, origin: digest, needsArchiveCheck })
+    await writeRestoredMember(options, { file, digest, origin: digest, needsArchiveCheck }, scratch)
   })
   if (!wasFilled)
     throw new TypeError(`data: ${data} belongs to a member, but a restore needs an empty directory: move it away`)

@@ -3,9 +3,9 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { engines } from '../../assembly/index.ts'
-import { defaultEngine } from '../../assembly/names/index.ts'
+import { defaultEngine, type EngineName } from '../../assembly/names/index.ts'
 import { encodeUtf8, messageOf, present, sha256 } from '../../core/index.ts'
-import type { Digest, DiskError, Halt } from '../../core/index.ts'
+import type { Digest, DiskError, Halt, Membership, NodeId } from '../../core/index.ts'
 import { MachineCode, ReplicatedMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../member/index.ts'
 import { snapshotName, SnapshotWriter } from '../../member/index.ts'
@@ -31,11 +31,26 @@ interface VerifiedBackup {
   readonly foundingMark?: FoundingMark
 }
 
-/** Writes the files of a member whose state is the backup. The caller has locked the directory, which is empty. */
+/** One of the initial members of a new cluster. */
+interface Founder {
+  readonly data: string
+  readonly code: MachineCode
+  readonly engine: EngineName
+  readonly cluster: string
+  readonly self: NodeId
+  readonly membership: Membership
+}
+
+/**
+ * Writes the files of a member whose state is the backup. The caller has locked the directory, which is empty, and
+ * removes the temporary files in `scratch`.
+ */
 export async function writeRestoredMember<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-  { file, digest: backupDigest, origin, needsArchiveCheck, foundingMark }: VerifiedBackup,
+  backup: VerifiedBackup,
+  scratch: string,
 ): Promise<void> {
+  const { origin, foundingMark } = backup
   const { urls } = checkOptions(options)
   const { node, data, engine = defaultEngine } = options
 
@@ -48,15 +63,32 @@ export async function writeRestoredMember<State, Command, Result, Piece, Effect>
   const sharedId = withMark(derivedId, foundingMark)
   const cluster = needsRandomId(readJoin(options.join), urls) ? randomBytes(8).toString('hex') : sharedId
 
+  const code = new MachineCode(options.machine)
+  const membership = present(freshCluster.membership, 'there are members')
+  const founder = { data, code, engine, cluster, self: freshCluster.self, membership }
+
+  const converted = join(scratch, 'converted')
+  const isOnlyCopy = membership.voters.length === 1
+  const isConverted = await code.machine.convertBackup?.(backup.file, converted, { isOnlyCopy })
+  if (isConverted !== true) return writeFounder(founder, backup)
+
+  await writeFounder(founder, { ...backup, file: converted, digest: await readBackup(converted, () => undefined) })
+}
+
+/** Like `writeRestoredMember`, for a member whose identity the caller has chosen. */
+export async function writeFounder(
+  { data, code, engine, cluster, self, membership }: Founder,
+  { file, digest: backupDigest, needsArchiveCheck }: Omit<VerifiedBackup, 'origin'>,
+): Promise<void> {
   // The backup becomes the snapshot at index 1 and term 1, as if the first log entry had produced it. Each consensus
   // engine has its own way to start from there, so `restored` returns the snapshot's final ID and the journal's first
   // record. It asks for the digest of the state only if the engine needs one.
   const { codec, restored, faultModel } = engines[engine]
-  const firstSnapshotId = restoredSnapshot(present(freshCluster.membership, 'there are members'))
+  const firstSnapshotId = restoredSnapshot(membership)
   const initialLog = restored(firstSnapshotId, () => backupDigest)
 
   await withDisk(data, async (disk) => {
-    await checkLoadable(file, new MachineCode(options.machine), join(data, 'trial'), faultModel.isByzantine)
+    await checkLoadable(file, code, join(data, 'trial'), faultModel.isByzantine)
 
     // Each effect (work outside the state that a command requests) has an ID. The old cluster may have used further IDs
     // after the backup. This file tells the new cluster that it was restored, so that it skips those IDs.
@@ -75,12 +107,7 @@ export async function writeRestoredMember<State, Command, Result, Piece, Effect>
     await completed((done) => disk.sync(writer.name, done))
 
     // Write the member's identity, and a journal that begins after the snapshot.
-    const identity = {
-      cluster,
-      self: freshCluster.self,
-      diskId: randomBytes(16).toString('hex'),
-      protocol: codec.protocol,
-    }
+    const identity = { cluster, self, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
     const journalOptions = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
     const restoredMember = { ...initialLog, ...journalOptions, disk, checksum: nativeChecksum, identity }
     await completed((done) => formatRestored(restoredMember, done))

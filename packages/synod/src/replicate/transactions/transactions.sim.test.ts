@@ -55,12 +55,8 @@ describe.each(['raft', 'multi-paxos'] as const)('on %s', (engine) => {
     })
   })
 
-  test.each([
-    { storage: 'pages', seed: 1 },
-    { storage: 'pages', seed: 109 },
-    { storage: 'replay', seed: 109 },
-  ] as const)('no call on the other members fails when the leader crashes: $storage, seed $seed', async (options) => {
-    await withCounter({ engine, ...options }, async ({ replicas, on }) => {
+  test.each([1, 109])('no call on the other members fails when the leader crashes: seed %i', async (seed) => {
+    await withCounter({ engine, seed }, async ({ replicas, on }) => {
       const incrementFiveTimes = async (member: string): Promise<number[]> => {
         const numbers = []
         while (numbers.length < 5) numbers.push(await increment(on(member)))
@@ -178,14 +174,11 @@ describe('the write lock', () => {
 })
 
 describe('a transaction that has lost the lock', () => {
-  // With pages, only a date function without arguments has the time of the first attempt.
-  test.each([
-    { storage: 'pages', now: 'julianday()' },
-    { storage: 'replay', now: "datetime('subsec')" },
-  ] as const)('commits with the same random values if its results still hold: $storage', async ({ storage, now }) => {
-    await withCounter({ storage }, async (cluster) => {
+  // Only a date function without arguments has the time of the first attempt.
+  test('commits with the same random values if its results still hold', async () => {
+    await withCounter({}, async (cluster) => {
       const transaction = await begin(cluster.on('b'))
-      const sql = `UPDATE counter SET n = hex(randomblob(8)) || ${now} RETURNING n`
+      const sql = 'UPDATE counter SET n = hex(randomblob(8)) || julianday() RETURNING n'
       const seen = await transaction.perform((change) => change.execute(sql, []))
 
       await intrude(cluster)
@@ -260,20 +253,6 @@ test("the calls behind a step's error wait until that is confirmed", async () =>
   })
 })
 
-test('a transaction is aborted if one of its writes is refused when the draft is made again', async () => {
-  // Only the replay has to make the draft again after a read.
-  await withCounter({ storage: 'replay' }, async ({ on }) => {
-    const transaction = await begin(on('b'))
-    const storage = { isRefusing: false }
-    await transaction.perform((change) => storage.isRefusing || set(5)(change))
-
-    storage.isRefusing = true
-    await on('b').read(count)
-
-    await expect(transaction.commit()).rejects.toMatchObject(rejected('conflict'))
-  })
-})
-
 test('a write that is in doubt ends as unknown once its next attempt is refused for good', async () => {
   await withCounter({}, async (cluster) => {
     const failures = [new Unknown('timed out', { code: 'timeout' }), new Rejected('full', { code: 'no-space' })]
@@ -342,8 +321,8 @@ describe('the time limit', () => {
 })
 
 describe.each(['linearizable', 'local'] as const)('a %s read', (reads) => {
-  test.each(['pages', 'replay'] as const)('keeps its place among writes that are not awaited: %s', async (storage) => {
-    await withCounter({ reads, storage, seed: 5 }, async ({ replicas, on }) => {
+  test('keeps its place among writes that are not awaited', async () => {
+    await withCounter({ reads, seed: 5 }, async ({ replicas, on }) => {
       const source = on('b')
       await source.write(get)
       const calls = [source.read(count), source.write(add), source.read(count), source.write(add)]

@@ -34,8 +34,7 @@ export class Transcript<Change> {
 
   /**
    * Takes the steps again, and returns whether each has had the same result. On the same state as before, only the
-   * steps that write are needed, and it is enough that they write as much again. They do not if a statement is now
-   * refused, because a member with another SQLite has appeared.
+   * steps that write are needed, and it is enough that they write as much again.
    */
   repeat(
     { change, writes }: OpenChange,

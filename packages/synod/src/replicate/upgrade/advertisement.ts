@@ -10,7 +10,7 @@ interface AdvertisementParts {
   readonly member: Pick<LocalMember, 'alarm' | 'enter' | 'publish'>
   readonly signals: Signals
   readonly code: MachineCode
-  readonly machine: Pick<MachineState, 'version' | 'level' | 'executionSetting'>
+  readonly machine: Pick<MachineState, 'level' | 'executionSetting'>
   readonly state: ReplicaState
   /** The rest of this member's metadata, which is published unchanged. */
   readonly description: Omit<MemberDescription, 'features'>
@@ -34,21 +34,18 @@ interface AdvertisementParts {
  * again whenever it changes.
  */
 export class Advertisement {
-  /** The versions of the code, except for those whose migration has failed. */
-  private usableVersions: readonly number[]
-  private wantsOptionalVersion = false
+  /** The versions to which this member would switch: those of the code, unless their migration has failed. */
+  versions: readonly number[]
   /** Whether this member withholds its consent to a higher cluster level. */
   private isHolding: boolean
   private readonly parts: AdvertisementParts
   private readonly alarm: Alarm
   /** The features that were published last, joined by commas. */
   private lastPublished = ''
-  /** The cluster's version when the features were last worked out. */
-  private publishedAtVersion = 0
 
   constructor(parts: AdvertisementParts) {
     this.parts = parts
-    this.usableVersions = parts.code.versions
+    this.versions = parts.code.versions
     this.isHolding = parts.holdUpgrade
     this.alarm = parts.member.alarm(() => parts.member.enter(() => this.publish()))
 
@@ -57,34 +54,11 @@ export class Advertisement {
     parts.signals.opened.on(() => this.publish())
     // See `consentedLevel`. `progressed` follows a catch-up, a raise and a snapshot.
     if (parts.holdUpgrade && parts.isByzantine) parts.signals.progressed.on(this.alarm.soon)
-    if (parts.code.optionalVersion !== undefined) parts.signals.applied.on(() => this.reviewVersions())
-  }
-
-  /** The versions of the machine to which this member would switch. */
-  get versions(): readonly number[] {
-    const { code, machine } = this.parts
-    const { optionalVersion } = code
-
-    // A new cluster, which has no version yet, begins with the optional one.
-    const needsRequest = optionalVersion !== undefined && machine.version > 0 && machine.version < optionalVersion
-    if (!needsRequest || this.wantsOptionalVersion) return this.usableVersions
-    return this.usableVersions.filter((version) => version < optionalVersion)
-  }
-
-  /** A member with an empty directory learns the cluster's version only from the log. */
-  private reviewVersions(): void {
-    if (this.parts.machine.version !== this.publishedAtVersion) this.alarm.soon()
-  }
-
-  /** Agrees to the switch to the code's optional version, until the member stops. */
-  requestOptionalVersion(): void {
-    this.wantsOptionalVersion = true
-    this.alarm.soon()
   }
 
   /** Stops offering to switch to this version and all later ones. */
   withdraw(version: number): void {
-    this.usableVersions = this.usableVersions.filter((offered) => offered < version)
+    this.versions = this.versions.filter((offered) => offered < version)
     this.alarm.soon()
   }
 
@@ -107,7 +81,6 @@ export class Advertisement {
 
   private publish(): void {
     const { member, code, machine, description, runtime, keyRetention, hasArchive } = this.parts
-    this.publishedAtVersion = machine.version
 
     const { consentedLevel } = this
     const execution = machine.executionSetting()

@@ -1,9 +1,8 @@
 import type { Logger } from '../../core/index.ts'
-import { libsqlVersions, type MachineCode, type MachineState } from '../../machine/index.ts'
+import type { MachineCode, MachineState } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { nameOf } from '../base/names.ts'
 import type { ClusterEvent } from '../base/event-types.ts'
-import type { Advertisement } from './advertisement.ts'
 import { differingLibraries } from './libraries.ts'
 import type { SwitchConditions } from './switch-conditions.ts'
 import { blockersOf, isMajorityKind, maySwitch, newestVersionOf, outdatedLearners } from './versions.ts'
@@ -12,7 +11,6 @@ interface SwitchObstaclesParts {
   readonly member: Pick<LocalMember, 'self' | 'status'>
   readonly code: MachineCode
   readonly machine: Pick<MachineState, 'version' | 'awaitsMigration'>
-  readonly advertisement: Pick<Advertisement, 'versions'>
   readonly log: Logger
 }
 
@@ -47,9 +45,8 @@ export class SwitchObstacles {
   /** Why the cluster does not switch to the newest version in this member's own code, if a reason is known. */
   get toOwnVersion(): Obstacle | undefined {
     const { conditions } = this
-    const { member, machine, code, advertisement } = this.parts
-    const ownVersions = code.optionalVersion === undefined ? code.versions : advertisement.versions
-    const version = ownVersions.at(-1) ?? 0
+    const { member, machine, code } = this.parts
+    const version = code.versions.at(-1) ?? 0
     if (machine.version >= version) return undefined
     if (this.failedMigration !== undefined) return this.failedMigration
 
@@ -84,11 +81,7 @@ export class SwitchObstacles {
   }
 
   private notDeployed(version: number, members: readonly string[]): Obstacle {
-    const names = members.join(', ')
-    const reason =
-      version === this.parts.code.optionalVersion
-        ? `the switch to pages waits for ${names}: deploy this release with \`switchToPages\` there, and check the log`
-        : `version ${version} is not deployed on ${names}`
+    const reason = `version ${version} is not deployed on ${members.join(', ')}`
     return { type: 'switch-blocked', version, members, reason }
   }
 
@@ -142,8 +135,7 @@ export class SwitchObstacles {
   /** Warns if the members have different versions of the machine's library, once for each such combination. */
   logDifferingLibraries(): void {
     // With pages, no member computes what another has computed.
-    const { code, machine } = this.parts
-    if (code.isLibsql && machine.version !== libsqlVersions.replay) return
+    if (this.parts.code.isLibsql) return
 
     const membership = this.parts.member.status.committedMembership
     const lastLogged = this.loggedLibraries

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { followedBy, context, folder, open, run, save, tentatively } from '../../../test/fixtures/sqlite-store.ts'
-import { Pair } from '../../../test/fixtures/sqlite/interactive.ts'
+import { openReader, recordingOf, replayOn } from '../../../test/fixtures/sqlite/interactive.ts'
 
 // Goal: a save succeeds although an FTS4 table has work left for the COMMIT, and no longer has its name.
 
@@ -18,48 +18,21 @@ const copy = [
 ]
 const countNotes = "SELECT count(*) AS count FROM search WHERE search MATCH 'note'"
 
-describe('synod/libsql saves', () => {
-  test('after a table was filled and renamed', () => {
-    const pair = new Pair()
-    for (const sql of [create, automerge, fill, rename]) pair.run(sql)
+test.each([
+  { change: 'filled and renamed', transactions: [[create], [automerge], [fill], [rename]] },
+  {
+    change: 'optimized and dropped',
+    transactions: [
+      [create, fill, fill],
+      [optimize, ...copy],
+    ],
+  },
+  { change: 'rolled back', transactions: [['SAVEPOINT attempt', create, automerge, fill, 'ROLLBACK TO attempt']] },
+])('the reader of recorded statements saves after a table was $change', ({ transactions }) => {
+  const reader = openReader()
+  for (const statements of transactions) replayOn(reader, recordingOf(statements))
 
-    pair.save()
-
-    pair.run("INSERT INTO search VALUES ('note')", "INSERT INTO search (search) VALUES ('integrity-check')")
-    pair.save()
-    expect(pair.select(countNotes)).toEqual([[301n]])
-  })
-
-  test('after a table was optimized and dropped', () => {
-    const pair = new Pair()
-    pair.run(create, fill, fill)
-    pair.save()
-    pair.run('ALTER TABLE draft RENAME TO other', 'ALTER TABLE other RENAME TO draft')
-    pair.run(optimize, ...copy)
-
-    pair.save()
-
-    expect(pair.select(countNotes)).toEqual([[600n]])
-  })
-
-  test('after the creation of a table was rolled back', () => {
-    const pair = new Pair()
-    pair.run('SAVEPOINT attempt', create, automerge, fill, 'ROLLBACK TO attempt')
-
-    expect(() => pair.save()).not.toThrow()
-  })
-
-  test('and a table that was in use during that save still works', () => {
-    const pair = new Pair()
-    pair.run(create, automerge)
-    pair.run(fill)
-
-    pair.save()
-
-    pair.run(fill, optimize, "INSERT INTO draft (draft) VALUES ('integrity-check')")
-    pair.run("INSERT INTO draft (draft) VALUES ('merge=100,2')")
-    expect(pair.select("SELECT count(*) FROM draft WHERE draft MATCH 'note'")).toEqual([[600n]])
-  })
+  expect(() => reader.snapshot().close()).not.toThrow()
 })
 
 describe('sqlite() saves', () => {

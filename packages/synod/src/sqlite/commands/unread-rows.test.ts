@@ -1,6 +1,6 @@
 import { StatementSync } from 'node:sqlite'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Pair } from '../../../test/fixtures/sqlite/interactive.ts'
+import { openReader, recordingOf, replayOn } from '../../../test/fixtures/sqlite/interactive.ts'
 import { recorderIn, type Work } from '../../../test/fixtures/sqlite-runs.ts'
 import { context, followedBy, open, tentatively } from '../../../test/fixtures/sqlite-store.ts'
 import { Writes } from '../../machine/index.ts'
@@ -18,15 +18,12 @@ function countCollections(): () => number {
     all.mock.contexts.filter((statement) => (statement as StatementSync).sourceSQL === insertReturning).length
 }
 
-test('only the member that makes a transaction collects its RETURNING rows', () => {
-  const pair = new Pair()
-  pair.run('CREATE TABLE loose (v)')
+test('the RETURNING rows of a recorded transaction are not collected', () => {
   const collections = countCollections()
 
-  const rows = pair.run(insertReturning)
+  replayOn(openReader(), recordingOf(['CREATE TABLE loose (v)', insertReturning]))
 
-  expect(rows).toEqual([[1n], [2n]])
-  expect(collections()).toBe(1)
+  expect(collections()).toBe(0)
 })
 
 test('only the leader collects the RETURNING rows of a command', () => {

@@ -9,7 +9,7 @@ import { isInstance } from '../../core/index.ts'
 import type { SqlValue } from '../database.ts'
 import { isSqlValue, type CheckedParameters } from '../statements/parameters.ts'
 import { emptyBlob } from '../statements/prepare.ts'
-import { scanTokens, type Token } from '../statements/sql-tokens.ts'
+import type { Token } from '../statements/sql-tokens.ts'
 import type { SqlArguments } from './contract.ts'
 
 /** SQLite refuses a statement that has more slots. */
@@ -53,23 +53,6 @@ export function slotsOf(tokens: readonly Token[]): Slots {
 
 function isParameter(word: string): boolean {
   return /^(?:\?|[:@#$].)/.test(word)
-}
-
-/**
- * Returns an equivalent statement whose query plan cannot depend on the values of its parameters. SQLite otherwise
- * prepares a statement again once it has those, as for a LIKE pattern, a LIMIT, or a column of a partial index.
- */
-export function withOpaqueParameters(sql: string): string {
-  let result = ''
-  let copiedUntil = 0
-
-  for (const { word, name, start, end } of scanTokens(sql)) {
-    if (!isParameter(word)) continue
-
-    result += `${sql.slice(copiedUntil, start)}(CASE WHEN 1 THEN ${name} END)`
-    copiedUntil = end
-  }
-  return result + sql.slice(copiedUntil)
 }
 
 /** Returns the value of each slot. Throws a `TypeError` for one that SQLite cannot store. */

@@ -38,7 +38,7 @@ type SelectRow = (sql: string, values?: readonly SqlValue[]) => Eventual<readonl
  */
 export function runScript({ sql, isDryRun }: WriteRequest, target: ScriptTarget): Eventual<WriteResult> {
   const plan = planOf(sql)
-  refuseKeysOff(plan, "add the statements, with this pragma, to the machine's `migrations`")
+  refuseKeysOff(plan)
 
   // A command cannot defer its foreign keys. Checking them after each statement is only stricter.
   const statements = plan.statements.filter((statement) => pragmaOf(statement)?.name !== 'defer_foreign_keys')
@@ -46,9 +46,8 @@ export function runScript({ sql, isDryRun }: WriteRequest, target: ScriptTarget)
 }
 
 /** Like `runScript`, in a transaction of `synod/libsql`. */
-export function runScriptIn(change: SqlChange, request: WriteRequest, hasPages: boolean): Eventual<WriteResult> {
+export function runScriptIn(change: SqlChange, request: WriteRequest): Eventual<WriteResult> {
   const plan = planOf(request.sql)
-  if (!hasPages) refuseKeysOff(plan, 'switch to pages, or run the SQL, with this pragma, through `executeMultiple`')
 
   const context = ownContext(plan.keysOff === undefined)
   const resultOf = (sql: string, values: SqlArguments = []): Eventual<SqlResult> =>
@@ -62,15 +61,16 @@ export function runScriptIn(change: SqlChange, request: WriteRequest, hasPages: 
     finish: () => andThen(change.flush?.(), () => change.finish()),
   }
   const selectRow: SelectRow = (sql, values) => andThen(resultOf(sql, values), ({ rows }) => rows[0])
-  return new ScriptRun(plan, request.isDryRun, target, hasPages ? selectRow : undefined).run()
+  return new ScriptRun(plan, request.isDryRun, target, selectRow).run()
 }
 
-function refuseKeysOff({ keysOff }: ScriptPlan, alternative: string): void {
+function refuseKeysOff({ keysOff }: ScriptPlan): void {
   if (keysOff === undefined) return
 
   const problem = 'only a cluster that replicates pages can switch foreign keys off here'
   const danger = 'with them on, a DROP TABLE deletes the rows that refer to the table'
-  throw withPlace(new Error(`${problem}, and ${danger}: ${alternative}`), keysOff)
+  const advice = "add the statements, with this pragma, to the machine's `migrations`"
+  throw withPlace(new Error(`${problem}, and ${danger}: ${advice}`), keysOff)
 }
 
 /** One attempt to run a script. */

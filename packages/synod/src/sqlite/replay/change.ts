@@ -1,29 +1,19 @@
-import { assert, present } from '../../core/index.ts'
-import { immediately } from '../../platform/eventual.ts'
-import type { ChangeInputs, RulesInForce } from '../../machine/index.ts'
-import { refuse } from '../commands/base-connection.ts'
+import { assert, isError, messageOf } from '../../core/index.ts'
+import { StorageFailure } from '../../machine/index.ts'
 import type { SqlValue } from '../database.ts'
-import { isConstraintCode } from '../node-sqlite.ts'
+import { codeOf, isStackOverflow } from '../node-sqlite.ts'
 import { foldCase } from '../statements/sql-tokens.ts'
 import { withoutLiterals } from '../statements/without-literals.ts'
-import {
-  SqlError,
-  type SqlArguments,
-  type SqlChange,
-  type SqlContext,
-  type SqlFailure,
-  type SqlOutcome,
-  type SqlResult,
-} from '../interactive/contract.ts'
-import { checkDrop } from '../interactive/drop-guard.ts'
+import { SqlError, type SqlFailure } from '../interactive/contract.ts'
 import type { ReplayConnection, Statement } from './replay-connection.ts'
 import { slotValuesOf } from '../interactive/parameters.ts'
-import { integerOf, settingOf } from '../interactive/pragmas.ts'
-import { failureOf, refuseCounters, runQuery } from './queries.ts'
-import { readRecorded, type RecordedStatement, type StatementRecorder } from './recorded-statements.ts'
-import { refusalOfVerb } from './rules.ts'
+import { integerOf } from '../interactive/pragmas.ts'
+import { readRecorded, type RecordedStatement } from './recorded-statements.ts'
 import { SeededInputs } from './seeded-inputs.ts'
 import type { Pragma } from '../interactive/statement-kind.ts'
+
+/** SQLITE_ERROR, the code of everything that Synod refuses. */
+const genericCode = 1
 
 /** With the code SQLITE_CONSTRAINT_FOREIGNKEY. */
 const violatedForeignKey: SqlFailure = {
@@ -41,28 +31,10 @@ const largestRowid: SqlFailure = {
   endsTransaction: true,
 }
 
-/** SQLite reloads its schema when it rolls back to a savepoint in a transaction that has changed the schema. */
-const schemaReload = ['SAVEPOINT reload', 'ROLLBACK TO reload', 'RELEASE reload']
-
-/** What only the member that makes a transaction has. */
-interface Maker {
-  readonly recorder: StatementRecorder
-  readonly rules: RulesInForce
-}
-
-/**
- * One transaction, from `connection.begin` to `finish`. The same class makes a transaction and replays it.
- *
- * A statement is recorded once it has begun to run, even if it fails. Everything else must leave no trace in this class
- * or in the database, because neither a replay nor a rebuilt draft repeats it.
- *
- * What a recorded statement does is fixed, because old logs and members of earlier releases depend on it. Where that
- * differs from a local file, the maker records other statements than it was given.
- */
-export class Change implements SqlChange {
+/** One recorded transaction, from `connection.begin` to `finish`. What its statements do must never change. */
+class Change {
   private readonly connection: ReplayConnection
-  private readonly inputs: ChangeInputs
-  private readonly maker: Maker | undefined
+  private readonly now: number
   /** The names of the open savepoints in lower case, from the outermost. Each is a nested transaction. */
   private readonly savepoints: string[] = []
   private hasForeignKeys = true
@@ -75,83 +47,40 @@ export class Change implements SqlChange {
   /** The failure after which the transaction can only be rolled back. */
   private fatal: SqlFailure | undefined
 
-  constructor(connection: ReplayConnection, inputs: ChangeInputs, maker?: Maker) {
+  constructor(connection: ReplayConnection, now: number) {
     this.connection = connection
-    this.inputs = inputs
-    this.maker = maker
+    this.now = now
   }
 
   /** Makes the transaction behave as if `PRAGMA foreign_keys = OFF` had preceded it. */
   suspendForeignKeys(): void {
-    this.checkOpen()
     assert(!this.hasWritten, 'foreign keys are switched off before the first write')
 
     // SQLite then only counts the violations, and `finish` makes it forget them.
     this.connection.deferForeignKeys(true)
     this.hasForeignKeys = false
-    this.maker?.recorder.addForeignKeysOff()
   }
 
-  execute(sql: string, given: SqlArguments, context?: SqlContext): SqlOutcome {
-    this.checkOpen()
+  /** Returns the statement's failure, if it has one. A statement that fails while it runs may keep changes. */
+  execute({ sql, values: given, seed }: RecordedStatement): SqlFailure | undefined {
     if (this.fatal !== undefined) return this.fatal
-    if (context?.hasForeignKeys === false && this.hasForeignKeys) this.suspendForeignKeys()
 
     let statement: Statement
     let values: SqlValue[]
-    let restoreChangeCount: (() => void) | undefined
     try {
       statement = this.connection.parse(sql)
-      if (!this.hasWritten) refuseCounters(statement)
-      if (statement.isRead) return this.read(statement, given)
-
-      // While foreign keys are off, `prepare` may run an EXPLAIN. See change-count.ts.
-      if (this.maker !== undefined && !this.hasForeignKeys) restoreChangeCount = this.connection.saveChangeCount()
       values = slotValuesOf(statement.slots, given)
-      this.prepare(statement, values)
-      if (this.maker !== undefined && !this.hasForeignKeys) statement = this.connection.withLastingFilter(statement)
+      this.prepare(statement)
     } catch (error) {
-      restoreChangeCount?.()
-      return failureOf(error)
+      return failureOf(error, false)
     }
 
-    // Within a transaction, SQLite does not undo a failed statement that writes one row of a virtual table.
-    const needsSavepoint = this.maker !== undefined && this.connection.writesVirtualTable(statement)
-    if (needsSavepoint) this.connection.nested('begin')
-
-    const inputs = new SeededInputs(this.inputs, false)
-    const outcome = this.run(statement, values, inputs)
-    if (outcome.type === 'failure' && outcome.endsTransaction) {
-      this.fatal = outcome
-      return outcome
-    }
-
-    const code = outcome.type === 'failure' ? outcome.code : undefined
-    const recorded = { sql: statement.sql, values, seed: inputs.seed, code }
-    if (needsSavepoint) this.endStatementSavepoint(recorded)
-    else this.maker?.recorder.add(recorded)
-
-    if (this.maker !== undefined && statement.verb === 'DROP') this.reloadAfterDrop()
-    return outcome
-  }
-
-  /** Undoes a write to a virtual table if it has failed, and records it. Only then does a replay need the savepoint. */
-  private endStatementSavepoint(recorded: RecordedStatement): void {
-    const { recorder } = present(this.maker, 'only the maker adds a savepoint')
-
-    // SQLite handles a violated constraint by itself, and keeps the earlier rows of OR FAIL on purpose.
-    const isKept = recorded.code === undefined || isConstraintCode(recorded.code)
-    this.connection.nested(isKept ? 'keep' : 'undo')
-    if (isKept) return recorder.add(recorded)
-
-    recorder.addPlain('SAVEPOINT statement')
-    recorder.add(recorded)
-    recorder.addPlain('ROLLBACK TO statement')
-    recorder.addPlain('RELEASE statement')
+    const failure = this.run(statement, values, new SeededInputs(this.now, seed))
+    if (failure?.endsTransaction === true) this.fatal = failure
+    return failure
   }
 
   finish(): void {
-    this.checkOpen()
     if (this.fatal !== undefined) throw new SqlError(this.fatal)
 
     const { connection } = this
@@ -165,84 +94,43 @@ export class Change implements SqlChange {
     if (connection.isDeferring) connection.deferForeignKeys(false)
   }
 
-  private checkOpen(): void {
-    assert(this.connection.isChanging, 'a transaction is not used after its draft was discarded')
-  }
-
-  /**
-   * After a DROP, SQLite still remembers the columns of the views and FTS4 tables that were based on the dropped object,
-   * but only on a member that has used them since its start. This makes every member forget them.
-   */
-  private reloadAfterDrop(): void {
-    if (!this.connection.hasViewsOrVirtualTables()) return
-
-    for (const sql of schemaReload) this.execute(sql, [])
-  }
-
-  private read(statement: Statement, given: SqlArguments): SqlResult {
-    const { connection } = this
-    const restoreChangeCount = statement.kind === 'explain' ? connection.saveChangeCount() : undefined
-    const result = runQuery(connection, statement, given, new SeededInputs(this.inputs, true))
-    restoreChangeCount?.()
-
-    if (result.columns.length === 0) return connection.emptyResult()
-
-    // These two settings belong to the transaction.
-    const name = statement.pragma?.name
-    if (name === 'foreign_keys') return settingOf(name, BigInt(this.hasForeignKeys))
-    if (name === 'defer_foreign_keys') return settingOf(name, BigInt(this.hasForeignKeys && connection.isDeferring))
-    return result
-  }
-
   /** Throws if the statement cannot begin to run. */
-  private prepare(statement: Statement, values: readonly SqlValue[]): void {
-    const { connection, maker } = this
+  private prepare(statement: Statement): void {
     const { kind, verb, savepoint = '' } = statement
+    if (kind === 'write' || kind === 'schema') return this.connection.prepareWrite(statement, this.hasForeignKeys)
 
-    if (kind === 'write' || kind === 'schema') {
-      if (maker !== undefined && verb === 'DROP' && this.hasForeignKeys)
-        immediately(checkDrop(statement.sql, [], (sql, given) => this.read(connection.parse(sql), given)))
-
-      connection.prepareWrite(statement, this.hasForeignKeys)
-      if (maker !== undefined)
-        refuse(
-          connection.refusalOfNewWrite(statement, values, this.hasForeignKeys, maker.rules.command.isAmongDialects),
-        )
-      return
-    }
-
-    connection.checkSyntax(statement)
-    if (kind === 'other') throw new Error(refusalOfVerb(verb))
+    if (statement.isRead || kind === 'other') throw new Error(`no release has recorded such a ${verb} statement`)
+    this.connection.checkSyntax(statement)
 
     const needsSavepoint = kind === 'savepoint' && verb !== 'SAVEPOINT'
     if (needsSavepoint && !this.savepoints.includes(foldCase(savepoint)))
       throw new Error(`no such savepoint: ${savepoint}`)
   }
 
-  private run(statement: Statement, values: readonly SqlValue[], inputs: SeededInputs): SqlOutcome {
+  private run(statement: Statement, values: readonly SqlValue[], inputs: SeededInputs): SqlFailure | undefined {
     const { pragma, savepoint, verb } = statement
     if (pragma !== undefined) this.setPragma(pragma)
     else if (savepoint !== undefined) this.crossSavepoint(verb, foldCase(savepoint))
     else return this.write(statement, values, inputs)
 
-    return this.connection.emptyResult()
+    return undefined
   }
 
-  private write(statement: Statement, values: readonly SqlValue[], inputs: SeededInputs): SqlOutcome {
+  private write(statement: Statement, values: readonly SqlValue[], inputs: SeededInputs): SqlFailure | undefined {
     const { connection } = this
     const lostBefore = connection.lostTransactions
     this.hasWritten = true
     if (statement.kind === 'schema') this.mayHaveDeferred = true
 
-    let outcome: SqlOutcome
+    let failure: SqlFailure | undefined
     try {
-      outcome = connection.write(statement, values, inputs, this.hasForeignKeys, this.maker !== undefined)
+      connection.write(statement, values, inputs, this.hasForeignKeys)
     } catch (error) {
-      outcome = failureOf(error, connection.lostTransactions > lostBefore)
+      failure = failureOf(error, connection.lostTransactions > lostBefore)
     }
 
-    // Any further row may have got a random rowid, so this replaces both a result and an error.
-    return statement.kind === 'write' && connection.hasReachedLargestRowid(statement) ? largestRowid : outcome
+    // Any further row may have got a random rowid, so this replaces both a success and an error.
+    return statement.kind === 'write' && connection.hasReachedLargestRowid(statement) ? largestRowid : failure
   }
 
   private setPragma({ name, value = '' }: Pragma): void {
@@ -291,18 +179,15 @@ export class Change implements SqlChange {
 
 /** Repeats a recorded transaction, after `connection.begin`. Throws if a statement has another outcome than it had. */
 export function replayChange(connection: ReplayConnection, writes: string, now: number): void {
-  let recordedSeed: string | undefined
-  const seed = (): string => present(recordedSeed, 'a replayed statement draws random numbers only if it did at first')
-  const change = new Change(connection, { now, seed })
+  const change = new Change(connection, now)
 
   readRecorded(
     writes,
     (recorded) => {
-      recordedSeed = recorded.seed
-      const outcome = change.execute(recorded.sql, recorded.values)
+      const failure = change.execute(recorded)
 
-      if (outcome.type === 'failure' && outcome.code !== recorded.code) throw new SqlError(outcome)
-      if (outcome.type === 'result' && recorded.code !== undefined)
+      if (failure !== undefined && failure.code !== recorded.code) throw new SqlError(failure)
+      if (failure === undefined && recorded.code !== undefined)
         throw new Error(
           `a statement that failed in its transaction succeeds when it is repeated: ${withoutLiterals(recorded.sql)}`,
         )
@@ -310,4 +195,13 @@ export function replayChange(connection: ReplayConnection, writes: string, now: 
     () => change.suspendForeignKeys(),
   )
   change.finish()
+}
+
+/** Describes why a statement has failed. If it is not the statement's fault, this throws the error again. */
+function failureOf(error: unknown, endsTransaction: boolean): SqlFailure {
+  if (error instanceof StorageFailure || isStackOverflow(error)) throw error
+
+  const causeCode = isError(error) ? codeOf(error.cause) : 0
+  const code = codeOf(error) || causeCode || genericCode
+  return { type: 'failure', message: messageOf(error), code, endsTransaction }
 }

@@ -40,6 +40,15 @@ function checkpoint(db: DatabaseSync): void {
  * The result has the same rows on every member, but not the same bytes.
  */
 export function convertToPages(path: string, progress: StorageProgress): void {
+  removeOwnTables(path)
+
+  const sums = syncAndRead(path)
+  resetUndoLog(path, { ...progress, pageCount: sums.pageCount, sum: sums.sum, isShared: false, staging: undefined })
+  storeSums(path, sums)
+}
+
+/** Leaves one file with only the user's data, in WAL mode. */
+export function removeOwnTables(path: string): void {
   withDatabase(path, (db) => {
     db.exec('PRAGMA journal_mode = WAL')
 
@@ -48,10 +57,6 @@ export function convertToPages(path: string, progress: StorageProgress): void {
     checkpoint(db)
   })
   removeWal(path)
-
-  const sums = syncAndRead(path)
-  resetUndoLog(path, { ...progress, pageCount: sums.pageCount, sum: sums.sum, isShared: false, staging: undefined })
-  storeSums(path, sums)
 }
 
 function syncAndRead(path: string): PageSums {

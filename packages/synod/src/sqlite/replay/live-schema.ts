@@ -1,7 +1,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { ChangeChecksum } from '../commands/checksums/change-checksum.ts'
 import { foldCase } from '../statements/sql-tokens.ts'
-import { floatColumnsQuery, type Table } from '../tables.ts'
+import type { Table } from '../tables.ts'
 
 /** The suffixes of the shadow tables that have a virtual table's rows, rowids or index. Each module has at least one. */
 const shadowSuffixes = ['content', 'docsize', 'node', 'rowid', 'data', 'segdir']
@@ -24,7 +24,6 @@ export class LiveSchema {
   private readonly checksum: ChangeChecksum
   /** The names of the watched tables, in lower case. */
   private watched: Set<string> | undefined
-  private floats: ReadonlySet<string> | undefined
   /** The results of `mentions`. */
   private readonly mentioned = new Map<string, boolean>()
 
@@ -36,7 +35,6 @@ export class LiveSchema {
   /** Called after a statement that has only added something to the schema. */
   noteAddition(): void {
     this.epoch++
-    this.floats = undefined
     this.mentioned.clear()
   }
 
@@ -103,14 +101,8 @@ export class LiveSchema {
     return row && { name: String(row['name']), type: String(row['type']), hasRowid: row['wr'] === 0 }
   }
 
-  /** The names of the columns that store floats, in any table. */
-  floatColumns(): ReadonlySet<string> {
-    this.floats ??= this.namesFrom(floatColumnsQuery)
-    return this.floats
-  }
-
   /** Whether any definition contains this keyword, if only in a name or a comment. */
-  mentions(keyword: 'DEFERRED' | 'ROLLBACK'): boolean {
+  mentions(keyword: 'DEFERRED'): boolean {
     let isMentioned = this.mentioned.get(keyword)
     if (isMentioned === undefined) {
       isMentioned = this.db.prepare(`SELECT 1 FROM sqlite_master WHERE sql LIKE '%${keyword}%'`).get() !== undefined

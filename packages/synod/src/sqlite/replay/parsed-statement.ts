@@ -4,7 +4,7 @@
  * @module
  */
 import { refuse } from '../commands/base-connection.ts'
-import { foldCase, type Token } from '../statements/sql-tokens.ts'
+import { foldCase } from '../statements/sql-tokens.ts'
 import { isTableCopy } from '../commands/statements/table-copy.ts'
 import { tokensOfOne } from '../interactive/one-statement.ts'
 import { slotsOf, type Slots } from '../interactive/parameters.ts'
@@ -16,14 +16,10 @@ export interface ParsedStatement extends AccessContext {
   readonly sql: string
   /** The text that SQLite runs. It uses the views that hide Synod's tables, and begins with its first token. */
   readonly nativeSql: string
-  /** Whether `nativeSql` uses one of those views. */
-  readonly usesViews: boolean
   readonly kind: StatementKind
   /** The first word, or the first one after a WITH clause. */
   readonly verb: string
   readonly slots: Slots
-  /** Whether it calls `changes()` or `last_insert_rowid()`. */
-  readonly readsCounters: boolean
   readonly hasReturning: boolean
   /** Whether it is an ANALYZE that names no table or index. */
   readonly analyzesAll: boolean
@@ -52,13 +48,11 @@ export function parseStatement(sql: string): ParsedStatement {
   return {
     sql,
     nativeSql: withViews.slice(tokens[0]?.start),
-    usesViews: withViews !== sql,
     kind,
     verb,
     isRead: changesNothing(kind, pragma),
     storesReads,
     slots: slotsOf(tokens),
-    readsCounters: (kind === 'query' || storesReads) && readsCounters(tokens),
     hasReturning: has('RETURNING'),
     analyzesAll: verb === 'ANALYZE' && tokens.length <= 2 && foldCase(tokens[1]?.name ?? 'main') === 'main',
     pragma,
@@ -70,11 +64,4 @@ export function parseStatement(sql: string): ParsedStatement {
 function changesNothing(kind: StatementKind, pragma: Pragma | undefined): boolean {
   if (pragma === undefined) return kind === 'query' || kind === 'explain' || kind === 'none'
   return pragma.value === undefined || (pragma.name !== 'user_version' && pragma.name !== 'defer_foreign_keys')
-}
-
-function readsCounters(tokens: readonly Token[]): boolean {
-  return tokens.some(
-    ({ name }, at) =>
-      tokens[at + 1]?.word === '(' && tokens[at + 2]?.word === ')' && /^(changes|last_insert_rowid)$/i.test(name),
-  )
 }

@@ -3,13 +3,12 @@
  *
  * @module
  */
-import type { StatementColumnMetadata, StatementSync } from 'node:sqlite'
+import type { StatementSync } from 'node:sqlite'
 import type { SqlValue } from '../database.ts'
 import { sqliteConstants } from '../node-sqlite.ts'
 import { discardRows } from '../statements/discard-rows.ts'
 import { isReserved, type Access } from '../commands/statements/sql-rules.ts'
 import { identifier, type Table } from '../tables.ts'
-import type { SqlResult } from '../interactive/contract.ts'
 import { nativeArgumentsOf } from '../interactive/parameters.ts'
 import type { ParsedStatement } from './parsed-statement.ts'
 
@@ -65,24 +64,14 @@ export class Plan {
   readonly rowidSearches: readonly string[]
   /** Whether the statement may run an action of a foreign key. It is found out on first use. */
   mayRunAction: boolean | undefined
-  /** Whether `run` returns the statement's rows. Nobody reads them in a replay, and they might not fit into memory. */
-  returnsRows = true
-  private readonly columns: readonly string[]
-  private readonly columnTypes: readonly string[]
+  private readonly hasColumns: boolean
 
-  constructor(
-    epoch: number,
-    native: StatementSync,
-    columns: readonly StatementColumnMetadata[],
-    usage: Usage,
-    shadows: readonly Table[],
-  ) {
+  constructor(epoch: number, native: StatementSync, usage: Usage, shadows: readonly Table[]) {
     this.epoch = epoch
     this.native = native
     this.usage = usage
     this.shadows = shadows
-    this.columns = columns.map(({ name }) => name)
-    this.columnTypes = columns.map(({ type }) => type ?? '')
+    this.hasColumns = native.columns().length > 0
 
     const systemTables = [...usage.writtenTables].filter((table) => writableSystemTables.has(table))
     this.rowidSearches = [...shadows.map(({ name }) => name), ...systemTables].map(
@@ -91,30 +80,12 @@ export class Plan {
   }
 
   /** Runs the statement to its end. `native` is another preparation of it, if the usual one does not fit. */
-  run({ slots }: ParsedStatement, values: readonly SqlValue[], native: StatementSync = this.native): SqlResult {
-    const { columns, columnTypes } = this
+  run({ slots }: ParsedStatement, values: readonly SqlValue[], native: StatementSync = this.native): void {
     const parameters = nativeArgumentsOf(slots, values)
     native.setReadBigInts(true)
 
-    if (columns.length === 0) {
-      const { changes, lastInsertRowid } = native.run(...parameters)
-      return {
-        type: 'result',
-        columns,
-        columnTypes,
-        rows: [],
-        changes: Number(changes),
-        lastInsertRowid: BigInt(lastInsertRowid),
-      }
-    }
-
-    if (!this.returnsRows) {
-      discardRows(native, ...parameters)
-      return { type: 'result', columns, columnTypes, rows: [], changes: 0, lastInsertRowid: undefined }
-    }
-
-    native.setReturnArrays(true)
-    const rows = native.all(...parameters) as unknown as SqlValue[][]
-    return { type: 'result', columns, columnTypes, rows, changes: 0, lastInsertRowid: undefined }
+    // Nobody reads the rows of a RETURNING clause, and they might not fit into memory.
+    if (this.hasColumns) discardRows(native, ...parameters)
+    else native.run(...parameters)
   }
 }

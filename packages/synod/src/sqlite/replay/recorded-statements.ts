@@ -1,5 +1,5 @@
 /**
- * The writes of an interactive transaction, as they go into the log. Each is one line of JSON, and
+ * The writes of an interactive transaction, as release 0.3.0 has logged them. Each is one line of JSON, and
  * docs/contribute/formats.md describes them:
  *
  *     "foreign-keys-off"
@@ -9,8 +9,8 @@
  *
  * @module
  */
-import { isInstance, Malformed } from '../../core/index.ts'
-import { decodeValue, forEachWrite, type Writes } from '../../machine/index.ts'
+import { Malformed } from '../../core/index.ts'
+import { decodeValue, forEachWrite } from '../../machine/index.ts'
 import type { SqlValue } from '../database.ts'
 
 const foreignKeysOff = 'foreign-keys-off'
@@ -29,35 +29,6 @@ export interface RecordedStatement {
 type TaggedValue = readonly [tag: 'i' | 'b' | 'f', text: string]
 type EncodedValue = null | number | string | TaggedValue
 type Line = readonly [sql: string | number, values: EncodedValue[], details?: unknown]
-
-/** Records the statements of one transaction. */
-export class StatementRecorder {
-  private readonly writes: Writes
-  /** The index of each distinct SQL text that was recorded so far. */
-  private readonly indexBySql = new Map<string, number>()
-
-  constructor(writes: Writes) {
-    this.writes = writes
-  }
-
-  addForeignKeysOff(): void {
-    this.writes.add(JSON.stringify(foreignKeysOff))
-  }
-
-  /** Adds a statement that has succeeded, and has neither parameters nor random numbers. */
-  addPlain(sql: string): void {
-    this.add({ sql, values: [], seed: undefined, code: undefined })
-  }
-
-  add({ sql, values, seed, code }: RecordedStatement): void {
-    const index = this.indexBySql.get(sql)
-    if (index === undefined) this.indexBySql.set(sql, this.indexBySql.size)
-
-    const line: unknown[] = [index ?? sql, values.map(encodedValue)]
-    if (seed !== undefined || code !== undefined) line.push({ seed, code })
-    this.writes.add(JSON.stringify(line))
-  }
-}
 
 /** Passes each of a transaction's recorded writes to one of the two functions. Throws `Malformed`. */
 export function readRecorded(
@@ -90,16 +61,6 @@ function isLine(line: unknown): line is Line {
 
   const reference: unknown = line[0]
   return (typeof reference === 'string' || typeof reference === 'number') && Array.isArray(line[1])
-}
-
-function encodedValue(value: SqlValue): EncodedValue {
-  if (typeof value === 'string' || value === null) return value
-  if (typeof value === 'bigint') return ['i', String(value)]
-  if (isInstance(value, Uint8Array))
-    return ['b', Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')]
-
-  if (Object.is(value, -0)) return ['f', '-0']
-  return Number.isFinite(value) ? value : ['f', String(value)]
 }
 
 function decodedValue(value: EncodedValue): SqlValue {

@@ -1,43 +1,34 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { crc32 } from 'node:zlib'
-import { messageOf, present } from '../../core/index.ts'
+import { present } from '../../core/index.ts'
 import { addToCache, BaseConnection } from '../commands/base-connection.ts'
 import { createOwnTables } from '../commands/bookmark.ts'
 import { MigrationChecksum } from '../commands/checksums/migration-checksum.ts'
 import { VirtualChecksum } from '../commands/checksums/virtual-checksum.ts'
 import type { SqlValue } from '../database.ts'
 import { DetachedTables } from '../commands/detached-tables.ts'
-import type { ConnectionMark } from '../commands/draft.ts'
 import type { Disk } from '../commands/error-causes.ts'
 import { sqliteConstants } from '../node-sqlite.ts'
-import { refusalAmongDialects } from '../statements/dialect.ts'
 import { mayRunAction } from '../commands/statements/foreign-keys.ts'
 import type { Inputs } from '../commands/statements/functions.ts'
-import { refusalOfLocale } from '../commands/statements/locale.ts'
 import { isReserved, type Access, type Role } from '../commands/statements/sql-rules.ts'
-import { foldCase, scanTokens } from '../statements/sql-tokens.ts'
-import { StatementParts } from '../commands/statements/statement-parts.ts'
-import { refusalOfCopy } from '../commands/statements/table-copy.ts'
+import { foldCase } from '../statements/sql-tokens.ts'
 import { identifier, tablesOf } from '../tables.ts'
-import { refusalOfChangeCount, restoreChangeCount } from './change-count.ts'
-import type { SqlResult } from '../interactive/contract.ts'
 import { ActionFilter, isReferringDefaultError, ReferringDefaultFilter, ViolationProbe } from './foreign-keys.ts'
 import type { AccessFilter } from './foreign-keys.ts'
 import { LiveSchema } from './live-schema.ts'
-import { bytesOf, nativeArgumentsOf, withOpaqueParameters } from '../interactive/parameters.ts'
+import { bytesOf } from '../interactive/parameters.ts'
 import { parseStatement, type ParsedStatement } from './parsed-statement.ts'
 import { prepareOne } from '../interactive/one-statement.ts'
 import { Plan, Usage } from './plan.ts'
 import { isNativePragma } from '../interactive/pragmas.ts'
 import { refusalOfAccess } from './rules.ts'
 import { createSchemaViews } from './schema-views.ts'
-import { readUserVersion, writeUserVersion } from './user-version.ts'
+import { writeUserVersion } from './user-version.ts'
 
 /** A statement in the connection's cache. */
 export interface Statement extends ParsedStatement {
   plan?: Plan
-  /** It is set together with `plan`. */
-  parts?: StatementParts
 }
 
 /** A longer statement probably has its values in its text, and would only fill the cache's memory. */
@@ -100,12 +91,8 @@ export class ReplayConnection extends BaseConnection {
 
     if (this.filter?.hides(access) === true) return SQLITE_IGNORE
 
-    if (this.usage !== undefined) {
-      this.usage.note(access)
-      statement.parts?.note(access)
-    } else if (statement.plan?.usage.isNestedOptionWrite(access) === true) {
-      this.noteSettingsChange()
-    }
+    if (this.usage !== undefined) this.usage.note(access)
+    else if (statement.plan?.usage.isNestedOptionWrite(access) === true) this.noteSettingsChange()
 
     const refusal = refusalOfAccess(access, statement)
     if (refusal === undefined) return SQLITE_OK
@@ -161,11 +148,6 @@ export class ReplayConnection extends BaseConnection {
     this.stopDeferring()
   }
 
-  override returnTo(mark: ConnectionMark, statements: readonly string[]): void {
-    super.returnTo(mark, statements)
-    this.stopDeferring()
-  }
-
   override commit(finish: (db: DatabaseSync) => void): void {
     if (this.detachedTables.mayBreakCommit) this.reload()
 
@@ -193,74 +175,7 @@ export class ReplayConnection extends BaseConnection {
 
   /** Throws unless a write can be tried. Up to here, the statement has left nothing behind that a later one sees. */
   prepareWrite(statement: Statement, hasForeignKeys: boolean): void {
-    try {
-      this.runWithoutRedo(() => this.planOfWrite(statement, hasForeignKeys))
-    } catch (error) {
-      // An FTS4 table may take its columns from its content table. SQLite cannot even drop it without that one.
-      if (!messageOf(error).startsWith('no such table') || !this.dropsVirtualTable(statement)) throw error
-
-      const advice = 'To drop this virtual table, create the missing table first, with any columns'
-      throw new Error(`${messageOf(error)}. ${advice}`, { cause: error })
-    }
-  }
-
-  private dropsVirtualTable({ verb, sql }: Statement): boolean {
-    if (verb !== 'DROP') return false
-
-    const name = [...scanTokens(sql)].findLast(({ word }) => word !== ';')?.name ?? ''
-    const query = `SELECT 1 FROM sqlite_master WHERE type = 'table' AND rootpage = 0 AND name = ? COLLATE NOCASE`
-    return this.ownValue(query, name) !== null
-  }
-
-  /** Returns why a write must not be tried for the first time. A replay does not ask, because its outcome is settled. */
-  refusalOfNewWrite(
-    statement: Statement,
-    values: readonly SqlValue[],
-    hasForeignKeys: boolean,
-    isAmongDialects: boolean,
-  ): string | undefined {
-    // After the conflict resolution ROLLBACK, only the redo log can bring back the earlier changes.
-    const mayLoseChanges =
-      !this.redo.isComplete &&
-      (/rollback/i.test(statement.sql) || this.orFailStorage(() => this.schema.mentions('ROLLBACK')))
-    if (mayLoseChanges)
-      return 'the transaction is too large for the conflict resolution ROLLBACK: split it into several, or use ABORT'
-
-    const refusal = this.inspect(() => this.refusalOfLocalValues(statement, hasForeignKeys))
-    if (refusal !== undefined) return refusal
-
-    if (!isAmongDialects) return undefined
-    const floatColumns = this.orFailStorage(() => this.schema.floatColumns())
-    return refusalAmongDialects(statement.sql, nativeArgumentsOf(statement.slots, values), floatColumns)
-  }
-
-  /** Returns the reason to refuse a write that would store something else on each member. */
-  private refusalOfLocalValues(statement: Statement, hasForeignKeys: boolean): string | undefined {
-    const { kind, storesReads, nativeSql } = statement
-    const parts = present(statement.parts, 'the statement is prepared')
-    const isShadow = (table: string): boolean =>
-      this.ownValue('SELECT type FROM pragma_table_list(?)', table) === 'shadow'
-    const isCopy = kind === 'schema' && storesReads
-
-    let refusal = refusalOfLocale(nativeSql, parts, isShadow)
-    if (isCopy) refusal ??= refusalOfCopy(this.db, nativeSql)
-    if (needsActionCheck(statement, hasForeignKeys)) refusal ??= refusalOfChangeCount(this.db, parts)
-    return refusal
-  }
-
-  /**
-   * Returns the prepared statement that takes the place of a new write while foreign keys are off. If SQLite prepared a
-   * DELETE again for the values of its parameters, it would do so without the `ActionFilter`.
-   */
-  withLastingFilter(statement: Statement): Statement {
-    if (!canFilterActions(statement) || statement.slots.names.length === 0) return statement
-
-    // The replacement may get a slower plan, so a DELETE that has no actions to filter stays as it is.
-    if (statement.parts?.directChanges === 1) return statement
-
-    const replacement = this.parse(withOpaqueParameters(statement.sql))
-    this.prepareWrite(replacement, false)
-    return replacement
+    this.runWithoutRedo(() => this.planOfWrite(statement, hasForeignKeys))
   }
 
   private planOfWrite(statement: Statement, hasForeignKeys: boolean): Plan {
@@ -287,13 +202,9 @@ export class ReplayConnection extends BaseConnection {
   }
 
   private makePlan(statement: Statement): Plan {
-    // The views would change the names and types of some columns, and the text of errors.
-    const original = statement.usesViews ? this.runChore(() => prepareOne(this.db, statement.sql)) : undefined
-
     const usage = new Usage()
     let native: StatementSync
     this.usage = usage
-    statement.parts = new StatementParts()
     try {
       native = this.runStatement(statement, noInputs, () => prepareOne(this.db, statement.nativeSql))
     } finally {
@@ -301,12 +212,12 @@ export class ReplayConnection extends BaseConnection {
     }
 
     const { watchCount } = this.schema
-    const shadows = statement.isRead ? [] : this.runChore(() => this.schema.watch(usage.writtenTables))
+    const shadows = this.runChore(() => this.schema.watch(usage.writtenTables))
 
     // SQLite checks more in a statement that fires triggers. The outcome must be that on a member that had them before.
     if (this.schema.watchCount > watchCount) return this.makePlan(statement)
 
-    return new Plan(this.schema.epoch, native, (original ?? native).columns(), usage, shadows)
+    return new Plan(this.schema.epoch, native, usage, shadows)
   }
 
   /** SQLite must not prepare the result again, so it has to run at once. */
@@ -331,33 +242,13 @@ export class ReplayConnection extends BaseConnection {
     return this.runAs(undefined, noInputs, work)
   }
 
-  /** Like `runChore`, for SQL that is not a step of the transaction. */
-  private inspect<Result>(work: () => Result): Result {
-    return this.runWithoutRedo(() => this.runChore(work))
-  }
-
-  /** Passes the plan of a statement that changes nothing to `use`. */
-  read<Result>(statement: Statement, inputs: Inputs, use: (plan: Plan) => Result): Result {
-    return this.runWithoutRedo(() => {
-      const plan = this.planOf(statement)
-      return this.runStatement(statement, inputs, () => use(plan))
-    })
-  }
-
   /** Runs a statement that writes rows or changes the schema. `values` has the value of each slot. */
-  write(
-    statement: Statement,
-    values: readonly SqlValue[],
-    inputs: Inputs,
-    hasForeignKeys: boolean,
-    returnsRows: boolean,
-  ): SqlResult {
+  write(statement: Statement, values: readonly SqlValue[], inputs: Inputs, hasForeignKeys: boolean): void {
     return this.runWithRedo(inputs, bytesOf(values), (given) => {
       if (statement.verb === 'ALTER') this.orFailStorage(() => this.schema.unwatchAll())
       const plan = this.planOfWrite(statement, hasForeignKeys)
-      plan.returnsRows = returnsRows
 
-      const run = (): SqlResult =>
+      const run = (): void =>
         this.runStatement(statement, given, () => {
           if (statement.analyzesAll) return this.analyzeAll()
           return hasForeignKeys ? plan.run(statement, values) : this.runWithoutForeignKeys(statement, plan, values)
@@ -369,7 +260,7 @@ export class ReplayConnection extends BaseConnection {
     })
   }
 
-  private runWithoutForeignKeys(statement: Statement, plan: Plan, values: readonly SqlValue[]): SqlResult {
+  private runWithoutForeignKeys(statement: Statement, plan: Plan, values: readonly SqlValue[]): void {
     if (canFilterActions(statement)) {
       const filter = new ActionFilter((table) => this.schema.isWatched(table))
       return plan.run(statement, values, this.prepareFiltered(statement, filter))
@@ -384,14 +275,13 @@ export class ReplayConnection extends BaseConnection {
   }
 
   /** SQLite would visit the tables in the order of a hash table, and so store their statistics in any order. */
-  private analyzeAll(): SqlResult {
+  private analyzeAll(): void {
     const tables = tablesOf(this.db).map(({ name }) => name)
     for (const table of tables.toSorted()) this.db.exec(`ANALYZE main.${identifier(table)}`)
-    return this.emptyResult()
   }
 
   /** Calls `run`, and adds its changes to virtual tables to the checksum. Those cannot have triggers. */
-  private withVirtualSum(plan: Plan, run: () => SqlResult): SqlResult {
+  private withVirtualSum(plan: Plan, run: () => void): void {
     if (plan.shadows.length === 0) return run()
 
     const virtualChecksum = new VirtualChecksum(this.db)
@@ -414,7 +304,7 @@ export class ReplayConnection extends BaseConnection {
   }
 
   /** Calls `run`, which changes the schema, and adds the outcome to the checksum. If it fails, nothing of it stays. */
-  private changeSchema(statement: Statement, plan: Plan, run: () => SqlResult): SqlResult {
+  private changeSchema(statement: Statement, plan: Plan, run: () => void): void {
     const isAddition = statement.verb === 'CREATE'
     const lastRowBefore = isAddition ? this.ownValue('SELECT max(rowid) FROM sqlite_master') : 0n
     const sums = this.checksum.mark()
@@ -422,9 +312,8 @@ export class ReplayConnection extends BaseConnection {
     this.schema.hasUnsavedChanges = true
     this.exec('SAVEPOINT definition')
     try {
-      const result = run()
+      run()
       this.addDefinitionsToChecksum(statement, plan, lastRowBefore)
-      return { ...result, changes: 0 }
     } catch (error) {
       if (!this.isTransactionLost) this.rollBack('ROLLBACK TO definition')
       this.checksum.rewind(sums)
@@ -456,16 +345,6 @@ export class ReplayConnection extends BaseConnection {
     if (hasStatistics) this.noteSettingsChange()
   }
 
-  /** Whether a prepared statement writes rows of a virtual table, also through a trigger. */
-  writesVirtualTable({ kind, plan }: Statement): boolean {
-    return kind === 'write' && plan !== undefined && plan.shadows.length > 0
-  }
-
-  hasViewsOrVirtualTables(): boolean {
-    // Of the objects without a root page, only triggers are neither.
-    return this.ownValue(`SELECT 1 FROM sqlite_master WHERE rootpage = 0 AND type <> 'trigger'`) !== null
-  }
-
   /** Called after `write`, even if that has thrown. Once a table has the largest rowid, SQLite picks others at random. */
   hasReachedLargestRowid({ plan }: Statement): boolean {
     return plan !== undefined && plan.rowidSearches.some((search) => this.ownValue(search) !== null)
@@ -479,27 +358,7 @@ export class ReplayConnection extends BaseConnection {
     })
   }
 
-  /** Returns the result of a statement that has no columns, and has changed no rows. */
-  emptyResult(): SqlResult {
-    const lastInsertRowid = this.ownValue('SELECT last_insert_rowid()') as bigint
-    return { type: 'result', columns: [], columnTypes: [], rows: [], changes: 0, lastInsertRowid }
-  }
-
-  /** Returns a function that gives `changes()` its present value again. */
-  saveChangeCount(): () => void {
-    const currentCount = (): number => Number(this.ownValue('SELECT changes()'))
-    const count = currentCount()
-
-    return () => {
-      if (currentCount() !== count) this.orFailStorage(() => restoreChangeCount(this.db, count))
-    }
-  }
-
   // The pragmas that have an effect
-
-  userVersion(): number {
-    return this.orFailStorage(() => readUserVersion(this.db))
-  }
 
   setUserVersion(version: number): void {
     this.runOwnStep(() => writeUserVersion(this.db, version))

@@ -14,26 +14,6 @@ import { foldCase, scanTokens, type Token } from '../statements/sql-tokens.ts'
 import { isNativePragma } from '../interactive/pragmas.ts'
 import { hasStandIn, isSchemaView } from './schema-views.ts'
 
-const attachReason =
-  'ATTACH and DETACH are not supported, because only one database is replicated: keep all tables in this database, or ' +
-  'give the other one its own cluster'
-const controlReason = 'this statement cannot run inside a batch or a transaction: use `commit()` or `rollback()`'
-
-/** The statements that never run, by their first word. */
-const refusedVerbs = new Map([
-  ['ATTACH', attachReason],
-  ['DETACH', attachReason],
-  [
-    'VACUUM',
-    'VACUUM is not supported, because each member manages its own file and frees unused space by itself: remove the ' +
-      'statement, or use `backup` to get a compact copy',
-  ],
-  ['BEGIN', 'cannot start a transaction within a transaction'],
-  ['COMMIT', controlReason],
-  ['END', controlReason],
-  ['ROLLBACK', controlReason],
-])
-
 /** The functions that not even a query may call. */
 const refusedFunctions = new Map([
   [
@@ -64,12 +44,7 @@ function isLocalTable(name: string): boolean {
   return isBuiltInTable(name) && !replicablePragmas.test(name)
 }
 
-export const timeZoneAdvice = ": store UTC, and convert it in a query or in the application's code"
-
-/** Returns the reason for a well-formed statement of the kind `other`, which is always refused. */
-export function refusalOfVerb(verb: string): string {
-  return refusedVerbs.get(verb) ?? `a statement that begins with ${verb} is not supported`
-}
+const timeZoneAdvice = ": store UTC, and convert it in a query or in the application's code"
 
 /** Finds the uses of a reserved name that the authorizer would miss. */
 export function refusalOfNames(tokens: readonly Token[]): string | undefined {

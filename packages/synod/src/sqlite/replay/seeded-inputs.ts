@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { present } from '../../core/index.ts'
 import type { Inputs } from '../commands/statements/functions.ts'
 
 const bytesPerDraw = 4
@@ -9,25 +10,20 @@ const bytesPerDraw = 4
  */
 export class SeededInputs implements Inputs {
   readonly now: number
-  readonly isLocal: boolean
-  /** Undefined until the statement draws a number. */
-  seed: string | undefined
-  private readonly source: { seed(): string }
+  private readonly seed: string | undefined
   private block: Buffer | undefined
   private blockCount = 0
   private offset = 0
 
-  /** `isLocal` allows the time zone of this computer. */
-  constructor(source: { readonly now: number; seed(): string }, isLocal: boolean) {
-    this.now = source.now
-    this.isLocal = isLocal
-    this.source = source
+  constructor(now: number, seed: string | undefined) {
+    this.now = now
+    this.seed = seed
   }
 
   readonly random = (): number => {
     if (this.block === undefined || this.offset === this.block.length) {
-      this.seed ??= this.source.seed()
-      this.block = hash('sha256', `${this.blockCount} ${this.seed}`, 'buffer')
+      const seed = present(this.seed, 'a replayed statement draws random numbers only if it did at first')
+      this.block = hash('sha256', `${this.blockCount} ${seed}`, 'buffer')
       this.blockCount++
       this.offset = 0
     }

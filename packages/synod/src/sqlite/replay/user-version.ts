@@ -9,7 +9,7 @@ import type { DatabaseSync } from 'node:sqlite'
 export const userVersionTable = 'synod_user_version'
 
 /** Returns 0 if the table does not exist yet. */
-export function readUserVersion(db: DatabaseSync): number {
+function readUserVersion(db: DatabaseSync): number {
   const exists = db.prepare('SELECT 1 FROM pragma_table_info(?)').get(userVersionTable) !== undefined
   if (!exists) return 0
 

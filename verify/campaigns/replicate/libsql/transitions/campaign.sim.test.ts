@@ -11,12 +11,11 @@ import type { TransitionPlan } from './plan.ts'
 function freshPlan(kind: TransitionPlan['kind']): LibsqlPlan {
   for (let seed = testSeed(); ; seed++) {
     const plan = libsqlPlanOf(seed)
-    if (plan.transition?.kind === kind && !plan.transition.isLarge) return plan
+    if (plan.transition?.kind === kind) return plan
   }
 }
 
 test.each([
-  { kind: 'switch', check: 'the cluster switches to pages once all members agree' },
   { kind: 'import', check: 'a cluster begins with the state that it was given' },
   { kind: 'lineage', check: 'a recovery finds the lineage with all writes' },
   { kind: 'lease', check: 'a recovery finds the lineage with all writes' },

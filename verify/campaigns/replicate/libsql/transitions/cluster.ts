@@ -1,16 +1,14 @@
 import { choose } from 'synod/internal/core'
-import { Upkeep } from '../../../../../packages/synod/src/libsql/upkeep.ts'
 import { archiverWith } from '../../../../../packages/synod/src/replicate/archive/archiver.ts'
 import type { Replica } from '../../../../../packages/synod/src/replicate/replica.ts'
 import { replicaOf } from '../../../../../packages/synod/src/replicate/replicated.ts'
 import { campaignReplicas, diskOf } from '../../../../../packages/synod/src/testing/replicas/simulated-replicas.ts'
 import { Backups } from '../../backups.ts'
-import { pause } from '../../trial.ts'
 import { chooseFrom } from '../caller.ts'
 import type { LibsqlGuarantee } from '../guarantees.ts'
 import { checkHistory } from '../history.ts'
 import { readDatabase } from '../ledger.ts'
-import { fullMachine, replayMachine } from '../machines.ts'
+import { libsqlMachine } from '../../../../../packages/synod/src/libsql/machine.ts'
 import { createTables } from '../scenario.ts'
 import { SlowStatements } from '../slow-statements.ts'
 import { LibsqlTrial, type LibsqlReplicas } from '../trial.ts'
@@ -23,8 +21,6 @@ interface ClusterOptions {
   readonly members: readonly string[]
   /** By default, they are empty. */
   readonly directories?: Directories
-  /** Whether the members start with the code of release 0.3.0. */
-  readonly onlyReplays?: boolean
 }
 
 const pollMs = 20
@@ -34,7 +30,6 @@ const faultsMsMax = 6000
 const recoveryMsMax = 60_000
 const callsMax = 14
 const keepMs = 86_400_000
-const maintenancePeriodMs = 250
 
 /** A ledger has the entries of several clusters, so each has its own IDs. */
 class NumberedTrial extends LibsqlTrial {
@@ -53,11 +48,10 @@ export class Cluster {
   private readonly faults: StepFaults
   private readonly clusterId: () => string
   private readonly calls = new Set<Promise<void>>()
-  private readonly upkeeps = new Map<Replica, Upkeep>()
   private callsLeft = 0
   private hasTables: boolean
 
-  constructor(site: Site, { members, directories, onlyReplays = false }: ClusterOptions) {
+  constructor(site: Site, { members, directories }: ClusterOptions) {
     const { plan, transition, stream, checks, timeline, archive, clusters } = site
     const backups = new Backups()
     const slowStatements = plan.hasThreads ? new SlowStatements(() => trial) : undefined
@@ -68,14 +62,13 @@ export class Cluster {
 
     const replicas: LibsqlReplicas = campaignReplicas(
       {
-        machine: fullMachine(statementOptions),
-        ...(onlyReplays && { upgradeFrom: replayMachine() }),
+        machine: libsqlMachine(statementOptions),
         engine: plan.engine,
         members,
         directories,
         disturbances: false,
         keepsLog: plan.keepsLog,
-        snapshotChunkBytes: transition.isLarge ? 256 * 1024 : 8192,
+        snapshotChunkBytes: 8192,
         writeBackup: backups.write,
         archive:
           archive &&
@@ -186,25 +179,6 @@ export class Cluster {
     const call: Promise<void> = calling.then(() => void this.calls.delete(call))
     void Promise.allSettled([call])
     this.calls.add(call)
-  }
-
-  /** Does what each member with `switchToPages` does periodically, until `signal` is aborted. */
-  async maintain(signal: AbortSignal): Promise<void> {
-    const { replicas, trial } = this
-
-    while (!signal.aborted) {
-      await pause(trial, (2 * maintenancePeriodMs) / replicas.members.length)
-      const member = chooseFrom(replicas, replicas.members)
-      const replica = this.replicaOf(member)
-      if (!replicas.replica(member).ready) continue
-
-      const source = trial.callerOf(member).transactions
-      const upkeep = this.upkeeps.get(replica) ?? new Upkeep({ replica, source, log: replica.parts.log })
-      this.upkeeps.set(replica, upkeep)
-
-      replica.advertisement.requestOptionalVersion()
-      void upkeep.review()
-    }
   }
 
   /** Waits until all calls have ended, and all members have the same state. */

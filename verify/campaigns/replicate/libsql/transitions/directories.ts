@@ -11,7 +11,7 @@ import { importOnce } from '../../../../../packages/synod/src/replicate/backup/i
 import { nativeChecksum, NodeDisk, storedIdentity } from 'synod/internal/runtime'
 import { smallMemberOptions } from '../../../../../packages/synod/src/testing/member-world.ts'
 import { replace } from '../../pages/replace.ts'
-import { fullMachine } from '../machines.ts'
+import { libsqlMachine } from '../../../../../packages/synod/src/libsql/machine.ts'
 import type { Site } from './site.ts'
 
 /** The data directories with which a cluster starts. */
@@ -47,7 +47,7 @@ export class Founding {
     const { plan, transition, stream, checks, timeline } = this.site
     const data = join(this.root, member)
     const addresses = Object.fromEntries(this.members.map((name, place) => [name, `localhost:${7000 + place}`]))
-    const options = { node: member, members: addresses, data, engine: plan.engine, machine: fullMachine() }
+    const options = { node: member, members: addresses, data, engine: plan.engine, machine: libsqlMachine() }
 
     using replacements = new DisposableStack()
     const isInterrupted = choose(stream, 100) < 100 * transition.shareOfSteps

@@ -26,7 +26,7 @@ import { writeBackup } from '../../../../../packages/synod/src/replicate/backup/
 import { chance, pick } from 'synod/internal/simulator'
 import { lineagesIn, surveyOf } from '../../archive/contents.ts'
 import { restoreDatabase } from '../archive.ts'
-import { fullMachine } from '../machines.ts'
+import { libsqlMachine } from '../../../../../packages/synod/src/libsql/machine.ts'
 import { Founding, type Directories } from './directories.ts'
 import { lineageInAdvice } from './recovery-checks.ts'
 import type { SharedArchive } from './shared-archive.ts'
@@ -178,7 +178,7 @@ class Restoration {
       now: () => foundingTime(site),
       waitFor: async (absent) => this.startOneOf(absent),
     }
-    const options = { store, machineFor: () => fullMachine(), directory: join(dirname(file), 'state') }
+    const options = { store, machineFor: () => libsqlMachine(), directory: join(dirname(file), 'state') }
 
     const replayed = await restoreTogether(await surveyLineage(store, lineage, {}), request, founder, options)
     try {

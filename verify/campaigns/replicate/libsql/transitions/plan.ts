@@ -18,19 +18,16 @@ export type FaultKind = (typeof faultKinds)[number]
 
 /** A short run about one of the things that happen only once in a cluster's life. */
 export interface TransitionPlan {
-  readonly kind: 'switch' | 'import' | 'restore' | 'lineage' | 'lease'
+  readonly kind: 'import' | 'restore' | 'lineage' | 'lease'
   /** The size of the cluster that makes the transition. */
   readonly members: 1 | 3 | 5
   readonly hasArchive: boolean
-  /** Whether the database is so large that the first transaction after a switch is staged in parts. */
-  readonly isLarge: boolean
   /** The share of the transition's steps at which faults are aimed. */
   readonly shareOfSteps: number
   readonly faults: readonly FaultKind[]
 }
 
 const kindTexts: Readonly<Record<TransitionPlan['kind'], string>> = {
-  switch: 'only a switch to pages',
   import: 'only an import',
   restore: 'only a restore from the archive',
   lineage: 'only the start of a lineage',
@@ -42,25 +39,13 @@ export function transitionPlanOf(seed: number): TransitionPlan | undefined {
   if (kindOfRun(seed) !== 'transition') return undefined
 
   const stream = new Draws(seed).for('transition')
-  const kind = pick(stream, [
-    'switch',
-    'switch',
-    'switch',
-    'import',
-    'restore',
-    'restore',
-    'lineage',
-    'lineage',
-    'lease',
-    'lease',
-  ] as const)
+  const kind = pick(stream, ['import', 'restore', 'restore', 'lineage', 'lineage', 'lease', 'lease'] as const)
   const someFaults = faultKinds.filter(() => chance(stream, 0.4))
 
   return {
     kind,
     members: pick(stream, [1, 3, 3, 3, 3, 3, 3, 5] as const),
     hasArchive: kind === 'restore' || kind === 'lineage' || kind === 'lease' || chance(stream, 0.25),
-    isLarge: kind === 'switch' && chance(stream, 0.04),
     shareOfSteps: pick(stream, [0.15, 0.3, 0.6]),
     faults: someFaults.length > 0 ? someFaults : faultKinds,
   }
@@ -69,7 +54,6 @@ export function transitionPlanOf(seed: number): TransitionPlan | undefined {
 export function transitionPlanText(plan: TransitionPlan, engine: string): string {
   const parts = [kindTexts[plan.kind], `${plan.members} ${plan.members === 1 ? 'member' : 'members'} of ${engine}`]
   if (plan.hasArchive) parts.push('an archive')
-  if (plan.isLarge) parts.push('a large database')
 
   parts.push(`faults at ${100 * plan.shareOfSteps}% of the steps: ${plan.faults.join(', ')}`)
   return parts.join('; ')

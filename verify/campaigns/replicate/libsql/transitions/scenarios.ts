@@ -6,7 +6,7 @@ import { lineagesIn, surveyOf } from '../../archive/contents.ts'
 import { memberNames } from '../../run.ts'
 import { pause } from '../../trial.ts'
 import { chooseFrom, recordCall } from '../caller.ts'
-import { changeBulk, write } from '../lone-calls.ts'
+import { write } from '../lone-calls.ts'
 import { Cluster } from './cluster.ts'
 import type { Directories } from './directories.ts'
 import { importFile } from './import.ts'
@@ -14,8 +14,6 @@ import { deleteUnusedLineage, restoreArchive, restoreWouldWait } from './operato
 import { RecoveryChecks } from './recovery-checks.ts'
 import type { SharedArchive } from './shared-archive.ts'
 import { isPrefix, type Ledger, type Site } from './site.ts'
-import { freeDisk } from './step-faults.ts'
-import { hasOwnBytes, hasPages } from './steps.ts'
 
 /** What a cluster starts from, and what it must have then. A copy of running members has no exact ledger. */
 interface Origin {
@@ -49,42 +47,6 @@ export class Scenarios {
 
   private get archive(): SharedArchive {
     return present(this.site.archive, 'the plan has an archive')
-  }
-
-  /** The members get the code for pages, and agree whenever they have started. */
-  async switch(): Promise<void> {
-    const { site, members } = this
-    const cluster = new Cluster(site, { members, onlyReplays: true })
-    const { replicas, trial } = cluster
-    const hasSwitched = (): boolean => cluster.running.every((replica) => hasPages(replica) && !hasOwnBytes(replica))
-
-    await this.playToEnd(cluster, undefined, async () => {
-      await cluster.work(replicas.choose(6))
-      if (site.transition.isLarge) await callOnAnyMember(cluster, 'fill', changeBulk('fill', { hasPages: false }))
-
-      const deployAll = async (): Promise<void> => {
-        for (const member of members) {
-          site.timeline.noteFault(member, 'restarts with the code for pages')
-          freeDisk(replicas, member)
-          replicas.deploy(member)
-          await pause(trial, 200)
-        }
-      }
-
-      const switched = new AbortController()
-      const switchUnderFaults = async (): Promise<void> => {
-        await cluster.underFaults(deployAll, () => cluster.running.length > 0 && hasSwitched(), {
-          isIdle: replicas.choose(5) === 0,
-        })
-        await cluster.settle()
-        await cluster.demandSoon('the cluster switches to pages once all members agree', hasSwitched)
-        switched.abort()
-      }
-      await Promise.all([switchUnderFaults(), cluster.maintain(switched.signal)])
-
-      site.checks.count('switches to pages')
-      await cluster.work(2)
-    })
   }
 
   async import(): Promise<void> {

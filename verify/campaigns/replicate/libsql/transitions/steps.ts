@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { libsqlVersions, needsUpkeep } from 'synod/internal/machine'
 import type { Replica } from '../../../../../packages/synod/src/replicate/replica.ts'
 
 type MemberStep =
@@ -12,10 +11,6 @@ type MemberStep =
   | 'a member begins to serve'
   | 'a member gets the features for an archive'
   | 'a member learns the name of a lineage'
-  | 'a member agrees to the switch'
-  | 'a member converts its file'
-  | 'a member proposes the first pages'
-  | 'a member has the common pages'
 
 /** Each condition holds from a step on, or for as long as it lasts. */
 export const memberSteps: Readonly<Record<MemberStep, (replica: Replica) => boolean>> = {
@@ -24,12 +19,6 @@ export const memberSteps: Readonly<Record<MemberStep, (replica: Replica) => bool
   'a member begins to serve': ({ state }) => state.name === 'serving',
   'a member gets the features for an archive': ({ machine }) => machine.state.rules.archiveLineages,
   'a member learns the name of a lineage': (replica) => (replica.archiver?.status.lineage ?? null) !== null,
-  'a member agrees to the switch': (replica) =>
-    replica.machine.state.version === libsqlVersions.replay &&
-    replica.advertisement.versions.includes(libsqlVersions.pages),
-  'a member converts its file': hasOwnBytes,
-  'a member proposes the first pages': (replica) => hasOwnBytes(replica) && replica.proposer.count > 0,
-  'a member has the common pages': (replica) => hasPages(replica) && !hasOwnBytes(replica),
 }
 
 export const storeSteps = [
@@ -44,12 +33,3 @@ export const storeSteps = [
 export type Step = MemberStep | (typeof storeSteps)[number]
 
 export const steps: readonly Step[] = [...(Object.keys(memberSteps) as Step[]), ...storeSteps]
-
-export function hasPages({ machine }: Replica): boolean {
-  return machine.state.version === libsqlVersions.pages
-}
-
-/** Between the switch and the next transaction, each member's file has other bytes, and so needs upkeep. */
-export function hasOwnBytes(replica: Replica): boolean {
-  return hasPages(replica) && needsUpkeep(replica.machine.state.storage)
-}

@@ -96,7 +96,7 @@ export class SimulatedServer {
 
     const host = hostOf(replica.parts.host, trial)
     const shared = { limits, errors: plan.errors, host, log: failingLogger(parts.fail) }
-    this.streams = new Streams({ ...shared, source: this.gate, self: () => member, obstacle: () => undefined })
+    this.streams = new Streams({ ...shared, source: this.gate, self: () => member })
 
     const streams = overlay(this.streams, { answer: this.run.bind(this) })
     this.forwarder = new Forwarder({ ...shared, streams })

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest'
 import { digestOf } from '../../../../test/fixtures/sqlite/digests.ts'
-import { inputsOf, openStorage, runAll } from '../../../../test/fixtures/sqlite/interactive.ts'
+import { openReader, recordingOf, replayOn } from '../../../../test/fixtures/sqlite/interactive.ts'
 import { context, followedBy, open, perform, run, tentatively } from '../../../../test/fixtures/sqlite-store.ts'
-import { Writes } from '../../../machine/index.ts'
 
 // Goal: statements that are large enough to queue their rows have the same effects and checksums as in Synod 0.3.0,
 // which hashed every row directly. The expected values come from that release, and must never change.
@@ -62,20 +61,13 @@ test('large statements of a command have the outcomes and the checksums of relea
 })
 
 test('large statements of transactions have the checksums of release 0.3.0, also after rollbacks', () => {
-  const storage = openStorage()
-  const begin = () => storage.writeRecorder.beginChange(inputsOf('seed'), new Writes())
-
-  const change = begin()
-  runAll(change, schema)
-  for (const sql of statements.slice(0, -1)) change.execute(sql, [])
-  runAll(change, ['SAVEPOINT s', 'DELETE FROM parent', 'ROLLBACK TO s', 'CREATE TABLE copy AS SELECT * FROM wide'])
-  change.finish()
-  storage.commit()
-
-  // SQLite rolls back the first transaction too, which the connection then repeats.
-  const conflict = begin().execute('UPDATE OR ROLLBACK parent SET code = -(id % 400)', [])
-  expect(conflict).toMatchObject({ endsTransaction: true })
-  storage.rollback()
+  const storage = openReader()
+  // The result codes of the statements that fail, by their position.
+  const codes: Record<number, number | undefined> = { 3: 2067, 4: 2067, 7: 1811 }
+  const tried = statements.slice(0, -1).map((sql, at) => (codes[at] === undefined ? sql : ([sql, codes[at]] as const)))
+  const rolledBack = ['SAVEPOINT s', 'DELETE FROM parent', 'ROLLBACK TO s']
+  const copy = 'CREATE TABLE copy AS SELECT * FROM wide'
+  replayOn(storage, recordingOf([...schema, ...tried, ...rolledBack, copy]))
 
   expect([storage.digest().step(), storage.extraSums()]).toEqual([
     { content: 1261650181, length: 0, sum: 3225575664 },
@@ -87,13 +79,13 @@ test.each(['', 'BLOB', 'NUMERIC', 'INTEGER', 'TEXT', 'REAL'])(
   'a float that is an integer has the same hash in the queue as outside it, in a column of the type "%s"',
   (type) => {
     const sumAfter = (updates: string[]): unknown => {
-      const storage = openStorage()
-      const change = storage.writeRecorder.beginChange(inputsOf('seed'), new Writes())
-      runAll(change, [
+      const storage = openReader()
+      const writes = recordingOf([
         `CREATE TABLE t (id INTEGER PRIMARY KEY, price REAL, total REAL AS (price * 2), saved ${type}, filler)`,
         `${numbers} INSERT INTO t (price, filler) SELECT i, zeroblob(2000) FROM n`,
         ...updates,
       ])
+      replayOn(storage, writes)
       return storage.writeRecorder.rowSum()
     }
 

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { openWith } from '../../../../test/fixtures/sqlite-runs.ts'
 import { run } from '../../../../test/fixtures/sqlite-store.ts'
-import { Pair } from '../../../../test/fixtures/sqlite/interactive.ts'
 import { record, replicate } from '../../../../test/fixtures/sqlite/recorded-command.ts'
 
 const schema = [
@@ -26,18 +25,6 @@ const accepted = [
   "SELECT v FROM search WHERE search MATCH fts5_locale('de', 'Haus')",
 ]
 const reason = 'fts5_locale() differs between members'
-
-test('synod/libsql stores the result of fts5_locale() only in an FTS5 table', () => {
-  const pair = new Pair()
-  pair.run(...schema)
-  const definitions = [
-    'CREATE TABLE u AS SELECT * FROM localized',
-    "CREATE TABLE u (v DEFAULT (fts5_locale('de', '')))",
-  ]
-
-  for (const sql of [...refused, ...definitions]) expect(() => pair.run(sql), sql).toThrow(reason)
-  expect(pair.run(...accepted)).toHaveLength(3)
-})
 
 test('the leader rejects a command that stores it elsewhere, even if the command catches the error', () => {
   const leader = openWith(schema.join(';'))

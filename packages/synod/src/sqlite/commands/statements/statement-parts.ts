@@ -8,11 +8,9 @@ import { isReserved, type Access } from './sql-rules.ts'
 export class StatementParts {
   private readonly calls: Access[] = []
   private readonly stores: Access[] = []
-  /** The number of updated columns and of deletions outside any trigger, including those of foreign keys' actions. */
-  directChanges = 0
 
   note(access: Access): void {
-    const { SQLITE_FUNCTION, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE, SQLITE_CREATE_TABLE } = sqliteConstants()
+    const { SQLITE_FUNCTION, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_CREATE_TABLE } = sqliteConstants()
     const { action, first: table, inside } = access
 
     // The checksum's triggers have many calls, and none of them is the user's.
@@ -20,8 +18,6 @@ export class StatementParts {
 
     const mayStore = action === SQLITE_INSERT || action === SQLITE_UPDATE || action === SQLITE_CREATE_TABLE
     if (mayStore && !table.startsWith('sqlite_')) this.stores.push(access)
-
-    if (inside === '' && (action === SQLITE_UPDATE || action === SQLITE_DELETE)) this.directChanges++
   }
 
   callersOf(name: string): string[] {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { openWith } from '../../../../test/fixtures/sqlite-runs.ts'
-import { openStorage, now, Pair } from '../../../../test/fixtures/sqlite/interactive.ts'
+import { openReader, now } from '../../../../test/fixtures/sqlite/interactive.ts'
 
 const table = 'CREATE TABLE t (id)'
 const sevenIds = 'SELECT id, id, id, id, id, id, id FROM t'
@@ -12,26 +12,10 @@ function columnsAfter(...statements: string[]): unknown[] {
   return state.prepare(`SELECT name FROM pragma_table_info('copy')`, { returnArrays: true }).all().flat()
 }
 
-test.each(queries)('synod/libsql refuses a copy with random column names: %s', (query) => {
-  const pair = new Pair()
-  pair.run(table, view)
-
-  expect(() => pair.run(`CREATE TABLE copy AS ${query}`)).toThrow('more than five columns named id')
-})
-
-test('synod/libsql accepts the names that are the same on all members', () => {
-  const pair = new Pair()
-  pair.run(table, 'CREATE TABLE five AS SELECT id, id, id, id, id FROM t', 'CREATE TABLE hours AS SELECT 1 AS "12:30"')
-
-  pair.run('CREATE TABLE copy AS SELECT * FROM hours', `CREATE TABLE IF NOT EXISTS copy AS ${sevenIds}`)
-
-  expect(pair.select(`SELECT name FROM pragma_table_info('copy')`)).toEqual([['12:30']])
-})
-
 test('synod/libsql replays a copy that an earlier release has recorded', () => {
   const writes = [table, `CREATE TABLE copy AS ${sevenIds}`].map((sql) => `${JSON.stringify([sql, []])}\n`).join('')
 
-  expect(() => openStorage().writeRecorder.replay(writes, { now, random: Math.random })).not.toThrow()
+  expect(() => openReader().writeRecorder.replay(writes, { now, random: Math.random })).not.toThrow()
 })
 
 test.each(queries)('a migration continues the regular numbers: %s', (query) => {

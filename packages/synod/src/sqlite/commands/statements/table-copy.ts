@@ -17,21 +17,6 @@ export function isTableCopy(tokens: readonly Token[]): boolean {
   return tokens.find(({ word }) => word === 'AS' || word === '(')?.word === 'AS'
 }
 
-/** Called before a copy is made. Returns the reason to refuse it, if a column would get a random name. */
-export function refusalOfCopy(db: DatabaseSync, sql: string): string | undefined {
-  // The statement's bytecode has the new definition as an operand, unless IF NOT EXISTS makes it do nothing.
-  const operands = db.prepare(`EXPLAIN ${sql}`).all()
-  const definitions = operands.map(({ p4 }) => String(p4)).filter((text) => text.startsWith('CREATE TABLE '))
-
-  const [name] = definitions.flatMap((definition) => randomNamesIn(db, definition, sql))
-  if (name === undefined) return undefined
-
-  return (
-    `the query has more than five columns named ${withoutNumber(name)}, so SQLite would give the new table a random ` +
-    'column name on each member: list the columns, and give them distinct names with AS'
-  )
-}
-
 /** Returns the name of the last object in the schema. */
 export function newestObjectOf(db: DatabaseSync): string | undefined {
   const row = db.prepare('SELECT name FROM sqlite_master ORDER BY rowid DESC LIMIT 1').get()

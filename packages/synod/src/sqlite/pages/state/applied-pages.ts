@@ -34,7 +34,7 @@ export class AppliedPages {
   readonly sums: PageSums
   readonly preservers: Set<Preserver> = new Set()
   /**
-   * Whether all members have these same bytes. It is false after the switch from the replay of statements, until the
+   * Whether all members have these same bytes. It is false after a conversion from release 0.3.0, until the
    * first transaction has brought every page.
    */
   isShared: boolean

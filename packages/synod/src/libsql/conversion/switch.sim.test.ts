@@ -1,40 +1,34 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { crc32 } from 'node:zlib'
+import { expect, onTestFinished, test } from 'vitest'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { changeLetter } from '../../../test/fixtures/sqlite/file-damage.ts'
-import { inputsOf, now, rowsOf } from '../../../test/fixtures/sqlite/interactive.ts'
-import { insertPages, openLibsqlStorage, PageMember, recordsAt } from '../../../test/fixtures/sqlite/page-members.ts'
+import { recordingOf, replayOn } from '../../../test/fixtures/sqlite/interactive.ts'
+import { insertPages, PageMember, recordsAt } from '../../../test/fixtures/sqlite/page-members.ts'
 import { deathMessage, volatileVolume } from '../../../test/fixtures/sqlite/volatile-disk.ts'
-import { present } from '../../core/index.ts'
-import type { LibsqlStorage } from '../../libsql/storage.ts'
+import type { LibsqlStorage } from '../storage.ts'
+import { convertingMachine } from './converting-machine.ts'
 import { libsqlVersions } from '../../machine/index.ts'
-import { Writes } from '../../machine/runs/writes.ts'
-import type { SqlChange } from '../interactive/contract.ts'
-import { withDatabase } from '../node-sqlite.ts'
-import { createPlainFile } from '../transfer/export.ts'
+import { withDatabase } from '../../sqlite/node-sqlite.ts'
+import { createPlainFile } from '../../sqlite/transfer/export.ts'
 
-// Goal: the switch from the replay of statements loses nothing, wherever a member dies in it.
+// Goal: the switch to pages in an old log loses nothing, wherever a member dies in it.
 
 const switchIndex = 7
 const schema = ['CREATE TABLE t (v)', "INSERT INTO t VALUES ('before')", 'PRAGMA user_version = 5']
 
+function openConverting(directory: string): LibsqlStorage {
+  const storage = convertingMachine().open({ directory, isByzantine: false, checksum: crc32 }) as LibsqlStorage
+  onTestFinished(() => storage.close())
+  return storage
+}
+
 /** Returns a storage that has replayed the statements, and has applied the switch, but has not saved that. */
 function storageAtSwitch(directory: string, statements: readonly string[] = schema): LibsqlStorage {
-  const storage = openLibsqlStorage(directory)
+  const storage = openConverting(directory)
   storage.reset(libsqlVersions.replay)
-  const recorder = present(storage.writeRecorder, 'the storage has a version')
-
-  const draft = recorder.openDraft()
-  draft.enter(() => {
-    const change = recorder.beginChange?.(inputsOf('seed'), new Writes()) as SqlChange
-    for (const sql of statements) rowsOf(change.execute(sql, []))
-    change.finish()
-    storage.commit()
-    draft.endRun()
-  })
-  draft.keepRun(now)
-  draft.discard()
+  replayOn(storage, recordingOf(statements))
   storage.files?.save(switchIndex - 1, recordsAt(switchIndex - 1))
 
   storage.migrate()
@@ -73,6 +67,7 @@ test.each([
   volume.endProcess()
   expect(existingFiles()).toEqual(files)
 
+  openConverting(volume.path).close()
   const member = new PageMember(volume.path)
 
   expect(member.files.saved()).toMatchObject({ index: switchIndex, records: recordsAt(switchIndex) })
@@ -108,7 +103,7 @@ test('a member whose database is damaged does not convert it, because its first 
 
   expect(() => saveSwitch(storage)).toThrow('its pages do not match their checksum')
   storage.close()
-  expect(() => new PageMember(directory)).toThrow('its pages do not match their checksum')
+  expect(() => openConverting(directory)).toThrow('its pages do not match their checksum')
 })
 
 test('a damaged copy of a database from before the switch is not exported', async () => {
