@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { messageOf, Rejected, type Halt, type Logger } from '../core/index.ts'
 import { startInterval, withResolvers } from '../platform/index.ts'
+import { scriptWriters } from '../replicate/admin/sql-access.ts'
 import { defaultTimeout } from '../replicate/execution/abandonment.ts'
 import type { Replicated } from '../replicate/index.ts'
 import { exposition } from '../replicate/monitoring/prometheus.ts'
@@ -24,6 +25,7 @@ import type { SqlSource } from './source.ts'
 import { startDatabase } from './start-database.ts'
 import { Upkeep } from './upkeep.ts'
 import { UrlService } from './url-service.ts'
+import { runScriptIn } from '../sqlite/interactive/operator-script.ts'
 
 /** How often the calls that wait for the start or for a setup are checked for their timeout, in milliseconds. */
 const checkPeriod = 100
@@ -167,7 +169,11 @@ export class Incarnation implements Claimant {
 
     const replicated = await this.launch().catch(throwWithCode)
     const options = { timeLimits, reads, guestWrites }
-    const running = { replicated, transactions: new Transactions<SqlState, SqlChange>(replicated, options) }
+    const transactions = new Transactions<SqlState, SqlChange>(replicated, options)
+    const running = { replicated, transactions }
+    scriptWriters.set(replicaOf(replicated), async (request) =>
+      transactions.writeForOperator((change) => runScriptIn(change, request)),
+    )
 
     this.url?.started(replicated, () => this.sqlMetrics(running))
     return running

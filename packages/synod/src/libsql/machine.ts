@@ -1,9 +1,10 @@
-import { libsqlVersions, type StorageMachine } from '../machine/index.ts'
+import type { StorageMachine } from '../machine/index.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { nodeSqlite } from '../sqlite/node-sqlite.ts'
 import type { StatementOptions } from '../sqlite/pages/page-storage.ts'
 import { libraryName } from '../sqlite/statements/dialect.ts'
 import { LibsqlStorage } from './storage.ts'
+import { libsqlVersions } from './versions.ts'
 
 export type LibsqlMachine = StorageMachine<SqlState, never, never>
 
@@ -22,6 +23,11 @@ export function libsqlMachine(
     versions: [libsqlVersions.pages],
     kindOf: () => 'libsql',
     library: libraryName(),
+    withoutCommands: {
+      replicates: 'pages',
+      divergenceAdvice:
+        'Check that no other program has written to state.sqlite. Otherwise, please report this as a bug in Synod',
+    },
     convertBackup: async (...given) => (await import('./conversion/backup.ts')).convertBackup(...given),
     open(options) {
       if (options.isByzantine)

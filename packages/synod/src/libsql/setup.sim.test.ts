@@ -1,10 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { add, begin, count, increment, intrude, set } from '../../test/fixtures/replicate/counter-transactions.ts'
 import { withCounter, type CounterCluster } from '../../test/fixtures/replicate/counter-transactions.ts'
-import { present } from '../core/index.ts'
-import { replicaOf } from '../replicate/replicated.ts'
-import { transactionsOf } from '../replicate/transactions/transactions.ts'
-import type { SqlChange } from '../sqlite/interactive/contract.ts'
 import { runSetup } from './setup.ts'
 import type { SqlSource } from './source.ts'
 
@@ -194,12 +190,11 @@ describe("a setup's source", () => {
 
 test("an operator's write waits for the setup of its member", async () => {
   await withCounter({}, async (cluster) => {
-    const { replicas } = cluster
-    const operator = present(transactionsOf.get(replicaOf(replicas.replica('b'))), 'the member has transactions')
+    const { replicas, on } = cluster
     let write: Promise<number> | undefined
 
     const runs = await setUp(cluster, async (source) => {
-      write ??= operator.write((change) => add(change as SqlChange))
+      write ??= on('b').writeForOperator(add)
       await replicas.sleep(500)
       await source.write(set(10))
     })

@@ -12,13 +12,14 @@ import { startWaits, type LaunchSettings } from '../replicate/startup/launch-rep
 import { hasMember } from '../runtime/index.ts'
 import { databaseName } from '../sqlite/database-name.ts'
 import type { SqlState } from '../sqlite/interactive/contract.ts'
-import { ChangedOutside, hasPageFiles } from '../sqlite/pages/state/recovery.ts'
+import { ChangedOutside } from '../sqlite/pages/state/recovery.ts'
 import type { MemberConfig, Settings } from './config.ts'
 import { hasUnfinishedExchange } from './conversion/exchange.ts'
 import { holdsStatements } from './conversion/old-directory.ts'
 import type { HttpSettings } from './http-options.ts'
 import { fingerprintOf, hasChangedSinceImport, recordFingerprint, type Fingerprint } from './imported-file.ts'
 import { refuseRepeatedImport, writeReceipt } from './import-receipt.ts'
+import { hasPageFiles } from '../sqlite/files/page-files.ts'
 
 const repairAttemptsMax = 10
 const repairPauseMs = 1000
@@ -102,7 +103,8 @@ async function importAndStart(
   log: Logger,
   launch: LaunchSettings,
 ): Promise<Replicated<SqlState, never, unknown>> {
-  if (file === undefined) return startReplicated(member, launch)
+  const ownLaunch = { ...launch, fitsLogToVolume: true }
+  if (file === undefined) return startReplicated(member, ownLaunch)
 
   let fingerprint: Fingerprint | undefined
   const writeBackup = async (backup: string): Promise<string> => {
@@ -134,7 +136,7 @@ async function importAndStart(
     'stop all members, delete their data directories, and give each a copy of the same file, and the same Node.js'
 
   await warnIfChanged(file, member.data, log)
-  const replicated = await startReplicated(member, { ...launch, beforeFounding, clusterMismatchAdvice })
+  const replicated = await startReplicated(member, { ...ownLaunch, beforeFounding, clusterMismatchAdvice })
   try {
     if (!wasImported) checkIgnored(file, member.data, replicaOf(replicated).local.self, log)
   } catch (error) {

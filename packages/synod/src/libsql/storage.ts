@@ -1,21 +1,20 @@
 import { existsSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import type { Eventual } from '../platform/eventual.ts'
 import { assert, present, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { StorageFailure } from '../machine/index.ts'
 import type { DatabaseStorage, DigestSource, RecordingStorage } from '../machine/index.ts'
 import type { Storage, StorageFiles, StorageOptions, StorageProgress, WriteRecorder } from '../machine/index.ts'
-import type { QueryRequest, QueryResult, SqlAccess, WriteRequest, WriteResult } from '../replicate/admin/sql-access.ts'
+import type { QueryRequest, QueryResult, SqlAccess } from '../replicate/admin/sql-access.ts'
 import { databaseName } from '../sqlite/database-name.ts'
 import { keepTemporaryFilesIn } from '../sqlite/files/temporary-directory.ts'
-import type { SqlChange, SqlState } from '../sqlite/interactive/contract.ts'
+import type { SqlState } from '../sqlite/interactive/contract.ts'
 import { failureOf, orFail } from '../sqlite/node-sqlite.ts'
-import { runScriptIn } from '../sqlite/operator/write-script.ts'
 import { PageStorage, type StatementOptions } from '../sqlite/pages/page-storage.ts'
 import { IncomingSnapshot } from '../sqlite/pages/state/incoming-snapshot.ts'
-import { createEmptyDatabase, hasPageFiles } from '../sqlite/pages/state/recovery.ts'
+import { createEmptyDatabase } from '../sqlite/pages/state/recovery.ts'
 import { readProgress, removeProgress, writeProgress } from './progress-file.ts'
+import { hasPageFiles } from '../sqlite/files/page-files.ts'
 
 const damageAdvice =
   'If this member has peers, repair it with `repairFromPeers`. Otherwise restore the archive or a backup into an empty ' +
@@ -183,10 +182,6 @@ export class LibsqlStorage implements Storage<SqlState, never, never>, DatabaseS
     assert(false, 'a machine with one version is never migrated')
   }
 
-  needsAllMigrations(): boolean {
-    return false
-  }
-
   refusalOfMigrations(): undefined {
     return undefined
   }
@@ -211,10 +206,6 @@ export class LibsqlStorage implements Storage<SqlState, never, never>, DatabaseS
 
   async querySaved(request: QueryRequest, signal: AbortSignal): Promise<QueryResult> {
     return this.current.querySaved(request, signal)
-  }
-
-  writeIn(change: SqlChange, request: WriteRequest): Eventual<WriteResult> {
-    return runScriptIn(change, request)
   }
 
   // Snapshots

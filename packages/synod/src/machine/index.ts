@@ -28,7 +28,7 @@ export {
 } from './contract/database-storage.ts'
 
 // Running a machine on a member
-export { libsqlVersions, MachineCode, wrongKindMessage, type CodeSums } from './apply/machine-code.ts'
+export { MachineCode, wrongKindMessage, type CodeSums } from './apply/machine-code.ts'
 export type { MachineState } from './apply/machine-state.ts'
 export { secretRandom } from './apply/random.ts'
 export type { CommandInputs } from './apply/state-parts.ts'

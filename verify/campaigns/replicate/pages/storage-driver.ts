@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { present, type Logger, type SnapshotSource } from 'synod/internal/core'
 import { LibsqlStorage } from '../../../../packages/synod/src/libsql/storage.ts'
-import { libsqlVersions, standaloneRules } from 'synod/internal/machine'
+import { standaloneRules } from 'synod/internal/machine'
 import type { Draft, PageWrites, StorageFiles, WriteRecorder } from 'synod/internal/machine'
 import { Writes } from '../../../../packages/synod/src/machine/runs/writes.ts'
 import { immediately } from '../../../../packages/synod/src/platform/eventual.ts'
@@ -14,6 +14,7 @@ import type { PageChange } from '../../../../packages/synod/src/sqlite/pages/pag
 import type { StatementOptions } from '../../../../packages/synod/src/sqlite/pages/page-storage.ts'
 import { encodeSnapshotHeader } from '../../../../packages/synod/src/sqlite/pages/state/snapshot-header.ts'
 import { SnapshotHeaderReader } from '../../../../packages/synod/src/sqlite/pages/state/snapshot-header.ts'
+import { libsqlVersions } from '../../../../packages/synod/src/libsql/versions.ts'
 
 export interface Run {
   readonly type: 'run'

@@ -4,10 +4,10 @@
  *
  * @module
  */
-import { isOn } from '../../sqlite/interactive/pragmas.ts'
 import { validPragmaOf, type Pragma } from '../../sqlite/interactive/statement-kind.ts'
 import { statementSpansIn } from '../../sqlite/statements/split-statements.ts'
 import { firstTokensOf, type Token } from '../../sqlite/statements/sql-tokens.ts'
+import { isOn } from '../../sqlite/statements/pragma-values.ts'
 
 export type Control =
   | { readonly type: 'begin'; readonly isReadOnly: boolean }

@@ -2,10 +2,16 @@ import { recognizeInAllCopies } from '../../core/copies.ts'
 import { Rejected, Unknown } from '../../core/errors.ts'
 import { messageOf } from '../../core/index.ts'
 import { isError, isInstance } from '../../core/realms.ts'
-import { callErrorPages, withManualPage } from '../../replicate/base/manual.ts'
+import { withManualPage } from '../../replicate/base/manual.ts'
 import { SqlError, type SqlFailure } from '../../sqlite/interactive/contract.ts'
 import { explainedMessage } from './libsql-additions.ts'
 import { extendedNameOf, primaryNameOf, resultCodes } from './result-codes.ts'
+
+/** The pages that explain the errors of single calls, for each way to make a call. */
+export const callErrorPages = {
+  embedded: 'docs/replicate/libsql.md#handle-errors',
+  url: 'docs/replicate/url.md#handle-errors',
+} as const
 
 /** The error of a client's call. It has the same fields as the class of this name in `@libsql/client`. */
 export class LibsqlError extends Error {

@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync } from 'node:fs'
 import { messageOf, present, type SnapshotSource } from '../../core/index.ts'
-import { libsqlVersions, MachineSink, MachineSnapshot, type Head } from '../../machine/index.ts'
+import { MachineSink, MachineSnapshot, type Head } from '../../machine/index.ts'
 import { readBackup, writeBackup } from '../../replicate/backup/backup-file.ts'
 import { reportingErrors } from '../../replicate/base/reporting-errors.ts'
 import { verifyFile } from '../../sqlite/commands/files/checked-file.ts'
@@ -11,6 +11,7 @@ import { PageSums } from '../../sqlite/pages/state/page-sums.ts'
 import { encodeSnapshotHeader } from '../../sqlite/pages/state/snapshot-header.ts'
 import { removeOwnTables } from '../../sqlite/replay/conversion.ts'
 import { extractDatabase } from '../../sqlite/transfer/export.ts'
+import { libsqlVersions } from '../versions.ts'
 
 /** Where a database's header has the version of SQLite that last wrote it. */
 const sqliteVersionOffset = 96

@@ -7,7 +7,7 @@ import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { hasMember } from '../../runtime/index.ts'
 import { databaseName } from '../../sqlite/database-name.ts'
-import { hasPageFiles } from '../../sqlite/pages/state/recovery.ts'
+import { hasPageFiles } from '../../sqlite/files/page-files.ts'
 
 /** The empty file of a member that has got its statements from its peers, under this release. */
 export const catchUpMarker = 'before-pages.catch-up'

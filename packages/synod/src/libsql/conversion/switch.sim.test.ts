@@ -9,9 +9,9 @@ import { insertPages, PageMember, recordsAt } from '../../../test/fixtures/sqlit
 import { deathMessage, volatileVolume } from '../../../test/fixtures/sqlite/volatile-disk.ts'
 import type { LibsqlStorage } from '../storage.ts'
 import { convertingMachine } from './converting-machine.ts'
-import { libsqlVersions } from '../../machine/index.ts'
 import { withDatabase } from '../../sqlite/node-sqlite.ts'
 import { createPlainFile } from '../../sqlite/transfer/export.ts'
+import { libsqlVersions } from '../versions.ts'
 
 // Goal: the switch to pages in an old log loses nothing, wherever a member dies in it.
 

@@ -5,9 +5,9 @@
  * @module
  */
 import { isError, messageOf, type Logger } from '../../core/index.ts'
-import { callErrorPages, withManualPage } from '../../replicate/base/manual.ts'
+import { withManualPage } from '../../replicate/base/manual.ts'
 import { severalStatements } from '../../sqlite/interactive/one-statement.ts'
-import { clientErrorOf, LibsqlError } from '../client/errors.ts'
+import { callErrorPages, clientErrorOf, LibsqlError } from '../client/errors.ts'
 import type { HttpSettings } from '../http-options.ts'
 import { HttpError } from './access.ts'
 

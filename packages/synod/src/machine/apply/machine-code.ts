@@ -7,9 +7,6 @@ import { StorageFailure, type StorageMachine } from '../contract/storage.ts'
 /** A checksum of the source of each version of a machine. */
 export type CodeSums = Readonly<Record<number, number>>
 
-/** The versions of `synod/libsql`'s machine, by the way in which each replicates the database. */
-export const libsqlVersions = { replay: 1, pages: 2 } as const
-
 /** What to do if a member's code can migrate the cluster's version, but cannot run its commands. */
 const migrationAdvice =
   'Start it with the previous code, wait until it is ready, and close all members before you deploy this code. To ' +
@@ -57,16 +54,15 @@ export class MachineCode {
   }
 
   /**
-   * The cluster level at which an upgrade is finalized. Level 4 has only rules for commands, so a database of
-   * `synod/libsql` stays below it, and its members can go back to 0.5.0.
+   * The cluster level at which an upgrade is finalized. Level 4 has only rules for commands, so a machine without any
+   * stays below it, and its members can go back to 0.5.0.
    */
   get finalLevel(): number {
-    return this.isLibsql ? servingLevel : newestLevel
+    return this.hasCommands ? newestLevel : servingLevel
   }
 
-  /** Whether this is the machine of `synod/libsql`, which has none of the user's code. */
-  get isLibsql(): boolean {
-    return this.kinds.get(libsqlVersions.pages) === 'libsql'
+  get hasCommands(): boolean {
+    return this.machine.withoutCommands === undefined
   }
 
   /** Whether this code can load the state of a version, and apply its runs. */

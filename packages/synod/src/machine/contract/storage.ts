@@ -41,6 +41,16 @@ export interface StorageMachine<State, Command, Result, Effect = never> {
    */
   readonly keepsAllMigrations?: boolean
   /**
+   * @internal Set if the machine has no commands. Its log then holds only writes that one member has made, and none of
+   * the user's code runs when they are applied.
+   */
+  readonly withoutCommands?: {
+    /** What those writes consist of, for the cluster's status. */
+    readonly replicates: string
+    /** What to do if the members' states differ, as one or more sentences without the last period. */
+    readonly divergenceAdvice: string
+  }
+  /**
    * @internal A version before all of `versions`, whose snapshots and runs the storage can still read, and then migrate.
    * A member can thus catch up on a log that begins with that version, but it serves nothing before the migration.
    */

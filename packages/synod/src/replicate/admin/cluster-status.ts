@@ -19,8 +19,8 @@ export interface ClusterStatus {
   readonly tolerance: number
   /** The version of the user's machine that the cluster runs. */
   readonly machineVersion: number
-  /** Set for a cluster of `synod/libsql`, once the member has its pages. */
-  readonly replicates?: 'pages'
+  /** What the log of a machine without commands holds, such as `pages`. Absent until the member has a state. */
+  readonly replicates?: string
   /**
    * Set if a newer version of the machine is deployed on some or all members, but the cluster does not switch to it.
    */
@@ -78,6 +78,7 @@ export function clusterStatus(replica: Replica): ClusterStatus {
   const blocked = versionSwitch.blockedSwitch
   const { pending, waiting, failed } = machine.state.system.timers
   const { level, founding } = machine.state
+  const { withoutCommands } = parts.code.machine
 
   return {
     cluster: member.options.cluster,
@@ -87,7 +88,7 @@ export function clusterStatus(replica: Replica): ClusterStatus {
     leader: leader === undefined ? null : nameOf(leader, member.status.membership),
     tolerance,
     machineVersion: machine.state.version,
-    ...(parts.code.isLibsql && machine.state.isSupported && { replicates: 'pages' }),
+    ...(withoutCommands !== undefined && machine.state.isSupported && { replicates: withoutCommands.replicates }),
     blockedSwitch:
       blocked === undefined
         ? null

@@ -4,14 +4,12 @@
  *
  * @module
  */
-import { isError, messageOf, present, Rejected } from '../../core/index.ts'
+import { isError, messageOf, Rejected } from '../../core/index.ts'
 import { operatorCommandName, operatorCommandText } from '../../machine/index.ts'
-import type { Eventual } from '../../platform/eventual.ts'
 import { isFailure } from '../base/failures.ts'
 import type { Execution } from '../execution/execution.ts'
 import type { Replica } from '../replica.ts'
-import { transactionsOf } from '../transactions/transactions.ts'
-import { dryRunCode, sqlAccessOf } from './sql-access.ts'
+import { dryRunCode, scriptWriters, sqlAccessOf } from './sql-access.ts'
 import type { QueryRequest, QueryResult, SqlAccess, WriteRequest, WriteResult } from './sql-access.ts'
 
 /** Runs a linearizable query. */
@@ -35,20 +33,16 @@ export async function querySql(replica: Replica, request: QueryRequest, signal: 
 
 /** Runs statements as one transaction. However often the cluster retries that, it is applied at most once. */
 export async function writeSql(replica: Replica, request: WriteRequest): Promise<WriteResult> {
-  const access = accessOf(replica)
+  // This throws if the machine has no SQL.
+  accessOf(replica)
 
   // Catch up first, so that the way of execution is known.
   const failure = await replica.reads.untilLinearizable()
   if (failure !== undefined) throw failure
 
   try {
-    const transactions = transactionsOf.get(replica)
-    if (transactions === undefined) return await writeOnLeader(replica, request)
-
-    // A migration may copy a large table, which must not keep the member from serving its peers.
-    const work = (change: unknown): Eventual<WriteResult> =>
-      present(access.writeIn?.(change, request), 'it has transactions')
-    return await transactions.write(work, { plan: { assess: () => 'slow' } })
+    const writeScript = scriptWriters.get(replica)
+    return await (writeScript === undefined ? writeOnLeader(replica, request) : writeScript(request))
   } catch (error) {
     return resultOfDryRun(error)
   }

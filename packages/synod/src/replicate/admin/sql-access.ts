@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Eventual } from '../../platform/eventual.ts'
+import type { Replica } from '../replica.ts'
 
 /** A value in a query's result. A number is a safe integer. The tagged forms keep all other values exact. */
 export type SqlCell =
@@ -60,10 +60,11 @@ export const dryRunCode = 'dry-run'
 export interface SqlAccess {
   /** Runs a query on the state as it was last saved, without blocking the member. */
   querySaved(request: QueryRequest, signal: AbortSignal): Promise<QueryResult>
-  /** Runs the statements in an interactive transaction. Only the storage of `synod/libsql` has those. */
-  writeIn?(change: unknown, request: WriteRequest): Eventual<WriteResult>
 }
 
 export function sqlAccessOf(storage: object): SqlAccess | undefined {
   return 'querySaved' in storage ? (storage as SqlAccess) : undefined
 }
+
+/** An operator's write is a command on the leader, unless the code that has started the replica adds a function here. */
+export const scriptWriters: WeakMap<Replica, (request: WriteRequest) => Promise<WriteResult>> = new WeakMap()

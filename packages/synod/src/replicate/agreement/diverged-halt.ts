@@ -136,7 +136,7 @@ function differenceMessage({ type, index }: Difference, { code, execution }: Mac
       ? `its state at index ${index} differs from the majority’s`
       : `no majority of the members has the same state at index ${index}`
 
-  if (code.isLibsql) return finding
+  if (!code.hasCommands) return finding
   if (execution === 'leader')
     return `${finding}: commands run on the leader, so check that migrations are deterministic`
   return (

@@ -52,6 +52,6 @@ test("the leader is not suggested with `execution: 'leader'`, or with PBFT", () 
 test('synod/libsql gets advice about what it has, and none about commands', () => {
   const hint = hintFor(libsqlMachine())
 
-  expect(hint).toContain('the same versions of Synod and Node.js')
+  expect(hint).toContain('no other program has written to state.sqlite')
   expect(hint).not.toMatch(/execution|commands/)
 })

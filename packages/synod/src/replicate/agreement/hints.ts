@@ -15,15 +15,6 @@ interface HintsParts {
   readonly signals: Signals
 }
 
-/** Members that replicate pages compute nothing that could differ. */
-const pagesAdvice =
-  '. Check that no other program has written to state.sqlite. Otherwise, please report this as a bug in Synod'
-
-/** The members of `synod/libsql` run none of the user's code. Before the switch to pages, they only repeat SQL. */
-const libsqlAdvice =
-  '. Check that all members have the same versions of Synod and Node.js, and that no other program has written to ' +
-  'state.sqlite. Otherwise, please report the SQL that ran last as a bug in Synod'
-
 /**
  * When a member's state differs from that of its peers, this class suggests why. Each member publishes its library
  * version (of SQLite, for example), a checksum of its code, and its JavaScript runtime in the membership. A difference
@@ -45,8 +36,12 @@ export class Hints {
 
   /** Returns sentences to append to a report of divergence, or '' if there is nothing to add. */
   text(): string {
-    if (this.parts.machine.recorder?.pages !== undefined) return pagesAdvice
-    if (this.parts.code.isLibsql) return sentencesOf([this.libraryCause()]) + libsqlAdvice
+    const { withoutCommands } = this.parts.code.machine
+    if (withoutCommands !== undefined) {
+      // Pages are only copied, so no library computes anything from them.
+      const hasPages = this.parts.machine.recorder?.pages !== undefined
+      return `${sentencesOf(hasPages ? [] : [this.libraryCause()])}. ${withoutCommands.divergenceAdvice}`
+    }
 
     // During a deployment the members' code is expected to differ, so that is not reported as a cause of its own.
     const causes = [this.libraryCause(), this.deploymentCause() ?? this.changedCodeCause(), this.runtimeCause()]

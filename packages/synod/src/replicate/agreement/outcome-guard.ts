@@ -9,7 +9,7 @@ import {
 } from '../../machine/index.ts'
 import { OutcomeFile, type OutcomePorts } from './outcome-file.ts'
 import { noVerdictMessage, nowThrowsMessage, overruledMessage } from './outcome-messages.ts'
-import { sqlDiffersMessage, wrongSnapshotMessage } from './outcome-messages.ts'
+import { writesDifferMessage, wrongSnapshotMessage } from './outcome-messages.ts'
 import { SnapshotHistory } from './snapshot-history.ts'
 import { UnappliedNotes } from './unapplied-notes.ts'
 import { UnvotedCommands } from './unvoted-commands.ts'
@@ -19,8 +19,8 @@ export interface OutcomeGuardParts {
   readonly self: NodeId
   readonly ports: OutcomePorts
   readonly isByzantine: boolean
-  /** Whether the machine is that of `synod/libsql`. It affects only the messages. */
-  readonly isLibsql?: boolean
+  /** It affects only the messages. Default: true. */
+  readonly hasCommands?: boolean
   /** A checksum of the user's source code for each version of the state machine. It shows when the code has changed. */
   readonly code: CodeSums
   /** Halts the member, because its disk has failed. */
@@ -213,8 +213,8 @@ export class OutcomeGuard implements Guard {
     // Rules 1 and 2: a command that this member or the cluster has applied must not throw now.
     if (thrown !== undefined && expected === 'applied') {
       const appliedWhere = recorded === undefined ? 'by the other members' : 'before this restart'
-      const isLibsql = this.parts.isLibsql === true
-      this.stop(isLibsql ? sqlDiffersMessage(command, thrown) : nowThrowsMessage(command, appliedWhere, thrown))
+      const { hasCommands = true } = this.parts
+      this.stop(hasCommands ? nowThrowsMessage(command, appliedWhere, thrown) : writesDifferMessage(command, thrown))
       return errorAfterStop
     }
 
@@ -338,8 +338,8 @@ export class OutcomeGuard implements Guard {
 
     // If one of this member's snapshots already has the wrong outcome, a restart cannot undo it.
     const isSaved = this.snapshots.includes(command)
-    const isLibsql = this.parts.isLibsql === true
-    this.stop(isLibsql ? sqlDiffersMessage(command) : overruledMessage(command, verdict, isSaved), isSaved)
+    const { hasCommands = true } = this.parts
+    this.stop(hasCommands ? overruledMessage(command, verdict, isSaved) : writesDifferMessage(command), isSaved)
     return true
   }
 

@@ -30,11 +30,11 @@ export function overruledMessage(command: number, verdict: Verdict, isSaved: boo
     : `${cause}. Restart this member with their version`
 }
 
-/** Takes the place of the two messages above for `synod/libsql`, which has no `apply`. */
-export function sqlDiffersMessage(command: number, thrown?: Thrown): string {
+/** Takes the place of the two messages above for a machine without commands, which has no `apply`. */
+export function writesDifferMessage(command: number, thrown?: Thrown): string {
   const error = thrown === undefined ? '' : `: ${JSON.stringify(thrown.message.slice(0, 200))}`
   return (
-    `the SQL of transaction ${command} has succeeded in one place, and failed when a member repeated it${error}. If ` +
+    `transaction ${command} has succeeded in one place, and failed when a member repeated it${error}. If ` +
     'this member stops again after a restart, use `repairFromPeers`'
   )
 }

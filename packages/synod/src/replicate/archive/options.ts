@@ -83,7 +83,8 @@ export function checkArchive(archive: ArchiveOptions, machine: object, isByzanti
       'archive: with pbft, the member that uploads may be faulty: remove the option, and take backups instead',
     )
   const execution = handlersOf(machine)?.execution ?? 'all'
-  if (execution === 'all' && !isLibsqlMachine(machine))
+  const hasCommands = !('withoutCommands' in machine)
+  if (execution === 'all' && hasCommands)
     throw new TypeError(
       "archive: the machine must come from `sqlite` or `collections`, with `commands` and without `execution: 'all'`. " +
         'Otherwise a restore would need the code of every past command: change the machine, or take backups instead',
@@ -99,9 +100,4 @@ function checkUrl(url: string | undefined): void {
   } catch (cause) {
     throw new TypeError(`archive.url: ${messageOf(cause)}`, { cause })
   }
-}
-
-/** The machine of `synod/libsql` has no commands, so its log holds nothing but writes. */
-function isLibsqlMachine(machine: { readonly kindOf?: (version: number) => string }): boolean {
-  return machine.kindOf?.(1) === 'libsql'
 }

@@ -98,7 +98,7 @@ export class Recovery {
     const { data, guard, machine, member } = this
 
     // Commands must get the same values from functions such as `crypto.randomUUID` as in the running member.
-    if (!machine.state.code.isLibsql) wrapPlatform({ crypto, syncBuiltinESMExports })
+    if (machine.state.code.hasCommands) wrapPlatform({ crypto, syncBuiltinESMExports })
 
     // This also loads the snapshot into the machine.
     const log = await this.readLog()

@@ -2,7 +2,7 @@ import { Rejected, Unknown } from '../../core/index.ts'
 import type { MemberOptions } from '../../member/index.ts'
 import { isFailure } from './failures.ts'
 
-/** The pages and options that a member's errors name. `synod/libsql` and `replicate()` have the same. */
+/** The pages and options that a member's errors name. */
 export const libraryManual: NonNullable<MemberOptions['manual']> = {
   disasterRecovery: 'docs/replicate/troubleshooting.md#disaster-recovery-from-one-directory',
   restoredVolumes: 'docs/replicate/troubleshooting.md#restore-all-volumes',
@@ -13,12 +13,8 @@ export const libraryManual: NonNullable<MemberOptions['manual']> = {
   identitySettings: '`data`, `node` and `members`',
 }
 
-/** The pages that explain the errors of single calls, for each way to make a call. */
-export const callErrorPages = {
-  machine: 'docs/replicate/errors.md#codes',
-  embedded: 'docs/replicate/libsql.md#handle-errors',
-  url: 'docs/replicate/url.md#handle-errors',
-} as const
+/** Explains the errors of single calls. */
+const callErrorPage = 'docs/replicate/errors.md#codes'
 
 /** Adds a page to a message, unless that names one. The default page explains halts and failed starts. */
 export function withManualPage(message: string, page: string = libraryManual.haltedMember): string {
@@ -33,7 +29,7 @@ const foreignCodes: ReadonlySet<string> = new Set(['thrown', 'invalid', 'rpc'])
 
 /**
  * Returns the error that the program gets for a failed call. It is a copy, because a stopped member fails all calls
- * with the same object, including those of `synod/libsql`, which have another page.
+ * with the same object, including those of other interfaces, which have their own pages.
  */
 export function withCallErrorPage(error: unknown): unknown {
   if (!isFailure(error) || foreignCodes.has(error.detail.code)) return error
@@ -41,7 +37,7 @@ export function withCallErrorPage(error: unknown): unknown {
   // The function that is passed to `read` may throw the application's own subclass, which a copy would lose.
   if (error.constructor !== Rejected && error.constructor !== Unknown) return error
 
-  const message = withManualPage(error.message, callErrorPages.machine)
+  const message = withManualPage(error.message, callErrorPage)
   return error instanceof Rejected
     ? new Rejected(message, error.detail, error.cause)
     : new Unknown(message, error.detail, error.cause)

@@ -6,14 +6,14 @@
  * @module
  */
 import type { Ports } from '../../core/index.ts'
-import { libsqlVersions, wrongKindMessage, type MachineCode } from '../../machine/index.ts'
+import { wrongKindMessage, type MachineCode } from '../../machine/index.ts'
 import { HaltedAtStart, kindMarkerPrefix as prefix, ownerOfDirectory } from '../../runtime/index.ts'
 
 /**
- * Replaces the marker `libsql` once the cluster replicates pages, so that release 0.3.0 stops here. It would otherwise
- * checkpoint the database, and then advise importing it, because the file has none of Synod's tables.
+ * One version of a kind has a marker of its own, which replaces that of the kind, so that release 0.3.0 stops here. It
+ * would otherwise change the state's files before it notices their newer format.
  */
-const pagesMarker = 'libsql-pages'
+const versionMarker = { kind: 'libsql', version: 2, name: 'libsql-pages' }
 
 /** Throws if the directory belongs to Synod's server. `node` is the caller's name, which might look like a server's ID. */
 export function refuseServerDirectory(directory: string, node: string | undefined): void {
@@ -35,7 +35,9 @@ export function refuseServerDirectory(directory: string, node: string | undefine
 export function checkKind(directory: string, fileNames: readonly string[], code: MachineCode): void {
   const codeKinds = [...code.kinds.values()]
   const markers = fileNames.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
-  const markedKinds = [...new Set(markers.map((marker) => (marker === pagesMarker ? 'libsql' : marker)))]
+  const markedKinds = [
+    ...new Set(markers.map((marker) => (marker === versionMarker.name ? versionMarker.kind : marker))),
+  ]
   if (markedKinds.length === 0 || markedKinds.some((kind) => codeKinds.includes(kind))) return
 
   const newestKind = codeKinds.at(-1) ?? ''
@@ -47,19 +49,14 @@ export function checkKind(directory: string, fileNames: readonly string[], code:
  * Creates the marker. It needs no sync of its own. The next snapshot syncs the directory, so the marker is durable
  * before that snapshot replaces any of the log.
  */
-export function markKind(
-  { disk, log }: Pick<Ports, 'disk' | 'log'>,
-  code: MachineCode,
-  kind: string,
-  version: number,
-): void {
-  const hasPages = code.isLibsql && version === libsqlVersions.pages
-  const name = prefix + (hasPages ? pagesMarker : kind)
+export function markKind({ disk, log }: Pick<Ports, 'disk' | 'log'>, kind: string, version: number): void {
+  const hasOwnMarker = kind === versionMarker.kind && version === versionMarker.version
+  const name = prefix + (hasOwnMarker ? versionMarker.name : kind)
 
   const error = disk.write(name, 0, new Uint8Array())
   if (error !== undefined)
     return log.warn(`cannot create the file ${name}: will retry at the next start`, { error: error.message })
 
   // If this fails, both markers exist until the next start, which this release accepts.
-  if (hasPages) disk.remove(prefix + kind, () => undefined)
+  if (hasOwnMarker) disk.remove(prefix + kind, () => undefined)
 }

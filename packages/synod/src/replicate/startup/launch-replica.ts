@@ -48,6 +48,8 @@ export interface LaunchSettings
   readonly beforeFounding?: ((foundingMark: FoundingMark) => Promise<void>) | undefined
   /** Whether the member serves a URL with a token or a certificate, and so needs the option `create`. */
   readonly hasProtectedUrl?: boolean | undefined
+  /** Keeps the journal small on a small volume, with more snapshots. That suits a storage whose snapshots copy no data. */
+  readonly fitsLogToVolume?: boolean
   readonly tunnelUser?: TunnelUser | undefined
 }
 
@@ -125,9 +127,9 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
       checkKind(data, fileNames, machineCode)
 
       // While a command runs, the clock and the random functions must return the same values on every member.
-      if (!machineCode.isLibsql) wrapPlatform({ crypto, syncBuiltinESMExports })
+      if (machineCode.hasCommands) wrapPlatform({ crypto, syncBuiltinESMExports })
       const ownSettings = memberSettings(options, settings, timeout, join)
-      const volumeSettings = machineCode.isLibsql ? fittedTo(volumeOf(data), ownSettings) : ownSettings
+      const volumeSettings = settings.fitsLogToVolume === true ? fittedTo(volumeOf(data), ownSettings) : ownSettings
       replica = new Replica({
         ...parts,
         engine,
@@ -135,7 +137,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         loadsInSteps: true,
         verifyBatch: batchVerifier(parts.settings.cluster),
         directory: dataDirectories.nativePath(data),
-        markKind: (kind, version) => markKind(parts.ports, machineCode, kind, version),
+        markKind: (kind, version) => markKind(parts.ports, kind, version),
         isRestored: fileNames.includes(restoredMarker),
         host: processHost(enter),
         archive,
@@ -195,7 +197,6 @@ function memberSettings(
   }
 }
 
-/** Keeps the journal small on a small volume. A snapshot of `synod/libsql` copies no data, so more of them cost little. */
 function fittedTo(
   volume: Volume,
   settings: ReturnType<typeof memberSettings>,

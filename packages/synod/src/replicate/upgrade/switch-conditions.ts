@@ -59,11 +59,11 @@ export class SwitchConditions {
 
   /**
    * The members may have versions of a library, such as SQLite, that are known to behave differently (_dialects_). They
-   * could then migrate existing data to different results. In `synod/libsql`, all take one member's result instead.
+   * could then migrate existing data to different results. Without commands, all take one member's result instead.
    */
   get awaitsOneDialect(): boolean {
     const { member, code } = this.parts
-    return !code.isLibsql && hasDialects(member.status.membership)
+    return code.hasCommands && hasDialects(member.status.membership)
   }
 
   /** Returns why this member never proposes the switch to this version, or undefined if it may. */

@@ -134,8 +134,8 @@ export class SwitchObstacles {
 
   /** Warns if the members have different versions of the machine's library, once for each such combination. */
   logDifferingLibraries(): void {
-    // With pages, no member computes what another has computed.
-    if (this.parts.code.isLibsql) return
+    // Without commands, no member computes what another has computed.
+    if (!this.parts.code.hasCommands) return
 
     const membership = this.parts.member.status.committedMembership
     const lastLogged = this.loggedLibraries

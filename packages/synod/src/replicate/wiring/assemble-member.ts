@@ -45,7 +45,7 @@ export function assembleMember(parts: ReplicaParts, outer: OuterParts): Assemble
     self: settings.self,
     ports,
     isByzantine,
-    isLibsql: code.isLibsql,
+    hasCommands: code.hasCommands,
     code: code.sums,
     halt,
     contradicted: (message, isSaved) => outer.comparison.contradicted(message, isSaved),

@@ -7,6 +7,7 @@
 import type { SqlValue } from '../database.ts'
 import type { SqlResult } from './contract.ts'
 import { connectionSettings, type Pragma } from './statement-kind.ts'
+import { integerOf, isOn } from '../statements/pragma-values.ts'
 
 /** The pragmas that only report something, whatever their argument. */
 const reporting =
@@ -104,15 +105,6 @@ function isSameSetting(value: string, setting: SqlValue | undefined): boolean {
   return setting === (/^(on|yes|true|fast)$/i.test(value) ? 1n : integerOf(value))
 }
 
-/** Reads a switch as SQLite does, which takes every word that it does not know as "off", and so every negative number. */
-export function isOn(value: string): boolean {
-  if (!/^\d/.test(value)) return /^(on|yes|true)$/i.test(value)
-
-  // SQLite keeps only the lowest byte of a number, and takes one beyond 32 bits for 0.
-  const number = integerOf(value)
-  return number < 2n ** 31n && number % 256n !== 0n
-}
-
 /** Whether the pragma gives one of the `connectionSettings` another value than a new connection has. */
 export function departsFromDefault({ name, value }: Pragma): boolean {
   const usual = connectionSettings.get(name)
@@ -120,11 +112,6 @@ export function departsFromDefault({ name, value }: Pragma): boolean {
 
   const isThirdState = name === 'secure_delete' && /^fast$/i.test(value)
   return isThirdState || Number(isOn(value)) !== usual
-}
-
-/** Reads the integer at the beginning of a value, or 0 if there is none. */
-export function integerOf(value: string): bigint {
-  return BigInt(/^\+?(0x[\da-f]+|-?\d+)/i.exec(value)?.[1] ?? 0)
 }
 
 export function settingOf(column: string, value: SqlValue): SqlResult {

@@ -6,10 +6,10 @@
  */
 import { isError, messageOf } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
-import { isOn } from '../interactive/pragmas.ts'
 import { validPragmaOf, verbOf, type Pragma } from '../interactive/statement-kind.ts'
 import { splitStatements } from '../statements/split-statements.ts'
 import { beginsWith, scanTokens, tokensOf } from '../statements/sql-tokens.ts'
+import { isOn } from '../statements/pragma-values.ts'
 
 export interface ScriptStatement {
   readonly sql: string

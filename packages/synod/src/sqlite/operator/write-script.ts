@@ -6,7 +6,6 @@
 import { andThen, inSequence, orElse, type Eventual } from '../../platform/eventual.ts'
 import { dryRunCode, type WriteRequest, type WriteResult } from '../../replicate/admin/sql-access.ts'
 import type { SqlValue } from '../database.ts'
-import { ownContext, SqlError, type SqlArguments, type SqlChange, type SqlResult } from '../interactive/contract.ts'
 import { kindOf, verbOf } from '../interactive/statement-kind.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
 import { rowidCheckOf } from './rowid-check.ts'
@@ -30,7 +29,7 @@ export const expectedKeysAdvice: string =
   'them in a call of its own. To accept the violation, keep them off from the first statement to the last'
 
 /** Returns the first row of a query in the transaction. */
-type SelectRow = (sql: string, values?: readonly SqlValue[]) => Eventual<readonly SqlValue[] | undefined>
+export type SelectRow = (sql: string, values?: readonly SqlValue[]) => Eventual<readonly SqlValue[] | undefined>
 
 /**
  * Runs a script in a transaction of a `sqlite()` machine. Throws if that must be rolled back, as it is at the end of a
@@ -45,36 +44,17 @@ export function runScript({ sql, isDryRun }: WriteRequest, target: ScriptTarget)
   return new ScriptRun({ ...plan, statements }, isDryRun, target, undefined).run()
 }
 
-/** Like `runScript`, in a transaction of `synod/libsql`. */
-export function runScriptIn(change: SqlChange, request: WriteRequest): Eventual<WriteResult> {
-  const plan = planOf(request.sql)
-
-  const context = ownContext(plan.keysOff === undefined)
-  const resultOf = (sql: string, values: SqlArguments = []): Eventual<SqlResult> =>
-    andThen(change.execute(sql, values, context), (outcome) => {
-      if (outcome.type === 'failure') throw new SqlError(outcome)
-      return outcome
-    })
-
-  const target: ScriptTarget = {
-    execute: (sql) => andThen(resultOf(sql), ({ changes }) => changes),
-    finish: () => andThen(change.flush?.(), () => change.finish()),
-  }
-  const selectRow: SelectRow = (sql, values) => andThen(resultOf(sql, values), ({ rows }) => rows[0])
-  return new ScriptRun(plan, request.isDryRun, target, selectRow).run()
-}
-
 function refuseKeysOff({ keysOff }: ScriptPlan): void {
   if (keysOff === undefined) return
 
-  const problem = 'only a cluster that replicates pages can switch foreign keys off here'
+  const problem = 'only `synod/libsql` can switch foreign keys off here'
   const danger = 'with them on, a DROP TABLE deletes the rows that refer to the table'
   const advice = "add the statements, with this pragma, to the machine's `migrations`"
   throw withPlace(new Error(`${problem}, and ${danger}: ${advice}`), keysOff)
 }
 
 /** One attempt to run a script. */
-class ScriptRun {
+export class ScriptRun {
   private readonly plan: ScriptPlan
   private readonly isDryRun: boolean
   private readonly target: ScriptTarget

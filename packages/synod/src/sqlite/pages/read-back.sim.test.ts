@@ -12,11 +12,12 @@ import {
   type PageMember,
 } from '../../../test/fixtures/sqlite/page-members.ts'
 import { present, type SnapshotSource } from '../../core/index.ts'
-import { libsqlVersions, MachineSnapshot } from '../../machine/index.ts'
+import { MachineSnapshot } from '../../machine/index.ts'
 import { writeBackup } from '../../replicate/backup/backup-file.ts'
 import { sourceOf } from '../files/compacted-copy.ts'
 import { createPlainFile, exportDatabase, extractDatabase } from '../transfer/export.ts'
 import { snapshotHead } from '../transfer/source-file.ts'
+import { libsqlVersions } from '../../libsql/versions.ts'
 
 // Goal: bytes that are read back from a disk are checked before they are passed on, as the table in README.md says.
 // Method: change a letter of a row, which SQLite cannot notice, or shorten the file.

@@ -7,10 +7,10 @@ import { withoutLiterals } from '../statements/without-literals.ts'
 import { SqlError, type SqlFailure } from '../interactive/contract.ts'
 import type { ReplayConnection, Statement } from './replay-connection.ts'
 import { slotValuesOf } from '../interactive/parameters.ts'
-import { integerOf } from '../interactive/pragmas.ts'
 import { readRecorded, type RecordedStatement } from './recorded-statements.ts'
 import { SeededInputs } from './seeded-inputs.ts'
 import type { Pragma } from '../interactive/statement-kind.ts'
+import { integerOf } from '../statements/pragma-values.ts'
 
 /** SQLITE_ERROR, the code of everything that Synod refuses. */
 const genericCode = 1

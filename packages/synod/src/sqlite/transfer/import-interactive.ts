@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto'
 import { closeSync, fstatSync, openSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { messageOf, type SnapshotSource } from '../../core/index.ts'
-import { libsqlVersions, MachineSnapshot } from '../../machine/index.ts'
+import { MachineSnapshot } from '../../machine/index.ts'
 import { writeBackup } from '../../replicate/backup/backup-file.ts'
 import { withExtensions } from '../extensions.ts'
 import { sourceOf } from '../files/compacted-copy.ts'
@@ -22,6 +22,7 @@ import { tablesOf } from '../tables.ts'
 import { checkIntegrity, copyWhole, hasTable, snapshotHead, type CopyOptions } from './source-file.ts'
 import { refuseMembersDatabase } from './source-kind.ts'
 import { makeUsable } from './usable-schema.ts'
+import { libsqlVersions } from '../../libsql/versions.ts'
 
 export interface ImportOptions extends CopyOptions {
   /** Is told how many tables the database has. */

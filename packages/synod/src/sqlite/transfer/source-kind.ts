@@ -9,9 +9,9 @@ import { dirname, join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { isLineageName } from '../../replicate/archive/layout.ts'
 import { hasMember, ownerOfDirectory } from '../../runtime/index.ts'
-import { hasPageFiles } from '../pages/state/recovery.ts'
 import { firstWordOf } from '../statements/sql-tokens.ts'
 import { encodingOf } from './dump-statements.ts'
+import { hasPageFiles } from '../files/page-files.ts'
 
 /** `directory` is the data directory of a member. `gzip` may contain any other kind of file. */
 export type SourceKind = 'database' | 'dump' | 'backup' | 'directory' | 'gzip'

@@ -144,7 +144,7 @@ class Replay {
     this.point = { index: plan.base.index, time: plan.base.time }
 
     // A migration must get the same values from functions such as `crypto.randomUUID` as it did in the cluster.
-    if (!code.isLibsql) wrapPlatform({ crypto, syncBuiltinESMExports })
+    if (code.hasCommands) wrapPlatform({ crypto, syncBuiltinESMExports })
     this.machine = new ReplicatedMachine({
       code,
       options: { directory: options.directory, isByzantine: false, checksum: nativeChecksum },

@@ -1,9 +1,9 @@
 import type { DatabaseSync } from 'node:sqlite'
-import { isOn } from '../../interactive/pragmas.ts'
 import { validPragmaOf } from '../../interactive/statement-kind.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import type { Access } from './sql-rules.ts'
 import { firstWordOf, leadingTokensOf } from '../../statements/sql-tokens.ts'
+import { isOn } from '../../statements/pragma-values.ts'
 
 /**
  * Emulates `PRAGMA foreign_keys = OFF` during one migration.

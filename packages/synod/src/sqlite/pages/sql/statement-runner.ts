@@ -3,7 +3,7 @@ import type { ChangeInputs } from '../../../machine/index.ts'
 import type { Extensions } from '../../extensions.ts'
 import type { SqlArguments, SqlResult } from '../../interactive/contract.ts'
 import { checkDrop } from '../../interactive/drop-guard.ts'
-import { integerOf, noResult, settingOf } from '../../interactive/pragmas.ts'
+import { noResult, settingOf } from '../../interactive/pragmas.ts'
 import type { ResultLimit } from '../../interactive/result-size.ts'
 import type { SqlSession, TemporaryObject } from '../../interactive/session.ts'
 import { connectionSettings, hasEffect, type Pragma } from '../../interactive/statement-kind.ts'
@@ -20,6 +20,7 @@ import {
   loseTemporaryObjects,
 } from './temporary-objects.ts'
 import type { Writer } from './writer.ts'
+import { integerOf } from '../../statements/pragma-values.ts'
 
 interface RunnerParts {
   readonly writer: Writer

@@ -9,7 +9,8 @@ import type { AppliedPages } from './applied-pages.ts'
 import type { PendingCommits } from './pending-commits.ts'
 import { createUndoLog, resetUndoLog, storeSums } from './recovery.ts'
 import type { StagedParts } from './staged-parts.ts'
-import { UndoLog, undoLogPath, type Bookmark } from './undo-log.ts'
+import { UndoLog, type Bookmark } from './undo-log.ts'
+import { undoLogPath } from '../../files/page-files.ts'
 
 interface DurableStateParts {
   readonly file: DatabaseFile

@@ -6,9 +6,10 @@ import { writeAt } from '../file/io.ts'
 import { afterSyncs, syncFile } from '../file/syncs.ts'
 import { pageBytes } from '../file/page.ts'
 import { PageSums } from './page-sums.ts'
-import { replaceDatabase, replacementPath, storeSums } from './recovery.ts'
+import { replaceDatabase, storeSums } from './recovery.ts'
 import { SnapshotHeaderReader } from './snapshot-header.ts'
 import { stagingPath } from './staged-parts.ts'
+import { replacementPath } from '../../files/page-files.ts'
 
 /** Receives a snapshot of pages in files beside the database, checks it, and then replaces the database with it. */
 export class IncomingSnapshot {

@@ -23,7 +23,8 @@ import { hasOtherConnection, replaceWithCopy } from '../file/other-connections.t
 import { emptyDatabase, hashOfPage, pageBytes } from '../file/page.ts'
 import { PageSums } from './page-sums.ts'
 import { stagingPath } from './staged-parts.ts'
-import { readUndoLog, UndoLog, undoLogPath, type Bookmark } from './undo-log.ts'
+import { readUndoLog, UndoLog, type Bookmark } from './undo-log.ts'
+import { replacementPath, undoLogPath } from '../../files/page-files.ts'
 
 /** The undo log cannot turn the database into the state of a bookmark. */
 export class ChangedOutside extends StorageFailure {
@@ -42,17 +43,8 @@ export interface Recovered {
   readonly isVerified: boolean
 }
 
-export function replacementPath(path: string): string {
-  return `${path}-new`
-}
-
 function sumsPath(path: string): string {
   return `${path}-sums`
-}
-
-/** Whether the database at this path is replicated by its pages. That never changes back. */
-export function hasPageFiles(path: string): boolean {
-  return existsSync(undoLogPath(path)) || existsSync(undoLogPath(replacementPath(path)))
 }
 
 /** Atomically makes the bookmark the only content of a database's undo log. The database file must be synced. */

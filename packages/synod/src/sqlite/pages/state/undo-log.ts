@@ -32,10 +32,6 @@ const formatVersion = 1
 const recordHeaderBytes = 12
 const bufferBytes = 64 * (recordHeaderBytes + pageBytes)
 
-export function undoLogPath(databasePath: string): string {
-  return `${databasePath}-undo`
-}
-
 export class UndoLog implements Preserver {
   readonly descriptor: number
   private readonly pageCount: number
