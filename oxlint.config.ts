@@ -1,6 +1,6 @@
 import { defineConfig, type OxlintOverride } from 'oxlint'
 import { deterministicModules, platformModules, modules, serverModules } from './scripts/modules.ts'
-import { replicateDepthMax, replicateLayers } from './scripts/modules.ts'
+import { layerDepthMax, layers } from './scripts/modules.ts'
 
 // Everything except relative paths and `node:…`; the linter's regular expressions have no look-ahead.
 const allButNode = '^([@a-mo-z]|n([^o]|o[^d]|od[^e]|ode[^:]))'
@@ -47,25 +47,24 @@ function importRules(glob: string, patterns: ForbiddenImport[]): OxlintOverride 
 }
 
 /**
- * Keeps a layer of `replicate` from importing a higher one. Each depth of a folder has its own rule, because
+ * Keeps a layer of a module from importing a higher one. Each depth of a folder has its own rule, because
  * `../options.ts` is a layer when it is seen from `archive/`, but not from `archive/restore/`.
  */
-function replicateLayerRules(layer: string, position: number): OxlintOverride[] {
-  const higherLayers = replicateLayers.slice(position + 1)
+function layerRules(module: string, layer: string, higherLayers: readonly string[]): OxlintOverride[] {
   if (higherLayers.length === 0) return []
 
-  const message = `'${layer}' may import only the layers before it in replicateLayers (scripts/modules.ts).`
+  const message = `'${layer}' may import only the layers before it in \`layers\` (scripts/modules.ts).`
   const rulesFor = (glob: string, pathToModule: string): OxlintOverride => {
     const regex = `^${pathToModule}(${higherLayers.join('|')})`.replaceAll('.', '\\.')
 
     // These patterns replace those of the whole module, so they must include them.
-    return importRules(`replicate/${glob}`, [...forbiddenImports('replicate'), { regex, message }])
+    return importRules(`${module}/${glob}`, [...forbiddenImports(module), { regex, message }])
   }
 
   const isFolder = layer.endsWith('/')
   if (!isFolder) return [rulesFor(layer, './')]
 
-  const depths = Array.from({ length: replicateDepthMax }, (_, index) => index + 1)
+  const depths = Array.from({ length: layerDepthMax }, (_, index) => index + 1)
   return depths.map((depth) => rulesFor(`${layer}${'*/'.repeat(depth - 1)}*.ts`, '../'.repeat(depth)))
 }
 
@@ -226,7 +225,9 @@ export default defineConfig({
   },
   overrides: [
     ...Object.keys(modules).map((module) => importRules(`${module}/**/*.ts`, forbiddenImports(module))),
-    ...replicateLayers.flatMap(replicateLayerRules),
+    ...Object.entries(layers).flatMap(([module, ordered]) =>
+      ordered.flatMap((layer, position) => layerRules(module, layer, ordered.slice(position + 1))),
+    ),
     deterministic,
     ...outsiders,
     ...Object.entries(serverModules).map(([module, allowed]) => serverImportRules(module, allowed)),

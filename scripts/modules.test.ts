@@ -1,14 +1,7 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { forbiddenChains } from './import-chains.ts'
-import {
-  modules,
-  pagesBoundary,
-  platformModules,
-  replicateDepthMax,
-  replicateLayers,
-  serverModules,
-} from './modules.ts'
+import { layerDepthMax, layers, modules, pagesBoundary, platformModules, serverModules } from './modules.ts'
 import { differingModules, filesOf, type ModuleConfig } from './tidy.ts'
 
 // The tables in modules.ts say which folder may import which. They must match the project, and allow no cycle.
@@ -38,37 +31,38 @@ test('no source file of the server escapes the import rules, except its entry po
 })
 
 test('a folder of the server may import only folders that the table lists before it', () => {
-  const layers = Object.keys(serverModules)
+  const folders = Object.keys(serverModules)
 
   const upward = Object.entries(serverModules).flatMap(([folder, allowed]) => {
-    const below = new Set(layers.slice(0, layers.indexOf(folder)))
+    const below = new Set(folders.slice(0, folders.indexOf(folder)))
     return allowed.filter((other) => !below.has(other)).map((other) => `${folder} imports ${other}`)
   })
 
   expect(upward).toEqual([])
 })
 
-test('no source file of replicate escapes the order of its layers', () => {
-  const paths = files.flatMap(({ path }) => /^packages\/synod\/src\/replicate\/(.+\.ts)$/.exec(path)?.slice(1) ?? [])
-  const sources = paths.filter((path) => !path.endsWith('.test.ts'))
+test.each(Object.entries(layers))('no source file of %s escapes the order of its layers', (module, ordered) => {
+  const folder = `packages/synod/src/${module}/`
+  const paths = files.flatMap(({ path }) => (path.startsWith(folder) ? path.slice(folder.length) : []))
+  const sources = paths.filter((path) => path.endsWith('.ts') && !path.endsWith('.test.ts'))
 
-  const layers = new Set(sources.map((path) => path.replace(/\/.*/, '/')))
-  const tooDeep = sources.filter((path) => path.split('/').length - 1 > replicateDepthMax)
+  const found = new Set(sources.map((path) => path.replace(/\/.*/, '/')))
+  const tooDeep = sources.filter((path) => path.split('/').length - 1 > layerDepthMax)
 
-  expect([...layers].toSorted()).toEqual(replicateLayers.toSorted())
+  expect([...found].toSorted()).toEqual(ordered.toSorted())
   expect(tooDeep).toEqual([])
 })
 
-test("replicate's README lists its layers in the order that the linter checks", () => {
-  const readme = files.find(({ path }) => path === 'packages/synod/src/replicate/README.md')
+test.each(Object.entries(layers))('the README of %s lists its layers in the checked order', (module, ordered) => {
+  const readme = files.find(({ path }) => path === `packages/synod/src/${module}/README.md`)
   const [, section = ''] = readme?.text.split('\n## Files\n') ?? []
 
   const listed = Array.from(section.matchAll(/^\| \[([^\]]+)\]/gm), ([, layer]) => layer)
 
-  expect(listed).toEqual(replicateLayers)
+  expect(listed).toEqual(ordered)
 })
 
-test("the storage of pages imports nothing from SQLite's other storages", () => {
+test('the storage of pages imports nothing from that of sqlite()', () => {
   expect(forbiddenChains(files, pagesBoundary)).toEqual([])
 })
 

@@ -93,11 +93,7 @@ export const deterministicModules: readonly string[] = [
 /** Modules that may use the modules and types of Node.js. The suites of `testing` must run on every platform. */
 export const platformModules: readonly string[] = ['platform', 'runtime', 'grpc', 'replicate', 'sqlite', 'libsql']
 
-/**
- * The folders and files of the module `replicate`, from the lowest layer to the highest. Each may import only those
- * before it. Tests may import any of them.
- */
-export const replicateLayers: readonly string[] = [
+const replicateLayers = [
   'base/',
   'ambient/',
   'upgrade/',
@@ -120,7 +116,6 @@ export const replicateLayers: readonly string[] = [
   'setup/',
   'backup/',
   'replicated.ts',
-  'transactions/',
   'admin/',
   'startup/',
   'start.ts',
@@ -128,16 +123,37 @@ export const replicateLayers: readonly string[] = [
   'index.ts',
 ]
 
-/** How deep the folders of `replicate` may be nested, as in `archive/stores/s3`. The linter has a rule for each depth. */
-export const replicateDepthMax = 3
+const libsqlLayers = [
+  'versions.ts',
+  'transactions/',
+  'sql/',
+  'pages/',
+  'replay/',
+  'transfer/',
+  'storage/',
+  'conversion/',
+  'client/',
+  'hrana/',
+  'startup/',
+  'create-client.ts',
+  'offline.ts',
+  'admin/',
+  'serve/',
+]
 
 /**
- * The storage of pages must not depend on the other two storages of the module `sqlite`, even through a shared file.
- * Its tests may import them.
+ * The folders and files of two modules, from the lowest layer to the highest. Each may import only those before it.
+ * Tests may import any of them.
  */
+export const layers: Readonly<Record<string, readonly string[]>> = { replicate: replicateLayers, libsql: libsqlLayers }
+
+/** How deep their folders may be nested, as in `archive/stores/s3`. The linter has a rule for each depth. */
+export const layerDepthMax = 3
+
+/** The storage of pages must not depend on that of `sqlite()`, even through a shared file. Its tests may import it. */
 export const pagesBoundary = {
-  folder: 'packages/synod/src/sqlite/pages/',
-  forbidden: ['packages/synod/src/sqlite/commands/', 'packages/synod/src/sqlite/replay/'],
+  folder: 'packages/synod/src/libsql/pages/',
+  forbidden: ['packages/synod/src/sqlite/commands/'],
 }
 
 /**

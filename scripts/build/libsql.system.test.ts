@@ -88,7 +88,7 @@ test.each([
   'replicate/archive/stores/s3/client.ts',
   'replicate/backup/log-replay.ts',
   'replicate/backup/repair.ts',
-  'sqlite/replay/replay-storage.ts',
+  'libsql/replay/replay-storage.ts',
 ])('a first query does not load %s', (source) => {
   expect(hasLoaded(withoutOptions, source)).toBe(false)
 })

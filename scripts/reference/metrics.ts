@@ -1,7 +1,7 @@
 import { etcdMetricGroups } from '../../packages/server/src/observe/metrics/etcd-metrics.ts'
 import { synodMetricGroups } from '../../packages/server/src/observe/metrics/synod-metrics.ts'
 import { urlMetrics } from '../../packages/synod/src/libsql/hrana/metrics.ts'
-import { sqlMetrics } from '../../packages/synod/src/libsql/metrics.ts'
+import { sqlMetrics } from '../../packages/synod/src/libsql/startup/metrics.ts'
 import { replicateMetrics } from '../../packages/synod/src/replicate/monitoring/metrics.ts'
 import { blocks, fromHelp, list } from './markdown.ts'
 

@@ -7,6 +7,8 @@ export default defineConfig({
   test: {
     ...nodeSettings,
     include: ['packages/synod/src/libsql/**/*.test.ts'],
+    // These choose their way themselves, or do not depend on it.
+    exclude: ['packages/synod/src/libsql/{transactions,pages,replay,transfer}/**'],
     globalSetup: bundleSetup,
     setupFiles: [...nodeSetupFiles, 'scripts/vitest/small-segments-setup.ts', 'scripts/vitest/slower-way-setup.ts'],
     maxWorkers: availableParallelism() + 1,

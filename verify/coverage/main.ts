@@ -17,7 +17,7 @@ const root = join(import.meta.dirname, '../..')
 const engines = ['raft', 'multi-paxos', 'pbft']
 const memberFiles = filesIn(['member', 'journal', 'machine', ...engines.map((engine) => `protocols/${engine}`)])
 /** Their other tests start real processes, which are not measured. So their unreached functions are only listed. */
-const databaseFiles = filesIn(['sqlite/pages', 'replicate/transactions', 'libsql'])
+const databaseFiles = filesIn(['libsql'])
 const simulationTests = [
   'packages/server/src/simulation',
   'verify/campaigns/server',
@@ -25,7 +25,10 @@ const simulationTests = [
 ]
 
 function filesIn(folders: readonly string[]): string[] {
-  return globSync(`{${folders.join()}}/**/*.ts`, { cwd: sourceRoot, exclude: ['**/*.test.ts'] })
+  return globSync(
+    folders.map((folder) => `${folder}/**/*.ts`),
+    { cwd: sourceRoot, exclude: ['**/*.test.ts'] },
+  )
 }
 
 /** Reads the two tables in the README's section on coverage. */

@@ -6,7 +6,7 @@
  */
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { isRefusedDrop } from '../campaigns/replicate/pages/drop-rule.ts'
-import { isReadOnly } from '../../packages/synod/src/sqlite/interactive/statement-kind.ts'
+import { isReadOnly } from '../../packages/synod/src/sqlite/statements/statement-kind.ts'
 import { describeBatchFailure, describeFailure, describeResult, misuseCode, success } from './outcome.ts'
 import type { Failure, Outcomes, Style } from './outcome.ts'
 import type { Call, Statement, TransactionCall, Value } from './scenario.ts'

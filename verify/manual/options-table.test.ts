@@ -57,9 +57,9 @@ test('the table lists the options of replicate()', () => {
 })
 
 test('the table lists the options of createClient()', () => {
-  const [sharedOptions = ''] = /^type SharedOptions[^]*?^>/m.exec(sourceOf('libsql/config.ts')) ?? []
+  const [sharedOptions = ''] = /^type SharedOptions[^]*?^>/m.exec(sourceOf('libsql/startup/config.ts')) ?? []
   const inherited = namesIn(sharedOptions, /'(\w+)'/g)
-  const own = fieldsOf('Config', 'libsql/config.ts')
+  const own = fieldsOf('Config', 'libsql/startup/config.ts')
 
   expect(documentedFor('createClient')).toEqual(withNestedFields([...inherited, ...own]))
 })

@@ -1,4 +1,4 @@
-import { PathCounts, type Path } from '../../../packages/synod/src/sqlite/pages/sql/paths.ts'
+import { PathCounts, type Path } from '../../../packages/synod/src/libsql/pages/sql/paths.ts'
 
 /** Tells a campaign which path each statement takes, for its coverage goals. */
 export class WatchedPaths extends PathCounts {

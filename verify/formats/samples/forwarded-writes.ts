@@ -4,8 +4,8 @@ import {
   encodeForwardingMessage,
   version,
   type ForwardingMessage,
-} from '../../../packages/synod/src/replicate/transactions/forwarding-messages.ts'
-import { SqlSession } from '../../../packages/synod/src/sqlite/interactive/session.ts'
+} from '../../../packages/synod/src/libsql/transactions/forwarding-messages.ts'
+import { SqlSession } from '../../../packages/synod/src/libsql/sql/session.ts'
 import { valuesOf, type Format, type Sample } from '../format.ts'
 
 const call = { session: 3, sequence: 5, lowest: 4 }

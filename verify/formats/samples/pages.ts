@@ -2,18 +2,18 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Malformed } from '../../../packages/synod/src/core/index.ts'
-import { emptyDatabase, hashOfPage, pageBytes } from '../../../packages/synod/src/sqlite/pages/file/page.ts'
-import { PartDecoder, PartEncoder, type PartHeader } from '../../../packages/synod/src/sqlite/pages/state/page-codec.ts'
+import { emptyDatabase, hashOfPage, pageBytes } from '../../../packages/synod/src/libsql/pages/file/page.ts'
+import { PartDecoder, PartEncoder, type PartHeader } from '../../../packages/synod/src/libsql/pages/state/page-codec.ts'
 import {
   encodeSnapshotHeader,
   SnapshotHeaderReader,
-} from '../../../packages/synod/src/sqlite/pages/state/snapshot-header.ts'
+} from '../../../packages/synod/src/libsql/pages/state/snapshot-header.ts'
 import {
   readUndoLog,
   UndoLog,
   type Bookmark,
   type PageState,
-} from '../../../packages/synod/src/sqlite/pages/state/undo-log.ts'
+} from '../../../packages/synod/src/libsql/pages/state/undo-log.ts'
 import type { Format, Sample } from '../format.ts'
 
 // The samples' values have the hash of each page in place of its content, so they also record the hash function.

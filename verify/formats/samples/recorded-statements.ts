@@ -1,4 +1,4 @@
-import { readRecorded, type RecordedStatement } from '../../../packages/synod/src/sqlite/replay/recorded-statements.ts'
+import { readRecorded, type RecordedStatement } from '../../../packages/synod/src/libsql/replay/recorded-statements.ts'
 import type { Format } from '../format.ts'
 
 type Write = RecordedStatement | 'foreign keys off'

@@ -28,14 +28,14 @@ test('the measure passes although some mutants survive', () => {
 })
 
 test("a folder's mutant is left out if it only stops progress", () => {
-  const names = mutantsOfFolder('replicate/transactions').counted.map(({ name }) => name)
+  const names = mutantsOfFolder('libsql/transactions').counted.map(({ name }) => name)
 
   expect(names).toContain('lost-write-is-rejected')
   expect(names).not.toContain('lock-never-passed-on')
 })
 
 test('the seed alone determines a sample', () => {
-  const { counted } = mutantsOfFolder('replicate/transactions')
+  const { counted } = mutantsOfFolder('libsql/transactions')
 
   const sample = sampleOf(counted, 5, 1)
 

@@ -14,8 +14,8 @@ const floors: Readonly<Record<string, number>> = { raft: 0.84, 'multi-paxos': 0.
 
 /** The campaigns that run each folder of the library. A mutant's CPU time is divided among them, in this order. */
 const campaignsOfFolders: Readonly<Record<string, readonly string[]>> = {
-  'sqlite/pages': ['pages', 'libsql'],
-  'replicate/transactions': ['libsql'],
+  'libsql/pages': ['pages', 'libsql'],
+  'libsql/transactions': ['libsql'],
   'libsql/hrana': ['libsql'],
 }
 const folderFloor = 0.8

@@ -30,7 +30,7 @@ const usage = `Plants each mutant that names a campaign, and runs that campaign 
   --check NAME     the same for one check. Violations of other checks are then ignored.
   --share          instead, plant each engine's mutants that affect safety or progress, with at most ${shareSeconds} s for each,
                    and report the share that its campaign finds
-  --folder NAME    instead, plant a random sample of the mutants in sqlite/pages, replicate/transactions or libsql/hrana that
+  --folder NAME    instead, plant a random sample of the mutants in libsql/pages, libsql/transactions or libsql/hrana that
                    can lose data or give a wrong answer, or the named ones, and report the share that the campaigns find
   --sample N       the size of that sample (default: ${defaults.sample})
   --seed N         the first seed, which also draws the sample (default: a random one)

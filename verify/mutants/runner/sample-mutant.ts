@@ -5,7 +5,7 @@ import type { Mutant } from './mutant.ts'
 /** The file for a module's mutants. Each protocol, each other folder of the library, and each other package has one. */
 export function fileFor(module: string): string {
   // The storage that replicates pages has a safety argument of its own.
-  if (module.startsWith('packages/synod/src/sqlite/pages/')) return 'verify/mutants/pages.txt'
+  if (module.startsWith('packages/synod/src/libsql/pages/')) return 'verify/mutants/pages.txt'
   // The forwarding of writes spans two folders.
   if (/\/(?:transactions\/(?:forwarding|guests)|client\/portable-writes)\.ts$/.test(module))
     return 'verify/mutants/forwarding.txt'

@@ -21,9 +21,9 @@ export type {
   Value,
 } from '../libsql/client/client-interface.ts'
 export { LibsqlBatchError, LibsqlError } from '../libsql/client/errors.ts'
-export type { Config } from '../libsql/config.ts'
+export type { Config } from '../libsql/startup/config.ts'
 export { createClient, type Client } from '../libsql/create-client.ts'
-export type { ClientMember } from '../libsql/member.ts'
+export type { ClientMember } from '../libsql/startup/client-member.ts'
 export type { SurvivorChoice } from '../member/index.ts'
 export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../libsql/offline.ts'
-export { exportDatabase } from '../sqlite/transfer/export.ts'
+export { exportDatabase } from '../libsql/transfer/export.ts'

@@ -13,4 +13,4 @@ export {
   type SqlRow,
   type SqlValue,
 } from '../sqlite/index.ts'
-export { exportDatabase } from '../sqlite/transfer/export.ts'
+export { exportDatabase } from '../libsql/transfer/export.ts'

@@ -1,10 +1,10 @@
 import type { Client as SqlClient, InArgs, InStatement, ResultSet } from './client/client-interface.ts'
 import type { Transaction, TransactionMode } from './client/client-interface.ts'
 import type { GivenStatement } from './client/statement.ts'
-import { readConfig, type Config, type Settings } from './config.ts'
-import { memberToShare, type Attachment } from './directory-claims.ts'
-import { Incarnation } from './incarnation.ts'
-import type { ClientMember } from './member.ts'
+import { readConfig, type Config, type Settings } from './startup/config.ts'
+import { memberToShare, type Attachment } from './startup/directory-claims.ts'
+import { Incarnation } from './startup/incarnation.ts'
+import type { ClientMember } from './startup/client-member.ts'
 
 /** The result of `createClient`. It is assignable to the type `Client` of `@libsql/client`. */
 export interface Client extends SqlClient {

@@ -4,10 +4,10 @@ import { expect, test, vi } from 'vitest'
 import { column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
-import { SqlSession } from '../sqlite/interactive/session.ts'
-import type { Config } from './config.ts'
+import { SqlSession } from './sql/session.ts'
+import type { Config } from './startup/config.ts'
 import { createClient, type Client } from './create-client.ts'
-import { Gate } from './gate.ts'
+import { Gate } from './startup/gate.ts'
 
 // @module-tag slow
 // Its quicker twin is create-client.system.test.ts.

@@ -6,7 +6,7 @@ import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
 import { archivedThrough } from '../../test/fixtures/replicate/archived.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { backupFromDirectory, restoreFromBackup, type Config } from '../api/libsql.ts'
-import { libsqlMachine } from './machine.ts'
+import { libsqlMachine } from './storage/machine.ts'
 
 // Goal: a member that cannot start or has stopped gives a code, names the library's page of the manual, and advises
 // nothing that only the server has. Method: real members, whose files the tests change.

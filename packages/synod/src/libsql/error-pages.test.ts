@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { Rejected, Unknown } from '../core/index.ts'
 import { silent } from '../runtime/guarded-logger.ts'
-import { SqlError } from '../sqlite/interactive/contract.ts'
+import { SqlError } from './sql/contract.ts'
 import { clientErrorOf, errorAfterCommit } from './client/errors.ts'
 import { lostCommit, lostTransaction, statementErrorFrom } from './hrana/errors.ts'
 

@@ -4,7 +4,7 @@ import { getLoadablePath } from 'sqlite-vec'
 import { expect, test } from 'vitest'
 import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
-import { exportDatabase } from '../sqlite/transfer/export.ts'
+import { exportDatabase } from './transfer/export.ts'
 import { createClient, type Client } from './create-client.ts'
 import { restoreFromBackup } from './offline.ts'
 

@@ -7,7 +7,7 @@
 import type { DirectoryBackup } from '../replicate/backup/log-replay.ts'
 import type { SurvivorChoice } from '../replicate/backup/offline.ts'
 import * as offline from '../replicate/backup/offline.ts'
-import { readConfig, type Config } from './config.ts'
+import { readConfig, type Config } from './startup/config.ts'
 
 /**
  * Given the backups that `backupFromDirectory` has written on several survivors, restores the one that an election would

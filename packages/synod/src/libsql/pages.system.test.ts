@@ -6,7 +6,7 @@ import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { changeLetter } from '../../test/fixtures/sqlite/file-damage.ts'
 import { databaseName } from '../sqlite/database-name.ts'
 import { withDatabase } from '../sqlite/node-sqlite.ts'
-import { DatabaseFile } from '../sqlite/pages/file/database-file.ts'
+import { DatabaseFile } from './pages/file/database-file.ts'
 
 // Goal: what a user sees of the replication of pages beyond the results of SQL. Method: real members on loopback.
 

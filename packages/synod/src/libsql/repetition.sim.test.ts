@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { add, count, get, intrude, withCounter } from '../../test/fixtures/replicate/counter-transactions.ts'
-import type { CounterCluster } from '../../test/fixtures/replicate/counter-transactions.ts'
-import type { SqlChange } from '../sqlite/interactive/contract.ts'
+import { add, count, get, intrude, withCounter } from '../../test/fixtures/libsql/counter-transactions.ts'
+import type { CounterCluster } from '../../test/fixtures/libsql/counter-transactions.ts'
+import type { SqlChange } from './sql/contract.ts'
 import { LibsqlClient } from './client/client.ts'
 
 // Goal: a run that a failover has lost is proposed again if its basis is unchanged, and otherwise repeated, unless it has
-// written temporary objects. That is point 4 of ../sqlite/pages/README.md.
+// written temporary objects. That is point 4 of pages/README.md.
 // Method: member b of a simulated cluster makes a run that does not reach the leader a.
 
 const cutOffMs = 50

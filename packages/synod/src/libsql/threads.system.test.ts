@@ -6,7 +6,7 @@ import { GatedThreads, until } from '../../test/fixtures/sqlite/gated-threads.ts
 import type { Logger } from '../core/index.ts'
 import { silent } from '../replicate/options.ts'
 import type { Client } from './client/client-interface.ts'
-import type { Config } from './config.ts'
+import type { Config } from './startup/config.ts'
 
 // Goal: what a user sees of slow statements. Method: real members and threads, and a gate that holds a statement.
 

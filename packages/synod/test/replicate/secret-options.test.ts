@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readConfig } from '../../src/libsql/config.ts'
+import { readConfig } from '../../src/libsql/startup/config.ts'
 import { connect } from '../../src/replicate/clients/connect.ts'
 import { parseOptions } from '../../src/replicate/setup/parsed-options.ts'
 

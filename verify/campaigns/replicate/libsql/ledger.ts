@@ -5,7 +5,7 @@
  *
  * @module
  */
-import type { SqlState } from '../../../../packages/synod/src/sqlite/interactive/contract.ts'
+import type { SqlState } from '../../../../packages/synod/src/libsql/sql/contract.ts'
 
 /** What a transaction does besides appending its entry. An entry with `discard` must never be committed. */
 export type Action = 'append' | 'increment' | 'discard' | BulkChange | SchemaChange

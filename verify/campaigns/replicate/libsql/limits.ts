@@ -1,7 +1,7 @@
 import type { RandomState } from 'synod/internal/core'
-import type { TimeLimits } from '../../../../packages/synod/src/replicate/transactions/scheduler.ts'
+import type { TimeLimits } from '../../../../packages/synod/src/libsql/transactions/scheduler.ts'
 import { pick } from 'synod/internal/simulator'
-import type { StatementOptions } from '../../../../packages/synod/src/sqlite/pages/page-storage.ts'
+import type { StatementOptions } from '../../../../packages/synod/src/libsql/pages/page-storage.ts'
 import type { SimulatedTimeouts } from '../../../../packages/synod/src/testing/replicas/simulated-replicas-options.ts'
 import { drawTimeouts, timeoutsText } from '../timeouts.ts'
 

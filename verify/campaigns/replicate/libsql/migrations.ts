@@ -8,7 +8,7 @@ import { messageOf, overlay, present, Rejected, Unknown } from 'synod/internal/c
 import { LibsqlClient } from '../../../../packages/synod/src/libsql/client/client.ts'
 import type { InStatement } from '../../../../packages/synod/src/libsql/client/client-interface.ts'
 import { LibsqlError } from '../../../../packages/synod/src/libsql/client/errors.ts'
-import type { SqlSource } from '../../../../packages/synod/src/libsql/source.ts'
+import type { SqlSource } from '../../../../packages/synod/src/libsql/sql/source.ts'
 import type { MachineState } from 'synod/internal/machine'
 import { replicaOf } from '../../../../packages/synod/src/replicate/replicated.ts'
 import { pause } from '../trial.ts'

@@ -1,5 +1,5 @@
 import { overlay } from 'synod/internal/core'
-import type { SqlSource } from '../../../../packages/synod/src/libsql/source.ts'
+import type { SqlSource } from '../../../../packages/synod/src/libsql/sql/source.ts'
 import type { Replica } from '../../../../packages/synod/src/replicate/replica.ts'
 import type { Call } from './history.ts'
 

@@ -9,7 +9,7 @@ import { archiverWith } from '../../../../packages/synod/src/replicate/archive/a
 import { ArchiveTrial } from './archive.ts'
 import type { LibsqlCoverageGoal, LibsqlGuarantee } from './guarantees.ts'
 import type { LibsqlChecks } from './history.ts'
-import { libsqlMachine } from '../../../../packages/synod/src/libsql/machine.ts'
+import { libsqlMachine } from '../../../../packages/synod/src/libsql/storage/machine.ts'
 import type { LibsqlPlan } from './plan.ts'
 import { playLibsqlScenario } from './scenario.ts'
 import { playShortRun } from './short-runs.ts'

@@ -13,8 +13,8 @@ import {
   LocalDatabase,
   type Database,
   type NativeStatement,
-} from '../../../../packages/synod/src/sqlite/pages/sql/database.ts'
-import type { SqlThread } from '../../../../packages/synod/src/sqlite/pages/threads/sql-thread.ts'
+} from '../../../../packages/synod/src/libsql/pages/sql/database.ts'
+import type { SqlThread } from '../../../../packages/synod/src/libsql/pages/threads/sql-thread.ts'
 
 /** How long one statement takes. */
 export interface StatementTiming {

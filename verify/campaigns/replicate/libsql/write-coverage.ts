@@ -6,19 +6,15 @@
  */
 import { overlay, Unknown } from 'synod/internal/core'
 import type { SqlWrite } from '../../../../packages/synod/src/libsql/client/writes.ts'
-import type { SqlSource } from '../../../../packages/synod/src/libsql/source.ts'
+import type { SqlSource } from '../../../../packages/synod/src/libsql/sql/source.ts'
 import type { Replica } from '../../../../packages/synod/src/replicate/replica.ts'
 import type {
   Groupable,
   Portable,
   WriteOptions,
   WritePlan,
-} from '../../../../packages/synod/src/replicate/transactions/transaction-source.ts'
-import {
-  firstContextsOf,
-  type SqlChange,
-  type SqlState,
-} from '../../../../packages/synod/src/sqlite/interactive/contract.ts'
+} from '../../../../packages/synod/src/libsql/transactions/transaction-source.ts'
+import { firstContextsOf, type SqlChange, type SqlState } from '../../../../packages/synod/src/libsql/sql/contract.ts'
 import type { LibsqlChecks } from './history.ts'
 
 interface CoverageParts {

@@ -1,7 +1,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { SqlValue } from '../../../../packages/synod/src/sqlite/database.ts'
-import { withPlainRows } from '../../../../packages/synod/src/sqlite/pages/sql/database.ts'
-import { finalize } from '../../../../packages/synod/src/sqlite/pages/sql/finalize.ts'
+import { withPlainRows } from '../../../../packages/synod/src/libsql/pages/sql/database.ts'
+import { finalize } from '../../../../packages/synod/src/libsql/pages/sql/finalize.ts'
 
 /** Whether the manual says that this statement is a DROP TABLE which Synod refuses. The generators quote no table. */
 export function isRefusedDrop(db: DatabaseSync, sql: string): boolean {

@@ -5,13 +5,9 @@
  */
 import { present } from 'synod/internal/core'
 import { pick } from 'synod/internal/simulator'
-import {
-  fixedLimit,
-  ResultRefused,
-  type ResultLimit,
-} from '../../../../packages/synod/src/sqlite/interactive/result-size.ts'
-import { SqlSession } from '../../../../packages/synod/src/sqlite/interactive/session.ts'
-import { busyCode } from '../../../../packages/synod/src/sqlite/pages/file/other-connections.ts'
+import { fixedLimit, ResultRefused, type ResultLimit } from '../../../../packages/synod/src/libsql/sql/result-size.ts'
+import { SqlSession } from '../../../../packages/synod/src/libsql/sql/session.ts'
+import { busyCode } from '../../../../packages/synod/src/libsql/pages/file/other-connections.ts'
 import type { Client, Host, Job } from './host.ts'
 import { readOnlyScript } from './read-only.ts'
 import {

@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { isPortable } from '../../../../packages/synod/src/replicate/transactions/transaction-source.ts'
-import { SqlSession } from '../../../../packages/synod/src/sqlite/interactive/session.ts'
+import { isPortable } from '../../../../packages/synod/src/libsql/transactions/transaction-source.ts'
+import { SqlSession } from '../../../../packages/synod/src/libsql/sql/session.ts'
 import type { Host } from './host.ts'
 import { contextOf } from './storage-driver.ts'
 

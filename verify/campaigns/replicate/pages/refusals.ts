@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { SqlFailure, SqlOutcome } from '../../../../packages/synod/src/sqlite/interactive/contract.ts'
+import type { SqlFailure, SqlOutcome } from '../../../../packages/synod/src/libsql/sql/contract.ts'
 
 /** The statement needs a temporary object that went with an earlier connection. */
 export function isLostObject(outcome: SqlOutcome): boolean {

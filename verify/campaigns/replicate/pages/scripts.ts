@@ -1,6 +1,6 @@
 import { choose, type RandomState } from 'synod/internal/core'
 import { pick } from 'synod/internal/simulator'
-import type { SqlSession } from '../../../../packages/synod/src/sqlite/interactive/session.ts'
+import type { SqlSession } from '../../../../packages/synod/src/libsql/sql/session.ts'
 import type { PagesPlan } from './plan.ts'
 import { initialSchema, randomTransaction, type RandomStatement } from './statements.ts'
 import { storeCounters, tablesOfThemes, themes, type Template } from './themes.ts'

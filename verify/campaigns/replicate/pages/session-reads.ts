@@ -6,7 +6,7 @@
  */
 import { present } from 'synod/internal/core'
 import { pick } from 'synod/internal/simulator'
-import type { SqlContext, SqlOutcome } from '../../../../packages/synod/src/sqlite/interactive/contract.ts'
+import type { SqlContext, SqlOutcome } from '../../../../packages/synod/src/libsql/sql/contract.ts'
 import type { Client, Ended, Host } from './host.ts'
 import { checkOutcome, queryNow, readIn, readsMax } from './reads.ts'
 import { executeIn, type Observed, type State } from './reference.ts'

@@ -5,12 +5,8 @@
  */
 import { andThen, inSequence, type Eventual } from '../../../../packages/synod/src/platform/eventual.ts'
 import { chance } from 'synod/internal/simulator'
-import {
-  SqlError,
-  type GroupedWrite,
-  type SqlOutcome,
-} from '../../../../packages/synod/src/sqlite/interactive/contract.ts'
-import type { PageChange } from '../../../../packages/synod/src/sqlite/pages/page-change.ts'
+import { SqlError, type GroupedWrite, type SqlOutcome } from '../../../../packages/synod/src/libsql/sql/contract.ts'
+import type { PageChange } from '../../../../packages/synod/src/libsql/pages/page-change.ts'
 import { maybeChangeCommit, maybeChangeEntry } from './changed-bytes.ts'
 import type { Attempt, Ended, Host, Job, Batch } from './host.ts'
 import { newClient, newJob } from './jobs.ts'

@@ -4,13 +4,13 @@
  *
  * @module
  */
-import type { Request, Response } from '../../../../packages/synod/src/sqlite/pages/threads/program.ts'
+import type { Request, Response } from '../../../../packages/synod/src/libsql/pages/threads/program.ts'
 import {
   RemoteDatabase,
   type RowReceiver,
   type ThreadLink,
-} from '../../../../packages/synod/src/sqlite/pages/threads/remote-database.ts'
-import type { WorkerThread } from '../../../../packages/synod/src/sqlite/pages/threads/sql-thread.ts'
+} from '../../../../packages/synod/src/libsql/pages/threads/remote-database.ts'
+import type { WorkerThread } from '../../../../packages/synod/src/libsql/pages/threads/sql-thread.ts'
 import type { Connect } from '../libsql/simulated-threads.ts'
 
 export function connectThrough(worker: WorkerThread): Connect {

@@ -2,8 +2,8 @@ import { existsSync, statSync } from 'node:fs'
 import { chooseBackup } from '../../replicate/backup/backup-file.ts'
 import { importOnce } from '../../replicate/backup/import-once.ts'
 import type { SurvivorChoice } from '../../replicate/backup/offline.ts'
-import { readConfig, type Config } from '../config.ts'
-import { backupFromSource, type Conversion } from '../import-source.ts'
+import { readConfig, type Config } from '../startup/config.ts'
+import { backupFromSource, type Conversion } from '../startup/import-source.ts'
 
 export interface FileImport extends Omit<Conversion, 'extensions' | 'hasPeers'> {
   /** The backups of further survivors. The source must then be one too, and the newest is imported. */

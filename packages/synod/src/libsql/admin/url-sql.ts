@@ -6,7 +6,7 @@
  */
 import { messageOf, Unknown } from '../../core/index.ts'
 import type { QueryResult, WriteResult } from '../../replicate/admin/sql-access.ts'
-import { kindOf, verbOf } from '../../sqlite/interactive/statement-kind.ts'
+import { kindOf, verbOf } from '../../sqlite/statements/statement-kind.ts'
 import { onlyQueryIn, wholeResultAdvice } from '../../sqlite/operator/query.ts'
 import { rowidCheckOf } from '../../sqlite/operator/rowid-check.ts'
 import {

@@ -1,5 +1,5 @@
-import { SqlSession } from '../../sqlite/interactive/session.ts'
-import type { SqlSource } from '../source.ts'
+import { SqlSession } from '../sql/session.ts'
+import type { SqlSource } from '../sql/source.ts'
 import type {
   Client,
   InArgs,

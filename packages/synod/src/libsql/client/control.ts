@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { validPragmaOf, type Pragma } from '../../sqlite/interactive/statement-kind.ts'
+import { validPragmaOf, type Pragma } from '../../sqlite/statements/statement-kind.ts'
 import { statementSpansIn } from '../../sqlite/statements/split-statements.ts'
 import { firstTokensOf, type Token } from '../../sqlite/statements/sql-tokens.ts'
 import { isOn } from '../../sqlite/statements/pragma-values.ts'

@@ -3,7 +3,7 @@ import { Rejected, Unknown } from '../../core/errors.ts'
 import { messageOf } from '../../core/index.ts'
 import { isError, isInstance } from '../../core/realms.ts'
 import { withManualPage } from '../../replicate/base/manual.ts'
-import { SqlError, type SqlFailure } from '../../sqlite/interactive/contract.ts'
+import { SqlError, type SqlFailure } from '../sql/contract.ts'
 import { explainedMessage } from './libsql-additions.ts'
 import { extendedNameOf, primaryNameOf, resultCodes } from './result-codes.ts'
 

@@ -11,8 +11,8 @@ import {
   type SqlFailure,
   type SqlOutcome,
   type SqlResult,
-} from '../../sqlite/interactive/contract.ts'
-import { countRow, ResultRefused } from '../../sqlite/interactive/result-size.ts'
+} from '../sql/contract.ts'
+import { countRow, ResultRefused } from '../sql/result-size.ts'
 import type { IntMode, ResultSet } from './client-interface.ts'
 import { batchErrorOf, statementErrorOf } from './errors.ts'
 import { resultCodes } from './result-codes.ts'

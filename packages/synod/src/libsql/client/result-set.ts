@@ -1,7 +1,7 @@
 import { setImmediate as nextTick } from 'node:timers/promises'
 import type { Eventual } from '../../platform/eventual.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
-import type { SqlResult } from '../../sqlite/interactive/contract.ts'
+import type { SqlResult } from '../sql/contract.ts'
 import type { IntMode, ResultSet, Row, Value } from './client-interface.ts'
 
 const maxSafeInteger = BigInt(Number.MAX_SAFE_INTEGER)

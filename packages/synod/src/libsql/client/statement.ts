@@ -1,7 +1,7 @@
-import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
+import { isReadOnly } from '../../sqlite/statements/statement-kind.ts'
 import { isInstance } from '../../core/realms.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
-import type { SqlArguments } from '../../sqlite/interactive/contract.ts'
+import type { SqlArguments } from '../sql/contract.ts'
 import type { InArgs, InStatement, IntMode } from './client-interface.ts'
 import { type Control, controlOf } from './control.ts'
 

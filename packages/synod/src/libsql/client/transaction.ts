@@ -1,6 +1,6 @@
 import { andThen, inSequence, type Eventual } from '../../platform/eventual.ts'
-import type { OpenTransaction } from '../../replicate/transactions/transaction-source.ts'
-import { type SqlChange, type SqlContext, SqlError, type SqlOutcome } from '../../sqlite/interactive/contract.ts'
+import type { OpenTransaction } from '../transactions/transaction-source.ts'
+import { type SqlChange, type SqlContext, SqlError, type SqlOutcome } from '../sql/contract.ts'
 import { CallOrder } from './call-order.ts'
 import type { InArgs, InStatement, IntMode, ResultSet, Transaction } from './client-interface.ts'
 import { batchErrorOf, clientErrorOf, transactionClosedError, withClientErrors } from './errors.ts'

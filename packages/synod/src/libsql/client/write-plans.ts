@@ -3,9 +3,9 @@
  *
  * @module
  */
-import type { Groupable, WritePlan } from '../../replicate/transactions/transaction-source.ts'
-import type { SqlChange, SqlOutcome, SqlState } from '../../sqlite/interactive/contract.ts'
-import { bytesOf } from '../../sqlite/interactive/parameters.ts'
+import type { Groupable, WritePlan } from '../transactions/transaction-source.ts'
+import type { SqlChange, SqlOutcome, SqlState } from '../sql/contract.ts'
+import { bytesOf } from '../sql/parameters.ts'
 import { portableOf } from './portable-writes.ts'
 import type { Statement } from './statement.ts'
 import { assessGroup, runGroup, type SqlWrite } from './writes.ts'

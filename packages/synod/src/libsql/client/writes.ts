@@ -5,9 +5,9 @@
  */
 import { andThen, type Eventual } from '../../platform/eventual.ts'
 import { present } from '../../core/assert.ts'
-import { isPortable, isSlow, writeKindOf, type WriteKind } from '../../replicate/transactions/transaction-source.ts'
-import { SqlError, type GroupedWrite, type SqlChange, type SqlContext } from '../../sqlite/interactive/contract.ts'
-import type { SqlOutcome, SqlState } from '../../sqlite/interactive/contract.ts'
+import { isPortable, isSlow, writeKindOf, type WriteKind } from '../transactions/transaction-source.ts'
+import { SqlError, type GroupedWrite, type SqlChange, type SqlContext } from '../sql/contract.ts'
+import type { SqlOutcome, SqlState } from '../sql/contract.ts'
 import type { IntMode } from './client-interface.ts'
 import { integerOutOfRange, outcomeOf, untilFailure } from './outcomes.ts'
 import { isRepresentable } from './result-set.ts'

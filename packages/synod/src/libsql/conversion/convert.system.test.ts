@@ -14,7 +14,7 @@ import { readFamily } from '../../replicate/archive/restore/family.ts'
 import { openStore } from '../../replicate/archive/stores/open-store.ts'
 import { silent } from '../../replicate/options.ts'
 import { NodeDisk } from '../../runtime/index.ts'
-import { exportDatabase } from '../../sqlite/transfer/export.ts'
+import { exportDatabase } from '../transfer/export.ts'
 import { convertDirectories } from './convert.ts'
 
 // Goal: the data of release 0.3.0 gets pages, and keeps every write that was acknowledged.

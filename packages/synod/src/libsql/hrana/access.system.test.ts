@@ -9,7 +9,7 @@ import {
   token,
   unlessBlocked,
 } from '../../../test/fixtures/libsql/url.ts'
-import { forbidWritingIndex } from '../../../test/fixtures/sqlite/page-members.ts'
+import { forbidWritingIndex } from '../../../test/fixtures/libsql/page-members.ts'
 
 // Goal: nobody gets more than their token allows, and what is missing is explained. Method: exact requests to a member.
 

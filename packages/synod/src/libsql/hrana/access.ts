@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import { isLoopback } from '../../runtime/member-addresses.ts'
-import type { HttpSettings } from '../http-options.ts'
+import type { HttpSettings } from './http-options.ts'
 
 /** Fails a whole request. With a status below 500, nothing of it was applied. */
 export class HttpError extends Error {

@@ -5,7 +5,7 @@
  * @module
  */
 import type { SqlValue } from '../../sqlite/database.ts'
-import { tryStatementOf } from '../../sqlite/pages/sql/statement.ts'
+import { tryStatementOf } from '../pages/sql/statement.ts'
 import { LibsqlError } from '../client/errors.ts'
 import type { SentStatement } from './requests.ts'
 

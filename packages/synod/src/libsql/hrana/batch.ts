@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { SqlError } from '../../sqlite/interactive/contract.ts'
+import { SqlError } from '../sql/contract.ts'
 import { LibsqlError } from '../client/errors.ts'
 import { emptyResult } from '../client/outcomes.ts'
 import type { Statement } from '../client/statement.ts'

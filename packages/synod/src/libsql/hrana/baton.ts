@@ -6,8 +6,8 @@
  * @module
  */
 import { isInstance, Malformed, type NodeId } from '../../core/index.ts'
-import { initialSessionState, type SessionState } from '../../sqlite/interactive/session.ts'
-import { connectionSettings, parsePragma } from '../../sqlite/interactive/statement-kind.ts'
+import { initialSessionState, type SessionState } from '../sql/session.ts'
+import { connectionSettings, parsePragma } from '../../sqlite/statements/statement-kind.ts'
 import { scanTokens } from '../../sqlite/statements/sql-tokens.ts'
 import { int64In, objectIn, textIn, type JsonObject } from './json-fields.ts'
 

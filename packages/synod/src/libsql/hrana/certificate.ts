@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContextOptions, type Server } from 'nod
 import { messageOf, type Logger } from '../../core/index.ts'
 import { CertificateFiles } from '../../runtime/tls/certificate-files.ts'
 import { CertificatePoller } from '../../runtime/tls/certificate-poller.ts'
-import type { HttpTlsFiles } from '../http-options.ts'
+import type { HttpTlsFiles } from './http-options.ts'
 
 interface Material {
   readonly options: SecureContextOptions

@@ -6,9 +6,9 @@
  */
 import { isError, messageOf, type Logger } from '../../core/index.ts'
 import { withManualPage } from '../../replicate/base/manual.ts'
-import { severalStatements } from '../../sqlite/interactive/one-statement.ts'
+import { severalStatements } from '../sql/one-statement.ts'
 import { callErrorPages, clientErrorOf, LibsqlError } from '../client/errors.ts'
-import type { HttpSettings } from '../http-options.ts'
+import type { HttpSettings } from './http-options.ts'
 import { HttpError } from './access.ts'
 
 /** The Rust client cannot parse an error that lacks a code. */

@@ -1,4 +1,4 @@
-import { sqliteValueBytesMax } from '../../sqlite/interactive/result-size.ts'
+import { sqliteValueBytesMax } from '../sql/result-size.ts'
 
 /** The limits of one member's URL, for the callers with one kind of token. docs/replicate/url.md lists them for users. */
 export interface Limits {

@@ -3,8 +3,8 @@
  *
  * @module
  */
-import type { SqlOutcome } from '../../sqlite/interactive/contract.ts'
-import { ResultRefused, type ResultSize } from '../../sqlite/interactive/result-size.ts'
+import type { SqlOutcome } from '../sql/contract.ts'
+import { ResultRefused, type ResultSize } from '../sql/result-size.ts'
 import { resultCodes } from '../client/result-codes.ts'
 import { HttpError } from './access.ts'
 import type { Budget, Share } from './budget.ts'

@@ -5,8 +5,8 @@
  * @module
  */
 import { Malformed } from '../../core/index.ts'
-import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
-import { cachedLengthMax } from '../../sqlite/pages/sql/statement-cache.ts'
+import { isReadOnly } from '../../sqlite/statements/statement-kind.ts'
+import { cachedLengthMax } from '../pages/sql/statement-cache.ts'
 import { statementsIn } from '../../sqlite/statements/split-statements.ts'
 import { tokenCountOf } from '../../sqlite/statements/sql-tokens.ts'
 import { controlOf } from '../client/control.ts'

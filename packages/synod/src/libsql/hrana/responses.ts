@@ -4,9 +4,9 @@
  * @module
  */
 import type { SqlValue } from '../../sqlite/database.ts'
-import type { SqlResult } from '../../sqlite/interactive/contract.ts'
-import { isReadOnly } from '../../sqlite/interactive/statement-kind.ts'
-import { isInsert, tryStatementOf, type Statement } from '../../sqlite/pages/sql/statement.ts'
+import type { SqlResult } from '../sql/contract.ts'
+import { isReadOnly } from '../../sqlite/statements/statement-kind.ts'
+import { isInsert, tryStatementOf, type Statement } from '../pages/sql/statement.ts'
 import { scanTokens, tokensOf } from '../../sqlite/statements/sql-tokens.ts'
 import { controlOf } from '../client/control.ts'
 import type { StatementError } from './errors.ts'

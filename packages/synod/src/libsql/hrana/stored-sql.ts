@@ -1,4 +1,4 @@
-import { cachedLengthMax } from '../../sqlite/pages/sql/statement-cache.ts'
+import { cachedLengthMax } from '../pages/sql/statement-cache.ts'
 import { LibsqlError } from '../client/errors.ts'
 import { splitScript } from '../client/script.ts'
 import type { Quota } from './quota.ts'

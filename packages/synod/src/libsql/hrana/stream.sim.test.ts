@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { insert, namesOn, taking, withClients } from '../../../test/fixtures/libsql/simulated-clients.ts'
-import { SqlSession } from '../../sqlite/interactive/session.ts'
+import { SqlSession } from '../sql/session.ts'
 import { statementWithoutValues } from '../client/statement.ts'
 import { firstBaton } from './baton.ts'
 import { limitsFor } from './limits.ts'

@@ -1,4 +1,4 @@
-import { countRow } from '../../sqlite/interactive/result-size.ts'
+import { countRow } from '../sql/result-size.ts'
 import { LibsqlError } from '../client/errors.ts'
 import type { Statement } from '../client/statement.ts'
 import { costPerBlob, inMebibytes, moreMemory } from './limits.ts'

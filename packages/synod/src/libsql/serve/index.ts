@@ -3,5 +3,5 @@
  *
  * @module
  */
-export type { Config } from '../config.ts'
+export type { Config } from '../startup/config.ts'
 export { createClient, type Client } from '../create-client.ts'

@@ -3,7 +3,7 @@ import { standaloneMachine } from '../../../test/fixtures/replicate/standalone-m
 import { simpleMembership } from '../../core/index.ts'
 import { collections, table, type AnyMachine } from '../../machine/index.ts'
 import { versioned } from '../../machine/plain/versioned.ts'
-import { libsqlMachine } from '../../libsql/machine.ts'
+import { libsqlMachine } from '../../libsql/storage/machine.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { Signals } from '../base/signals.ts'
 import { Hints } from './hints.ts'

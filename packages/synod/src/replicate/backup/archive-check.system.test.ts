@@ -8,7 +8,7 @@ import { archivedThrough } from '../../../test/fixtures/replicate/archived.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import { backupFromDirectory, restoreFromBackup } from '../../api/libsql.ts'
 import { importFile } from '../../libsql/admin/import-file.ts'
-import { libsqlMachine } from '../../libsql/machine.ts'
+import { libsqlMachine } from '../../libsql/storage/machine.ts'
 
 // Goal: a recovery from a backup, a directory or an import never drops the archive's newer writes unasked.
 // Method: a real member, with an archive in a directory.

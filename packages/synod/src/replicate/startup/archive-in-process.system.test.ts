@@ -7,7 +7,7 @@ import { clusterOf, column, open, patiently } from '../../../test/fixtures/libsq
 import { archivedThrough } from '../../../test/fixtures/replicate/archived.ts'
 import { folder } from '../../../test/fixtures/sqlite-store.ts'
 import type { Client } from '../../api/libsql.ts'
-import { libsqlMachine } from '../../libsql/machine.ts'
+import { libsqlMachine } from '../../libsql/storage/machine.ts'
 import { readLeases } from '../archive/leases.ts'
 import { aliveIn, readFamily } from '../archive/restore/family.ts'
 import { openStore } from '../archive/stores/open-store.ts'

@@ -6,7 +6,7 @@
  */
 import { isError, messageOf } from '../../core/index.ts'
 import { StorageFailure } from '../../machine/index.ts'
-import { validPragmaOf, verbOf, type Pragma } from '../interactive/statement-kind.ts'
+import { validPragmaOf, verbOf, type Pragma } from '../statements/statement-kind.ts'
 import { splitStatements } from '../statements/split-statements.ts'
 import { beginsWith, scanTokens, tokensOf } from '../statements/sql-tokens.ts'
 import { isOn } from '../statements/pragma-values.ts'

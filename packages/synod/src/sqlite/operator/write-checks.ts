@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { isReadOnly, verbOf } from '../interactive/statement-kind.ts'
+import { isReadOnly, verbOf } from '../statements/statement-kind.ts'
 import { foldCase, type Token } from '../statements/sql-tokens.ts'
 import { refuseParameters } from './parameters.ts'
 

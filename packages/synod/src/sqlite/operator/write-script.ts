@@ -6,7 +6,7 @@
 import { andThen, inSequence, orElse, type Eventual } from '../../platform/eventual.ts'
 import { dryRunCode, type WriteRequest, type WriteResult } from '../../replicate/admin/sql-access.ts'
 import type { SqlValue } from '../database.ts'
-import { kindOf, verbOf } from '../interactive/statement-kind.ts'
+import { kindOf, verbOf } from '../statements/statement-kind.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
 import { rowidCheckOf } from './rowid-check.ts'
 import { planOf, pragmaOf, withPlace, type ScriptPlan, type ScriptStatement } from './script-plan.ts'

@@ -13,8 +13,8 @@ import {
   version2,
 } from '../../../test/fixtures/sqlite/two-versions.ts'
 import { restoreFromBackup } from '../../replicate/backup/offline.ts'
-import { exportDatabase } from './export.ts'
-import { backupFromInteractiveDatabase } from './import-interactive.ts'
+import { exportDatabase } from '../../libsql/transfer/export.ts'
+import { backupFromInteractiveDatabase } from '../../libsql/transfer/import-database.ts'
 import { backupFromDatabase } from '../commands/transfer/import.ts'
 
 // Goal: data gets into and out of a cluster whole. `backupFromDatabase` turns a plain SQLite file into a backup, from

@@ -11,7 +11,7 @@ import { importOnce } from '../../../../../packages/synod/src/replicate/backup/i
 import { nativeChecksum, NodeDisk, storedIdentity } from 'synod/internal/runtime'
 import { smallMemberOptions } from '../../../../../packages/synod/src/testing/member-world.ts'
 import { replace } from '../../pages/replace.ts'
-import { libsqlMachine } from '../../../../../packages/synod/src/libsql/machine.ts'
+import { libsqlMachine } from '../../../../../packages/synod/src/libsql/storage/machine.ts'
 import type { Site } from './site.ts'
 
 /** The data directories with which a cluster starts. */

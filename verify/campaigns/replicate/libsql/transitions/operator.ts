@@ -26,7 +26,7 @@ import { writeBackup } from '../../../../../packages/synod/src/replicate/backup/
 import { chance, pick } from 'synod/internal/simulator'
 import { lineagesIn, surveyOf } from '../../archive/contents.ts'
 import { restoreDatabase } from '../archive.ts'
-import { libsqlMachine } from '../../../../../packages/synod/src/libsql/machine.ts'
+import { libsqlMachine } from '../../../../../packages/synod/src/libsql/storage/machine.ts'
 import { Founding, type Directories } from './directories.ts'
 import { lineageInAdvice } from './recovery-checks.ts'
 import type { SharedArchive } from './shared-archive.ts'

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { placeForSimulation } from '../../../../../packages/synod/src/libsql/storage.ts'
+import { placeForSimulation } from '../../../../../packages/synod/src/libsql/storage/storage.ts'
 import { Draws } from 'synod/internal/simulator'
 import { keepTemporaryFilesIn } from '../../../../../packages/synod/src/sqlite/files/temporary-directory.ts'
 import { Checks } from '../../checks.ts'

@@ -1,6 +1,6 @@
 import type { RandomState } from 'synod/internal/core'
 import type { Limits } from '../../../../../packages/synod/src/libsql/hrana/limits.ts'
-import type { HttpSettings } from '../../../../../packages/synod/src/libsql/http-options.ts'
+import type { HttpSettings } from '../../../../../packages/synod/src/libsql/hrana/http-options.ts'
 import { chance, Draws, pick } from 'synod/internal/simulator'
 import { drawWeights, type Weights } from '../../weights.ts'
 import { kindOfRun } from '../kinds.ts'

@@ -1,5 +1,5 @@
 import { Malformed, overlay, Rejected, type Logger } from 'synod/internal/core'
-import { Gate } from '../../../../../packages/synod/src/libsql/gate.ts'
+import { Gate } from '../../../../../packages/synod/src/libsql/startup/gate.ts'
 import { HttpError, Tokens, type Access } from '../../../../../packages/synod/src/libsql/hrana/access.ts'
 import { applyCors } from '../../../../../packages/synod/src/libsql/hrana/cors.ts'
 import { sendDump } from '../../../../../packages/synod/src/libsql/hrana/dump/send-dump.ts'

@@ -6,7 +6,7 @@
 import { printable, type Logger } from '../../../core/index.ts'
 import { loggableMessageOf } from '../../../runtime/loggable-errors.ts'
 import { clientErrorOf } from '../../client/errors.ts'
-import type { SqlSource } from '../../source.ts'
+import type { SqlSource } from '../../sql/source.ts'
 import { httpErrorOf, statementErrorFrom } from '../errors.ts'
 import type { Exchange } from '../exchange.ts'
 import type { Traffic } from '../traffic.ts'

@@ -1,5 +1,5 @@
 import type { DatabaseSync } from 'node:sqlite'
-import { validPragmaOf } from '../../interactive/statement-kind.ts'
+import { validPragmaOf } from '../../statements/statement-kind.ts'
 import { sqliteConstants } from '../../node-sqlite.ts'
 import type { Access } from './sql-rules.ts'
 import { firstWordOf, leadingTokensOf } from '../../statements/sql-tokens.ts'

@@ -1,0 +1,17 @@
+/**
+ * SQLite switches `defer_foreign_keys` off at the end of any transaction, even that of a single query. A client's
+ * queries share a reader's transaction, so Synod ends the setting in the client's session instead.
+ *
+ * @module
+ */
+import type { SessionState, SqlSession } from '../../sql/session.ts'
+
+export const deferral = 'defer_foreign_keys'
+
+export function defersForeignKeys({ state }: SqlSession): boolean {
+  return state.settings.has(deferral)
+}
+
+export function withoutDeferral(settings: SessionState['settings']): SessionState['settings'] {
+  return new Map([...settings].filter(([name]) => name !== deferral))
+}

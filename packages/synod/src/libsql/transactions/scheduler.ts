@@ -1,0 +1,642 @@
+/**
+ * Runs this member's transactions one at a time, in the order of their calls, or forwards them. README.md explains the terms.
+ *
+ * Whenever something may have changed, `advance` takes these steps:
+ *
+ * 1. It ends the jobs that cannot go on: those past a time limit, and those whose outcome has turned up.
+ * 2. It lets the open job work, and then the waiting ones, for as long as they are complete at once.
+ * 3. It asks for the write lock, or passes it on.
+ * 4. It gives the leader those waiting jobs that can do without the lock.
+ *
+ * @module
+ */
+import { membersOf, Queue, Rejected, type Failure, type Logger } from '../../core/index.ts'
+import { WaitMeter } from '../../platform/wait-meter.ts'
+import { usualCommandRules, type ReplicatedMachine, type RunOperation, type Speculation } from '../../machine/index.ts'
+import { retryMs, type Alarm } from '../../replicate/base/alarm.ts'
+import type { ClusterClock } from '../../replicate/base/cluster-clock.ts'
+import type { LocalMember } from '../../replicate/base/local-member.ts'
+import type { MemberHost } from '../../replicate/base/member-host.ts'
+import type { Signals } from '../../replicate/base/signals.ts'
+import { firstStampFrom } from '../../replicate/base/stamps.ts'
+import type { ReplicaState } from '../../replicate/base/states.ts'
+import { isRetryable } from '../../replicate/calls/proposer.ts'
+import type { Transitions } from '../../replicate/transitions.ts'
+import { AttemptChain } from './attempt-chain.ts'
+import { Forwarding } from './forwarding.ts'
+import { GuestJob } from './guests.ts'
+import { InteractiveJob } from './interactive-job.ts'
+import type { TransactionJob } from './job.ts'
+import { OwnLock, type LockTerms } from './own-lock.ts'
+import type { ReadOrder } from './read-order.ts'
+
+/** How long a transaction may be open, in milliseconds. */
+export interface TimeLimits {
+  /** The limit while another writer waits, on any member. */
+  readonly contended: number
+  /** The limit otherwise. It is not below the other one. */
+  readonly uncontended: number
+  /** The limit of a single write on a thread, while another call waits for it. By default, there is none. */
+  readonly statement?: number
+}
+
+export interface SchedulerParts {
+  readonly member: LocalMember
+  readonly machine: Pick<ReplicatedMachine, 'state' | 'canSpeculate' | 'speculate' | 'endSpeculation' | 'partOfDraft'>
+  readonly host: Pick<MemberHost, 'seed'>
+  readonly clock: Pick<ClusterClock, 'read' | 'reading'>
+  readonly state: ReplicaState
+  readonly signals: Signals
+  readonly transitions: Pick<Transitions, 'obstacle'>
+  readonly readOrder: Pick<ReadOrder, 'holdsBack' | 'hasWaiting'>
+  readonly log: Logger
+  /** Whether the member has caught up, and reaches a quorum. */
+  readonly isReady: () => boolean
+  readonly timeLimits: TimeLimits
+  /** How long a job waits for a quorum. */
+  readonly timeout: number
+  /** Called inside the member at the end of each `advance`. */
+  readonly advanced: () => void
+}
+
+/** How long jobs may work before the member gets to send their runs, and to serve its peers. */
+const timeSliceMs = 10
+/** How long an idle member keeps a lock that nobody else wants. A program's next transaction often follows at once. */
+const lingerMs = 5
+/** How often a slow statement may run in a row, while its member does not get to respond to its peers. */
+const consecutiveRunsMax = 3
+/** How often to check whether a busy storage has become ready. */
+const busyMs = 2
+/** After this time, a write on a thread gets a ticket with its time limit. Other members' reads then stop waiting for it. */
+const slowWriteMs = 100
+/** This many of the waiting jobs are considered for forwarding at a time. */
+const forwardedMax = 256
+
+export class Scheduler {
+  readonly lock: OwnLock
+  readonly chain: AttemptChain
+  readonly forwarding: Forwarding
+  /** Measures the jobs that still wait at the end of an `advance`. */
+  readonly queueMeter: WaitMeter
+  /** While this is set, the member keeps the lock, for work that has this time limit. */
+  exclusiveLimit: number | undefined
+  /** Whether that work's program has lost the lock before, perhaps because it blocks the member by itself. */
+  wasExclusiveInterrupted = false
+  /** Once this is set, no transaction stays open, and the lock is released as soon as possible. */
+  isClosing = false
+  private readonly parts: SchedulerParts
+  private readonly member: LocalMember
+  private readonly alarm: Alarm
+  private waiting = new Queue<TransactionJob>()
+  private open: TransactionJob | undefined
+  private openSince = 0
+  private lastStamp: number
+  /** How many more jobs may begin under the current ticket while others wait. Undefined unless the lock is held. */
+  private quota: number | undefined
+  /** When the current time slice ends. Undefined if no job has worked since the member's last tick. */
+  private sliceEnd: number | undefined
+  /** The longest that the jobs have blocked the member, if that was long enough to make it look dead. Otherwise 0. */
+  private slowMs = 0
+  /** When the member last had a job, or one of its runs in flight. */
+  private busyAt = -Infinity
+  /** Whether that was so after the last `advance`. The last run may have landed long after that. */
+  private wasBusy = false
+  /** Until then, the leader keeps a lock that nobody else wants, because another slow guest is likely to need it. */
+  private keepsLockUntil = -Infinity
+  /** When the cluster was last seen to work, and the stamp at that time. */
+  private contactAt = -Infinity
+  private contactStamp = 0
+  /** After a failure, the lock is left alone until this time. */
+  private lockRetryAt = 0
+  /** The jobs that wait for the next tick. */
+  private readonly gathering = new Set<TransactionJob>()
+  /** The ordered jobs go to the leader only after a tick, because the callers of the last ones may be about to add more. */
+  private bundleStage: 'none' | 'gathering' | 'due' = 'none'
+
+  constructor(parts: SchedulerParts) {
+    const { member, machine, host, state, signals } = parts
+    this.parts = parts
+    this.member = member
+    this.alarm = member.alarm(() => member.enter(() => this.advance()))
+    this.queueMeter = new WaitMeter(member.now)
+    this.lastStamp = firstStampFrom(host.seed())
+    this.chain = new AttemptChain({ member, machine, landed: this.wake })
+    this.lock = new OwnLock({
+      member,
+      machine: machine.state,
+      firstId: this.lastStamp,
+      landed: (failure) => this.lockLanded(failure),
+    })
+
+    this.forwarding = new Forwarding({
+      member,
+      machine: machine.state,
+      isReady: parts.isReady,
+      requeue: (jobs) => {
+        this.queueFirst(jobs)
+        this.wake()
+      },
+    })
+
+    const wakeIfActive = (): void => {
+      if (!this.isIdle || this.exclusiveLimit !== undefined || this.lock.isInvolved) this.wake()
+    }
+    for (const signal of [
+      state.changed,
+      signals.statusChanged,
+      signals.clockChecked,
+      signals.applied,
+      signals.replaced,
+    ])
+      signal.on(wakeIfActive)
+
+    signals.ticked.on(() => {
+      if (this.sliceEnd !== undefined && this.hasWork) this.wake()
+      this.sliceEnd = undefined
+
+      if (this.gathering.size > 0 || this.bundleStage === 'gathering') this.wake()
+      this.gathering.clear()
+      if (this.bundleStage === 'gathering') this.bundleStage = 'due'
+    })
+    wakeIfActive()
+  }
+
+  readonly wake = (): void => this.alarm.soon()
+
+  add(job: TransactionJob): void {
+    job.phase = 'waiting'
+    this.waiting.push(job)
+    if (job.gathers) this.gathering.add(job)
+    this.wake()
+  }
+
+  get isIdle(): boolean {
+    const { chain, forwarding } = this
+    return this.open === undefined && this.waiting.length === 0 && chain.isEmpty && !chain.isBroken && forwarding.isIdle
+  }
+
+  /** Whether the waiting jobs wait for the program of a transaction, or for another member's slow write. */
+  get isObstructed(): boolean {
+    if (this.open?.isInteractive === true) return true
+    return this.lock.isHeldForTransaction && !this.forwarding.isLockHeldForOwnWrite
+  }
+
+  /** Whether only a call or a step of the program can give the scheduler more to do. */
+  get waitsForProgram(): boolean {
+    return this.chain.isEmpty && !this.hasWork && this.open?.isRunning !== true
+  }
+
+  get waitsForLock(): boolean {
+    return !this.lock.isHeld && (this.waiting.length > 0 || this.exclusiveLimit !== undefined)
+  }
+
+  private get hasWork(): boolean {
+    return this.open === undefined ? this.waiting.length > 0 : this.open.hasWork
+  }
+
+  /** Whether the cluster and this member are able to run transactions. */
+  get canServe(): boolean {
+    const { state, machine } = this.parts
+    return state.allows.calls && machine.state.version > 0
+  }
+
+  private advance(): void {
+    const now = this.member.now()
+    this.isClosing ||= this.parts.state.name === 'closing'
+    if (!this.isIdle || this.wasBusy) this.busyAt = now
+
+    this.reviewOpen(now)
+    if (this.chain.isBroken && this.chain.isEmpty) this.queueFirst(this.chain.restart())
+    this.forwarding.review(now)
+    this.reviewWaiting(now)
+
+    this.workIfPossible(now)
+    if (this.open === undefined && this.chain.isEmpty && !this.isDraftAwaited) this.parts.machine.endSpeculation()
+
+    // The request for the lock goes ahead of a large run's parts.
+    this.reviewLock(now)
+    this.chain.sendParts()
+    this.forwardIfDue()
+    if (this.gathering.size > 0) this.member.requestTick()
+
+    this.wasBusy = !this.isIdle
+    this.queueMeter.waiting = this.waiting.length
+
+    this.alarm.at(this.forwarding.deadline)
+    if (this.waiting.length > 0) this.alarm.at(now + retryMs)
+    this.parts.advanced()
+  }
+
+  // 1. Jobs that cannot go on
+
+  private reviewOpen(now: number): void {
+    const job = this.open
+    if (job === undefined) return
+
+    const refusal = job.phase === 'open' ? job.refusalAt(this.parts.machine.state.stamp) : undefined
+    if (refusal !== undefined) job.abort(refusal)
+
+    const timeLimit = this.timeLimitOf(job)
+    const deadline = this.openSince + timeLimit - job.openMs
+    if (job.phase === 'open' && now >= deadline) this.abortOverdue(job, timeLimit)
+    if (job.phase === 'open' && this.isClosing && job.isInteractive) job.abort(closed())
+
+    if (job.phase !== 'open') {
+      // The job has left no run, so the leader would count its time against the next one.
+      this.open = undefined
+      this.lock.renew()
+    } else if (this.chain.isBroken || !this.mayWrite(job)) {
+      // What the job has seen may be lost. It waits until it can check that, and its time limit waits too.
+      job.openMs += now - this.openSince
+      job.waitingSince = now
+      this.open = undefined
+      this.queueFirst([job])
+    } else {
+      this.alarm.at(deadline)
+    }
+  }
+
+  /** The limit that applies to the open transaction at the moment. Exclusive work has a limit only as a whole. */
+  private timeLimitOf(job: TransactionJob): number {
+    if (this.exclusiveLimit !== undefined) return Infinity
+
+    const { timeLimits, readOrder } = this.parts
+    const delaysWriters = this.lock.isContended || this.next() !== undefined
+    if (job instanceof InteractiveJob) return delaysWriters ? timeLimits.contended : timeLimits.uncontended
+
+    // The client's later reads wait for a single write too.
+    const isInTheWay = job.isRunning && (delaysWriters || readOrder.hasWaiting)
+    return isInTheWay ? (timeLimits.statement ?? Infinity) : Infinity
+  }
+
+  private abortOverdue(job: TransactionJob, timeLimit: number): void {
+    if (!(job instanceof InteractiveJob)) return job.abort(slowWrite(timeLimit))
+
+    const { uncontended } = this.parts.timeLimits
+    const condition = timeLimit < uncontended ? ', and another writer waited' : ''
+    const problem = `a transaction was rolled back, because it was open for more than ${timeLimit} ms${condition}`
+    const advice =
+      'its statements fail until you call `rollback` or run ROLLBACK. End it sooner, write through the transaction and ' +
+      'not its client, or raise `transactionTimeLimit`'
+    this.parts.log.warn(problem, { began: job.origin.stack })
+    job.abort(new Rejected(`${problem}: ${advice}`, { code: 'too-slow' }, job.origin))
+  }
+
+  /** Puts these jobs ahead of the waiting ones. */
+  private queueFirst(jobs: readonly TransactionJob[]): void {
+    const waiting = new Queue<TransactionJob>()
+
+    // A job that could not be sent to the leader has not left the queue.
+    for (const job of new Set([...jobs, ...this.waiting])) {
+      if (job.phase === 'open') job.phase = 'waiting'
+      waiting.push(job)
+    }
+
+    this.waiting = waiting
+  }
+
+  private reviewWaiting(now: number): void {
+    const { machine, isReady, timeout } = this.parts
+    const { stamp } = machine.state
+    if (stamp !== this.contactStamp || (this.canServe && isReady())) this.contactAt = now
+    this.contactStamp = stamp
+
+    // A job may wait for other transactions indefinitely. Only the time without a quorum counts toward its timeout.
+    for (let job = this.next(); job !== undefined; job = this.next()) {
+      // Exclusive work has a limit of its own. Its migration may block the peers for longer than the timeout.
+      if (job.exclusive !== undefined) return
+      if (now - Math.max(job.waitingSince, this.contactAt) < timeout) return
+      job.fail(this.timedOut())
+    }
+  }
+
+  /** Returns the first waiting job, after it has removed those that need no more work. */
+  private next(): TransactionJob | undefined {
+    const { state } = this.parts.machine
+
+    for (let job = this.waiting.first; job !== undefined; job = this.waiting.first) {
+      // An attempt that was given up for lost may have been applied after all, and must not be made again.
+      const isDecided = job.phase === 'waiting' && job.mayBeDecided && !state.isNew(job.call)
+      if (isDecided) job.report(state.sessions.outcomeOf(job.call))
+      if (job.phase === 'waiting' && this.isClosing && job.isInteractive) job.fail(closed())
+
+      const refusal = job.phase === 'waiting' ? job.refusalAt(state.stamp) : undefined
+      if (refusal !== undefined) job.fail(refusal)
+
+      if (job.phase === 'waiting') return job
+      this.waiting.shift()
+    }
+    return undefined
+  }
+
+  private timedOut(): Rejected {
+    const why = this.parts.transitions.obstacle ?? 'this member reaches no quorum, or has not caught up'
+    return new Rejected(`timed out: ${why}`, { code: 'no-leader' })
+  }
+
+  // 2. Working
+
+  /** Whether the job's run can be applied, as far as the write lock goes. */
+  private mayWrite(job: TransactionJob): boolean {
+    if (this.lock.isHeld) return true
+    if (!this.lock.isFree || this.exclusiveLimit !== undefined) return false
+
+    // A single write loses only time if its run is void, so its first attempt does without the lock.
+    return this.isAlone || (!job.needsLock && job.attempts === 0)
+  }
+
+  private get isAlone(): boolean {
+    return membersOf(this.member.status.membership).length === 1
+  }
+
+  /** Whether the draft has the work of the first waiting job, as it has after a failover. */
+  private get isDraftAwaited(): boolean {
+    const job = this.next()
+    return job !== undefined && (this.heldRunOf(job) !== undefined || job.isOpenIn(this.speculation))
+  }
+
+  private get speculation(): Speculation {
+    return this.parts.machine.state.speculation
+  }
+
+  /** Returns the job's last run if the draft still has it, and it can follow the runs in flight. */
+  private heldRunOf({ lastRun }: TransactionJob): RunOperation | undefined {
+    const basis = this.chain.runs.at(-1)?.stamp ?? this.parts.machine.state.stamp
+    return lastRun?.basis === basis && this.speculation.holds(lastRun) ? lastRun : undefined
+  }
+
+  /** Proposes lost runs again as they are, for as long as their basis is unchanged. */
+  private proposeHeldRuns(): void {
+    for (let job = this.runnable(); job !== undefined && job !== this.open; job = this.runnable()) {
+      const run = this.heldRunOf(job)
+      if (run === undefined) return
+
+      this.takeFromQueue()
+      this.chain.propose(job, run)
+    }
+  }
+
+  private takeFromQueue(): void {
+    this.waiting.shift()
+    if (this.quota !== undefined) this.quota--
+  }
+
+  /** Returns the job that may work now, unless it has to wait until the storage takes another change. */
+  private workable(): TransactionJob | undefined {
+    const job = this.runnable()
+    if (job === undefined || job.isOpenIn(this.speculation)) return job
+
+    return this.parts.machine.state.recorder?.pages?.canBeginChange === false ? undefined : job
+  }
+
+  /** Returns the job whose turn it is. */
+  private runnable(): TransactionJob | undefined {
+    if (this.chain.isBroken || !this.chain.hasCapacity) return undefined
+    if (this.open !== undefined) return this.open.hasWork ? this.open : undefined
+
+    const job = this.next()
+    if (job === undefined || this.isHeldBack(job) || this.reliesOnLeader(job)) return undefined
+    return this.mayWrite(job) && !this.mustPassLockOn ? job : undefined
+  }
+
+  private isHeldBack(job: TransactionJob): boolean {
+    return this.gathering.has(job) || (job.attempts === 0 && this.parts.readOrder.holdsBack(job))
+  }
+
+  private workIfPossible(now: number): void {
+    const { machine, clock } = this.parts
+    this.quota = this.lock.isHeld ? (this.quota ?? this.waiting.length) : undefined
+    if (this.runnable() === undefined) return
+    if (!this.canServe || !clock.read()) return this.alarm.at(now + retryMs)
+
+    this.proposeHeldRuns()
+    if (this.runnable() === undefined) return
+    if (this.chain.isEmpty && this.open === undefined && !this.isDraftAwaited) machine.endSpeculation()
+    if (!machine.canSpeculate || this.workable() === undefined) return this.alarm.at(now + busyMs)
+
+    // A program that awaits only its statements never returns to the event loop by itself.
+    this.sliceEnd ??= now + timeSliceMs
+    if (now < this.sliceEnd) this.speculate(now)
+    if (this.runnable() !== undefined) this.member.requestTick()
+  }
+
+  private speculate(began: number): void {
+    const { member, machine, clock } = this.parts
+    const rules = usualCommandRules
+    const nextSeed = (): string => this.parts.host.seed()
+    const maker = { inFlight: this.chain.runs, time: clock.reading, rules, nextStamp: this.nextStamp, nextSeed }
+    const hasEntered = machine.speculate(maker, (speculation) => this.work(speculation))
+    if (!hasEntered) this.chain.isBroken = true
+
+    const tookMs = member.now() - began
+    if (tookMs >= member.electionTimeout / 2) this.slowMs = Math.max(this.slowMs, Math.ceil(tookMs))
+  }
+
+  private readonly nextStamp = (): number => ++this.lastStamp
+
+  private work(speculation: Speculation): void {
+    for (let job = this.workable(); job !== undefined; job = this.workable()) {
+      if (job !== this.open) this.begin(job, speculation)
+
+      const advanceBegan = this.member.now()
+      const run = job.advance(speculation)
+      if (run !== undefined) this.chain.propose(job, run)
+      if (job.phase !== 'open') this.open = undefined
+
+      const now = this.member.now()
+      job.exclusive?.noteStatements(now - advanceBegan, now)
+      if (now >= (this.sliceEnd ?? now)) return
+    }
+  }
+
+  private begin(job: TransactionJob, speculation: Speculation): void {
+    // A job that was aborted has left its change open. One that has had to wait may continue its own.
+    if (!job.isOpenIn(speculation)) speculation.rollBackChange()
+
+    this.takeFromQueue()
+    job.phase = 'open'
+    this.open = job
+
+    this.openSince = this.member.now()
+    if (job instanceof GuestJob && job.needsLock) this.keepsLockUntil = this.openSince + this.member.electionTimeout / 2
+    if (job instanceof InteractiveJob) this.alarm.at(this.openSince + this.parts.timeLimits.contended - job.openMs)
+  }
+
+  // 3. The write lock
+
+  /** While others wait, a member serves only the jobs that were waiting when it got the lock. */
+  private get mustPassLockOn(): boolean {
+    // The leader needs the lock for the jobs that it has got from this member.
+    const hasRivals = this.lock.hasRivals || !this.forwarding.isIdle
+    if (this.quota === undefined || !hasRivals) return false
+    if (this.open !== undefined || this.chain.isBroken || this.exclusiveLimit !== undefined) return false
+    if (this.chain.isSendingParts) return false
+
+    // A job that must repeat its work does so first, because the next holder would change what it has read.
+    const job = this.next()
+    return job === undefined || this.reliesOnLeader(job) || (this.quota <= 0 && !job.hasBegun)
+  }
+
+  private reviewLock(now: number): void {
+    const { lock } = this
+    if (!this.canServe) return
+    if (now < this.lockRetryAt) return this.alarm.at(this.lockRetryAt)
+    if (this.mustPassLockOn) this.passLockOn()
+
+    const job = this.open ?? this.next()
+    const needsLock =
+      job !== undefined &&
+      (lock.isHeld || (!this.gathering.has(job) && !this.reliesOnLeader(job) && !this.mayWrite(job)))
+    if (job?.isRunning === true && now < this.openSince + slowWriteMs) this.alarm.at(this.openSince + slowWriteMs)
+
+    // Another member's write would make all the parts of a large run void.
+    const protectsParts = this.chain.isSendingParts && !this.isAlone
+    if (needsLock || protectsParts || this.exclusiveLimit !== undefined) return lock.request(this.termsFor(job, now))
+    if (!this.isIdle) return
+
+    this.slowMs = 0
+    if (!lock.isInvolved) return
+
+    // While the ticket has a time limit, the other members' reads overtake their writes.
+    const keepsLockUntil = lock.hasTimeLimit ? -Infinity : this.keepsLockUntil
+    const lingerEnd = Math.max(this.busyAt + lingerMs, keepsLockUntil)
+    if (now < lingerEnd && lock.isHeld && !this.isClosing) this.alarm.at(lingerEnd)
+    else lock.leave()
+  }
+
+  private termsFor(job: TransactionJob | undefined, now: number): LockTerms {
+    const { timeLimits, machine } = this.parts
+    const isSlowWrite = job?.isRunning === true && job.openMs + now - this.openSince >= slowWriteMs
+    const singleLimit = isSlowWrite ? (timeLimits.statement ?? Infinity) : 0
+    const usualLimit = job instanceof InteractiveJob ? timeLimits.contended : singleLimit
+
+    // A statement that was slow once may have cost the member its lock, and must not do so again and again. One
+    // statement of exclusive work may take all of that work's time, but does not block the member if it has threads.
+    const exclusiveMs = consecutiveRunsMax * (this.exclusiveLimit ?? 0)
+    const mayBlock = machine.state.recorder?.pages?.hasThreads !== true || this.wasExclusiveInterrupted
+    const silence = Math.max(consecutiveRunsMax * this.slowMs, mayBlock ? exclusiveMs : 0)
+
+    return { limit: wholeMs(Math.max(usualLimit, exclusiveMs, silence)), silence: wholeMs(silence) }
+  }
+
+  /** Gives up the current ticket. If jobs are waiting, the member asks for another. */
+  private passLockOn(): void {
+    this.lock.passOn(this.chain.runs.at(-1)?.stamp)
+    this.quota = undefined
+  }
+
+  /** Lets others have the lock again. The ticket is given up, because its terms were meant for that work alone. */
+  endExclusive(): void {
+    const wasExclusive = this.exclusiveLimit !== undefined
+    this.exclusiveLimit = undefined
+
+    if (wasExclusive && this.lock.isHeld) this.member.enter(() => this.passLockOn())
+    this.wake()
+  }
+
+  private lockLanded(failure: Failure | undefined): void {
+    this.wake()
+    if (failure === undefined) return
+
+    this.lockRetryAt = this.member.now() + retryMs
+
+    // For example, the disk is full. Waiting would not help.
+    const isFinal = failure instanceof Rejected && !isRetryable(failure)
+    if (isFinal) for (const job of this.waiting) if (job.phase === 'waiting') job.fail(failure)
+  }
+
+  // 4. Forwarding
+
+  /** Whether the leader is going to get this waiting job, or has earlier ones for which it must wait. */
+  private reliesOnLeader(job: TransactionJob): boolean {
+    const { forwarding } = this
+    if (job.isOrdered && forwarding.hasOrderedJobs) return true
+    if (!this.mayForward) return false
+
+    return job.isOrdered ? this.forwardableInOrder().length > 0 : forwarding.canForward(job)
+  }
+
+  private get mayForward(): boolean {
+    const { lock } = this
+    if (lock.isHeld || this.open !== undefined || this.exclusiveLimit !== undefined) return false
+
+    // If this member's turn with the lock comes before the leader's, forwarding would only delay a job.
+    const isOwnTurnFirst = lock.isWanted && !lock.isBehind(this.member.status.leader)
+    return !isOwnTurnFirst && this.canServe && this.forwarding.isWorthwhile
+  }
+
+  /** Yields the first of the jobs that wait. */
+  private *foremost(): Generator<TransactionJob> {
+    let count = 0
+    for (const job of this.waiting) {
+      if (job.phase === 'waiting') yield job
+      if (++count === forwardedMax) return
+    }
+  }
+
+  /** Returns the ordered jobs, or none if one of them needs the write lock. The others may then as well use it too. */
+  private forwardableInOrder(): TransactionJob[] {
+    const jobs: TransactionJob[] = []
+
+    for (const job of this.foremost()) {
+      if (!job.isOrdered) continue
+      if (!this.forwarding.canForward(job)) return []
+      jobs.push(job)
+    }
+    return jobs
+  }
+
+  private forwardIfDue(): void {
+    const { forwarding } = this
+    const mayForward = this.next() !== undefined && forwarding.hasRoom && this.mayForward
+
+    const inOrder = mayForward ? this.nextOrderedBundle() : []
+    const isDue = this.bundleStage === 'due'
+    if (inOrder.length > 0 && isDue) this.forward(inOrder)
+
+    this.bundleStage = inOrder.length > 0 && !isDue ? 'gathering' : 'none'
+    if (this.bundleStage === 'gathering') this.member.requestTick()
+    if (!mayForward) return
+
+    // `forward` replaces the queue, and leaves this one as it is.
+    for (const job of this.foremost()) {
+      const isReady = !job.isOrdered && !this.isHeldBack(job) && forwarding.hasRoom
+      if (isReady && forwarding.canForward(job)) this.forward([job])
+    }
+  }
+
+  private nextOrderedBundle(): TransactionJob[] {
+    const { chain, forwarding } = this
+    if (!chain.isEmpty || chain.isBroken || forwarding.hasOrderedJobs) return []
+
+    const jobs = this.forwardableInOrder()
+    return jobs[0] === undefined || this.isHeldBack(jobs[0]) ? [] : jobs
+  }
+
+  private forward(jobs: readonly TransactionJob[]): void {
+    this.forwarding.send(jobs, (job) => this.isHeldBack(job))
+
+    const remaining = new Queue<TransactionJob>()
+    for (const job of this.waiting) if (job.phase !== 'forwarded') remaining.push(job)
+    this.waiting = remaining
+
+    // The first of those may need the lock.
+    if (remaining.length > 0) this.wake()
+  }
+}
+
+function wholeMs(milliseconds: number): number {
+  return Math.min(Math.ceil(milliseconds), Number.MAX_SAFE_INTEGER)
+}
+
+function slowWrite(timeLimit: number): Rejected {
+  return new Rejected(
+    `the write was rolled back, because it had run for more than ${timeLimit} ms, and another call waited: split it, ` +
+      'or raise `statementTimeLimit`',
+    { code: 'too-slow' },
+  )
+}
+
+export function closed(): Rejected {
+  return new Rejected('this member is closing', { code: 'stopping' })
+}

@@ -1,0 +1,205 @@
+import { describe, expect, test } from 'vitest'
+import { firstColumn, insert, namesOn, taking, withClients } from '../../../test/fixtures/libsql/simulated-clients.ts'
+import type { ClientCluster } from '../../../test/fixtures/libsql/simulated-clients.ts'
+import { LibsqlClient } from '../client/client.ts'
+import { crashFaultTiming } from '../../testing/replicas/simulated-timing.ts'
+import { replicaOf } from '../../replicate/replicated.ts'
+
+// Goal: a slow statement runs once, and delays only the writes that must wait for the lock.
+// Method: in a simulated cluster that member a leads, statements on threads take many election timeouts.
+
+const electionTimeout = crashFaultTiming.electionTimeoutMin
+const slowMs = 20 * electionTimeout
+
+/** It scans the table, so it runs on a thread. */
+const slowWrite = taking(slowMs, "INSERT INTO items (name) SELECT 'slow after ' || count(*) FROM items")
+
+/** Resolves when the slow write has begun. */
+async function untilRunning({ until, threadStatements }: ClientCluster): Promise<void> {
+  await until(() => threadStatements.includes(slowWrite))
+}
+
+/** Returns how much simulated time the call takes. */
+async function durationOf({ replicas }: ClientCluster, call: () => Promise<unknown>): Promise<number> {
+  const began = replicas.now
+  await call()
+  return replicas.now - began
+}
+
+/** Runs the slow write as a migration in a `setup`. */
+async function setUpSlowly({ transactionsOf }: ClientCluster, member: string): Promise<unknown> {
+  const setupTimeLimit = 600_000
+
+  return transactionsOf(member).exclusively(setupTimeLimit, async (source) => {
+    const client = new LibsqlClient(source, { close: async () => undefined })
+    await client.execute(slowWrite)
+  })
+}
+
+const slowCalls: [string, (cluster: ClientCluster, member: string) => Promise<unknown>][] = [
+  ['a slow write', async ({ on }, member) => on(member).execute(slowWrite)],
+  ['a slow setup', setUpSlowly],
+]
+
+describe.each(slowCalls)('%s', (_, callSlowly) => {
+  test.each(['a', 'b'])('on member %s runs once, keeps the lock, and causes no election', async (member) => {
+    await withClients({}, async (cluster) => {
+      const { replicas, on, threadStatements } = cluster
+      const term = (): number => replicaOf(replicas.replica('c')).local.status.term
+      const termBefore = term()
+
+      const slow = callSlowly(cluster, member)
+      await untilRunning(cluster)
+      await Promise.all([slow, on('c').execute(insert('waiting'))])
+
+      expect(threadStatements.filter((sql) => sql === slowWrite)).toHaveLength(1)
+      expect(await namesOn(on('c'))).toEqual(['slow after 0', 'waiting'])
+      expect(term()).toBe(termBefore)
+    })
+  })
+
+  test("does not delay another member's read, even behind a write", async () => {
+    await withClients({}, async (cluster) => {
+      const { on } = cluster
+      const slow = callSlowly(cluster, 'b')
+      await untilRunning(cluster)
+      const waiting = on('c').execute(insert('waiting'))
+
+      const readMs = await durationOf(cluster, async () => namesOn(on('c')))
+
+      expect(readMs).toBeLessThan(3 * electionTimeout)
+      await Promise.all([slow, waiting])
+    })
+  })
+
+  test('loses the lock within a few election timeouts if its machine dies', async () => {
+    await withClients({}, async (cluster) => {
+      const { replicas, on } = cluster
+      const slow = callSlowly(cluster, 'b').catch((error: unknown) => error)
+      await untilRunning(cluster)
+      await replicas.sleep(2 * electionTimeout)
+
+      replicas.crash('b')
+      const writeMs = await durationOf(cluster, async () => on('c').execute(insert('next')))
+
+      expect(writeMs).toBeLessThan(5 * electionTimeout)
+      expect(await namesOn(on('a'))).toEqual(['next'])
+      await Promise.race([slow, replicas.sleep(slowMs)])
+    })
+  })
+})
+
+test('a slow write that has lost the lock runs again on the new state', async () => {
+  await withClients({}, async (cluster) => {
+    const { replicas, on } = cluster
+    const slow = on('b').execute(slowWrite)
+    await untilRunning(cluster)
+
+    const reconnect = replicas.isolate('b', { canSend: false })
+    await on('c').execute(insert('meanwhile'))
+    reconnect()
+    await slow
+
+    expect(await namesOn(on('b'))).toEqual(['meanwhile', 'slow after 1'])
+  })
+})
+
+describe('the statement time limit', () => {
+  const statementTimeLimit = slowMs / 5
+
+  test('rolls a write back, and gives up the lock, if another member waits', async () => {
+    await withClients({ statementTimeLimit }, async (cluster) => {
+      const { on } = cluster
+      const slow = on('b')
+        .execute(slowWrite)
+        .catch((error: unknown) => error)
+      await untilRunning(cluster)
+
+      const writeMs = await durationOf(cluster, async () => on('c').execute(insert('waiting')))
+
+      // The leader would take the lock only three election timeouts after the limit.
+      expect(writeMs).toBeLessThan(statementTimeLimit + 2 * electionTimeout)
+      expect(await slow).toMatchObject({ code: 'SQLITE_BUSY', message: expect.stringContaining('statementTimeLimit') })
+      expect(await namesOn(on('b'))).toEqual(['waiting'])
+    })
+  })
+
+  test('lets a write finish that delays nobody', async () => {
+    await withClients({ statementTimeLimit }, async ({ on }) => {
+      await on('b').execute(slowWrite)
+
+      expect(await namesOn(on('c'))).toEqual(['slow after 0'])
+    })
+  })
+})
+
+describe('reads', () => {
+  test('a slow query sees the state of its call, and delays no write', async () => {
+    await withClients({}, async (cluster) => {
+      const { on, until, threadStatements } = cluster
+      const slowQuery = taking(slowMs, 'SELECT count(*) FROM items')
+      const reading = on('b').execute(slowQuery)
+      await until(() => threadStatements.includes(slowQuery))
+
+      const writeMs = await durationOf(cluster, async () => on('b').execute(insert('later')))
+
+      expect(writeMs).toBeLessThan(2 * electionTimeout)
+      expect(firstColumn(await reading)).toEqual([0])
+    })
+  })
+
+  test("a slow write delays the reads of its member's other embedded clients, but not those of remote callers", async () => {
+    await withClients({}, async (cluster) => {
+      const { on, transactionsOf } = cluster
+      const embedded = new LibsqlClient(transactionsOf('b'), { close: async () => undefined })
+      const remote = new LibsqlClient(transactionsOf('b').remote, { close: async () => undefined })
+      const slow = on('b').execute(slowWrite)
+      await untilRunning(cluster)
+
+      const [embeddedNames, remoteNames] = await Promise.all([namesOn(embedded), namesOn(remote), slow])
+
+      expect(embeddedNames).toEqual(['slow after 0'])
+      expect(remoteNames).toEqual([])
+    })
+  })
+
+  test('reads beside an open transaction do not make it repeat its statements', async () => {
+    await withClients({}, async ({ on, transactionsOf }) => {
+      const transaction = await transactionsOf('b').begin(new Error('began here'))
+      const runs: string[] = []
+
+      for (const name of ['first', 'second', 'third']) {
+        await transaction.perform(async (change) => {
+          runs.push(name)
+          return change.execute(insert(name), [])
+        })
+
+        // One query runs on a thread, and one on the member's own.
+        expect(await namesOn(on('b'))).toEqual([])
+        expect(firstColumn(await on('b').execute('SELECT name FROM items WHERE id = 1'))).toEqual([])
+      }
+      await transaction.commit()
+
+      expect(runs).toEqual(['first', 'second', 'third'])
+      expect(await namesOn(on('c'))).toEqual(runs)
+    })
+  })
+})
+
+test('a write that has waited for the lock checks the time again if the clock has jumped', async () => {
+  await withClients({}, async (cluster) => {
+    const { replicas, on } = cluster
+    await on('c').execute(insert('first'))
+    const slow = on('a').execute(slowWrite)
+    await untilRunning(cluster)
+    const waiting = on('c').transaction()
+    await replicas.sleep(electionTimeout)
+
+    replicas.skewClock('c', 5000)
+    const transaction = await waiting
+    await transaction.execute(insert('waiting'))
+    await Promise.all([slow, transaction.commit()])
+
+    expect(await namesOn(on('b'))).toEqual(['first', 'slow after 1', 'waiting'])
+  })
+})

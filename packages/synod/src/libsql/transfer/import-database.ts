@@ -1,0 +1,121 @@
+/**
+ * Converts an existing SQLite file to a backup for `synod/libsql`. Unlike `backupFromDatabase`, it keeps the migrator's
+ * tables and `user_version`, because the application goes on migrating the schema itself.
+ *
+ * @module
+ */
+import { createHash } from 'node:crypto'
+import { closeSync, fstatSync, openSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { messageOf, type SnapshotSource } from '../../core/index.ts'
+import { MachineSnapshot } from '../../machine/index.ts'
+import { writeBackup } from '../../replicate/backup/backup-file.ts'
+import { withExtensions } from '../../sqlite/extensions.ts'
+import { sourceOf } from '../../sqlite/files/compacted-copy.ts'
+import { withDatabase } from '../../sqlite/node-sqlite.ts'
+import { writeAt } from '../pages/file/io.ts'
+import { pageBytes } from '../pages/file/page.ts'
+import { chunksOfFile } from '../pages/state/file-chunks.ts'
+import { PageSums } from '../pages/state/page-sums.ts'
+import { encodeSnapshotHeader } from '../pages/state/snapshot-header.ts'
+import { tablesOf } from '../../sqlite/tables.ts'
+import {
+  checkIntegrity,
+  copyWhole,
+  hasTable,
+  snapshotHead,
+  type CopyOptions,
+} from '../../sqlite/transfer/source-file.ts'
+import { refuseMembersDatabase } from '../../sqlite/transfer/source-kind.ts'
+import { makeUsable } from '../../sqlite/transfer/usable-schema.ts'
+import { libsqlVersions } from '../versions.ts'
+
+export interface ImportOptions extends CopyOptions {
+  /** Is told how many tables the database has. */
+  readonly counted?: ((tables: number) => void) | undefined
+}
+
+/** SQLite's shell creates a database that does not exist, so saving or dumping a mistyped name succeeds. */
+const noTablesWarning =
+  'the database to import has no tables. If it should have some, check the name in the command that has saved it, and ' +
+  'import it again into empty directories'
+
+/**
+ * Writes the backup to `file`, and returns a hash of its pages. Every member imports its own copy, and all need the same
+ * bytes, so the result does not depend on the file's history. Throws if it is damaged, or if its schema would not
+ * work. It blocks the event loop.
+ */
+export async function backupFromInteractiveDatabase(
+  database: string,
+  file: string,
+  options: ImportOptions,
+): Promise<string> {
+  let hash = ''
+
+  await writeBackup(file, async (scratch) => {
+    try {
+      refuseMembersDatabase(database)
+      const snapshot = snapshotOf(compactCopyOf(database, scratch, options))
+      hash = snapshot.hash
+      return new MachineSnapshot(snapshotHead('libsql', libsqlVersions.pages), snapshot.source)
+    } catch (cause) {
+      throw new Error(`cannot import ${database}: ${messageOf(cause)}`, { cause })
+    }
+  })
+  return hash
+}
+
+/** Returns the path of a copy with the page size and the settings of a member's database. */
+function compactCopyOf(database: string, scratch: string, options: ImportOptions): string {
+  const { extensions, warn, counted } = options
+  const copy = copyWhole(database, scratch, options)
+  if (withDatabase(copy, (db) => hasTable(db, 'synod_state')))
+    throw new Error("it belongs to a member: import that member's directory, or a backup")
+
+  makeUsable(copy, extensions)
+
+  // The settings take a second copy, because a read-only connection cannot change them.
+  const compacted = join(scratch, 'compacted.sqlite')
+  withExtensions(copy, { defensive: true }, extensions, (db) => {
+    checkIntegrity(db)
+
+    const tables = tablesOf(db).filter(({ type }) => type !== 'shadow')
+    counted?.(tables.length)
+    if (tables.length === 0) warn(noTablesWarning)
+
+    db.exec(`PRAGMA synchronous = OFF; PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL`)
+    db.prepare('VACUUM INTO ?').run(compacted)
+  })
+
+  rmSync(copy)
+  return compacted
+}
+
+function snapshotOf(path: string): { readonly source: SnapshotSource; readonly hash: string } {
+  const file = openSync(path, 'r+')
+  const { size } = fstatSync(file)
+  resetHeader(file)
+
+  const sums = new PageSums()
+  const hash = createHash('sha256')
+  for (const chunk of chunksOfFile(file, size)) {
+    sums.append(chunk)
+    hash.update(chunk)
+  }
+
+  function* chunks(): Generator<Uint8Array, undefined> {
+    yield encodeSnapshotHeader({ pageCount: sums.pageCount, sum: sums.sum, isShared: true, staging: undefined })
+    yield* chunksOfFile(file, size)
+  }
+  return { source: sourceOf(chunks(), { close: () => closeSync(file) }), hash: hash.digest('hex') }
+}
+
+/** Switches the file to WAL mode, and resets the fields that depend on its history or on the version of SQLite. */
+function resetHeader(file: number): void {
+  const walMode = Uint8Array.of(2, 2)
+  writeAt(file, walMode, 18)
+
+  const offsets = { changeCounter: 24, schemaVersion: 40, validForChangeCounter: 92, sqliteVersion: 96 }
+  const one = Uint8Array.of(0, 0, 0, 1)
+  for (const offset of Object.values(offsets)) writeAt(file, one, offset)
+}
