@@ -28,7 +28,7 @@ function fieldsOf(name: string, file: string): string[] {
 function withNestedFields(options: readonly string[]): Set<string> {
   const nested: Record<string, string[]> = {
     clients: fieldsOf('ClientsOptions', 'replicate/clients/options.ts'),
-    http: fieldsOf('HttpOptions', 'libsql/http-options.ts'),
+    http: fieldsOf('HttpOptions', 'libsql/hrana/http-options.ts'),
     archive: [
       ...fieldsOf('ArchiveOptions', 'replicate/archive/options.ts'),
       ...fieldsOf('S3Options', 'replicate/archive/stores/s3/settings.ts'),
