@@ -48,7 +48,7 @@ function readBetween(program: Program, { isOrdered }: { isOrdered: boolean }): A
   }
 }
 
-/** Makes several single writes without awaiting any. With pages they share a run, which one that fails must not spoil. */
+/** Makes several single writes without awaiting any. They share a run, which one that fails must not spoil. */
 function writeAtOnce(succeeding: Program, failing: Program): Activity<Caller> {
   return async (caller, id) => {
     const writes: Promise<Call>[] = []

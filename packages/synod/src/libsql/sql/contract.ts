@@ -119,12 +119,12 @@ export interface SqlChange {
    * undone. If its commit fails, that failure follows the outcomes of its statements.
    *
    * The writes are all that the change runs, and agree on `hasForeignKeys`. They may have different sessions only if
-   * each of those `isPlain`. Only a storage that replicates pages has this.
+   * each of those `isPlain`.
    */
   executeGroup?(writes: readonly GroupedWrite[]): Eventual<SqlOutcome[][]>
   /**
    * Runs a script's statements until one fails, and returns that failure. The earlier ones remain. They are all that the
-   * change runs. Only a storage that replicates pages has this.
+   * change runs.
    */
   executeScript?(statements: readonly SqlStatement[], context: SqlContext): Eventual<SqlFailure | undefined>
   /** Like `SqlState.describe`, on the schema that the transaction sees. */

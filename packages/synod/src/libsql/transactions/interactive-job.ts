@@ -133,7 +133,7 @@ export class InteractiveJob<Change> extends TransactionJob implements WriteTrans
     const open = present(this.current, 'the job has a change')
 
     if (this.verified !== open) {
-      const repeated = this.resultIn(open, () => this.repeatIn(open, speculation))
+      const repeated = this.resultIn(open, () => this.repeatIn(open))
       if (repeated === undefined) return undefined
       if (!repeated.isSame) return this.conflict(speculation)
       this.verified = open
@@ -151,16 +151,14 @@ export class InteractiveJob<Change> extends TransactionJob implements WriteTrans
   }
 
   /** Takes all steps so far again, in a new change. */
-  private repeatIn(open: OpenChange, speculation: Speculation): Eventual<{ readonly isSame: boolean }> {
-    // A storage that replicates pages allows steps that are not deterministic, so their results are always compared.
-    const isSameState = this.verified?.basis === open.basis && speculation.hasDeterministicSteps
-    const repeating = this.transcript.repeat(open, isSameState, (position) => this.beginStep(position))
+  private repeatIn(open: OpenChange): Eventual<{ readonly isSame: boolean }> {
+    const repeating = this.transcript.repeat(open, (position) => this.beginStep(position))
     return andThen(repeating, (isSame) => ({ isSame }))
   }
 
   /** Returns false if the step is still running. */
   private takeNextStep(open: OpenChange): boolean {
-    const { change, writes } = open
+    const { change } = open
     const { step, resolve } = present(this.pending.first, 'a step is pending')
 
     const settlement = this.resultIn(open, () => {
@@ -176,12 +174,12 @@ export class InteractiveJob<Change> extends TransactionJob implements WriteTrans
           errorTextOf,
         )
       this.stepFailure = settlement
-      this.transcript.add(failAgain, errorTextOf(settlement), writes.size)
+      this.transcript.add(failAgain, errorTextOf(settlement))
       return true
     }
 
     this.pending.shift()
-    this.transcript.add(step, settlement.result, writes.size)
+    this.transcript.add(step, settlement.result)
     resolve(settlement.result as never)
     return true
   }

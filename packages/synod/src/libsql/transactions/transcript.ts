@@ -9,8 +9,6 @@ interface Entry<Change> {
   /** The result that the program has seen, or its hash if `isHashed`. */
   readonly seen: unknown
   readonly isHashed: boolean
-  /** The size of the transaction's writes after the step. */
-  readonly writtenSize: number
 }
 
 /** Beyond about this many bytes of results, a transcript keeps only their hashes. */
@@ -25,31 +23,22 @@ export class Transcript<Change> {
     return this.entries.length
   }
 
-  add(step: (change: Change) => unknown, result: unknown, writtenSize: number): void {
+  add(step: (change: Change) => unknown, result: unknown): void {
     // Results are rarely compared, so hashing them all would be a waste of time.
     this.keptBytes += sizeOf(result)
     const isHashed = this.keptBytes > keptBytesMax
-    this.entries.push({ step, seen: isHashed ? hashOf(result) : result, isHashed, writtenSize })
+    this.entries.push({ step, seen: isHashed ? hashOf(result) : result, isHashed })
   }
 
-  /**
-   * Takes the steps again, and returns whether each has had the same result. On the same state as before, only the
-   * steps that write are needed, and it is enough that they write as much again.
-   */
-  repeat(
-    { change, writes }: OpenChange,
-    isSameState: boolean,
-    beginStep: (position: number) => void,
-  ): Eventual<boolean> {
-    const isSame = ({ step, seen, isHashed, writtenSize }: Entry<Change>, position: number): Eventual<boolean> => {
-      if (isSameState && writtenSize === writes.size) return true
-
+  /** Takes the steps again, and returns whether each has had the same result. Even on the same state, it may not. */
+  repeat({ change }: OpenChange, beginStep: (position: number) => void): Eventual<boolean> {
+    const isSame = ({ step, seen, isHashed }: Entry<Change>, position: number): Eventual<boolean> => {
       beginStep(position)
       return andThen(
         settleEventually(() => step(change as Change)),
         (repeated) => {
-          if ('error' in repeated || writes.size !== writtenSize) return false
-          return isSameState || hashOf(repeated.result) === (isHashed ? seen : hashOf(seen))
+          if ('error' in repeated) return false
+          return hashOf(repeated.result) === (isHashed ? seen : hashOf(seen))
         },
       )
     }

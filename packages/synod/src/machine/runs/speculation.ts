@@ -67,8 +67,6 @@ export interface OpenChange {
   /** The storage's object through which the change is made. */
   readonly change: InteractiveChange
   readonly writes: Writes
-  /** The stamp of the state on which it began. */
-  readonly basis: number
   readonly time: number
   readonly rowSumBefore: number
 }
@@ -306,11 +304,6 @@ export class Speculation {
 
   // Interactive transactions
 
-  /** Whether a step that is repeated on the same state is certain to do the same. */
-  get hasDeterministicSteps(): boolean {
-    return this.recorder.pages === undefined
-  }
-
   /** The change that `beginChange` has returned, unless it has ended, or its draft was replaced. */
   get openChange(): OpenChange | undefined {
     return this.unfinished
@@ -324,7 +317,7 @@ export class Speculation {
     const rowSumBefore = recorder.rowSum()
     const change = present(recorder.beginChange?.(inputs, writes), 'the storage has interactive transactions')
 
-    this.unfinished = { change, writes, basis: this.stamp, time: inputs.now, rowSumBefore }
+    this.unfinished = { change, writes, time: inputs.now, rowSumBefore }
     return this.unfinished
   }
 
