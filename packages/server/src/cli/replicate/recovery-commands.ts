@@ -104,7 +104,10 @@ export async function convert(paths: readonly string[], options: { readonly json
   const converted = await convertDirectories(paths).catch(throwAsFailure)
   const { directories, cluster, nonVoters, choice } = converted
   reportChoice(choice, options)
-  for (const data of nonVoters) printWarning(`the member of ${data} does not vote: start it with an empty directory`)
+
+  // A member that joins by itself becomes a voter.
+  const learnerAdvice = 'add it again with `synod replicate add --non-voting`, and start it with an empty directory'
+  for (const data of nonVoters) printWarning(`the member of ${data} does not vote: ${learnerAdvice}`)
 
   const text =
     directories.length === 0
