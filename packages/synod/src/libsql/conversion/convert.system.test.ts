@@ -276,6 +276,19 @@ describe('a cluster that was killed during the switch', () => {
 
     await expectAllWrites(root, Object.values(await configsIn(root)).map(open))
   })
+
+  test('is converted on each machine, also on the one that already has pages', async () => {
+    const root = unpack('switching')
+    const directories = directoriesIn(root)
+    const backups = directories.map((data) => `${data}.backup`)
+    for (const data of directories) await backupFromDirectory({ data }, `${data}.backup`)
+
+    const clusters = new Set<unknown>()
+    for (const data of directories) clusters.add((await convertDirectories([data, ...backups])).cluster)
+
+    expect([...clusters]).toEqual([expect.any(String)])
+    await expectAllWrites(root, Object.values(await configsIn(root)).map(open))
+  })
 })
 
 describe('a restore gives pages', () => {

@@ -24,11 +24,11 @@ import { holdsStatements, mayLagBehindSwitch, waysToConvert } from './old-direct
 
 /** The result of `convertDirectories`. */
 export interface Converted {
-  /** The directories that now belong to the new cluster. It is empty if all had pages already. */
+  /** The directories that now belong to the new cluster. It is empty if there was nothing to convert. */
   readonly directories: readonly string[]
   /** The new cluster's ID. It must be the same on all machines. */
   readonly cluster: string | undefined
-  /** The directories of members that do not vote, which are unchanged. Once emptied, they join the new cluster. */
+  /** The directories of members that do not vote, which are unchanged. They must be added to the new cluster. */
   readonly nonVoters: readonly string[]
   readonly choice: SurvivorChoice | undefined
 }
@@ -93,8 +93,10 @@ function refusal(data: string): Error {
 async function convertLocked(directories: readonly string[], backups: readonly string[]): Promise<Converted> {
   const oldMembers: OldMember[] = []
   for (const data of directories) oldMembers.push(await oldMemberOf(data))
-  if (!directories.some(holdsStatements) && !directories.some(isFreshlyConverted))
-    return { directories: [], cluster: undefined, nonVoters: [], choice: undefined }
+
+  // Backups stand for other machines, which may have statements. Their new cluster would then wait for this member.
+  const isNeeded = backups.length > 0 || directories.some(holdsStatements) || directories.some(isFreshlyConverted)
+  if (!isNeeded) return { directories: [], cluster: undefined, nonVoters: [], choice: undefined }
   checkNoneHasRun(directories)
 
   try {

@@ -42,6 +42,27 @@ test('a row counts toward the checksum although the first write to its table was
   expect(sumAfter(['SAVEPOINT s', insert, 'ROLLBACK TO s', insert])).toBe(sumAfter([insert]))
 })
 
+test('changed statistics decide the plan of the next statement', () => {
+  // Each index finds another row first.
+  const setup = [
+    'CREATE TABLE t (x, y)',
+    'INSERT INTO t VALUES (1, 2), (2, 1)',
+    'CREATE INDEX by_x ON t (x)',
+    'CREATE INDEX by_y ON t (y)',
+    'CREATE TABLE first (x NOT NULL)',
+    'ANALYZE',
+  ]
+  const replayWith = (goodIndex: string, expectedX: number) => (): void => {
+    const statistics = `UPDATE sqlite_stat1 SET stat = iif(idx = '${goodIndex}', '10 1', '1000000 1000000')`
+    const firstX = 'SELECT x FROM t WHERE x IN (1, 2) AND y IN (1, 2) LIMIT 1'
+    const check = `INSERT INTO first VALUES (iif((${firstX}) = ${expectedX}, 1, NULL))`
+    replayOn(openReader(), recordingOf([...setup, statistics, check]))
+  }
+
+  expect(replayWith('by_x', 1)).not.toThrow()
+  expect(replayWith('by_y', 2)).not.toThrow()
+})
+
 test('a statement that fails only now is not skipped', () => {
   expect(() => replayOn(openReader(), recordingOf(['INSERT INTO missing VALUES (1)']))).toThrow('no such table')
 })
