@@ -71,6 +71,7 @@ export function withOperatorNames(message: string, origins: Origins): string {
   // A field is named after its object, as in "archive: `keep` must be".
   const withPaths = message
     .replace(/^createClient: /, '')
+    .replace(/^createClient has no option /, 'this release has no option ')
     .replace(/^([\w.]+): `(\w+)`(?= must )/, (start, object: string, field: string) =>
       named(`${object}.${field}`) === undefined ? start : `${object}.${field}`,
     )

@@ -142,3 +142,13 @@ test('a stopped member is repaired beside a quorum, and its backup starts a new 
   onTestFinished(async () => restored.close())
   for (const client of [repaired, restored]) expect((await client.execute('SELECT * FROM t')).rows[0]?.[0]).toBe(7)
 })
+
+test('convert refuses a directory that is not a member, without naming a flag that it lacks', async () => {
+  const cluster = new Cluster()
+  const parent = cluster.path('parent')
+  mkdirSync(parent)
+
+  const ended = await runCommandInProcess(['replicate', 'convert', parent])
+
+  expect(ended).toMatchObject(failure(1, `synod: ${parent} is not the directory of a member`))
+})

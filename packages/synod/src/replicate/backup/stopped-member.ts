@@ -31,7 +31,7 @@ export async function memberIn(data: string, node?: string): Promise<StoppedMemb
   const identity = await new Promise<Identity | Error | undefined>((done) => directory.readIdentity(done))
   if (isError(identity)) throw identity
   if (identity === undefined || !isEngineName(identity.protocol))
-    throw new TypeError(`data: ${data} is not the directory of a member: it needs the files "identity" and "journal-…"`)
+    throw new TypeError(`${data} is not the directory of a member: it needs the files "identity" and "journal-…"`)
   return { ...identity, protocol: identity.protocol }
 }
 
