@@ -82,12 +82,15 @@ const convertHelp = `
 It is for a cluster of synod/libsql that was created with Synod 0.3.0, and has
 not switched to pages. Stop all members first. A single member needs no command.
 
-Name the directories of all members, or at least of a majority. If they are on
-several machines, write a backup of each with \`backup --data\`, and copy those to
-every machine. There, name its own directory and all the backups.
+Run it as the user that owns the directories. Name those of all members, or at
+least of a majority, and start any other member with an empty directory.
+
+If they are on several machines, first write a backup of each stopped member
+with \`backup --data\`, and copy all the backups to every machine. There, name its
+own directory and the same backups as on the others.
 
 It keeps the old files in the subdirectory before-pages. If it is interrupted,
-run it again before you start any member.
+or prints different cluster IDs, run it again before you start any member.
 
 Examples:
   synod replicate convert data/a data/b data/c
