@@ -36,7 +36,7 @@ export function createClient(config: Config): Client {
 /** Uses the member that this process already runs in the directory, or else starts one. */
 function attach(settings: Settings): Attachment {
   const running = memberToShare(settings.member.data, settings.optionTexts)
-  return running?.attach?.(settings) ?? new Incarnation(settings).attach(settings)
+  return (running ?? new Incarnation(settings)).attach(settings)
 }
 
 /** Passes each call to the member's latest incarnation. */

@@ -203,6 +203,17 @@ describe('a cluster', () => {
     expect(contentsOf(data)).toEqual(before)
   })
 
+  test("is not converted by another user than its directories' owner", async () => {
+    const root = unpack('raft')
+    const owner = statSync(join(root, 'a', 'identity')).uid
+    const getuid = vi.spyOn(process, 'getuid').mockReturnValue(owner + 1)
+    onTestFinished(() => getuid.mockRestore())
+
+    const converting = convertDirectories(directoriesIn(root))
+
+    await expect(converting).rejects.toThrow(`belongs to the user with the ID ${owner}`)
+  })
+
   test('is not converted from a member that has diverged', async () => {
     const root = unpack('raft')
     writeFileSync(join(root, 'c', 'diverged'), '')

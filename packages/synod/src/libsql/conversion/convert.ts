@@ -44,6 +44,7 @@ export async function convertDirectories(paths: readonly string[]): Promise<Conv
   const directories = distinctPaths.filter((path) => statSync(path).isDirectory())
   const backups = distinctPaths.filter((path) => !directories.includes(path))
   if (directories.length === 0) throw new TypeError('name the data directory of at least one member')
+  for (const data of directories) checkOwner(data)
 
   const locks: DirectoryLock[] = []
   try {
@@ -53,6 +54,15 @@ export async function convertDirectories(paths: readonly string[]): Promise<Conv
   } finally {
     for (const lock of locks) lock.release()
   }
+}
+
+/** The new files belong to this process's user, and a member that runs as another could not read them. */
+function checkOwner(data: string): void {
+  const owner = statSync(join(data, 'identity'), { throwIfNoEntry: false })?.uid
+  const user = process.getuid?.()
+  if (owner === undefined || user === undefined || owner === user) return
+
+  throw new Error(`${data} belongs to the user with the ID ${owner}: run the command as that user`)
 }
 
 /** Converts the directory of a single member that is about to start. Throws for that of a member with peers. */

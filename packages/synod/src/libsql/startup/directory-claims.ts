@@ -16,13 +16,13 @@ import type { ClientMember } from './client-member.ts'
 
 // Hot reloading may load Synod again. Its copies use each other's claims, so the fields of these types must not change.
 
-/** A member that uses a directory. Those of Synod 0.3.0 cannot be shared, and lack the optional fields. */
+/** A member that uses a directory. */
 export interface Claimant {
   readonly isStopping: boolean
   /** Resolves once the claim has been released. */
   readonly stopped: Promise<void>
-  readonly optionTexts?: OptionTexts
-  attach?(settings: ClientSettings): Attachment
+  readonly optionTexts: OptionTexts
+  attach(settings: ClientSettings): Attachment
 }
 
 /** One client's use of a member. */
@@ -55,7 +55,7 @@ function claims(): Map<string, Claimant> {
 /** Returns the directory's running member, if it has one with the same options. */
 export function memberToShare(directory: string, options: OptionTexts): Claimant | undefined {
   const holder = claims().get(keyOf(directory))
-  if (holder?.optionTexts === undefined || holder.isStopping) return undefined
+  if (holder === undefined || holder.isStopping) return undefined
 
   return differences(holder.optionTexts, options).length === 0 ? holder : undefined
 }
@@ -78,11 +78,8 @@ export function releaseDirectory(claimant: Claimant): void {
   for (const [key, holder] of claims()) if (holder === claimant) claims().delete(key)
 }
 
-function inUse(directory: string, { optionTexts }: Claimant, { optionTexts: wanted = {} }: Claimant): StartFailed {
-  const conflict =
-    optionTexts === undefined
-      ? 'an earlier release of Synod: share that client'
-      : `other values for ${differences(optionTexts, wanted).join(', ')}: pass the same options`
+function inUse(directory: string, { optionTexts }: Claimant, { optionTexts: wanted }: Claimant): StartFailed {
+  const conflict = `other values for ${differences(optionTexts, wanted).join(', ')}: pass the same options`
 
   const message = `${directory} is in use by a client in this process with ${conflict}, close it first, or restart the process`
   return new StartFailed(message, { code: 'locked', directory, pid: process.pid })
