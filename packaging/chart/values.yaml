@@ -91,9 +91,8 @@ resources:
 # stay (docs/operate/kubernetes.md#restore-volume-snapshots).
 acceptRevertedMajority: false
 
-# An upgrade from the chart of build d088bcb2 is refused while no pod can be spared, because that chart's pods stop even
-# if the quorum depends on them. Set this if the cluster is already down. In the mode etcd, it has no effect
-# on later charts. The pods of the mode sqlite never wait, so the same refusal applies to them, and this overrides it.
+# In the mode sqlite, an upgrade is refused while no pod can be spared, because its pods stop even if the quorum depends
+# on them. Set this to accept an outage, or if the cluster is already down. It has no effect in the mode etcd.
 upgradeWithoutQuorum: false
 
 # More flags of `synod start`, such as --election-timeout=2000, or in the mode sqlite, of `synod replicate serve`.

@@ -200,58 +200,6 @@ test.each([
   expect([code, stderr]).toEqual([1, expect.stringMatching(message)])
 })
 
-describe('an upgrade of three pods that stop even if the quorum depends on them', () => {
-  // The first chart's pods are recognized by the variables that they lack.
-  beforeAll(async () => {
-    const labels = { app: 'first' }
-    const template = { metadata: { labels }, spec: { containers: [{ name: 'synod', image: 'synod' }] } }
-    const spec = { replicas: 3, selector: { matchLabels: labels }, template }
-    const file = plane.write('first.json', {
-      apiVersion: 'apps/v1',
-      kind: 'StatefulSet',
-      metadata: { name: 'first' },
-      spec,
-    })
-
-    // The pod security standard warns of this template.
-    const { code, stderr } = await plane.run('kubectl', ['create', `--filename=${file}`])
-    if (code !== 0) throw new Error(stderr)
-  })
-
-  /** Renders the chart against the API server, in which this many pods are ready. */
-  async function upgrade(readyReplicas: number, values: object): Promise<string> {
-    const patch = JSON.stringify({ status: { replicas: 3, readyReplicas } })
-    await plane.kubectl('patch', 'statefulset/first', '--subresource=status', '--type=merge', `--patch=${patch}`)
-
-    return plane.succeed('helm', [
-      'template',
-      'first',
-      chart,
-      '--dry-run=server',
-      '--take-ownership',
-      valuesFlag(values),
-    ])
-  }
-
-  test.each([
-    [2, {}, /only 2 of 3 pods are ready/],
-    [2, { upgradeWithoutQuorum: true }, /only 2 of 3 pods are ready/],
-    [1, {}, /only 1 of 3 pods are ready.*upgradeWithoutQuorum/],
-    [0, {}, /only 0 of 3 pods are ready.*upgradeWithoutQuorum/],
-  ])('is refused with %i ready pods and the values %j', async (ready, values, message) => {
-    await expect(upgrade(ready, values)).rejects.toThrow(message)
-  })
-
-  test.each([
-    [3, {}],
-    [1, { upgradeWithoutQuorum: true }],
-    [0, { acceptRevertedMajority: '2027-01-01' }],
-    [0, { replicas: 0 }],
-  ])('is accepted with %i ready pods and the values %j', async (ready, values) => {
-    expect(await upgrade(ready, values)).toContain('kind: StatefulSet')
-  })
-})
-
 function names(objects: readonly object[], kind: string): string[] {
   return (objects as { kind: string; metadata: { name: string } }[]).flatMap((one) =>
     one.kind === kind ? one.metadata.name : [],

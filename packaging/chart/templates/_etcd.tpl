@@ -1,24 +1,8 @@
 {{/* The parts of the StatefulSet that are particular to the mode etcd. _sqlite.tpl has the same ones. */}}
 
-{{/* Fails if the values are wrong, or if the upgrade is unsafe. */}}
+{{/* Fails if the values are wrong. */}}
 {{- define "synod.etcd.check" -}}
 {{- include "synod.refuseValues" (list . (dict "sqlite" (include "synod.sqlite.defaults" . | fromYaml))) }}
-{{- /* The pods of the first chart stop even if the quorum depends on them. They have no SYNOD_API_SERVER. */}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
-{{- $ready := int .status.readyReplicas }}
-{{- $quorum := int (add1 (div .spec.replicas 2)) }}
-{{- $hasNoSpare := and (lt $ready (int .spec.replicas)) (le $ready $quorum) }}
-{{- if and $hasNoSpare $.Values.replicas (not (contains "SYNOD_API_SERVER" (toJson .spec.template))) }}
-{{- $refusal := printf "only %d of %v pods are ready, and this upgrade would stop one that the quorum depends on. Repair the others first" $ready .spec.replicas }}
-{{- if eq $ready $quorum }}
-{{- fail $refusal }}
-{{- end }}
-{{- /* Pods that are not ready may only be electing a leader, so the operator has to say that the cluster is down. */}}
-{{- if not (or $.Values.upgradeWithoutQuorum $.Values.acceptRevertedMajority) }}
-{{- fail (printf "%s. If the cluster is already down, set upgradeWithoutQuorum=true" $refusal) }}
-{{- end }}
-{{- end }}
-{{- end }}
 {{- end }}
 
 {{/* The container's variables. */}}
