@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest'
+import { serveAtLevel2 } from '../../../../verify/old-level.ts'
 import { useSmallPbftWindow } from '../../../../verify/small-pbft-window.ts'
+import { readContact } from '../../src/member/index.ts'
+import { replicaOf } from '../../src/replicate/replicated.ts'
 import {
   HitCounterCluster,
   SigningKeys,
@@ -74,4 +77,36 @@ test('a quorum of PBFT members can remove a member, but one alone cannot', async
 
   // A request to remove an unknown member fails without waiting for a quorum.
   await expect(b.removeMember('x')).rejects.toMatchObject({ detail: { code: 'unknown-member' } })
+})
+
+test('a lost member of an old release can be replaced while it keeps the cluster from serving', async () => {
+  useSmallPbftWindow()
+  const oldRelease = serveAtLevel2()
+  const cluster = await HitCounterCluster.create()
+  const keys = new SigningKeys('abcde')
+  const start = async (name: string, more: Partial<CounterOptions> & { among?: string } = {}): Promise<CounterMember> =>
+    cluster.start(name, { among: 'abcd', engine: 'pbft', signing: keys.signingOf(name), ...more })
+  const old = await Promise.all([start('a'), start('b'), start('c'), start('d')])
+  await old[0].propose({ add: 1 })
+
+  // Member d publishes level 2, and never returns.
+  const { local, parts } = replicaOf(old[3])
+  local.enter(() => local.publish({ ...parts.description, features: ['level:2'] }))
+  const featuresOfD = (): readonly string[] => readContact(local.status.committedMembership.contacts['d']).features
+  await expect.poll(featuresOfD).toEqual(['level:2'])
+  await Promise.all(old.map(async (member) => member.close()))
+
+  oldRelease.mockRestore()
+  const upgraded = await Promise.all([start('a'), start('b'), start('c')])
+  const [a] = upgraded
+  await expect.poll(() => replicaOf(a).transitions.obstacle).toContain('which d must support')
+
+  // PBFT keeps at least four voters, so the new one comes first.
+  const publicKey = keys.publicKeyOf('e')
+  await Promise.all(upgraded.map(async (member) => member.addMember('e', cluster.addressOf('e'), { publicKey })))
+  const e = await start('e', { among: 'abcde', join: true })
+  await expect.poll(() => e.members).toContainEqual(expect.objectContaining({ name: 'e', votes: true }))
+  await Promise.all([...upgraded, e].map(async (member) => member.removeMember('d')))
+
+  expect(await a.propose({ add: 1 })).toEqual({ hits: 2 })
 })

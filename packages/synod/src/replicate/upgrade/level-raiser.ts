@@ -5,7 +5,7 @@ import { asRejected, type LocalMember } from '../base/local-member.ts'
 import { nameOf } from '../base/names.ts'
 import type { Signals } from '../base/signals.ts'
 import type { Advertisement } from './advertisement.ts'
-import { consents, mayRaise, membersBelow } from './level-support.ts'
+import { blockersOfRaise, consents, mayRaise } from './level-support.ts'
 import { MemberLevels } from './member-levels.ts'
 
 interface LevelRaiserParts {
@@ -100,8 +100,11 @@ export class LevelRaiser {
 
     const membership = member.status.committedMembership
     const problem = `this release serves only from cluster level ${servingLevel}`
-    const tooOld = membersBelow(membership, servingLevel).filter((id) => id !== member.self)
-    if (tooOld.length > 0) return `${problem}, which ${this.names(tooOld)} must support: upgrade or remove that member`
+    const tooOld = blockersOfRaise(membership, servingLevel).filter((id) => id !== member.self)
+    if (tooOld.length > 0) {
+      const remedy = 'upgrade or remove that member. If fewer than 4 voters would remain, add one first'
+      return `${problem}, which ${this.names(tooOld)} must support: ${remedy}`
+    }
 
     const isHeldByEarlierRelease = (id: NodeId): boolean =>
       !consents(membership, id) && this.levels.outdated.includes(id)
@@ -122,7 +125,10 @@ export class LevelRaiser {
 
   /** The level that the cluster should have without the operator's request. */
   private get automaticLevel(): number {
-    const mayGoFurther = !this.isFinished && this.holdOrHealthObstacle === undefined
+    // Calls wait for this level. A faulty member's metadata can make everyone skip a raise, and must not stop them.
+    const isBlocked = this.parts.isByzantine && !this.allows(this.supportedLevel)
+
+    const mayGoFurther = !this.isFinished && !isBlocked && this.holdOrHealthObstacle === undefined
     return mayGoFurther ? this.supportedLevel : servingLevel
   }
 

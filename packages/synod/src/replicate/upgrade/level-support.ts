@@ -12,7 +12,7 @@
 import { present, type Membership, type NodeId } from '../../core/index.ts'
 import { firstPlainLevel, newestLevel, reservedKinds, reservedVersion } from '../../machine/index.ts'
 import { LevelSupport, readContact } from '../../member/index.ts'
-import { isMajorityKind, kindFeature, maySwitch } from './versions.ts'
+import { blockersOf, isMajorityKind, kindFeature, maySwitch } from './versions.ts'
 
 const levelSupport = new LevelSupport(newestLevel)
 
@@ -42,9 +42,9 @@ function heldLevelOf({ contacts }: Membership, member: NodeId): number | undefin
   return Number.isSafeInteger(level) ? level : undefined
 }
 
-/** The members that keep `mayRaise` from allowing this level, because they have published a lower one. */
-export function membersBelow(membership: Membership, level: number): NodeId[] {
-  return levelSupport.membersBelow(membership, level)
+/** The members whose metadata keeps `mayRaise` from allowing this level, whatever the others publish. */
+export function blockersOfRaise(membership: Membership, level: number): NodeId[] {
+  return [...new Set([...levelSupport.membersBelow(membership, level), ...blockersOf(membership, reservedVersion)])]
 }
 
 /**
