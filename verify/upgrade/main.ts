@@ -88,8 +88,8 @@ const clusters: readonly Scenario[] = [
     rolling(`libsql-${engine}`, (place) => new PageDatabases({ engine, ...place })),
   ),
 
-  // These are the newest releases that each product can recognize as too old: a build of 0.1.0, and 0.3.0.
-  tooOld('server', 'd088bcb2', (place) => new Servers({ ...engines[0], ...place })),
+  // These are the newest releases that each product can recognize as too old: 0.4.0 and 0.3.0.
+  tooOld('server', '25f0aad6', (place) => new Servers({ ...engines[0], ...place })),
   tooOld('replicate', '727a1be0', (place) => new Replicas({ ...engines[0], ...place })),
 ]
 

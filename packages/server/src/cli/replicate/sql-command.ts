@@ -279,13 +279,5 @@ function explainFailure(error: unknown, isDryRun: boolean): never {
     throw new CommandError(`outcome unknown: ${error.message}\n${unknownOutcome}`, exitCodes.unknown)
 
   if (!(error instanceof Rejected || error instanceof Unknown)) throw error
-  throw new CommandError(`nothing was written: ${withSafeAdvice(error.message)}`, exitCodes.failed, { cause: error })
-}
-
-/** Members up to release 0.4.0 advise removing `PRAGMA foreign_keys`, after which a table rebuild deletes child rows. */
-export function withSafeAdvice(message: string): string {
-  return message.replace(
-    /^this pragma would have no effect: remove it(?=\n.*foreign_key)/i,
-    "the member's release cannot run this pragma, which protects the rows that refer to a table: upgrade Synod",
-  )
+  throw new CommandError(`nothing was written: ${error.message}`, exitCodes.failed, { cause: error })
 }

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest'
 import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { dumpOf, rowsOf, searchedArticles, sqlCluster } from '../../../test/fixtures/replicate/sql-cluster.ts'
 import { failure, type Cluster } from '../../../test/fixtures/replicate/sum-cluster.ts'
-import { withSafeAdvice } from './sql-command.ts'
 
 // Goal: `--write` runs the files of migration tools and of SQLite's shell, and keeps the rows that refer to a table.
 
@@ -91,12 +90,6 @@ test('deleted rows that refer to later ones are put back', async () => {
   const ended = await cluster.run('sql', '--write', '--file', cluster.path('rows.sql', stdout))
 
   expect(ended).toMatchObject({ code: 0, stdout: '250 rows changed\n' })
-})
-
-test("release 0.4.0's advice to remove the pragma is not passed on", () => {
-  const refusal = `this pragma would have no effect: remove it\nin statement 1: ${off}`
-
-  expect(withSafeAdvice(refusal)).toMatch(/^the member's release cannot run this pragma.*\nin statement 1/)
 })
 
 test('a dump that copies a search index needs its rowids', async () => {

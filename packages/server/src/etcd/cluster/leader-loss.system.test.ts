@@ -42,9 +42,9 @@ test('readiness checks fail with the cause, liveness checks pass, and all pass a
 })
 
 test.each([
-  { path: 'Watch/Watch', request: { createRequest: { key: 'aw==' } } },
-  { path: 'Lease/LeaseKeepAlive', request: { ID: '1' } },
-])('$path ends if its client requires a leader', async ({ path, request }) => {
+  { path: 'Watch/Watch', request: { createRequest: { key: 'aw==' } }, fault: { problem } },
+  { path: 'Lease/LeaseKeepAlive', request: { ID: '1' }, fault: { leader: undefined } },
+])('$path ends if its client requires a leader', async ({ path, request, fault }) => {
   const { node, client } = await started()
   const stream = client.stream(path, { hasleader: 'true' })
   stream.send(request)
@@ -54,13 +54,12 @@ test.each([
   expect(node.etcd.leaderLoss.needResponsiveness.size).toBe(1)
 
   node.replica.peerHealth = [{ id: 'another', condition: 'healthy' }]
-  node.replica.problem = problem
+  Object.assign(node.replica, fault)
   expect(await stream.next()).toMatchObject(noLeader)
   expect(node.etcd.leaderLoss.needResponsiveness.size).toBe(0)
 })
 
-// This member's leader has published no features, so it counts as one of an earlier release.
-test('renewals are served as long as no other voter is healthy', async () => {
+test('renewals are served although the member cannot apply entries', async () => {
   const { node, client } = await started()
   await client.call('Lease/LeaseGrant', { ID: '1', TTL: '100' })
   const watch = client.stream('Watch/Watch', { hasleader: 'true' })

@@ -3,7 +3,6 @@ import { Probe } from 'synod/internal/store'
 import { startInterval } from 'synod/internal/runtime'
 import type { LocalMember } from '../local-member.ts'
 import { cannotApplyError } from '../../proto/status-errors.ts'
-import { features, leaderHas } from './features.ts'
 
 /** After a probe has committed, the member counts as having a leader for this many ticks of the timer. */
 const ticksTrusted = 3
@@ -66,10 +65,7 @@ export class LeaderPresence {
 
     const { member } = this
     if (!this.isPresent || member.faultModel.isByzantine) return false
-    if (member.replica.health.own?.isQuorumLost === true) return false
-
-    // With a leader that has not published this feature, a renewal may have to wait until this member has caught up.
-    return leaderHas(member, features.forwardedRenewals) || !this.isAnotherVoterHealthy
+    return member.replica.health.own?.isQuorumLost !== true
   }
 
   /**

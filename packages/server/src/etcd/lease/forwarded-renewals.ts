@@ -2,7 +2,6 @@ import type { ForwardedRenewal, RenewalResponse } from 'synod/internal/assembly'
 import { errors, refuseLeaseChange } from 'synod/internal/store'
 import type { Caller, Lessor, Store, StoreError } from 'synod/internal/store'
 import type { Access } from '../auth/access.ts'
-import { features, leaderHas } from '../cluster/features.ts'
 import type { LocalMember } from '../local-member.ts'
 
 // A follower only forwards a renewal, and the leader does everything else. This file has the leader's side.
@@ -22,10 +21,10 @@ export const renewalRefusals: Readonly<Record<Exclude<RenewalResponse, number | 
   'permission-denied': errors.permissionDenied,
 }
 
-/** Whether this member follows a leader that takes forwarded renewals. */
-export function forwardsRenewals(member: LocalMember): boolean {
-  if (member.faultModel.isByzantine || member.replica.status.leading) return false
-  return leaderHas(member, features.forwardedRenewals)
+/** Whether this member follows a leader, and leaves renewals to it. */
+export function forwardsRenewals({ faultModel, replica }: LocalMember): boolean {
+  const { leader, leading } = replica.status
+  return !faultModel.isByzantine && leader !== undefined && !leading
 }
 
 /** Returns why the caller may not renew the lease, or undefined if it may. An error in its place is an invalid token. */

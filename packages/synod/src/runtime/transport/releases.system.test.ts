@@ -11,6 +11,7 @@ import {
   type TransportNode,
 } from '../../../test/fixtures/transport/transport-fixture.ts'
 import { noWatermark } from '../../core/index.ts'
+import { writeContact } from '../../member/index.ts'
 import type { Greeting } from './handshake.ts'
 import { ownRelease } from './releases.ts'
 
@@ -20,6 +21,8 @@ import { ownRelease } from './releases.ts'
 const hello = { cluster, from: 'x', to: 'a', diskId: 'disk-x', protocol: 'raft', contact: '' }
 const withWatermark = { ...hello, lastSeen: noWatermark }
 const withUrls = { ...withWatermark, peerUrls: ['http://x:1'] }
+
+const contactOf = (release: string): string => writeContact({ features: [`release:${release}`] })
 
 afterEach(cleanUp)
 
@@ -40,6 +43,7 @@ async function greet({ port }: TransportNode, fields: Partial<Greeting>): Promis
 test.each<[Product, string, Partial<Greeting>]>([
   ['a standalone protocol', 'a process ID', { hello, process: undefined }],
   ['the server', 'a watermark', { hello }],
+  ['the server', 'the metadata of 0.5.0', { hello: { ...withUrls, contact: contactOf('0.4.0') } }],
   ['replicate()', 'peer URLs', { hello: withWatermark }],
 ])('%s refuses a peer without %s, and logs the step to take once', async (product, _, fields) => {
   const node = await startAs(product)
@@ -57,10 +61,16 @@ test.each<[Product, Greeting['hello']]>([
   ['a standalone protocol', hello],
   ['the server', withWatermark],
   ['replicate()', withUrls],
-])('%s accepts the shortest greeting of 0.5.0, whatever its stored metadata says', async (product, fields) => {
-  const contact = '{"v":1,"features":["release:0.2.0"]}'
+])('%s accepts the shortest greeting of 0.5.0', async (product, fields) => {
+  const contact = contactOf('0.5.0')
 
   expect(await greet(await startAs(product), { hello: { ...fields, contact } })).toEqual({ version: 3 })
+})
+
+test('a peer that states its release is accepted, whatever its stored metadata says', async () => {
+  const fields = { hello: { ...withUrls, contact: contactOf('0.2.0') }, release: ownRelease }
+
+  expect(await greet(await startAs('the server'), fields)).toEqual({ version: 3 })
 })
 
 test('a peer of this release states it, and is accepted without the other fields', async () => {
