@@ -516,11 +516,15 @@ describe('a write with a loop', () => {
       const writing = on('b').execute(update)
       await cluster.until(() => guests.length > 0)
       const transaction = await on('a').transaction('write')
+
+      // A slow commit would outlast the time for which the leader expects another such write.
+      const scheduler = cluster.transactionsOf('a')['scheduler']
+      scheduler['keepsLockUntil'] = replicas.now + 60_000
       await transaction.commit()
       await replicas.sleep(20)
 
       // The members may need longer to agree that the ticket was given up.
-      expect(cluster.transactionsOf('a')['scheduler'].lock.isWanted).toBe(false)
+      expect(scheduler.lock.isWanted).toBe(false)
       await writing
     })
   })
