@@ -144,7 +144,7 @@ test('a stopped member is repaired beside a quorum, and its backup starts a new 
 })
 
 test('convert refuses a directory that is not a member, without naming a flag that it lacks', async () => {
-  const cluster = new Cluster()
+  const cluster = await Cluster.withPortsFor(1)
   const parent = cluster.path('parent')
   mkdirSync(parent)
 

@@ -71,7 +71,8 @@ export function finishExchange(data: string): void {
   if (!hasUnfinishedExchange(data)) return
 
   const ready = readyIn(data)
-  const [oldFiles, newFiles] = [join(ready, 'old'), join(ready, 'new')]
+  const oldFiles = join(ready, 'old')
+  const newFiles = join(ready, 'new')
 
   if (existsSync(oldFiles)) {
     const ownFiles = readdirSync(data).filter((name) => memberFile.test(name))
