@@ -566,7 +566,8 @@ export interface SlowSyncs {
   quorumSyncTime?(): Milliseconds
   /**
    * Gives a running timer extra time for `syncs` disk syncs. When the timer is due, it is postponed by `syncs` times
-   * the `quorumSyncTime` of that moment. It is postponed only once, until it is set again.
+   * the `quorumSyncTime` of that moment, and by a random part of one more sync. It is postponed only once, until it is
+   * set again.
    */
   allowForSyncs?(timer: TimerName, syncs: number): void
   /**

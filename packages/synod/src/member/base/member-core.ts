@@ -120,7 +120,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
     this.sequences = new Sequences(owner.reserveEpoch)
     this.links = new PeerLinks(ports, codec)
     this.syncTimes = new SyncTimes(this)
-    this.syncAllowances = new SyncAllowances(this.syncTimes, options.electionTimeout)
+    this.syncAllowances = new SyncAllowances(this.syncTimes, options.electionTimeout, () => ports.random())
 
     this.deferredMessages = this.createDeferredMessages(codec)
     timers.on('deferred', () => this.deferredMessages.sendDue())

@@ -1,6 +1,13 @@
 import { describe, expect, test } from 'vitest'
 import { electionTimeout, HealthCluster } from '../../fixtures/health-cluster.ts'
-import { expectWritesAt, setSyncTime, slowSync, termsOf, writeInBackground } from '../../fixtures/member/slow-disks.ts'
+import {
+  expectWritesAt,
+  hangDisks,
+  setSyncTime,
+  slowSync,
+  termsOf,
+  writeInBackground,
+} from '../../fixtures/member/slow-disks.ts'
 
 // Members elect a leader although a sync, which each vote needs, takes three election timeouts.
 //
@@ -74,4 +81,36 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(followers.filter((id) => cluster.runningMember(id).status.leading)).toHaveLength(1)
     expectWritesAt(cluster, followers)
   })
+
+  test('candidates that have split the vote after a stall of the disks seldom split it again', () => {
+    // With this latency, half of all elections are split.
+    const cluster = new HealthCluster(engine, { members: ['a', 'b', 'c', 'd', 'e'], latency: 40 })
+
+    const attempts = Array.from({ length: 30 }, () => attemptsAfterStall(cluster))
+
+    expect(attempts.filter((count) => count === 2).length).toBeGreaterThan(5)
+    expect(attempts.filter((count) => count > 2).length).toBeLessThan(4)
+  })
 })
+
+/** Stalls all disks, and stops the leader and a follower. Returns how many terms the other three need for an election. */
+function attemptsAfterStall(cluster: HealthCluster): number {
+  const stall = 5000
+  hangDisks(cluster, cluster.members, stall)
+  const leader = cluster.leaderId
+  const [follower = '', ...survivors] = cluster.followers()
+  writeInBackground(cluster, leader)
+  cluster.run(stall + electionTimeout)
+  const termBefore = Math.max(...termsOf(cluster, survivors))
+
+  // The survivors do not see the leader's connections close, so they do not take turns.
+  cluster.isolate(leader)
+  for (const id of [follower, leader]) cluster.kill(id)
+  cluster.run(60 * stall, () => cluster.leader() !== undefined)
+  const termAfter = Math.max(...termsOf(cluster, survivors))
+
+  cluster.heal()
+  for (const id of [follower, leader]) cluster.start(id)
+  cluster.run(20 * electionTimeout)
+  return termAfter - termBefore
+}
