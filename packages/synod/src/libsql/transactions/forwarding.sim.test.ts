@@ -21,6 +21,9 @@ import { decodeForwardingMessage, encodeForwardingMessage, isForwardingMessage }
 /** A short query, which runs on its member's own thread. */
 const selectFirstTwo = 'SELECT (SELECT name FROM items WHERE id = 1), (SELECT name FROM items WHERE id = 2)'
 
+/** Two tests need a certain order of messages, which about three seeds in four give. */
+const seeds = [1, 2, 3, 4, 5]
+
 /** A simulated message usually takes up to 10 ms, but a straggler takes up to 100 ms more. */
 const deliveryMs = 120
 
@@ -102,39 +105,42 @@ test("a query that overtakes a write does not get the setting of its client's ne
   })
 })
 
-test('a read that overtakes a write whose attempt seems lost sees no later write', async () => {
-  await withClients({}, async (cluster) => {
-    const { replicas, on, until, transactionsOf } = cluster
-    const { local } = replicaOf(replicas.replica('b'))
-    const scheduler = transactionsOf('b')['scheduler']
-    await on('b').execute('DELETE FROM items WHERE id = 0')
-    await replicas.sleep(2000)
+test.each(seeds)(
+  'a read that overtakes a write whose attempt seems lost sees no later write (seed %i)',
+  async (seed) => {
+    await withClients({ seed }, async (cluster) => {
+      const { replicas, on, until, transactionsOf } = cluster
+      const { local } = replicaOf(replicas.replica('b'))
+      const scheduler = transactionsOf('b')['scheduler']
+      await on('b').execute('DELETE FROM items WHERE id = 0')
+      await replicas.sleep(2000)
 
-    // Both runs are applied, but member b is told that they have timed out. Its queue then stalls.
-    const send = local.sendAccepted.bind(local)
-    const nextJob = vi.spyOn(scheduler, 'next')
-    const sending = vi.spyOn(local, 'sendAccepted').mockImplementation((operation, recipient) => {
-      const timeOut = (): void => {
-        nextJob.mockReturnValue(undefined)
-        recipient.failed(new Unknown('timed out', { code: 'timeout' }))
-      }
-      return send(operation, { applied: timeOut, readable: () => undefined, failed: timeOut })
+      // Both runs are applied, but member b is told that they have timed out. Its queue then stalls.
+      const send = local.sendAccepted.bind(local)
+      const nextJob = vi.spyOn(scheduler, 'next')
+      const sending = vi.spyOn(local, 'sendAccepted').mockImplementation((operation, recipient) => {
+        const timeOut = (): void => {
+          nextJob.mockReturnValue(undefined)
+          recipient.failed(new Unknown('timed out', { code: 'timeout' }))
+        }
+        return send(operation, { applied: timeOut, readable: () => undefined, failed: timeOut })
+      })
+      const names = readBetweenWrites(cluster)
+      await until(() => sending.mock.calls.length === 2)
+      await replicas.sleep(100)
+      sending.mockRestore()
+
+      const obstruction = vi.spyOn(scheduler, 'isObstructed', 'get').mockReturnValue(true)
+      scheduler.wake()
+      await replicas.sleep(100)
+      obstruction.mockRestore()
+      nextJob.mockRestore()
+      scheduler.wake()
+
+      expect(await names).toEqual(['before', null])
     })
-    const names = readBetweenWrites(cluster)
-    await until(() => sending.mock.calls.length === 2)
-    await replicas.sleep(100)
-    sending.mockRestore()
-
-    const obstruction = vi.spyOn(scheduler, 'isObstructed', 'get').mockReturnValue(true)
-    scheduler.wake()
-    await replicas.sleep(100)
-    obstruction.mockRestore()
-    nextJob.mockRestore()
-    scheduler.wake()
-
-    expect(await names).toEqual(['before', null])
-  })
-})
+  },
+)
 
 describe('results', () => {
   const values = [2n ** 60n, -0, 1.5, 'é', null, Uint8Array.of(0, 255)]
@@ -401,24 +407,27 @@ describe('remote callers', () => {
     })
   })
 
-  test("an embedded client's write waits for its earlier one at the leader, even if its member gets the lock", async () => {
-    await withClients({}, async (cluster) => {
-      const { replicas, on, remoteAt, until } = cluster
-      await rivalWrites(cluster)
+  test.each(seeds)(
+    "an embedded client's write waits for its earlier one at the leader, even if its member gets the lock (seed %i)",
+    async (seed) => {
+      await withClients({ seed }, async (cluster) => {
+        const { replicas, on, remoteAt, until } = cluster
+        await rivalWrites(cluster)
 
-      // The network loses the first write.
-      const sending = vi.spyOn(replicaOf(replicas.replica('b')).local, 'sendToPeer').mockReturnValueOnce(true)
-      const first = on('b').execute(insert('first'))
-      await until(() => sending.mock.calls.length > 0)
+        // The network loses the first write.
+        const sending = vi.spyOn(replicaOf(replicas.replica('b')).local, 'sendToPeer').mockReturnValueOnce(true)
+        const first = on('b').execute(insert('first'))
+        await until(() => sending.mock.calls.length > 0)
 
-      const beginning = remoteAt('b').transaction('write')
-      const second = on('b').execute(insert('second'))
-      await (await beginning).commit()
-      await Promise.all([first, second])
+        const beginning = remoteAt('b').transaction('write')
+        const second = on('b').execute(insert('second'))
+        await (await beginning).commit()
+        await Promise.all([first, second])
 
-      expect(await namesOn(on('a'))).toEqual(['first', 'second'])
-    })
-  })
+        expect(await namesOn(on('a'))).toEqual(['first', 'second'])
+      })
+    },
+  )
 })
 
 describe('a write with a loop', () => {
