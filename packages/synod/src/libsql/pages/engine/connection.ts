@@ -1,0 +1,208 @@
+import { assert } from '../../../core/index.ts'
+import { resultCode, SqliteError, type Pointer } from './c-api.ts'
+import type { Instance } from './instance.ts'
+import { MainFile } from './main-file.ts'
+import type { Pages } from './pages.ts'
+import { PreparedStatement, type StatementHost } from './prepared-statement.ts'
+import type { Vfs } from './vfs.ts'
+
+/** See https://sqlite.org/c3ref/set_authorizer.html. `source` is the trigger or the view that causes the action. */
+export type Authorizer = (
+  action: number,
+  first: string | null,
+  second: string | null,
+  database: string | null,
+  source: string | null,
+) => number
+
+/** What a connection needs of its engine. */
+export interface ConnectionHost {
+  readonly instance: Instance
+  readonly vfs: Vfs
+  /** Pointers to functions. */
+  readonly progressHandler: Pointer
+  readonly authorizer: Pointer
+  readonly free: Pointer
+  /** Room for two pointers that a function of SQLite returns. */
+  readonly results: Pointer
+  /** Must surround all calls of SQLite for a connection. */
+  callFor<Result>(connection: Connection, work: () => Result): Result
+}
+
+/** SQLITE_OPEN_READWRITE. It is the `Pages` that decide whether a write succeeds. */
+const openFlags = 2
+/** SQLITE_LIMIT_LENGTH */
+const valueLengthLimit = 0
+/** The progress handler runs after this many instructions, which take some tens of microseconds. */
+const instructionsPerQuestion = 1000
+
+/**
+ * The official build has these tables, but `node:sqlite` does not. The first would let SQL write any page, and the
+ * second shows the statements of the connection's other clients.
+ */
+const hiddenModules = ['sqlite_dbpage', 'sqlite_stmt', 'bytecode', 'tables_used']
+
+/**
+ * The build's default for `temp_store` would limit a sort to the instance's memory. The journal stays the usual one:
+ * without any, SQLite would keep half of a statement that fails, and one in memory would limit a transaction.
+ *
+ * These pragmas load the schema. With `writable_schema`, they also work if SQLite cannot read that.
+ */
+function settingsFor(cacheBytes: number): string {
+  return `PRAGMA writable_schema = ON; PRAGMA synchronous = OFF; PRAGMA temp_store = FILE;
+    PRAGMA cache_size = -${Math.ceil(cacheBytes / 1024)}; PRAGMA foreign_keys = ON; PRAGMA writable_schema = RESET`
+}
+
+/** One of SQLite's connections. `Engine.connect` returns it. */
+export class Connection {
+  /** The `sqlite3` object, or 0 once it is closed. */
+  db: Pointer = 0
+  authorizer: Authorizer | undefined
+  private readonly host: ConnectionHost
+  private readonly file: MainFile
+  private readonly statements = new Set<PreparedStatement>()
+  private readonly statementHost: StatementHost
+
+  constructor(host: ConnectionHost, pages: Pages, cacheBytes: number) {
+    this.host = host
+    this.file = new MainFile(pages)
+    this.statementHost = {
+      instance: host.instance,
+      free: host.free,
+      call: (work) => this.call(work),
+      lastError: () => this.lastError(),
+      closed: (statement) => this.statements.delete(statement),
+    }
+
+    try {
+      host.callFor(this, () => this.open())
+      this.exec(settingsFor(cacheBytes))
+    } catch (error) {
+      this.close()
+      throw error
+    }
+  }
+
+  private open(): void {
+    const { instance, vfs, results, progressHandler } = this.host
+    const { c } = instance
+
+    // SQLite returns a connection even if it fails, unless it lacks the memory for that.
+    const open = (name: Pointer): number => c.sqlite3_open_v2(name, results, openFlags, 0)
+    const code = vfs.openWith(this.file, () => instance.withText('main', open))
+    this.db = instance.heap.readUInt32LE(results)
+    this.check(code)
+
+    // A module without methods is removed.
+    for (const module of hiddenModules)
+      this.check(instance.withText(module, (name) => c.sqlite3_create_module(this.db, name, 0, 0)))
+
+    c.sqlite3_progress_handler(this.db, instructionsPerQuestion, progressHandler, 0)
+  }
+
+  get isOpen(): boolean {
+    return this.db !== 0 && this.host.instance.brokenBy === undefined
+  }
+
+  // The state that it sees
+
+  /**
+   * Chooses what the next transaction reads, and where it writes. Preparing a statement may read too. Unless the pages
+   * are those that it has already, `isReading` must be false.
+   *
+   * SQLite loads the schema again only if its version number has changed. An undone commit may have used the same number
+   * for another schema, so the caller must then ask for that with `PRAGMA writable_schema = RESET`.
+   */
+  show(pages: Pages): void {
+    this.file.show(pages)
+  }
+
+  /** Whether a transaction has begun to read. After a failure, R*Tree may leave a read open even outside of one. */
+  get isReading(): boolean {
+    return this.file.isLocked
+  }
+
+  get isTransaction(): boolean {
+    return this.isOpen && this.call(() => this.host.instance.c.sqlite3_get_autocommit(this.db)) === 0
+  }
+
+  // Settings and counters
+
+  setAuthorizer(authorizer: Authorizer): void {
+    this.authorizer = authorizer
+    this.call(() => this.check(this.host.instance.c.sqlite3_set_authorizer(this.db, this.host.authorizer, 0)))
+  }
+
+  /** Sets the limit on one text, blob or stored row. */
+  limitValues(bytesMax: number): void {
+    this.call(() => this.host.instance.c.sqlite3_limit(this.db, valueLengthLimit, bytesMax))
+  }
+
+  get changes(): bigint {
+    return this.call(() => this.host.instance.c.sqlite3_changes64(this.db))
+  }
+
+  get totalChanges(): bigint {
+    return this.call(() => this.host.instance.c.sqlite3_total_changes64(this.db))
+  }
+
+  get lastInsertRowid(): bigint {
+    return this.call(() => this.host.instance.c.sqlite3_last_insert_rowid(this.db))
+  }
+
+  set lastInsertRowid(rowid: bigint) {
+    this.call(() => this.host.instance.c.sqlite3_set_last_insert_rowid(this.db, rowid))
+  }
+
+  // Statements
+
+  /** Runs any number of statements, and ignores their rows. */
+  exec(sql: string): void {
+    const { instance } = this.host
+    this.call(() => instance.withText(sql, (text) => this.check(instance.c.sqlite3_exec(this.db, text, 0, 0, 0))))
+  }
+
+  /** Prepares the first statement of the text, which must have one. */
+  prepare(sql: string): PreparedStatement {
+    const { instance, results } = this.host
+
+    const prepare = (text: Pointer): PreparedStatement => {
+      this.check(instance.c.sqlite3_prepare_v2(this.db, text, -1, results, results + 4))
+      const pointer = instance.heap.readUInt32LE(results)
+      if (pointer === 0) throw new Error('the SQL has no statement')
+
+      const rest = instance.textAt(instance.heap.readUInt32LE(results + 4)) ?? ''
+      const statement = new PreparedStatement(this.statementHost, pointer, rest)
+      this.statements.add(statement)
+      return statement
+    }
+    return this.call(() => instance.withText(sql, prepare))
+  }
+
+  /** Closes its statements too, and rolls back an open transaction. */
+  close(): void {
+    if (!this.isOpen) return
+
+    for (const statement of this.statements) statement.close()
+    this.call(() => {
+      const { db } = this
+      this.db = 0
+      this.host.instance.c.sqlite3_close_v2(db)
+    })
+  }
+
+  private call<Result>(work: () => Result): Result {
+    assert(this.db !== 0, 'the connection is open')
+    return this.host.callFor(this, work)
+  }
+
+  private check(code: number): void {
+    if (code !== resultCode.ok) throw this.lastError()
+  }
+
+  private lastError(): SqliteError {
+    const { instance } = this.host
+    const message = instance.textAt(instance.c.sqlite3_errmsg(this.db)) ?? ''
+    return new SqliteError(message, instance.c.sqlite3_extended_errcode(this.db))
+  }
+}
