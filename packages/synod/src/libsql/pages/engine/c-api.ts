@@ -29,7 +29,6 @@ export interface CApi {
   sqlite3_exec(db: Pointer, sql: Pointer, callback: Pointer, argument: Pointer, message: Pointer): number
   sqlite3_extended_errcode(db: Pointer): number
   sqlite3_get_autocommit(db: Pointer): number
-  sqlite3_interrupt(db: Pointer): void
   sqlite3_limit(db: Pointer, limit: number, value: number): number
   sqlite3_progress_handler(db: Pointer, instructions: number, callback: Pointer, argument: Pointer): void
   sqlite3_set_authorizer(db: Pointer, callback: Pointer, argument: Pointer): number
@@ -43,6 +42,8 @@ export interface CApi {
   sqlite3_step(statement: Pointer): number
   sqlite3_reset(statement: Pointer): number
   sqlite3_finalize(statement: Pointer): number
+  sqlite3_stmt_busy(statement: Pointer): number
+  sqlite3_stmt_readonly(statement: Pointer): number
   sqlite3_stmt_status(statement: Pointer, counter: number, resets: number): number
 
   sqlite3_bind_blob(statement: Pointer, slot: number, value: Pointer, bytes: number, free: Pointer): number
@@ -66,6 +67,8 @@ export interface CApi {
 export const resultCode = {
   ok: 0,
   noMemory: 7,
+  readOnly: 8,
+  interrupt: 9,
   ioError: 10,
   notFound: 12,
   cannotOpen: 14,

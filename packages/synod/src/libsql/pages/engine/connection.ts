@@ -4,6 +4,7 @@ import type { Instance } from './instance.ts'
 import { MainFile } from './main-file.ts'
 import type { Pages } from './pages.ts'
 import { PreparedStatement, type StatementHost } from './prepared-statement.ts'
+import type { StopCheck } from './stop-check.ts'
 import type { Vfs } from './vfs.ts'
 
 /** See https://sqlite.org/c3ref/set_authorizer.html. `source` is the trigger or the view that causes the action. */
@@ -19,6 +20,7 @@ export type Authorizer = (
 export interface ConnectionHost {
   readonly instance: Instance
   readonly vfs: Vfs
+  readonly stopCheck: StopCheck
   /** Pointers to functions. */
   readonly progressHandler: Pointer
   readonly authorizer: Pointer
@@ -34,7 +36,7 @@ const openFlags = 2
 /** SQLITE_LIMIT_LENGTH */
 const valueLengthLimit = 0
 /** The progress handler runs after this many instructions, which take some tens of microseconds. */
-const instructionsPerQuestion = 1000
+const instructionsPerStopCheck = 1000
 
 /**
  * The official build has these tables, but `node:sqlite` does not. The first would let SQL write any page, and the
@@ -43,8 +45,9 @@ const instructionsPerQuestion = 1000
 const hiddenModules = ['sqlite_dbpage', 'sqlite_stmt', 'bytecode', 'tables_used']
 
 /**
- * The build's default for `temp_store` would limit a sort to the instance's memory. The journal stays the usual one:
- * without any, SQLite would keep half of a statement that fails, and one in memory would limit a transaction.
+ * The build's default for `temp_store` would limit a sort to the instance's memory. `journal_mode` stays DELETE. With OFF,
+ * SQLite would keep half of a statement that fails, and MEMORY would limit a transaction. With TRUNCATE, it may keep the
+ * journal of a rollback that has failed, and try that again on whichever state the connection shows next.
  *
  * These pragmas load the schema. With `writable_schema`, they also work if SQLite cannot read that.
  */
@@ -70,6 +73,7 @@ export class Connection {
       instance: host.instance,
       free: host.free,
       call: (work) => this.call(work),
+      run: (statement, work) => this.run(statement, work),
       lastError: () => this.lastError(),
       closed: (statement) => this.statements.delete(statement),
     }
@@ -97,7 +101,7 @@ export class Connection {
     for (const module of hiddenModules)
       this.check(instance.withText(module, (name) => c.sqlite3_create_module(this.db, name, 0, 0)))
 
-    c.sqlite3_progress_handler(this.db, instructionsPerQuestion, progressHandler, 0)
+    c.sqlite3_progress_handler(this.db, instructionsPerStopCheck, progressHandler, 0)
   }
 
   get isOpen(): boolean {
@@ -156,7 +160,7 @@ export class Connection {
 
   // Statements
 
-  /** Runs any number of statements, and ignores their rows. */
+  /** Runs any number of statements, and ignores their rows. They cannot be stopped. */
   exec(sql: string): void {
     const { instance } = this.host
     this.call(() => instance.withText(sql, (text) => this.check(instance.c.sqlite3_exec(this.db, text, 0, 0, 0))))
@@ -194,6 +198,19 @@ export class Connection {
   private call<Result>(work: () => Result): Result {
     assert(this.db !== 0, 'the connection is open')
     return this.host.callFor(this, work)
+  }
+
+  private run(statement: Pointer, work: () => void): void {
+    const { instance, stopCheck } = this.host
+    const { c } = instance
+
+    // SQLite may have ignored the callback's error, and kept the changes of a statement that is about to fail.
+    const rollBackIfFailed = (): void => {
+      if (!instance.hasCallbackFailed || c.sqlite3_stmt_readonly(statement) !== 0) return
+      if (c.sqlite3_get_autocommit(this.db) === 0)
+        instance.withText('ROLLBACK', (sql) => c.sqlite3_exec(this.db, sql, 0, 0, 0))
+    }
+    this.call(() => instance.thenCleanUp(() => stopCheck.during(statement, work), rollBackIfFailed))
   }
 
   private check(code: number): void {

@@ -18,6 +18,16 @@ function noSpace(): never {
   throw new Error('no space left')
 }
 
+function isInterrupted(run: () => unknown): boolean {
+  try {
+    run()
+    return false
+  } catch (error) {
+    expect(error).toEqual(interrupted)
+    return true
+  }
+}
+
 describe('states', () => {
   test('one connection reads the applied state and a pending one in turn', () => {
     const database = withItems(1)
@@ -82,6 +92,14 @@ describe('states', () => {
     writer.exec('UPDATE items SET text = upper(text) || 1')
 
     expect(pages.finish()?.pages).not.toContain(1)
+  })
+
+  test('VACUUM cannot change the page size', () => {
+    const database = withItems(1)
+
+    expect(() => database.exec('PRAGMA page_size = 8192; VACUUM')).toThrow('the page size must stay 4096')
+
+    expect(database.store.frames.pending).toEqual([])
   })
 
   test('a connection opens although SQLite cannot read the schema', () => {
@@ -230,20 +248,68 @@ describe('stopping', () => {
   test('an endless query ends, and the next one works', () => {
     const database = new TestDatabase()
     let questions = 0
-    database.engine.mustStop = () => ++questions > 10
+    database.engine.stopWhen(() => ++questions > 10)
 
     expect(() => database.query(endlessQuery)).toThrow(interrupted)
 
-    database.engine.mustStop = undefined
+    database.engine.stopWhen(undefined)
     expect(database.value('SELECT 1')).toBe(1n)
   })
 
   test('a count ends between two pages, although it is one instruction', () => {
     const database = withItems(2000)
     database.value('SELECT 1 FROM items LIMIT 1')
-    database.engine.mustStop = () => true
+    database.engine.stopWhen(() => true)
 
     expect(() => database.query('SELECT count(*) FROM items')).toThrow(interrupted)
+  })
+
+  test.each(['', 'BEGIN'])('a write has either failed or taken effect, wherever it is stopped, after "%s"', (begin) => {
+    const database = withItems(300)
+    database.exec('CREATE TABLE copies (id)')
+    database.engine.stopWhen(() => true)
+
+    // One of these lengths makes SQLite call the progress handler just as the statement ends.
+    const outcomes = Array.from({ length: 300 }, (_, count) =>
+      database.change((writer) => {
+        writer.exec(`DELETE FROM copies; ${begin}`)
+        const hasFailed = isInterrupted(() =>
+          rowsOf(writer, `INSERT INTO copies SELECT id FROM items LIMIT ${count + 1}`),
+        )
+        const isEmpty = rowsOf(writer, 'SELECT 1 FROM copies LIMIT 1').length === 0
+
+        if (writer.isTransaction) writer.exec('COMMIT')
+        return hasFailed === isEmpty ? `failed: ${hasFailed}` : `wrong with ${count + 1} rows`
+      }),
+    )
+
+    expect(new Set(outcomes)).toEqual(new Set(['failed: false', 'failed: true']))
+  })
+
+  test('a query leaves its transaction usable, even if R*Tree has a blob open', () => {
+    const database = withItems(2000)
+    database.exec('CREATE VIRTUAL TABLE boxes USING rtree (id, low, high)')
+
+    database.change((writer) => {
+      writer.exec('BEGIN; INSERT INTO boxes VALUES (1, 2, 3)')
+      database.engine.stopWhen(() => true)
+      expect(() => rowsOf(writer, 'SELECT count(*) FROM items')).toThrow(interrupted)
+      rowsOf(writer, 'COMMIT')
+    })
+
+    expect(database.query('SELECT id FROM boxes')).toEqual([[1n]])
+  })
+
+  test('nothing is stopped while SQLite loads the schema for a statement', () => {
+    const database = new TestDatabase()
+    const statement = database.change((writer) => writer.prepare('SELECT 1 FROM sqlite_master LIMIT 1'))
+    database.store.write((pages) => {
+      database.reader.show(pages)
+      database.reader.exec(Array.from({ length: 300 }, (_, at) => `CREATE TABLE t${at} (id)`).join(';'))
+    })
+    database.engine.stopWhen(() => true)
+
+    expect(() => database.change(() => statement.run([]))).not.toThrow()
   })
 
   test('a write that has outgrown the cache is rolled back with its whole transaction', () => {
@@ -252,10 +318,10 @@ describe('stopping', () => {
 
     database.change((writer) => {
       writer.exec('BEGIN; DELETE FROM items')
-      database.engine.mustStop = () => ++questions > 20
+      database.engine.stopWhen(() => ++questions > 20)
       const insert = `${withNumbers(-1)} INSERT INTO items SELECT n, zeroblob(1000) FROM numbers`
 
-      expect(() => writer.exec(insert)).toThrow(interrupted)
+      expect(() => rowsOf(writer, insert)).toThrow(interrupted)
       expect(writer.isTransaction).toBe(false)
     })
 
@@ -347,9 +413,12 @@ describe('limits', () => {
 
   test("a statement that overflows V8's stack leaves the engine unusable", () => {
     const database = new TestDatabase()
+    const largeInsert = `BEGIN; CREATE TABLE large AS SELECT zeroblob(${4 * mebibyte})`
     const columns = Array.from({ length: 1500 }, (_, at) => `c${at + 1} AS (c${at}${' + 1'.repeat(100)})`)
 
-    expect(() => database.exec(`CREATE TABLE deep (c0, ${columns.join()}); SELECT * FROM deep`)).toThrow(RangeError)
+    expect(() =>
+      database.exec(`${largeInsert}; CREATE TABLE deep (c0, ${columns.join()}); SELECT * FROM deep`),
+    ).toThrow(RangeError)
 
     expect([database.engine.isSound, database.writer.isOpen]).toEqual([false, false])
     expect(() => database.query('SELECT 1')).toThrow('must be replaced')
@@ -362,7 +431,7 @@ describe('a damaged page', () => {
   /** Returns a database with a flipped bit in its list of free pages, which an integrity check reports only as a row. */
   function withDamagedFreeList(): TestDatabase {
     const intact = withItems(100)
-    intact.exec('DROP TABLE items')
+    intact.exec('CREATE TABLE findings (count); DROP TABLE items')
     intact.store.checkpoint()
 
     const content = Buffer.from(intact.store.database.bytes)
@@ -382,6 +451,16 @@ describe('a damaged page', () => {
 
   test('fails PRAGMA integrity_check', () => {
     expect(() => withDamagedFreeList().query('PRAGMA integrity_check')).toThrow(damage)
+  })
+
+  test('rolls back the transaction of a write that has ignored it', () => {
+    const database = withDamagedFreeList()
+
+    database.change((writer) => {
+      writer.exec('BEGIN')
+      expect(() => rowsOf(writer, 'INSERT INTO findings SELECT count(*) FROM pragma_integrity_check')).toThrow(damage)
+      expect(writer.isTransaction).toBe(false)
+    })
   })
 
   test('keeps a script from committing, even if SQLite goes on', () => {

@@ -1,10 +1,11 @@
 import { assert } from '../../../core/index.ts'
-import type { Pointer } from './c-api.ts'
+import { resultCode, type Pointer } from './c-api.ts'
 import { Connection, type ConnectionHost } from './connection.ts'
 import { pointerToExport, type Callback } from './function-pointers.ts'
 import { Instance } from './instance.ts'
 import type { Pages } from './pages.ts'
 import type { TemporaryFile } from './scratch-file.ts'
+import { StopCheck } from './stop-check.ts'
 import { Vfs, type Inputs } from './vfs.ts'
 import type { WasmModule } from './web-assembly.ts'
 
@@ -16,34 +17,28 @@ export interface EngineOptions {
   readonly createTemporaryFile: () => TemporaryFile
 }
 
-/** `count(*)` reads a whole table in one instruction, so `mustStop` is also asked after this many reads. */
-const readsPerQuestion = 64
-/** SQLITE_DENY. It also makes the progress handler stop its statement. */
+/** SQLITE_DENY */
 const refusal = 1
 
 /** SQLite for one thread. It runs one statement at a time, on any of its connections. README.md explains it. */
 export class Engine {
-  /**
-   * Asked again and again while SQLite works, but not inside a function or a sort. If it returns true, the statement
-   * fails with SQLITE_INTERRUPT. If that statement writes, SQLite rolls back its whole transaction.
-   */
-  mustStop: (() => boolean) | undefined
   private readonly host: ConnectionHost
   /** The connection for which SQLite is working. */
   private active: Connection | undefined
-  private reads = 0
 
   constructor({ module, memoryBytesMax, createTemporaryFile }: EngineOptions) {
     const instance = new Instance(module, memoryBytesMax)
     const { c } = instance
 
     const vfs = new Vfs(instance, createTemporaryFile)
-    vfs.beforeRead = () => this.interruptIfDue()
+    const stopCheck = new StopCheck(c)
+    vfs.beforeRead = () => stopCheck.checkBeforeRead()
 
     const [progressHandler = 0, authorizer = 0] = instance.addCallbacks(this.callbacksFor(instance), refusal)
     this.host = {
       instance,
       vfs,
+      stopCheck,
       progressHandler,
       authorizer,
       free: pointerToExport(c['__indirect_function_table'], c.sqlite3_free),
@@ -58,15 +53,29 @@ export class Engine {
     const authorize: Callback['run'] = (_, action, first, second, database, source) =>
       this.active?.authorizer?.(action, text(first), text(second), text(database), text(source)) ?? refusal
 
+    const onProgress = (): number => {
+      this.host.stopCheck.check()
+      return resultCode.ok
+    }
+
     return [
-      { parameters: 'i', run: () => Number(this.mustStop?.() === true) },
+      { parameters: 'i', run: onProgress },
       { parameters: 'iiiiii', run: authorize },
     ]
   }
 
-  /** False after a trap or a stack overflow. All connections have then lost their transactions, and only `close` works. */
+  /** False after a trap or a stack overflow. The engine has then closed itself. */
   get isSound(): boolean {
     return this.host.instance.brokenBy === undefined
+  }
+
+  /**
+   * Sets a function that is called again and again while a prepared statement runs, but not inside one of SQL's functions
+   * or a sort. Once it returns true, the statement fails with SQLITE_INTERRUPT. If that statement writes, its whole
+   * transaction is rolled back.
+   */
+  stopWhen(mustStop: (() => boolean) | undefined): void {
+    this.host.stopCheck.mustStop = mustStop
   }
 
   /** `cacheBytes` limits SQLite's cache of pages for this connection. */
@@ -95,13 +104,7 @@ export class Engine {
       return this.host.instance.call(work)
     } finally {
       this.active = undefined
+      if (!this.isSound) this.close()
     }
-  }
-
-  private interruptIfDue(): void {
-    if (++this.reads < readsPerQuestion) return
-    this.reads = 0
-
-    if (this.active !== undefined && this.mustStop?.() === true) this.host.instance.c.sqlite3_interrupt(this.active.db)
   }
 }

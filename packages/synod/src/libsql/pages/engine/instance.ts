@@ -1,6 +1,6 @@
 import { isError } from '../../../core/index.ts'
 import { isStackOverflow } from '../../../sqlite/node-sqlite.ts'
-import { outOfMemory, type CApi, type Pointer } from './c-api.ts'
+import { outOfMemory, SqliteError, type CApi, type Pointer } from './c-api.ts'
 import { pointersTo, type Callback } from './function-pointers.ts'
 import { wasm, wasmPageBytes, type WasmMemory, type WasmModule } from './web-assembly.ts'
 
@@ -120,7 +120,10 @@ export class Instance {
     return this.failure !== undefined
   }
 
-  /** Returns a function pointer for each callback. One that throws returns `failureCode`, so that the C code can clean up. */
+  /**
+   * Returns a function pointer for each callback. One that throws returns a code, so that the C code can clean up. That is
+   * `failureCode`, unless the error has its own.
+   */
   addCallbacks(callbacks: readonly Callback[], failureCode: number): Pointer[] {
     const guarded = callbacks.map(({ parameters, run }): Callback => ({
       parameters,
@@ -129,7 +132,7 @@ export class Instance {
           return run(first, second, third, fourth, fifth, sixth)
         } catch (error) {
           this.failure ??= { error }
-          return failureCode
+          return error instanceof SqliteError ? error.errcode : failureCode
         }
       },
     }))

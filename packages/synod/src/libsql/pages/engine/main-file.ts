@@ -1,6 +1,6 @@
 import { assert } from '../../../core/index.ts'
 import { pageBytes } from '../file/page.ts'
-import { SqliteError } from './c-api.ts'
+import { resultCode, SqliteError } from './c-api.ts'
 import type { Pages, WritablePages } from './pages.ts'
 
 /** The fields of the first page in which SQLite's picture differs from the stored bytes. Each is a start and an end. */
@@ -16,8 +16,8 @@ const privateFields = {
 /** Before each transaction, SQLite reads these bytes of the file. If they have changed, it drops its cache. */
 const signature = { start: 24, length: 16 }
 
-/** SQLITE_READONLY */
-const readOnlyCode = 8
+/** Where the first page has the page size. */
+const pageSizeOffset = 16
 
 /** The database file as one connection sees it. */
 export class MainFile {
@@ -92,6 +92,8 @@ export class MainFile {
     pages.read(1, stored)
 
     const changed = Buffer.from(shown)
+    if (changed.readUInt16BE(pageSizeOffset) !== pageBytes) throw new Error(`the page size must stay ${pageBytes}`)
+
     for (const [start, end] of Object.values(privateFields)) stored.copy(changed, start, start, end)
     if (!changed.equals(stored)) pages.write(1, changed)
   }
@@ -102,7 +104,7 @@ export class MainFile {
 
   private beginChange(): WritablePages {
     const { pages } = this
-    if (!('write' in pages)) throw new SqliteError('attempt to write a readonly database', readOnlyCode)
+    if (!('write' in pages)) throw new SqliteError('attempt to write a readonly database', resultCode.readOnly)
 
     this.hasChanges = true
     return pages

@@ -10,6 +10,8 @@ export interface StatementHost {
   readonly free: Pointer
   /** Must surround all calls of SQLite. */
   call<Result>(work: () => Result): Result
+  /** Like `call`, for the steps of a statement. */
+  run(statement: Pointer, work: () => void): void
   lastError(): SqliteError
   closed(statement: PreparedStatement): void
 }
@@ -66,7 +68,7 @@ export class PreparedStatement {
       instance.c.sqlite3_reset(pointer)
       if (values.length > 0) instance.c.sqlite3_clear_bindings(pointer)
     }
-    host.call(() => instance.thenCleanUp(execute, reset))
+    host.run(pointer, () => instance.thenCleanUp(execute, reset))
   }
 
   /** Returns SQLite's result code. */
@@ -132,8 +134,8 @@ export class PreparedStatement {
     const { host, pointer } = this
     if (pointer === 0) return
 
+    if (host.instance.brokenBy === undefined) host.call(() => host.instance.c.sqlite3_finalize(pointer))
     this.pointer = 0
     host.closed(this)
-    if (host.instance.brokenBy === undefined) host.call(() => host.instance.c.sqlite3_finalize(pointer))
   }
 }

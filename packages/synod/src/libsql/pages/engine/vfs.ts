@@ -19,7 +19,10 @@ import { ScratchFile, type TemporaryFile } from './scratch-file.ts'
 export interface Inputs {
   /** In milliseconds since 1970. */
   readonly now: number
-  /** Called once for each `useInputs`, and only if SQLite needs random bytes. */
+  /**
+   * Called at most once for each `useInputs`. A transaction's first write takes four random bytes for its journal, so the
+   * numbers repeat only if that write comes at the same point.
+   */
   seed(): string
 }
 
@@ -30,10 +33,7 @@ const isMainDatabase = 0x100
 /** SQLITE_FCNTL_COMMIT_PHASETWO, which follows the last write of a commit. */
 const commitOperation = 22
 const sectorBytes = 512
-/**
- * SQLITE_IOCAP_SAFE_APPEND and POWERSAFE_OVERWRITE. UNDELETABLE_WHEN_OPEN must not be among them. SQLite would then keep
- * the journal of a rollback that has failed, and try it again before each statement, on whichever state it then shows.
- */
+/** SQLITE_IOCAP_SAFE_APPEND and SQLITE_IOCAP_POWERSAFE_OVERWRITE */
 const deviceTraits = 0x200 | 0x1000
 /** The beginning of 1970, in milliseconds of the Julian day number. */
 const unixEpoch = 210_866_760_000_000

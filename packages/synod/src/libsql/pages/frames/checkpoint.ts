@@ -59,6 +59,8 @@ export class Checkpoint {
     const { view, segments } = this.hold.reading
     assert(this.isReady, 'every reader has the frames that the checkpoint copies')
 
+    Atomics.store(frames.marks.horizon, 0, view.lastFrame)
+
     // Earlier holds keep the old index. It stays right for the pages that they read from the file.
     frames.fileIndex = fileIndexWithRoom(view.pageCount, frames.fileIndex)
 

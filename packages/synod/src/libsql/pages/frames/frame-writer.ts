@@ -7,8 +7,10 @@ import { hashIn, type Frame, type Reading, type View } from './view.ts'
 
 /** Lets one thread write the frames of the next commit. It can be sent there. */
 export interface WriteTicket {
-  /** No two tickets have the same. */
+  /** It counts the tickets of its `Frames`. */
   readonly number: number
+  /** Tells its `Frames` from the others in this process. */
+  readonly framesId: number
   /** The newest view, which the commit changes. */
   readonly reading: Reading
   readonly firstFrame: number
@@ -77,8 +79,10 @@ export class FrameWriter implements WritablePages {
   }
 
   write(page: number, image: Uint8Array): void {
-    const { segment, entry } = this.openFrames.get(page) ?? this.takeFrame()
+    const { number, reading } = this.ticket
+    assert(Atomics.load(reading.marks.ticket, 0) === (number | 0), 'a writer writes only while its ticket is out')
 
+    const { segment, entry } = this.openFrames.get(page) ?? this.takeFrame()
     this.reader.images.write(segment, entry, image)
     this.openFrames.set(page, { segment, entry, hash: hashOfPage(page, image) })
     this.pageCount = Math.max(this.pageCount, page)
@@ -110,7 +114,7 @@ export class FrameWriter implements WritablePages {
     for (let page = pageCount + 1; page <= this.committed.pageCount; page++) committedFrames.delete(page)
     for (const [page, frame] of openFrames) committedFrames.set(page, frame)
 
-    const contentId = `${this.ticket.number}.${++this.commitCount}`
+    const contentId = `${this.ticket.framesId}.${this.ticket.number}.${++this.commitCount}`
     this.committed = { lastFrame: this.nextFrame - 1, pageCount, contentId }
     this.rollBack()
   }

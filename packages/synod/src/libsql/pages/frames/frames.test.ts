@@ -135,13 +135,24 @@ describe('a writer', () => {
     expect(newestBytes(store)).toEqual([1, 0, 0, 5])
   })
 
-  test('that gives up frees its disk space at once', () => {
+  test('cannot write once its ticket has ended, because the frames may be those of another commit', () => {
+    const store = new FrameStore(filledPages(1))
+    writePage(store, 1, filledPages(2))
+    const earlier = store.write((writer) => writer)
+    writePage(store, 1, filledPages(3))
+
+    expect(() => earlier.write(1, filledPages(4))).toThrow('only while its ticket is out')
+    expect(newestBytes(store)).toEqual([3])
+  })
+
+  test('that gives up frees its disk space without a checkpoint', () => {
     const store = new FrameStore(filledPages(1), { segmentLength: 4, memoryFrames: 4 })
     const writer = store.beginWriting()
     for (let page = 1; page <= 20; page++) writer.write(page, filledPages(2))
     expect(store.spill.size).toBe(16 * pageBytes)
 
     store.frames.endWriting(undefined)
+    store.frames.freeDiskSpace()
 
     expect(store.spill.size).toBe(0)
     expect(newestBytes(store)).toEqual([1])
@@ -204,4 +215,24 @@ test('a read of a view that was released fails, once its frame may belong to ano
   writePage(store, 1, filledPages(3))
 
   expect(() => bytesIn(store, released)).toThrow('a view is read only while it is held')
+})
+
+test('a read of a view that was released fails, once the database file has a later one', () => {
+  const store = new FrameStore(filledPages(1))
+  const released = store.holding(store.frames.applied, (reading) => reading)
+
+  writePage(store, 1, filledPages(2))
+  store.checkpoint()
+
+  expect(() => bytesIn(store, released)).toThrow('no checkpoint has passed a view that is read')
+})
+
+test('the views of two databases never have the same content ID', () => {
+  const ids = [1, 2].flatMap((byte) => {
+    const store = new FrameStore(filledPages(byte))
+    writePage(store, 1, filledPages(byte + 2))
+    return [store.frames.applied.contentId, store.frames.newest.contentId]
+  })
+
+  expect(new Set(ids).size).toBe(4)
 })

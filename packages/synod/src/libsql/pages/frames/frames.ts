@@ -4,7 +4,7 @@ import type { FrameImages } from './frame-images.ts'
 import type { WriteTicket, WrittenFrames } from './frame-writer.ts'
 import { hasFrame, linkFrame, undoFrames, type Segment } from './segment.ts'
 import { Segments } from './segments.ts'
-import { fileIndexWithRoom, type FileIndex, type Reading, type View } from './view.ts'
+import { fileIndexWithRoom, type FileIndex, type Marks, type Reading, type View } from './view.ts'
 
 /** Keeps a view readable until it is released. */
 export interface Hold {
@@ -12,6 +12,8 @@ export interface Hold {
   /** The value of `Frames.storedThrough` when the hold began. It has no segment that had ended by then. */
   readonly storedThrough: number
 }
+
+let lastFramesId = 0
 
 /** The versions of a database's pages. Only the member's thread has this object. README.md explains it. */
 export class Frames {
@@ -22,19 +24,22 @@ export class Frames {
   /** The database file has the pages of the view that ends at this frame, and perhaps some of a running checkpoint. */
   storedThrough = 0
   fileIndex: FileIndex
+  readonly marks: Marks = { horizon: sharedInteger(), ticket: sharedInteger() }
+  private readonly id = ++lastFramesId
   /** The last frame of the latest view, even if that is undone. No frame up to this one is written again. */
   private lastFrame = 0
   private readonly segments: Segments
   /** In the order in which they began. */
   private readonly holds = new Set<Hold>()
   /** Set from `beginWriting` to `endWriting`. */
-  private writing: { readonly number: number; readonly hold: Hold } | undefined
-  private ticketCount = 0
+  private writersHold: Hold | undefined
+  /** The number of the current ticket, or of the next one. */
+  private ticketNumber = 0
 
   /** `sums` describes the database file. `segmentLength` is the number of frames in a segment. */
   constructor(sums: Pick<PageSums, 'pageCount' | 'sum' | 'hashOf'>, images: FrameImages, segmentLength: number) {
     const { pageCount, sum } = sums
-    this.applied = { lastFrame: 0, pageCount, sum, contentId: 'start' }
+    this.applied = { lastFrame: 0, pageCount, sum, contentId: `${this.id}` }
     this.segments = new Segments(images, segmentLength)
 
     this.fileIndex = fileIndexWithRoom(pageCount)
@@ -51,7 +56,7 @@ export class Frames {
   hold(view: View): Hold {
     assert(view === this.applied || this.pending.includes(view), 'no checkpoint can have passed the view')
 
-    const reading = { view, segments: this.segments.current, fileIndex: this.fileIndex }
+    const reading = { view, segments: this.segments.current, fileIndex: this.fileIndex, marks: this.marks }
     const hold = { reading, storedThrough: this.storedThrough }
     this.holds.add(hold)
     return hold
@@ -77,16 +82,19 @@ export class Frames {
 
   /** Returns the ticket for a `FrameWriter`. `endWriting` must follow. */
   beginWriting(): WriteTicket {
-    assert(this.writing === undefined, 'there is one writer at a time')
+    assert(this.writersHold === undefined, 'there is one writer at a time')
 
     const hold = this.hold(this.newest)
-    this.writing = { number: ++this.ticketCount, hold }
-    return { number: this.ticketCount, reading: hold.reading, firstFrame: this.lastFrame + 1 }
+    this.writersHold = hold
+    return { number: this.ticketNumber, framesId: this.id, reading: hold.reading, firstFrame: this.lastFrame + 1 }
   }
 
   /** Returns the segment for one of the writer's frames. */
   segmentFor(frame: number): Segment {
-    assert(this.writing !== undefined && frame > this.lastFrame, "only the ticket's holder writes, and only new frames")
+    assert(
+      this.writersHold !== undefined && frame > this.lastFrame,
+      "only the ticket's holder writes, and only new frames",
+    )
     return this.segments.of(frame)
   }
 
@@ -95,9 +103,14 @@ export class Frames {
    * thread must have stopped, because the next one gets the same frames.
    */
   endWriting(written: WrittenFrames | undefined): void {
-    const { number, hold } = present(this.writing, 'a ticket is out')
-    assert(written === undefined || written.ticketNumber === number, 'the frames were written with the current ticket')
-    this.writing = undefined
+    const hold = present(this.writersHold, 'a ticket is out')
+    assert(
+      written === undefined || written.ticketNumber === this.ticketNumber,
+      'the frames were written with the current ticket',
+    )
+
+    this.writersHold = undefined
+    Atomics.store(this.marks.ticket, 0, ++this.ticketNumber)
 
     if (written !== undefined) this.link(written)
     this.release(hold)
@@ -128,7 +141,7 @@ export class Frames {
 
   /** Takes back the newest pending commits. Whoever holds one of their views can go on reading it. */
   undo(count: number): void {
-    assert(this.writing === undefined, 'no writer builds on a commit that is undone')
+    assert(this.writersHold === undefined, 'no writer builds on a commit that is undone')
     assert(count >= 1 && count <= this.pending.length, 'only pending commits are undone')
 
     this.pending.length -= count
@@ -154,4 +167,13 @@ export class Frames {
     this.storedThrough = lastFrame
     this.segments.retireThrough(lastFrame)
   }
+
+  /** Shortens the spill file. This is a step of its own, because it can be slow, and can fail. */
+  freeDiskSpace(): void {
+    this.segments.freeDiskSpace()
+  }
+}
+
+function sharedInteger(): Int32Array {
+  return new Int32Array(new SharedArrayBuffer(4))
 }

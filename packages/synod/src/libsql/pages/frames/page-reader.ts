@@ -10,7 +10,7 @@ import { findFrame, type Reading } from './view.ts'
 const readAheadPages = 32
 
 /**
- * Reads the pages of any view, for one thread. It has a cache of the database file, because SQLite drops its own whenever
+ * Reads the views of one `Frames`, for one thread. It has a cache of the database file, because SQLite drops its own whenever
  * another connection has committed. The page with the number n can only be in slot n modulo the size of the cache.
  */
 export class PageReader {
@@ -49,6 +49,9 @@ export class PageReader {
     if (frame !== undefined) this.images.read(frame, page, into)
     else if (page === lockPage) into.fill(0)
     else into.set(this.imageInFile(reading, page))
+
+    const framesAfterHorizon = (reading.view.lastFrame - Atomics.load(reading.marks.horizon, 0)) | 0
+    assert(framesAfterHorizon >= 0, 'no checkpoint has passed a view that is read')
   }
 
   private imageInFile(reading: Reading, page: number): Uint8Array {

@@ -11,6 +11,8 @@ export class Segments {
   private readonly length: number
   /** Whether each place is in use. The last element is true. */
   private readonly isTaken: boolean[] = []
+  /** The greatest length of `isTaken` since the spill file was last shortened. */
+  private placesWithSpace = 0
 
   /** `length` is the number of frames in a segment. */
   constructor(images: FrameImages, length: number) {
@@ -30,6 +32,7 @@ export class Segments {
     const segment = newSegment(frame - 1 - ((frame - 1) % length), length, place)
 
     isTaken[place] = true
+    this.placesWithSpace = Math.max(this.placesWithSpace, isTaken.length)
     this.current = [...this.current, segment]
     return segment
   }
@@ -61,8 +64,7 @@ export class Segments {
   }
 
   private free(segments: readonly Segment[]): void {
-    const { isTaken, length } = this
-    const placesBefore = isTaken.length
+    const { isTaken } = this
 
     for (const { place, isFreed } of segments) {
       Atomics.store(isFreed, 0, 1)
@@ -70,6 +72,11 @@ export class Segments {
     }
 
     isTaken.length = isTaken.lastIndexOf(true) + 1
-    this.images.shrink(placesBefore * length, isTaken.length * length)
+  }
+
+  freeDiskSpace(): void {
+    const { isTaken, length } = this
+    this.images.shrink(this.placesWithSpace * length, isTaken.length * length)
+    this.placesWithSpace = isTaken.length
   }
 }

@@ -27,6 +27,18 @@ export interface Reading {
   /** In the order of their frames. They have at least all frames of the view that the database file lacks. */
   readonly segments: readonly Segment[]
   readonly fileIndex: FileIndex
+  readonly marks: Marks
+}
+
+/**
+ * Lets any thread notice that its hold or its ticket has ended, which would otherwise mix two states silently. Each array
+ * is in shared memory, and has the low 32 bits of one number.
+ */
+export interface Marks {
+  /** The last frame of the latest horizon that a checkpoint has begun to copy. */
+  readonly horizon: Int32Array
+  /** The number of the current `WriteTicket`, or of the next one if none is out. */
+  readonly ticket: Int32Array
 }
 
 export interface Frame {
@@ -55,7 +67,7 @@ export function hashIn(reading: Reading, page: number): number {
 export function fileIndexWithRoom(pageCount: number, index?: FileIndex): FileIndex {
   if (index !== undefined && pageCount < index.hashes.length) return index
 
-  const length = Math.ceil(1.25 * pageCount) + 1
+  const length = Math.floor(1.25 * pageCount) + 1
   const enlarged = (words: ArrayLike<number> = []): Uint32Array => {
     const copy = new Uint32Array(new SharedArrayBuffer(4 * length))
     copy.set(words)

@@ -1,0 +1,59 @@
+import { resultCode, SqliteError, type CApi, type Pointer } from './c-api.ts'
+
+/** `count(*)` reads a whole table in one instruction, so a query is also checked after this many reads. */
+const readsPerCheck = 64
+
+/**
+ * Decides when the running statement may be stopped. It does that by an error from a callback. The flag of
+ * `sqlite3_interrupt` would stay set for as long as R*Tree has a blob open, and then fail even a ROLLBACK.
+ */
+export class StopCheck {
+  /** See `Engine`. */
+  mustStop: (() => boolean) | undefined
+  private readonly c: CApi
+  /** The statement that is running, or 0 if none may be stopped. */
+  private statement: Pointer = 0
+  private isQuery = false
+  private hasStopped = false
+  private reads = 0
+
+  constructor(c: CApi) {
+    this.c = c
+  }
+
+  /** Calls `run`, which steps through the statement. */
+  during(statement: Pointer, run: () => void): void {
+    const { c } = this
+    if (this.mustStop === undefined) return run()
+
+    // COMMIT and the other statements for transactions count as read-only, and have no columns. They are never stopped.
+    const isReadOnly = c.sqlite3_stmt_readonly(statement) !== 0
+    this.isQuery = isReadOnly && c.sqlite3_column_count(statement) > 0
+    this.statement = isReadOnly && !this.isQuery ? 0 : statement
+    this.hasStopped = false
+    try {
+      run()
+    } finally {
+      this.statement = 0
+    }
+  }
+
+  /** Throws if the statement must stop. SQLite's progress handler calls it. */
+  check(): void {
+    // SQLite also calls that handler once a statement has ended, and perhaps committed. It does so too while it loads the
+    // schema before a statement, and would then go on without the statistics.
+    if (this.statement === 0 || this.c.sqlite3_stmt_busy(this.statement) === 0) return
+
+    // SQLite ignores some errors of its inner statements, so the decision is repeated.
+    this.hasStopped ||= this.mustStop?.() === true
+    if (this.hasStopped) throw new SqliteError('interrupted', resultCode.interrupt)
+  }
+
+  /** Like `check`, before each read of a page. A write is not stopped here, because it may be in the middle of a rollback. */
+  checkBeforeRead(): void {
+    if (!this.isQuery || ++this.reads < readsPerCheck) return
+
+    this.reads = 0
+    this.check()
+  }
+}
