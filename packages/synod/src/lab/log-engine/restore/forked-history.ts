@@ -110,6 +110,11 @@ function returnAtAnyTime<Message, Durable>(
   const returned = wereOut.find((id) => !isOut(id))
   if (returned !== undefined) checks.keepsForksApart.fail(`${returned} had halted as forked, and has started again`)
 
+  // Members that had not recorded their last decisions belong to neither branch, so the recovery may choose the old one.
+  // A quorum then differs from those that had.
+  const onOldBranch = cluster.voters.filter((id) => !isOut(id) && !isOnBranch(cluster.listOf(id), newBranch))
+  if (onOldBranch.length >= majority(cluster.voters.length)) return
+
   const stopped = fork.reverted.find(isOut)
   if (stopped !== undefined) checks.haltsOnlyIfForked.fail(`${stopped} agrees with a quorum, and has halted as forked`)
 }
@@ -136,6 +141,11 @@ function returnWithConsent<Message, Durable>(
   keepsBranchesApart(cluster, fork, cluster.listOf(cluster.awaitLeader()), checks)
 }
 
+/** Whether a member's writes are the beginning of a branch, or continue it. */
+function isOnBranch(list: readonly number[], branch: readonly number[]): boolean {
+  return isPrefixOf(list, branch) || isPrefixOf(branch, list)
+}
+
 /** Returns false, and fails the check, if some member has writes of both branches. */
 function keepsBranchesApart<Message, Durable>(
   cluster: RestoredCluster<Message, Durable>,
@@ -145,9 +155,8 @@ function keepsBranchesApart<Message, Durable>(
 ): boolean {
   checks.keepsForksApart.markInForce()
   for (const id of cluster.voters) {
-    // Later writes continue the new branch.
     const list = cluster.listOf(id)
-    if (isPrefixOf(list, oldBranch) || isPrefixOf(list, newBranch) || isPrefixOf(newBranch, list)) continue
+    if (isPrefixOf(list, oldBranch) || isOnBranch(list, newBranch)) continue
 
     checks.keepsForksApart.fail(
       `the history has forked into ${oldBranch.join(' ')} and ${newBranch.join(' ')}, but ${id} has ${list.join(' ')}`,

@@ -20,3 +20,12 @@ describe.each([raft, multiPaxos])('$name', (subject) => {
     expect(checks?.get(check)).toBe(true)
   })
 })
+
+test('a restored member of Multi-Paxos may halt as forked if the recovery chooses the old branch', () => {
+  const empty = drawPlan(multiPaxos, 1_799_523_821, { nodes: 1, duration: 1, without: 'all' })
+  const restores = [{ seed: 234_294_447, loss: 'fork', change: 'removal' }] as const
+
+  const { violation } = simulate(multiPaxos, { ...empty, patience: 0, restores })
+
+  expect(violation).toBeUndefined()
+})
