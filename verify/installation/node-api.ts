@@ -9,6 +9,8 @@ const missing = /error TS(2304|2305|2307|2339|2353|2551|2591|2724):/
 /** Newer APIs that are used only after a check, or where they must exist, and options that older versions ignore. */
 const guarded = [
   /src\/sqlite\//,
+  /src\/libsql\/.*'node:sqlite'/,
+  /repeatable-inputs\.ts.*'Cipheriv'/,
   /file-locks\.ts.*'node:sqlite'/,
   /unix-datagram\.ts.*'node:ffi'/,
   /force-exit\.ts.*'execve'/,
