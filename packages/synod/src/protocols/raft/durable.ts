@@ -13,6 +13,7 @@ import {
   truncateAfter,
 } from './log.ts'
 import type { CheckpointRecord, Durable, EntriesRecord, Position, Repair, SnapshotRecord } from './messages.ts'
+import { noteEntries, noteHead } from './stale-heads.ts'
 import { initialState, type RaftState } from './state.ts'
 
 // How journal records become Raft's persistent state. "Figure 2" and "§5.2" cite the Raft paper.
@@ -165,6 +166,7 @@ export function restore(state: RaftState, written: Durable): void {
       break
     case 'checkpoint':
       restoreCheckpoint(state, record)
+      noteHead(state, record)
       break
     case 'repairing':
       restoreRepairing(state, record.repair)
@@ -220,6 +222,7 @@ function restoreEntries(state: RaftState, record: EntriesRecord, isOlderThanHead
 
   if (attaches(state, prevIndex, prevTerm)) {
     applyRecord(state, record)
+    noteEntries(state, record)
     // If there was a gap, it held nothing that the log needs.
     if (repair?.noted === false) state.repair = undefined
     return

@@ -127,6 +127,8 @@ export interface RaftState {
   commitIndex: Index
   /** On a follower, the index up to which its log is known to match the current leader's. */
   verified: Index
+  /** Only during a startup: the last index of each segment head that the log does not match (stale-heads.ts). */
+  unmatchedHeads?: readonly Index[]
   /** What each leader has reported about its term and log since this member started with lost records (repair.ts). */
   reports?: Record<NodeId, TellTerm>
   /** Set once this process, while under repair, has voted for another member in an election that `recovery` allows. */
