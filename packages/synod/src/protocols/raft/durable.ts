@@ -13,7 +13,6 @@ import {
   truncateAfter,
 } from './log.ts'
 import type { CheckpointRecord, Durable, EntriesRecord, Position, Repair, SnapshotRecord } from './messages.ts'
-import { noteEntries, noteHead } from './stale-heads.ts'
 import { initialState, type RaftState } from './state.ts'
 
 // How journal records become Raft's persistent state. "Figure 2" and "§5.2" cite the Raft paper.
@@ -235,6 +234,20 @@ function restoreEntries(state: RaftState, record: EntriesRecord, isOlderThanHead
   assert(repair !== undefined, `entries after ${prevIndex} attach to the log, unless a part of it was lost`)
   applyHardState(state, record)
   state.repair = withKnownLength(repair, prevIndex + entries.length)
+}
+
+/** Remembers a head that the log does not match. stale-heads.ts says why. */
+function noteHead(state: RaftState, { last }: CheckpointRecord): void {
+  if (termAt(state, last.index) !== last.term) state.unmatchedHeads = [...(state.unmatchedHeads ?? []), last.index]
+}
+
+/** Forgets the heads that these entries override. */
+function noteEntries(state: RaftState, { prevIndex }: EntriesRecord): void {
+  if (state.unmatchedHeads === undefined) return
+
+  const remaining = state.unmatchedHeads.filter((index) => index <= prevIndex)
+  if (remaining.length > 0) state.unmatchedHeads = remaining
+  else delete state.unmatchedHeads
 }
 
 /** A head needs more than `applyRecord` if it was written during a repair, or if it follows a gap. */

@@ -53,10 +53,10 @@ import {
   onAppended,
   onSignOfLife,
 } from './replication.ts'
-import { record, type RaftContext, type RaftEnvironment } from './raft-context.ts'
+import type { RaftContext, RaftEnvironment } from './raft-context.ts'
 import { compact, onInstallSnapshot, snapshotAt } from './snapshot.ts'
 import { RaftStatus } from './status.ts'
-import { takeRecordForStaleHeads } from './stale-heads.ts'
+import { overrideStaleHeads } from './stale-heads.ts'
 import { initialState, type RaftState } from './state.ts'
 import { isTermNotice, termNotice } from './term-notice.ts'
 import { continueTransfer, endTransfer, transfer } from './transfer.ts'
@@ -105,17 +105,17 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     return checkpointOf(this.state)
   }
 
-  restore(durable: Durable): void {
-    restore(this.state, durable)
+  restore(record: Durable): void {
+    restore(this.state, record)
   }
 
-  lastIndexIn(durable: Durable): Index {
-    return lastPositionIn(durable)?.index ?? 0
+  lastIndexIn(record: Durable): Index {
+    return lastPositionIn(record)?.index ?? 0
   }
 
   /** @internal */
-  lastTermIn(durable: Durable): Term | undefined {
-    return lastPositionIn(durable)?.term
+  lastTermIn(record: Durable): Term | undefined {
+    return lastPositionIn(record)?.term
   }
 
   lost(what: 'records' | 'snapshot'): void {
@@ -150,8 +150,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     env.reconfigured(membershipOf(state), newestMembership(state).index)
     // This does nothing unless records were lost.
     beginRepair(this)
-    const rewrittenEntries = takeRecordForStaleHeads(state)
-    if (rewrittenEntries !== undefined) record(this, rewrittenEntries)
+    overrideStaleHeads(this)
 
     // `outgoing` has the old voters during joint consensus.
     const { voters, outgoing } = membershipOf(state)
