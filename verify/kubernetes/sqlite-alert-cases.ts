@@ -48,6 +48,7 @@ export const sqliteAlertCases: Readonly<Record<string, AlertCase>> = {
     quiet: [[series('synod_http_failed_statements_total', { code: 'SQLITE_CONSTRAINT_UNIQUE' }), '0+60x60']],
   },
   SynodSqliteQueriesWaiting: onMember('synod_sql_thread_wait_seconds_total', ['0+70x60', '0+50x60']),
+  SynodSqliteWritesWaiting: onMember('synod_sql_lock_wait_seconds_total', ['0+60x60', '0+30x60']),
   SynodSqliteMemoryBudgetExhausted: onMember('synod_http_memory_waiting_requests', ['1x60', '0x57 3 3 3']),
   SynodSqliteArchiveBehind: {
     firing: [leads, [series('synod_replicate_archive_lag_seconds'), '31x60']],

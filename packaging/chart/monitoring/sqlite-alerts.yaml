@@ -90,6 +90,14 @@ groups:
         annotations:
           summary: Queries on {{ $labels.instance }} keep waiting for a thread.
           runbook_url: docs/replicate/libsql.md#run-slow-statements
+      # One blocked writer alone gives a rate of 1.
+      - alert: SynodSqliteWritesWaiting
+        expr: rate(synod_sql_lock_wait_seconds_total{job="synod"}[2m]) > 0.9
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: Writes on {{ $labels.instance }} keep waiting for the write lock. `synod replicate status` shows its holder.
+          runbook_url: docs/replicate/monitoring.md#find-and-stop-a-statement
       - alert: SynodSqliteMemoryBudgetExhausted
         expr: synod_http_memory_waiting_requests{job="synod"} > 0
         for: 5m

@@ -115,20 +115,23 @@ test("the other members' reads go on during a slow write, and their writes follo
   for (const client of clients) expect(await column(client, all)).toContain('first on thread')
 })
 
-test('a query past `statementTimeLimit` causes one warning without its literals, and still returns its rows', async () => {
+test('a slow query is logged while it runs and when it ends, without its literals, and returns its rows', async () => {
   const gate = new GatedThreads().newGate()
   const { log, warnings } = collectingWarnings()
-  const client = await clientWithRow({ data: folder(), log, statementTimeLimit: 1 })
+  const client = await clientWithRow({ data: folder(), log, slowStatementTime: 1, statementTimeLimit: 1 })
   const sql = `SELECT ${gate.sql} FROM t WHERE 'ann@example.com' <> 4711`
   const shown = expect.stringMatching(/^SELECT .* FROM t WHERE \? <> \?$/)
-  const ofStatement = (): unknown[][] => warnings.filter(([message]) => String(message).includes('statementTimeLimit'))
+  const ofStatement = (): unknown[][] => warnings.filter((warning) => JSON.stringify(warning).includes('gate'))
 
   const report = column(client, sql)
   await until(() => ofStatement().length > 0)
   gate.open()
 
   expect(await report).toEqual(['thread'])
-  expect(ofStatement()).toEqual([[expect.stringContaining('more than 1 ms'), { sql: shown }]])
+  expect(ofStatement()).toEqual([
+    [expect.stringContaining('is still running'), { ms: expect.any(Number), sql: shown }],
+    [expect.stringContaining('has ended'), { ms: expect.any(Number), sql: shown }],
+  ])
 })
 
 test('a batch past `statementTimeLimit` is rolled back for a write that waits, and runs no further statement', async () => {

@@ -102,6 +102,7 @@ export const optionSettings: readonly OptionSetting[] = [
     'statementTimeLimit',
     'How long a write may keep others waiting. Default: 10m',
   ),
+  text('--slow-statement-time', 'time', 'slowStatementTime', 'Log the statements that take longer. Default: 1s'),
   text('--engine', 'name', 'engine', 'raft or multi-paxos. Default: raft'),
   text('--election-timeout', 'time', 'electionTimeout', 'How long members wait for a silent leader. Default: 1s'),
   text('--leader-priority', 'number', 'leaderPriority', 'Leadership moves to the highest. Default: 0'),

@@ -34,8 +34,10 @@ export interface StatementOptions {
   readonly build?: Build | undefined
   /** Whether to refuse existing files whose tables need another build. */
   readonly requiresFeatures?: boolean | undefined
-  /** How long a statement on a thread may run without a warning. */
+  /** How long a query's thread counts toward the limit of the pool. */
   readonly statementTimeLimit?: number | undefined
+  /** How long a statement on a thread may run without being logged. */
+  readonly slowStatementTime?: number | undefined
   /** How long a read transaction may stay open. */
   readonly readTimeLimit?: number | undefined
   /** How many bytes of frames reads may keep out of the database file. Default: 1 GiB. */
@@ -131,6 +133,7 @@ export class PageStorage {
       module: build.module,
       places: file,
       statementTimeLimit,
+      slowStatementTime: options.slowStatementTime,
       memoryBytes,
       log,
     })

@@ -100,10 +100,12 @@ export interface Config extends Undefinable<SharedOptions> {
    */
   readonly transactionTimeLimit?: number | undefined
   /**
-   * How long a statement on a thread may run without a warning, in milliseconds. A single write or a batch that takes
-   * longer is rolled back as soon as another call waits for it. Default: 600,000.
+   * How long a single write or a batch may run, in milliseconds. One that takes longer is rolled back as soon as another
+   * call waits for it. Default: 600,000.
    */
   readonly statementTimeLimit?: number | undefined
+  /** A statement that takes longer than this many milliseconds is logged, without its literals. Default: 1,000. */
+  readonly slowStatementTime?: number | undefined
   /** How long `setup` may take, in milliseconds. Replicating its statements does not count. Default: 600,000. */
   readonly setupTimeLimit?: number | undefined
   /** Ignored. It is accepted because `@libsql/client` has it. */
@@ -184,6 +186,7 @@ const rules = {
   reads: oneOf('linearizable', 'local'),
   transactionTimeLimit: aTimeLimit,
   statementTimeLimit: aTimeLimit,
+  slowStatementTime: aTimeLimit,
   setupTimeLimit: aTimeLimit,
   signal: { expected: 'an AbortSignal', accepts: (value: unknown) => 'addEventListener' in Object(value) },
   ...sharedRules,
@@ -225,7 +228,12 @@ export function readConfig(config: Config): Settings {
   checkOptions('createClient', given, rules, advice)
 
   const { url, setup, signal, intMode = 'number', reads = 'linearizable' } = config
-  const { transactionTimeLimit, statementTimeLimit = 600_000, setupTimeLimit = 600_000 } = config
+  const {
+    transactionTimeLimit,
+    statementTimeLimit = 600_000,
+    setupTimeLimit = 600_000,
+    slowStatementTime = 1000,
+  } = config
   const transactionTimeLimits = {
     contended: transactionTimeLimit ?? 5000,
     uncontended: transactionTimeLimit ?? 600_000,
@@ -239,13 +247,14 @@ export function readConfig(config: Config): Settings {
 
   // The callers of a URL can keep all threads busy, and their memory is outside its budget.
   const memoryBytes = config.http === undefined ? undefined : usableMemory()
-  const statementOptions = { statementTimeLimit, readTimeLimit, memoryBytes, build, requiresFeatures, ...counters }
+  const times = { statementTimeLimit, slowStatementTime, readTimeLimit }
+  const statementOptions = { ...times, memoryBytes, build, requiresFeatures, ...counters }
   const member = memberConfigOf(given, statementOptions)
   const http = config.http === undefined ? undefined : checkHttp(config.http, member)
   const importedFile = readJoin(config.join) === true ? undefined : file
 
   const ofBuild = { sqliteBuild: build.name, acceptMissingFeatures: !requiresFeatures }
-  const optionTexts = optionTextsOf({ ...given, url: file, ...ofBuild, reads, statementTimeLimit })
+  const optionTexts = optionTextsOf({ ...given, url: file, ...ofBuild, reads, statementTimeLimit, slowStatementTime })
   const own = { setup, signal, intMode, setupTimeLimit }
   const shared = { member, http, optionTexts, importedFile, build, reads, transactionTimeLimits, statementOptions }
   return { ...own, ...shared, ...counters }

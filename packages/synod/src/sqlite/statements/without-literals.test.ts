@@ -7,6 +7,8 @@ test.for([
   ['SELECT t1.c2, "it\'s", [3], x FROM t1', 'SELECT t1.c2, "it\'s", [3], x FROM t1'],
   ['SELECT ?1, :a2, $3', 'SELECT ?1, :a2, $3'],
   ["/* ann */ SELECT\n  a -- bob's\nFROM t", 'SELECT a FROM t'],
+  ['ALTER TABLE "t" ADD "c" DEFAULT "ann" REFERENCES "u"', 'ALTER TABLE "t" ADD "c" DEFAULT ? REFERENCES "u"'],
+  ['PRAGMA key = "ann"', 'PRAGMA key = ?'],
   ["SELECT 'never closed", 'SELECT ?'],
 ] as const)('%s', ([sql, shown]) => {
   expect(withoutLiterals(sql)).toBe(shown)

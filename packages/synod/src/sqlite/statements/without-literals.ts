@@ -11,10 +11,18 @@ const numberPattern = /\.?\d(?:[eE][+-]|[\w.])*/y
 export function withoutLiterals(sql: string): string {
   const scanner = new TokenScanner(sql)
   let shown = ''
+  // SQLite takes a name in double quotes for a text in a pragma, and as a column's default.
+  let isPragma = false
+  let followsDefault = false
 
   for (let previousEnd = 0; shown.length <= shownLength && scanner.next(); previousEnd = scanner.end) {
     if (shown !== '' && scanner.start > previousEnd) shown += ' '
-    shown += skipLiteral(scanner) ? '?' : scanner.text
+
+    const isQuotedText = scanner.first === '"' && (isPragma || followsDefault)
+    shown += isQuotedText || skipLiteral(scanner) ? '?' : scanner.text
+
+    isPragma ||= scanner.isKeyword('pragma')
+    followsDefault = scanner.isKeyword('default')
   }
   return shown.length > shownLength ? `${shown.slice(0, shownLength).toWellFormed()}…` : shown
 }

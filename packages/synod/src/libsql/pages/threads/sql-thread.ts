@@ -4,6 +4,7 @@ import type { Reading } from '../frames/view.ts'
 import type { Connector, Database } from '../sql/database.ts'
 import type { Closing, Request, Response, SentReading } from './messages.ts'
 import { RemoteDatabase } from './remote-database.ts'
+import type { SlowLog } from './slow-log.ts'
 import type { Listener, ThreadPort } from './worker-port.ts'
 
 interface RunningStatement {
@@ -26,13 +27,15 @@ export class SqlThread implements Connector {
   ended: Promise<unknown> | undefined
   private readonly port: ThreadPort
   private readonly mustStop: Int32Array
+  private readonly slowLog: SlowLog
   private lastConnection = 0
   private lastReading: Reading | undefined
 
   /** `mustStop` is the one in the thread's `ThreadData`. */
-  constructor(port: ThreadPort, mustStop: Int32Array) {
+  constructor(port: ThreadPort, mustStop: Int32Array, slowLog: SlowLog) {
     this.port = port
     this.mustStop = mustStop
+    this.slowLog = slowLog
   }
 
   /** False once it has ended, or was told to. */
@@ -62,7 +65,8 @@ export class SqlThread implements Connector {
   /** Sends a request that may take long, on behalf of the statement `sql`. Once it settles, the thread uses no page. */
   async start(request: Request, listener: Listener, sql: string): Promise<Response> {
     this.checkIdle()
-    this.statement = { sql, since: performance.now() }
+    const statement = { sql, since: performance.now() }
+    this.statement = statement
     Atomics.store(this.mustStop, 0, 0)
 
     try {
@@ -77,6 +81,7 @@ export class SqlThread implements Connector {
       )
     } finally {
       this.statement = undefined
+      this.slowLog.ended(statement, performance.now())
     }
   }
 

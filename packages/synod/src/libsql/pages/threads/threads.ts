@@ -1,8 +1,8 @@
 import { messageOf, type Logger } from '../../../core/index.ts'
-import { withoutLiterals } from '../../../sqlite/statements/without-literals.ts'
 import type { WasmModule } from '../engine/web-assembly.ts'
 import type { PagePlaces } from '../file/database-file.ts'
 import { refusableActions } from '../sql/rules.ts'
+import { SlowLog } from './slow-log.ts'
 import { SqlThread } from './sql-thread.ts'
 import type { StartThread } from './worker-port.ts'
 
@@ -11,8 +11,10 @@ interface ThreadsParts {
   readonly startThread: StartThread | undefined
   readonly module: WasmModule
   readonly places: PagePlaces
-  /** How long a statement may run without a warning, in milliseconds. */
+  /** See `StatementOptions`. */
   readonly statementTimeLimit: number
+  /** See `StatementOptions`. */
+  readonly slowStatementTime?: number | undefined
   /** See `StatementOptions`. */
   readonly memoryBytes?: number | undefined
   readonly log: Logger | undefined
@@ -23,7 +25,7 @@ const memoryPerThread = 2 ** 30 / 3
 /** A statement that has not stopped within this time is inside a function or a sort, and ends with its thread. */
 const stoppingMsMax = 500
 
-/** Starts and ends one member's threads, and warns of their statements that take too long. */
+/** Starts and ends one member's threads, and logs their slow statements. */
 export class Threads {
   /** False once a thread has failed to start. */
   canStart: boolean
@@ -33,11 +35,13 @@ export class Threads {
   /** One that was stopped stays here until it has ended. */
   private readonly threads = new Set<SqlThread>()
   private readonly overdue = new WeakSet<object>()
+  private readonly slowLog: SlowLog
   private isClosed = false
 
   constructor(parts: ThreadsParts) {
     this.parts = parts
     this.canStart = parts.startThread !== undefined
+    this.slowLog = new SlowLog(parts.slowStatementTime ?? Infinity, parts.log)
 
     const affordable = Math.round((parts.memoryBytes ?? Infinity) / memoryPerThread)
     this.queryThreadsMax = Math.min(8, Math.max(2, affordable))
@@ -53,7 +57,7 @@ export class Threads {
     const data = { module, places: { path, descriptor, spill, memory }, mustStop, refusableActions }
 
     try {
-      const thread = new SqlThread(await startThread(data), mustStop)
+      const thread = new SqlThread(await startThread(data), mustStop, this.slowLog)
       this.threads.add(thread)
       if (this.isClosed) thread.stop()
       return thread.isAlive ? thread : undefined
@@ -73,7 +77,7 @@ export class Threads {
 
   /** Call it periodically. */
   review(): void {
-    const { statementTimeLimit, log } = this.parts
+    const { statementTimeLimit } = this.parts
     const now = performance.now()
 
     for (const thread of this.threads) {
@@ -82,15 +86,11 @@ export class Threads {
       if (statement === undefined) continue
 
       if (now - (statement.interruptedAt ?? now) > stoppingMsMax) thread.stop()
-      if (this.isOverdue(thread) || now - statement.since < statementTimeLimit) continue
-
-      this.overdue.add(statement)
-      log?.warn(
-        `a statement has run for more than ${statementTimeLimit} ms: if it is meant to take that long, raise ` +
-          '`statementTimeLimit`',
-        { sql: withoutLiterals(statement.sql) },
-      )
+      if (now - statement.since >= statementTimeLimit) this.overdue.add(statement)
     }
+
+    const running = [...this.threads].flatMap(({ statement }) => statement ?? [])
+    this.slowLog.review(running, now)
   }
 
   /** Ends all threads together with their statements. Returns a promise of their ends, if there are any. */
