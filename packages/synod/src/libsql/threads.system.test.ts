@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { clusterOf, column, open, runScript } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
@@ -118,7 +119,7 @@ test("the other members' reads go on during a slow write, and their writes follo
 test('a slow query is logged while it runs and when it ends, without its literals, and returns its rows', async () => {
   const gate = new GatedThreads().newGate()
   const { log, warnings } = collectingWarnings()
-  const client = await clientWithRow({ data: folder(), log, slowStatementTime: 1, statementTimeLimit: 1 })
+  const client = await clientWithRow({ data: folder(), log, slowStatementTime: 1 })
   const sql = `SELECT ${gate.sql} FROM t WHERE 'ann@example.com' <> 4711`
   const shown = expect.stringMatching(/^SELECT .* FROM t WHERE \? <> \?$/)
   const ofStatement = (): unknown[][] => warnings.filter((warning) => JSON.stringify(warning).includes('gate'))
@@ -134,27 +135,67 @@ test('a slow query is logged while it runs and when it ends, without its literal
   ])
 })
 
-test('a batch past `statementTimeLimit` is rolled back for a write that waits, and runs no further statement', async () => {
+test('a query past `statementTimeLimit` is stopped, even inside a function', async () => {
+  const gate = new GatedThreads().newGate()
+  const client = await clientWithRow({ data: folder(), statementTimeLimit: 1 })
+
+  const report = column(client, `SELECT ${gate.sql} FROM t`)
+
+  await expect(report).rejects.toThrow(/^SQLITE_BUSY.*statementTimeLimit/)
+  expect(await column(client, all)).toEqual(['first'])
+})
+
+test('a batch past `statementTimeLimit` is rolled back, and runs no further statement', async () => {
   const threads = new GatedThreads()
   const [gate, next] = [threads.newGate(), threads.openGate()]
-  const client = await clientWithRow({ data: folder(), statementTimeLimit: 1 })
-  const slow = client.batch([`UPDATE t SET v = ${gate.sql}`, `UPDATE t SET v = ${next.sql}`])
-  await gate.reached()
+  const client = await clientWithRow({ data: folder(), statementTimeLimit: 500 })
 
-  const waiting = client.execute("INSERT INTO t VALUES ('second')")
+  const slow = client.batch([`UPDATE t SET v = ${gate.sql}`, `UPDATE t SET v = ${next.sql}`])
 
   await expect(slow).rejects.toMatchObject({ code: 'SQLITE_BUSY' })
   gate.open()
-  await waiting
+  await client.execute("INSERT INTO t VALUES ('second')")
   expect([await column(client, all), next.arrivals]).toEqual([['first', 'second'], 0])
+})
+
+test.each([
+  { kind: 'query', statement: 'SELECT v, ? FROM t' },
+  { kind: 'write', statement: 'UPDATE t SET v = ?' },
+])("a client's $kind ends after `close`, although another client keeps the member running", async ({ statement }) => {
+  const gate = new GatedThreads().newGate()
+  const config = { data: folder() }
+  const [other, client] = [await clientWithRow(config), open(config)]
+  const slow = client.execute(statement.replace('?', gate.sql)).catch((error: unknown) => error)
+  await gate.reached()
+
+  await client.close()
+
+  expect(await slow).toMatchObject({ code: 'CLIENT_CLOSED' })
+  await other.execute("INSERT INTO t VALUES ('second')")
+  expect(await column(other, all)).toEqual(['first', 'second'])
+})
+
+test('`close` lets a write finish that is running', async () => {
+  const gate = new GatedThreads().newGate()
+  const config = { data: folder() }
+  const [other, client] = [await clientWithRow(config), open(config)]
+  const slow = client.execute(`UPDATE t SET v = ${gate.sql}`)
+  await gate.reached()
+
+  await client.close()
+  await sleep(300)
+  gate.open()
+
+  await slow
+  expect(await column(other, all)).toEqual(['thread'])
 })
 
 test('a cluster goes on beside a write that never ends, and so does its member', async () => {
   const gate = new GatedThreads().newGate()
-  const clients = await clusterWithRow({ statementTimeLimit: 200 })
+  const clients = await clusterWithRow({ statementTimeLimit: 1000 })
   const [a, b] = clients
   const slow = a.execute(`UPDATE t SET v = ${gate.sql}`).catch((error: unknown) => error)
-  await gate.reached()
+  await Promise.race([gate.reached(), slow])
 
   await b.execute("INSERT INTO t VALUES ('second')")
   await a.execute("INSERT INTO t VALUES ('third')")
@@ -197,17 +238,14 @@ test.each([
   expect([next.arrivals, threads.started.length]).toEqual([1, 2])
 })
 
-test('a write that would never end is stopped for one that waits', async () => {
-  const gate = new GatedThreads().openGate()
-  const client = await clientWithRow({ data: folder(), statementTimeLimit: 1 })
-  const numbers = `WITH RECURSIVE numbers (n) AS (SELECT length(${gate.sql}) UNION ALL SELECT n + 1 FROM numbers)`
-  const endless = client.batch([`${numbers} UPDATE t SET v = (SELECT max(n) FROM numbers)`, all])
-  await gate.reached()
+test('a write that would never end is stopped at its time limit', async () => {
+  const client = await clientWithRow({ data: folder(), statementTimeLimit: 500 })
+  const numbers = 'WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers)'
 
-  const waiting = client.execute("INSERT INTO t VALUES ('second')")
+  const endless = client.batch([`${numbers} UPDATE t SET v = (SELECT max(n) FROM numbers)`, all])
 
   await expect(endless).rejects.toMatchObject({ code: 'SQLITE_BUSY' })
-  await waiting
+  await client.execute("INSERT INTO t VALUES ('second')")
   expect(await column(client, all)).toEqual(['first', 'second'])
 })
 

@@ -96,6 +96,11 @@ export class LibsqlClient implements Client {
     return this.#close()
   }
 
+  /** Gives up the writes that a closed client still has. See `Connection.abandon`. */
+  abandon(): void {
+    this.#connection.abandon()
+  }
+
   /** Whether a `BEGIN` has begun a transaction that may write, and no statement has ended it. */
   get hasUnfinishedBegin(): boolean {
     return this.#connection.holdsWriteLock

@@ -8,7 +8,7 @@ import type { SqlChange, SqlOutcome, SqlState } from '../sql/contract.ts'
 import { bytesOf } from '../sql/parameters.ts'
 import { portableOf } from './portable-writes.ts'
 import type { Statement } from './statement.ts'
-import { assessGroup, runGroup, withdrawRunning, type SqlWrite } from './writes.ts'
+import { assessGroup, isWanted, runGroup, withdrawRunning, type SqlWrite } from './writes.ts'
 
 /** These statements cannot change anything about their connection but its counters. */
 const groupableAlone = /^\s*(?:insert|update|delete|replace)\b/i
@@ -26,7 +26,11 @@ export function planOf(write: SqlWrite): WritePlan<SqlState> {
   const conclude = (answer: unknown): unknown => (portable.conclude(answer) as SqlOutcome[][])[0]
 
   const { statements, context } = write
-  return { assess: (state) => state.assess?.(statements, context) ?? 'short', portable: { ...portable, conclude } }
+  return {
+    assess: (state) => state.assess?.(statements, context) ?? 'short',
+    isWithdrawn: () => !isWanted(write),
+    portable: { ...portable, conclude },
+  }
 }
 
 /** `ownKey` stands for the write's connection, and its value of `PRAGMA foreign_keys`. */
@@ -61,5 +65,9 @@ function runAll(change: SqlChange, items: readonly unknown[]): ReturnType<typeof
 
 function planAll(items: readonly unknown[]): WritePlan<SqlState> {
   const writes = items as readonly SqlWrite[]
-  return { assess: (state) => assessGroup(state, writes), portable: portableOf(writes) }
+  return {
+    assess: (state) => assessGroup(state, writes),
+    isWithdrawn: () => writes.some((write) => write.isRunning === true && !isWanted(write)),
+    portable: portableOf(writes),
+  }
 }

@@ -19,15 +19,15 @@ export interface SqlWrite {
   readonly context: SqlContext
   readonly intMode: IntMode
   readonly permit: WritePermit
-  /** Whether its group is waiting for it. */
+  /** Whether it is the last write that its group's current attempt has begun. */
   isRunning?: boolean
   /** Like that of `permit`, for this write alone. */
   refusal?: Error
 }
 
-/** Shared by the writes of one connection, so that it can withdraw those that have not run yet. */
+/** Shared by the writes of one connection, so that it can withdraw those that have not been proposed yet. */
 export interface WritePermit {
-  /** Once this is set, none of these writes starts, and each fails with it. */
+  /** Once this is set, none of these writes starts or goes on, and each fails with it. */
   refusal?: Error
 }
 
@@ -42,8 +42,12 @@ export class FailedWrite extends Error {
 }
 
 /** A write that is withdrawn does not start. It cannot throw instead, because its group must go on. */
-export function wantedStatementsOf({ statements, permit, refusal }: SqlWrite): readonly Statement[] {
-  return (refusal ?? permit.refusal) === undefined ? statements : []
+export function wantedStatementsOf(write: SqlWrite): readonly Statement[] {
+  return isWanted(write) ? write.statements : []
+}
+
+export function isWanted({ permit, refusal }: SqlWrite): boolean {
+  return (refusal ?? permit.refusal) === undefined
 }
 
 /** Returns the outcomes up to the first failure. */
@@ -74,19 +78,24 @@ export function runOrUndo(change: SqlChange, write: SqlWrite): Eventual<SqlOutco
 
 /** Returns the outcomes of each write. */
 export function runGroup(change: SqlChange, writes: readonly SqlWrite[]): Eventual<SqlOutcome[][]> {
+  const noteRunning = (running: SqlWrite | undefined): void => {
+    for (const write of writes) write.isRunning = write === running
+  }
   const groupedOf = (write: SqlWrite): GroupedWrite => ({
     context: write.context,
     run: (same) => {
-      for (const other of writes) other.isRunning = other === write
+      if (isWanted(write)) noteRunning(write)
       return run(same, write)
     },
   })
+
+  noteRunning(undefined)
   return present(change.executeGroup?.(writes.map(groupedOf)), 'only pages have groups')
 }
 
 /** See `Groupable`. */
 export function withdrawRunning(writes: readonly SqlWrite[], reason: Error): boolean {
-  const wanted = writes.filter((write) => wantedStatementsOf(write).length > 0)
+  const wanted = writes.filter(isWanted)
   const running = wanted.find(({ isRunning }) => isRunning === true)
   if (running === undefined || wanted.length === 1) return false
 

@@ -61,20 +61,20 @@ test('queries leave the queue for threads when their callers have gone, and neve
   expect(await metricOf(url, 'synod_sql_thread_wait_seconds_total')).toBeGreaterThan(0)
 })
 
-test("an embedded client's query that waits for a thread still gets its result after `close`", async () => {
+test("an embedded client's query stops waiting for a thread at `close`", async () => {
   const threads = new GatedThreads()
   const config = { data: folder() }
   const [client, other] = [open(config), open(config)]
   await other.execute('CREATE TABLE t (v)')
   const freeThreads = await occupyThreads(other, threads.newGate())
   const member = await other.member
-  const waiting = column(client, scanThrough(threads.openGate()))
+  const waiting = column(client, scanThrough(threads.openGate())).catch((error: unknown) => error)
   await expect.poll(() => member.prometheusMetrics(), patiently).toContain(`${waitingQueries} 1\n`)
 
   await client.close()
-  await freeThreads()
 
-  expect(await waiting).toEqual(['thread'])
+  expect(await waiting).toMatchObject({ code: 'CLIENT_CLOSED' })
+  await freeThreads()
 })
 
 test('writes that wait for the lock are not applied once their callers have gone', async () => {

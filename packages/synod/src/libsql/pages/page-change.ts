@@ -43,7 +43,7 @@ export interface ChangeHost {
   readonly slowTexts: SlowTexts
   /** False in a simulation, where nothing may depend on the clock. */
   readonly isRealTime: boolean
-  readonly writers: Pick<Writers, 'take' | 'giveBack' | 'canUseThread'>
+  readonly writers: Pick<Writers, 'take' | 'withdraw' | 'giveBack' | 'canUseThread'>
   /** Returns the session's connection in this place, ready for a transaction. */
   writerFor(context: SqlContext, place: Place, ticket: WriteTicket): Writer
   dataVersionOf(session: SqlSession, seesPending: boolean): bigint
@@ -285,10 +285,11 @@ export class PageChange implements SqlChange, InteractiveChange {
     const { host, inputs } = this
     const { session } = context
 
-    return andThen(host.writers.take(session, inputs.mayBeSlow === true), (place) => {
-      if (this.isStopped) host.writers.giveBack(place, undefined)
+    return andThen(host.writers.take(this, session, inputs.mayBeSlow === true), (taken) => {
+      if (this.isStopped && taken !== undefined) host.writers.giveBack(taken, undefined)
       this.checkNotStopped()
 
+      const place = present(taken, 'only a change that is stopped is withdrawn')
       const ticket = host.frames.beginWriting()
       this.place = place
       this.path = this.pathOf(context, firstSql, place)
@@ -489,6 +490,7 @@ export class PageChange implements SqlChange, InteractiveChange {
   /** Lets no further statement begin. If one is running, it is told to stop, and `rollBack` must wait for the result. */
   stop(): Promise<unknown> | undefined {
     this.isStopped = true
+    this.host.writers.withdraw(this)
     this.place?.thread?.interrupt()
     return this.running
   }

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { andThen, immediately, orElse, type Eventual } from '../../platform/eventual.ts'
+import { andThen, immediately, isPending, orElse, type Eventual } from '../../platform/eventual.ts'
 import type { WaitMeter } from '../../platform/wait-meter.ts'
 import { StorageFailure } from '../../machine/index.ts'
 import { NeedsThread, NeedsTransaction, ViewEnded, type SqlArguments, type SqlContext } from '../sql/contract.ts'
@@ -26,6 +26,7 @@ import { statementOf, type Statement } from './sql/statement.ts'
 import { checkNamesNoLostObject, mayUseTemporaryObjects } from './sql/temporary-objects.ts'
 import type { Place } from './sql/writers.ts'
 import { ReadPool } from './threads/read-pool.ts'
+import type { SqlThread } from './threads/sql-thread.ts'
 import type { Threads } from './threads/threads.ts'
 import { checkOpen, type View, type Views } from './views.ts'
 
@@ -34,6 +35,9 @@ interface PageQueriesParts {
   readonly views: Views
   readonly threads: Threads
   readonly threadQueue: WaitMeter | undefined
+  /** How long a query may wait for a thread, and how long it may run there, in milliseconds. */
+  readonly timeout: number
+  readonly statementTimeLimit: number
   /** Called with the error of a query that has found the storage damaged. */
   readonly failed: (error: StorageFailure) => void
 }
@@ -229,14 +233,14 @@ export class PageQueries {
   }
 
   private async inPool(view: View, task: Task): Promise<SqlResult> {
-    const lent = await this.pool.take(view)
+    const lent = await this.withinTimeout(view, this.pool.take(view))
 
     try {
       checkOpen(view)
       if (lent === undefined) return await this.run(task, this.database.reader.at(view), 'query_at_once')
 
       const query = (): Eventual<SqlResult> => this.run(task, lent.reader.at(view), 'query_on_thread')
-      return await this.parts.views.whileReading(view, lent.thread, query)
+      return await this.withinTimeLimit(view, task, lent.thread, query)
     } finally {
       if (lent !== undefined) this.pool.giveBack(lent)
     }
@@ -254,8 +258,48 @@ export class PageQueries {
     // The client's open transaction would have the thread, and may in turn wait for this query.
     this.checkConnectionIsFree(view.session)
 
-    const queryInTurn = (): Promise<SqlResult> =>
-      this.parts.views.whileReading(view, thread, query).finally(() => place.giveBack())
-    return andThen(place.take(), queryInTurn)
+    const queryInTurn = (taken: Place | undefined): Promise<SqlResult> => {
+      if (taken === undefined) checkOpen(view)
+      return this.withinTimeLimit(view, task, thread, query).finally(() => place.giveBack())
+    }
+    const taking = place.take(view)
+    return andThen(isPending(taking) ? this.withinTimeout(view, taking) : taking, queryInTurn)
+  }
+
+  // Time limits
+
+  /** Called when a view has ended. Its query stops waiting for a thread. */
+  withdraw(view: View): void {
+    this.pool.withdraw(view)
+    this.database.writers.withdraw(view)
+  }
+
+  private withinTimeout<Thread>(view: View, taking: Promise<Thread>): Promise<Thread> {
+    const { timeout } = this.parts
+    const reason =
+      `the query did not run, because other statements have kept the threads busy for ${timeout} ms: try again, ` +
+      'or find them with `synod replicate status`'
+
+    view.deadline = { at: performance.now() + timeout, reason }
+    return taking.finally(() => (view.deadline = undefined))
+  }
+
+  private withinTimeLimit(
+    view: View,
+    { context }: Task,
+    thread: SqlThread,
+    query: () => Eventual<SqlResult>,
+  ): Promise<SqlResult> {
+    const { views, statementTimeLimit } = this.parts
+    const reason =
+      `the query was stopped, because it had run for more than ${statementTimeLimit} ms: simplify it, or raise ` +
+      '`statementTimeLimit`'
+
+    // All queries of a transaction have the same context, but each has the whole time.
+    const at = context.deadline ?? performance.now() + statementTimeLimit
+    if (!view.isTransaction) context.deadline = at
+
+    view.deadline = { at, reason }
+    return views.whileReading(view, thread, query).finally(() => (view.deadline = undefined))
   }
 }

@@ -34,7 +34,9 @@ export interface StatementOptions {
   readonly build?: Build | undefined
   /** Whether to refuse existing files whose tables need another build. */
   readonly requiresFeatures?: boolean | undefined
-  /** How long a query's thread counts toward the limit of the pool. */
+  /** How long a query may wait for a thread. */
+  readonly timeout?: number | undefined
+  /** How long a query may run there. */
   readonly statementTimeLimit?: number | undefined
   /** How long a statement on a thread may run without being logged. */
   readonly slowStatementTime?: number | undefined
@@ -114,7 +116,8 @@ export class PageStorage {
   private readonly log: Logger | undefined
 
   constructor(options: PageStorageOptions) {
-    const { path, isDurable, isNew = false, log, statementTimeLimit = Infinity, readTimeLimit = Infinity } = options
+    const { path, isDurable, isNew = false, log } = options
+    const { timeout = Infinity, statementTimeLimit = Infinity, readTimeLimit = Infinity } = options
     const {
       build = officialBuild(),
       checkpointFrames = checkpointFramesAt(path, isDurable),
@@ -132,12 +135,11 @@ export class PageStorage {
       startThread,
       module: build.module,
       places: file,
-      statementTimeLimit,
       slowStatementTime: options.slowStatementTime,
       memoryBytes,
       log,
     })
-    const views = new Views(frames, (view) => this.queries.pool.withdraw(view))
+    const views = new Views(frames, (view) => this.queries.withdraw(view))
     const failed = (error: unknown): void => this.fail(error)
 
     this.file = file
@@ -163,7 +165,7 @@ export class PageStorage {
 
       this.staged = staged
       this.database = database
-      this.queries = new PageQueries({ database, threads, views, threadQueue, failed })
+      this.queries = new PageQueries({ database, threads, views, threadQueue, timeout, statementTimeLimit, failed })
 
       const checkpointEnd = (): Promise<void> | undefined => checkpoints.copying
       this.durable = isDurable ? new DurableState({ file, applied, staged, checkpointEnd }, bookmark) : undefined
@@ -306,6 +308,7 @@ export class PageStorage {
   private reviewThreads(): void {
     const { readTimeLimit } = this
     const now = performance.now()
+    this.views.stopOverdue(now)
     this.threads.review()
     this.queries.pool.review()
 

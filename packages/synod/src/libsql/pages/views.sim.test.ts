@@ -2,7 +2,8 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { held, HeldThreads, onThread } from '../../../test/fixtures/libsql/held-threads.ts'
 import { chunksOf, insertPages, PagePair, rowsIn } from '../../../test/fixtures/libsql/page-members.ts'
 import { skipTime } from '../../../test/fixtures/sqlite/gated-threads.ts'
-import { ViewEnded, type SqlView } from '../sql/contract.ts'
+import { Rejected } from '../../core/index.ts'
+import { ownContext, ViewEnded, type SqlView } from '../sql/contract.ts'
 import type { StatementOptions } from './page-storage.ts'
 import { SqlThread } from './threads/sql-thread.ts'
 
@@ -252,6 +253,61 @@ describe('the query of a view that has ended', () => {
     threads.release()
     await Promise.all(busy)
     expect(threads.statements).not.toContain(slowQuery)
+  })
+})
+
+describe('a query fails for good', () => {
+  test('once it has waited for a thread for `timeout`, and does not run', async () => {
+    const { maker, threads } = pairWithRow({ timeout: 30_000 })
+    const busy = [1, 2].map(async () => maker.read(heldQuery))
+    await threads.reached(2)
+    const waiting = maker.beginRead().query(slowQuery, [])
+
+    skipTime(30_001)
+    maker.files.verify?.()
+
+    await expect(waiting).rejects.toThrow(/kept the threads busy for 30000 ms/)
+    await expect(waiting).rejects.toBeInstanceOf(Rejected)
+    threads.release()
+    await Promise.all(busy)
+    expect(threads.statements).not.toContain(slowQuery)
+  })
+
+  test('at its time limit, although it has started again on another view', async () => {
+    const { maker, threads } = pairWithRow({ statementTimeLimit: 600_000 })
+    const context = ownContext()
+    const queryOnNewView = async (): Promise<unknown> =>
+      maker.storage.state.openView(context, false).query(heldQuery, [])
+    const first = queryOnNewView().catch(() => undefined)
+    await threads.reached()
+    skipTime(400_000)
+    const second = queryOnNewView().catch((error: unknown) => error)
+    await threads.reached(2)
+
+    for (const skipped of [600_001, 600_502]) {
+      skipTime(skipped)
+      maker.files.verify?.()
+    }
+
+    expect(threads.terminated).toBe(2)
+    expect(await second).toMatchObject({ detail: { code: 'too-slow' } })
+    await first
+  })
+
+  test('but not for the time that earlier queries of its transaction have taken', async () => {
+    const { maker, threads } = pairWithRow({ statementTimeLimit: 1000, timeout: 1000 })
+    const view = maker.beginRead()
+    await rowsIn(view, slowQuery)
+    skipTime(1001)
+    maker.files.verify?.()
+
+    const reading = rowsIn(view, heldQuery)
+    await threads.reached()
+    maker.files.verify?.()
+    threads.release()
+
+    expect(await reading).toEqual([['held', 'first']])
+    expect(view.isOpen()).toBe(true)
   })
 })
 

@@ -1,3 +1,4 @@
+import { Rejected } from '../../core/index.ts'
 import { ViewEnded } from '../sql/contract.ts'
 import type { SqlSession } from '../sql/session.ts'
 import type { Frames, Hold } from './frames/frames.ts'
@@ -12,10 +13,14 @@ export interface View extends QueryState {
   readonly openedAt: number
   /** Why it serves no further query. */
   endReason?: string
+  /** Set if it has ended because of its query, which must therefore not start again on another view. */
+  failure?: Rejected
+  /** Set while its query waits for a thread, or runs there. The view ends at that time. */
+  deadline?: { readonly at: number; readonly reason: string } | undefined
 }
 
-export function checkOpen({ endReason }: View): void {
-  if (endReason !== undefined) throw new ViewEnded(endReason)
+export function checkOpen({ endReason, failure }: View): void {
+  if (endReason !== undefined) throw failure ?? new ViewEnded(endReason)
 }
 
 /** The views that are open. Each has a hold, so that no checkpoint overwrites its pages. */
@@ -57,6 +62,20 @@ export class Views {
     const thread = this.threads.get(view)
     if (thread === undefined) this.release(view)
     else thread.interrupt()
+  }
+
+  /** Like `end`, but the view's query fails with this error for good. */
+  stop(view: View, failure: Rejected): void {
+    if (view.endReason === undefined) view.failure = failure
+    this.end(view, failure.message)
+  }
+
+  stopOverdue(now: number): void {
+    for (const view of this.holds.keys()) {
+      const { deadline } = view
+      if (deadline !== undefined && now >= deadline.at)
+        this.stop(view, new Rejected(deadline.reason, { code: 'too-slow' }))
+    }
   }
 
   endWhere(isEnded: (view: View) => boolean, reason: string): void {

@@ -50,6 +50,8 @@ export interface SqlContext extends SessionNotes {
   readonly isAutocommit: boolean
   /** Only for a query. It gets the context of the client's next transaction, once the client has asked for that. */
   readonly next?: { transaction?: SessionNotes }
+  /** Only for a query outside a transaction: when its time is up, which a new start on another view does not change. */
+  deadline?: number
 }
 
 /** Returns the context of a transaction that has a session of its own, which ends with it. */
@@ -76,7 +78,7 @@ export interface SqlState {
 
 /** One state, which stays as it is while others write. It takes one call at a time, and must be closed. */
 export interface SqlView {
-  /** Like `SqlState.query`, but a slow query runs on another thread. May also throw `ViewEnded`. */
+  /** Like `SqlState.query`, but a slow query runs on another thread. May also throw `ViewEnded`, or `Rejected` at a limit. */
   readonly query: (sql: string, values: SqlArguments) => Eventual<SqlOutcome>
   /** Like `SqlState.describe`, but a statement that may be slow to prepare goes to another thread. */
   describe(sql: string): Eventual<SqlOutcome>

@@ -5,6 +5,7 @@ import { isPlainObject, messageOf, oneOf } from '../../core/index.ts'
 import { WaitMeter } from '../../platform/wait-meter.ts'
 import type { Advice, Logger, Rule, Rules } from '../../core/index.ts'
 import { checkClients } from '../../replicate/clients/options.ts'
+import { defaultTimeout } from '../../replicate/execution/abandonment.ts'
 import type { ReplicateOptions } from '../../replicate/options.ts'
 import { checkOptions as checkReplicateOptions } from '../../replicate/setup/check-options.ts'
 import { checkDataPath } from '../../replicate/setup/data-path.ts'
@@ -100,8 +101,8 @@ export interface Config extends Undefinable<SharedOptions> {
    */
   readonly transactionTimeLimit?: number | undefined
   /**
-   * How long a single write or a batch may run, in milliseconds. One that takes longer is rolled back as soon as another
-   * call waits for it. Default: 600,000.
+   * How long a statement, or a whole batch, may run, in milliseconds. It is then stopped, and has changed nothing. The
+   * limit does not apply to the writes of `setup`. Default: 600,000.
    */
   readonly statementTimeLimit?: number | undefined
   /** A statement that takes longer than this many milliseconds is logged, without its literals. Default: 1,000. */
@@ -247,7 +248,7 @@ export function readConfig(config: Config): Settings {
 
   // The callers of a URL can keep all threads busy, and their memory is outside its budget.
   const memoryBytes = config.http === undefined ? undefined : usableMemory()
-  const times = { statementTimeLimit, slowStatementTime, readTimeLimit }
+  const times = { timeout: config.timeout ?? defaultTimeout(), statementTimeLimit, slowStatementTime, readTimeLimit }
   const statementOptions = { ...times, memoryBytes, build, requiresFeatures, ...counters }
   const member = memberConfigOf(given, statementOptions)
   const http = config.http === undefined ? undefined : checkHttp(config.http, member)

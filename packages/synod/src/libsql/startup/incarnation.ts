@@ -1,13 +1,13 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { messageOf, Rejected, type Halt, type Logger } from '../../core/index.ts'
-import { startInterval, withResolvers } from '../../platform/index.ts'
+import { startInterval, startTimeout, withResolvers } from '../../platform/index.ts'
 import { scriptWriters } from '../../replicate/admin/sql-access.ts'
 import { defaultTimeout } from '../../replicate/execution/abandonment.ts'
 import type { Replicated } from '../../replicate/index.ts'
 import { exposition } from '../../replicate/monitoring/prometheus.ts'
 import { replicaOf } from '../../replicate/replicated.ts'
 import { throwWithCode } from '../../replicate/startup/start-errors.ts'
-import { Transactions } from '../transactions/transactions.ts'
+import { drainMs, Transactions } from '../transactions/transactions.ts'
 import { guardedLogger } from '../../runtime/index.ts'
 import type { SqlChange, SqlState } from '../sql/contract.ts'
 import { LibsqlClient } from '../client/client.ts'
@@ -113,7 +113,7 @@ export class Incarnation implements Claimant {
     const source = pendingCalls.trackSource(gate)
     this.unusedGates.register(source, gate, gate)
 
-    const client = new LibsqlClient(source, { intMode, close: () => this.detach(gate) })
+    const client: LibsqlClient = new LibsqlClient(source, { intMode, close: () => this.detach(gate, client) })
     return {
       client,
       member,
@@ -131,9 +131,12 @@ export class Incarnation implements Claimant {
     return exposition(sqlMetrics, { paths, threadQueue, lockQueue: transactions.lockQueue })
   }
 
-  private async detach(gate: Gate): Promise<void> {
+  private async detach(gate: Gate, client: LibsqlClient): Promise<void> {
     this.dropClient(gate, new Rejected('the client was closed', { code: 'stopping' }))
-    if (this.isStopping) await this.closed
+    if (this.isStopping) return this.closed
+
+    // Its writes get as long as if the member stopped.
+    startTimeout(() => client.abandon(), drainMs).unref()
   }
 
   /** Fails one client's calls with `error`. The member stops with its last client. */

@@ -165,7 +165,10 @@ export class IndexCheck {
   /** Runs on a thread, beside the writes. It is false too if an expression fails for some row. */
   private async isIntact(table: string): Promise<boolean> {
     this.checkMayWork()
-    const view = await this.parts.transactions.remote.read((state) => state.openView(ownContext(), false))
+
+    // The time limit is meant for the user's statements, and this one delays nobody.
+    const context = { ...ownContext(), deadline: Infinity }
+    const view = await this.parts.transactions.remote.read((state) => state.openView(context, false))
 
     try {
       const outcome = await view.query(checkSqlFor(table), [])

@@ -29,26 +29,20 @@ export interface Returned {
   readonly call: CallNumber
 }
 
-/** Says that the leader has begun this write on its thread for slow writes. */
-export interface Started {
-  readonly type: 'started'
-  readonly call: CallNumber
-}
-
-export type ForwardingMessage = Bundle | Returned | Started
+export type ForwardingMessage = Bundle | Returned
 
 /** The first byte of a message. Lower numbers belong to the messages about commands. */
-const kinds = { bundle: 32, returned: 33, started: 34 } as const
+const kinds = { bundle: 32, returned: 33 } as const
 
 export function isForwardingMessage(bytes: Uint8Array): boolean {
-  return bytes[0] === kinds.bundle || bytes[0] === kinds.returned || bytes[0] === kinds.started
+  return bytes[0] === kinds.bundle || bytes[0] === kinds.returned
 }
 
 export function encodeForwardingMessage(message: ForwardingMessage): Uint8Array {
   const out = new Writer()
   out.u8(kinds[message.type])
 
-  if (message.type !== 'bundle') {
+  if (message.type === 'returned') {
     writeCall(out, message.call)
     return out.written
   }
@@ -67,7 +61,6 @@ export function decodeForwardingMessage(bytes: Uint8Array): ForwardingMessage {
   const input = new Reader(bytes)
   const kind = input.u8()
   if (kind === kinds.returned) return { type: 'returned', call: readCall(input) }
-  if (kind === kinds.started) return { type: 'started', call: readCall(input) }
   if (kind !== kinds.bundle) throw new Malformed(`a message about writes has the unknown kind ${kind}`)
 
   const sentVersion = input.text()

@@ -545,26 +545,38 @@ describe('a write that needs a thread', () => {
     })
   })
 
-  test('goes to no second leader', async () => {
+  test('ends within a second once its caller has gone, and is known to have changed nothing', async () => {
     await withClients({}, async (cluster) => {
-      const { replicas, on, until, guests } = cluster
-      await on('a').execute('INSERT INTO items (name) VALUES (0)')
-      await isForwarded(cluster, update)
-      await until(() => cluster.holderSeenBy('b') === undefined)
-      await rivalWrites(cluster)
+      const { replicas, on, remoteAt, until, guests } = cluster
+      const endless = taking(3_600_000, update)
+      await pretendQuick(cluster, endless)
+      const caller = remoteAt('b')
+      const writing = caller.execute(endless).catch((error: unknown) => error)
+      await until(() => guests.length > 0)
 
-      const guestsBefore = guests.length
+      caller.abandon()
+      const goneAt = replicas.now
+      await on('a').execute(insert('next'))
 
-      // Member b cannot tell a write that was lost from one that occupies the leader.
-      const sending = vi.spyOn(replicaOf(replicas.replica('b')).local, 'sendToPeer').mockReturnValueOnce(true)
-      vi.spyOn(cluster.transactionsOf('b')['scheduler'].forwarding, 'isWorthwhile', 'get').mockReturnValue(true)
+      expect(replicas.now - goneAt).toBeLessThan(1000)
+      expect(await writing).toMatchObject({ code: 'CLIENT_CLOSED' })
+      expect(await namesOn(on('c'))).toEqual([0, 'next'])
+    })
+  })
+
+  test('does not begin on the leader after its member has taken it back', async () => {
+    await withClients({}, async (cluster) => {
+      const { replicas, on, until, bundles, guests } = cluster
+      await pretendQuick(cluster, update)
+      const transaction = await on('a').transaction('write')
       const writing = on('b').execute(update)
-      await until(() => sending.mock.calls.length > 0)
-      await elect(replicas, 'c')
-      await writing
+      await until(() => bundles.length > 0)
 
-      expect([sending.mock.calls.length, guests.length]).toEqual([1, guestsBefore])
-      expect(await namesOn(on('c'))).toEqual([2])
+      await replicas.sleep(2000)
+      await Promise.all([transaction.commit(), writing])
+
+      expect(guests).toEqual([])
+      expect(await namesOn(on('c'))).toEqual([1])
     })
   })
 })

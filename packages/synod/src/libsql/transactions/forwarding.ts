@@ -41,8 +41,6 @@ export class Forwarding {
   private othersWroteAt = -Infinity
   /** The jobs that the leader has returned, or has had for too long. */
   private readonly local = new WeakSet<TransactionJob>()
-  /** The last ordered job that a leader has begun on its thread, unless it was returned. Taking it back does not stop it. */
-  private slowGuest: { readonly job: TransactionJob; readonly term: number } | undefined
 
   constructor(parts: ForwardingParts) {
     this.parts = parts
@@ -56,15 +54,6 @@ export class Forwarding {
   get hasOrderedJobs(): boolean {
     for (const { isOrdered } of this.bundles) if (isOrdered) return true
     return false
-  }
-
-  /** Whether the leader holds the write lock to run a slow write of this member's embedded clients. */
-  get isLockHeldForOwnWrite(): boolean {
-    const { member, machine } = this.parts
-    const { leader, term } = member.status
-
-    const isRunning = this.slowGuest?.term === term && this.slowGuest.job.phase !== 'ended'
-    return isRunning && machine.writeLock.holder?.member === leader
   }
 
   get hasRoom(): boolean {
@@ -166,19 +155,7 @@ export class Forwarding {
     return undefined
   }
 
-  started(call: CallNumber): void {
-    const job = this.orderedJobOf(call)
-    if (job !== undefined) this.slowGuest = { job, term: this.parts.member.status.term }
-  }
-
-  private orderedJobOf(call: CallNumber): TransactionJob | undefined {
-    return [...this.undecided].find((job) => job.isOrdered && isSameCall(job.call, call))
-  }
-
   returned(call: CallNumber): void {
-    // The leader drops the later jobs of the bundle too.
-    if (this.orderedJobOf(call) !== undefined) this.slowGuest = undefined
-
     for (const bundle of this.bundles) {
       const position = bundle.jobs.findIndex((job) => isSameCall(job.call, call))
       if (position >= 0) this.runHere(bundle, position)

@@ -15,7 +15,7 @@ import { settle, TransactionJob, unordered, type JobParts } from './job.ts'
 import { isPortable, isSlow, type GuestWrite, type GuestWrites } from './transaction-source.ts'
 
 interface GuestsParts<State, Change> {
-  readonly member: Pick<LocalMember, 'self' | 'status' | 'sendToPeer'>
+  readonly member: Pick<LocalMember, 'self' | 'status' | 'sendToPeer' | 'electionTimeout'>
   readonly jobParts: JobParts
   readonly writesOf: GuestWrites<State, Change> | undefined
   /** Whether the member takes further writes of others. */
@@ -31,9 +31,10 @@ interface Visit {
   /** The position of the first job that was returned. */
   returnedFrom: number
   readonly isWelcome: () => boolean
+  /** By this time, the member takes back a write that has not begun, and runs it itself. */
+  readonly takenBackAt: number
   readonly maker: NodeId
   readonly giveBack: (call: CallNumber) => void
-  readonly started: (call: CallNumber) => void
   readonly applied: () => void
 }
 
@@ -60,11 +61,10 @@ export function receiveBundle<State, Change>(parts: GuestsParts<State, Change>, 
   if (writes === undefined || !isWelcome()) return giveBack(first.call)
 
   const applied = (): void => parts.applied(origin)
-  const started = (call: CallNumber): void =>
-    void member.sendToPeer(origin, encodeForwardingMessage({ type: 'started', call }))
+  const takenBackAt = jobParts.now() + member.electionTimeout
 
   const end = writes.length
-  const visit = { end, returnedFrom: end, isWelcome, maker: member.self, giveBack, started, applied }
+  const visit = { end, returnedFrom: end, isWelcome, takenBackAt, maker: member.self, giveBack, applied }
   for (const [position, write] of writes.entries()) {
     const { call } = present(bundle.writes[position], 'each write has a call')
     new GuestJob(jobParts, visit, position, write).arrive(call)
@@ -111,7 +111,11 @@ export class GuestJob<State, Change> extends TransactionJob {
   }
 
   override refusalAt(): Rejected | undefined {
-    return this.position < this.visit.end && this.visit.isWelcome() ? undefined : returned
+    const { visit } = this
+
+    // Nobody may want its result any more, and only its member can tell.
+    const isStale = this.write.mayBeSlow && !this.hasBegun && this.parts.now() > visit.takenBackAt
+    return this.position < visit.end && visit.isWelcome() && !isStale ? undefined : returned
   }
 
   get needsLock(): boolean {
@@ -163,7 +167,6 @@ export class GuestJob<State, Change> extends TransactionJob {
     const usesThread = this.write.mayBeSlow
     if (!isPortable(kind) || (isSlow(kind) && !usesThread)) throw returned
 
-    if (usesThread) this.visit.started(this.call)
     return speculation.beginChange({ ...this.inputsIn(speculation, usesThread), mustBeSmall: true })
   }
 

@@ -41,6 +41,7 @@ function failedWith(error: unknown): Settlement {
 /** Work on a change that has returned a promise. */
 interface Awaited {
   readonly open: OpenChange
+  readonly began: number
   /** Undefined until the promise has settled. */
   settlement: Settlement | undefined
 }
@@ -174,6 +175,16 @@ export abstract class TransactionJob {
   /** Whether the job waits for a statement on another thread. */
   get isRunning(): boolean {
     return this.awaited !== undefined && this.awaited.settlement === undefined
+  }
+
+  /** When that statement began. */
+  get runningSince(): number | undefined {
+    return this.isRunning ? this.awaited?.began : undefined
+  }
+
+  /** Whether its caller has withdrawn that statement. A new attempt would leave it out. */
+  get isRunningInVain(): boolean {
+    return false
   }
 
   /** Whether the job may keep the scheduler waiting for its program. */
@@ -376,8 +387,8 @@ export abstract class TransactionJob {
     const result = work()
     if (!isPending(result)) return result
 
-    const awaited: Awaited = { open, settlement: undefined }
     const began = this.parts.now()
+    const awaited: Awaited = { open, began, settlement: undefined }
     const ended = (settlement: Settlement): void => {
       const now = this.parts.now()
       this.exclusive?.noteStatements(now - began, now)
@@ -395,7 +406,7 @@ export abstract class TransactionJob {
   }
 
   /** Gives up the work that is running, so that the job starts again. */
-  protected forgetAwaited(): void {
+  forgetAwaited(): void {
     this.awaited = undefined
   }
 

@@ -36,7 +36,7 @@ export interface TimeLimits {
   readonly contended: number
   /** The limit otherwise. It is not below the other one. */
   readonly uncontended: number
-  /** The limit of a single write on a thread, while another call waits for it. By default, there is none. */
+  /** The limit of a single write on a thread, and of one step of a transaction there. By default, there is none. */
   readonly statement?: number
 }
 
@@ -48,7 +48,7 @@ export interface SchedulerParts {
   readonly state: ReplicaState
   readonly signals: Signals
   readonly transitions: Pick<Transitions, 'obstacle'>
-  readonly readOrder: Pick<ReadOrder, 'holdsBack' | 'hasWaiting'>
+  readonly readOrder: Pick<ReadOrder, 'holdsBack'>
   readonly log: Logger
   /** Whether the member has caught up, and reaches a quorum. */
   readonly isReady: () => boolean
@@ -69,6 +69,10 @@ const consecutiveRunsMax = 3
 const busyMs = 2
 /** After this time, a write on a thread gets a ticket with its time limit. Other members' reads then stop waiting for it. */
 const slowWriteMs = 100
+/** A guest on a thread is returned after this time. Its caller may have gone, which only its own member can tell. */
+const guestMs = 250
+/** How often to check whether a statement on a thread is still wanted. */
+const runningReviewMs = 100
 /** This many of the waiting jobs are considered for forwarding at a time. */
 const forwardedMax = 256
 
@@ -177,8 +181,7 @@ export class Scheduler {
 
   /** Whether the waiting jobs wait for the program of a transaction, or for another member's slow write. */
   get isObstructed(): boolean {
-    if (this.open?.isInteractive === true) return true
-    return this.lock.isHeldForTransaction && !this.forwarding.isLockHeldForOwnWrite
+    return this.open?.isInteractive === true || this.lock.isHeldForTransaction
   }
 
   /** Whether only a call or a step of the program can give the scheduler more to do. */
@@ -223,6 +226,7 @@ export class Scheduler {
     this.queueMeter.waiting = this.waiting.length
 
     this.alarm.at(this.forwarding.deadline)
+    if (this.open?.isRunning === true) this.alarm.at(now + runningReviewMs)
     if (this.waiting.length > 0) this.alarm.at(now + retryMs)
     this.parts.advanced()
   }
@@ -230,18 +234,10 @@ export class Scheduler {
   // 1. Jobs that cannot go on
 
   private reviewOpen(now: number): void {
+    if (this.open?.phase === 'open') this.stopIfDue(this.open, now)
+
     const job = this.open
     if (job === undefined) return
-
-    const refusal = job.phase === 'open' ? job.refusalAt(this.parts.machine.state.stamp) : undefined
-    if (refusal !== undefined) job.abort(refusal)
-
-    const timeLimit = this.timeLimitOf(job)
-    const deadline = this.openSince + timeLimit - job.openMs
-    const isOverdue = job.phase === 'open' && now >= deadline
-    if (isOverdue && job.withdrawRunning(slowWrite(timeLimit))) return this.restartOpen(job)
-    if (isOverdue) this.abortOverdue(job, timeLimit)
-    if (job.phase === 'open' && this.isClosing && job.isInteractive) job.abort(closed())
 
     if (job.phase !== 'open') {
       // The job has left no run, so the leader would count its time against the next one.
@@ -253,36 +249,36 @@ export class Scheduler {
       job.waitingSince = now
       this.open = undefined
       this.queueFirst([job])
-    } else {
-      this.alarm.at(deadline)
     }
   }
 
-  /** Lets a job start again without the write that it has withdrawn, and with the whole time limit. */
-  private restartOpen(job: TransactionJob): void {
-    job.openMs = 0
-    this.open = undefined
-    this.lock.renew()
-    this.queueFirst([job])
+  private stopIfDue(job: TransactionJob, now: number): void {
+    const refusal = job.refusalAt(this.parts.machine.state.stamp)
+    if (refusal !== undefined) return job.abort(refusal)
+    if (this.isClosing && job.isInteractive) return job.abort(closed())
+    if (job.isRunningInVain) return this.restartOpen(job)
+
+    // Exclusive work has a limit only as a whole.
+    if (this.exclusiveLimit !== undefined) return
+
+    const openMs = job.openMs + now - this.openSince
+    if (job instanceof InteractiveJob) this.stopTransactionIfOverdue(job, openMs, now)
+    else if (job.isRunning) this.stopWriteIfOverdue(job, openMs)
   }
 
-  /** The limit that applies to the open transaction at the moment. Exclusive work has a limit only as a whole. */
-  private timeLimitOf(job: TransactionJob): number {
-    if (this.exclusiveLimit !== undefined) return Infinity
+  private stopWriteIfOverdue(job: TransactionJob, openMs: number): void {
+    const timeLimit = job instanceof GuestJob ? guestMs : (this.parts.timeLimits.statement ?? Infinity)
+    if (openMs >= timeLimit) this.stopOpen(slowStatement('write', timeLimit))
+  }
 
-    const { timeLimits, readOrder } = this.parts
+  private stopTransactionIfOverdue(job: InteractiveJob<unknown>, openMs: number, now: number): void {
+    const { contended, uncontended, statement = Infinity } = this.parts.timeLimits
+    if (now - (job.runningSince ?? now) >= statement) return job.abort(slowStatement('transaction', statement))
+
     const delaysWriters = this.lock.isContended || this.next() !== undefined
-    if (job instanceof InteractiveJob) return delaysWriters ? timeLimits.contended : timeLimits.uncontended
+    const timeLimit = delaysWriters ? contended : uncontended
+    if (openMs < timeLimit) return this.alarm.at(now + timeLimit - openMs)
 
-    // The client's later reads wait for a single write too.
-    const isInTheWay = job.isRunning && (delaysWriters || readOrder.hasWaiting)
-    return isInTheWay ? (timeLimits.statement ?? Infinity) : Infinity
-  }
-
-  private abortOverdue(job: TransactionJob, timeLimit: number): void {
-    if (!(job instanceof InteractiveJob)) return job.abort(slowWrite(timeLimit))
-
-    const { uncontended } = this.parts.timeLimits
     const condition = timeLimit < uncontended ? ', and another writer waited' : ''
     const problem = `a transaction was rolled back, because it was open for more than ${timeLimit} ms${condition}`
     const advice =
@@ -290,6 +286,24 @@ export class Scheduler {
       'not its client, or raise `transactionTimeLimit`'
     this.parts.log.warn(problem, { began: job.origin.stack })
     job.abort(new Rejected(`${problem}: ${advice}`, { code: 'too-slow' }, job.origin))
+  }
+
+  /** Ends the open job with this reason. Of a group, only the write that is running fails. */
+  stopOpen(reason: Rejected): void {
+    const job = this.open
+    if (job?.phase !== 'open') return
+
+    if (job.withdrawRunning(reason)) this.restartOpen(job)
+    else job.abort(reason)
+  }
+
+  /** Lets a job start again without the write that it has withdrawn, and with the whole time limit. */
+  private restartOpen(job: TransactionJob): void {
+    job.forgetAwaited()
+    job.openMs = 0
+    this.open = undefined
+    this.lock.renew()
+    this.queueFirst([job])
   }
 
   /** Puts these jobs ahead of the waiting ones. */
@@ -519,7 +533,10 @@ export class Scheduler {
 
   private termsFor(job: TransactionJob | undefined, now: number): LockTerms {
     const { timeLimits, machine } = this.parts
-    const isSlowWrite = job?.isRunning === true && job.openMs + now - this.openSince >= slowWriteMs
+
+    // The reads of a guest's own member must go on waiting for it, and it ends soon.
+    const isOwnStatement = job?.isRunning === true && !(job instanceof GuestJob)
+    const isSlowWrite = isOwnStatement && job.openMs + now - this.openSince >= slowWriteMs
     const singleLimit = isSlowWrite ? (timeLimits.statement ?? Infinity) : 0
     const usualLimit = job instanceof InteractiveJob ? timeLimits.contended : singleLimit
 
@@ -642,12 +659,10 @@ function wholeMs(milliseconds: number): number {
   return Math.min(Math.ceil(milliseconds), Number.MAX_SAFE_INTEGER)
 }
 
-function slowWrite(timeLimit: number): Rejected {
-  return new Rejected(
-    `the write was rolled back, because it had run for more than ${timeLimit} ms, and another call waited: split it, ` +
-      'or raise `statementTimeLimit`',
-    { code: 'too-slow' },
-  )
+function slowStatement(rolledBack: 'write' | 'transaction', timeLimit: number): Rejected {
+  const subject = rolledBack === 'write' ? 'it' : 'one of its statements'
+  const problem = `the ${rolledBack} was rolled back, because ${subject} had run for more than ${timeLimit} ms`
+  return new Rejected(`${problem}: split it, or raise \`statementTimeLimit\``, { code: 'too-slow' })
 }
 
 export function closed(): Rejected {

@@ -13,8 +13,8 @@ export interface Write<Change> {
   readonly withdrawRunning?: (reason: Error) => boolean
 }
 
-/** How many leaders may get a job, before it runs on its own member. Its member cannot stop a slow one there. */
-const leadersMax = { short: 2, slow: 1 }
+/** How many leaders may get a job, before it runs on its own member. */
+const leadersMax = 2
 
 /** A transaction that is one function. Its caller sees no result before the commit, so it can simply run again. */
 export class SingleWrite<Change> extends TransactionJob {
@@ -52,8 +52,11 @@ export class SingleWrite<Change> extends TransactionJob {
     if (!hasOtherWrites && !this.isInDoubt) return false
 
     if (!hasOtherWrites) this.refusal = reason
-    this.forgetAwaited()
     return true
+  }
+
+  override get isRunningInVain(): boolean {
+    return this.isRunning && this.write.plan?.isWithdrawn() === true
   }
 
   /** The requests of other processes arrive in callbacks of their own, whereas a program's calls come in a row. */
@@ -69,10 +72,8 @@ export class SingleWrite<Change> extends TransactionJob {
     const { needsLock, plan } = this.write
     if (this.hasBegun || needsLock || plan?.portable === undefined || !isPortable(this.kind)) return undefined
 
-    const isSuitable = this.mayBeSlow
-      ? this.forwardings < leadersMax.slow && this.parts.quickWrites.hasAll(plan.portable.texts())
-      : this.forwardings < leadersMax.short
-    return isSuitable ? plan.portable : undefined
+    const isQuick = !this.mayBeSlow || this.parts.quickWrites.hasAll(plan.portable.texts())
+    return isQuick && this.forwardings < leadersMax ? plan.portable : undefined
   }
 
   private noteDuration(milliseconds: number): void {

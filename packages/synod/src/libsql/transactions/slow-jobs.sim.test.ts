@@ -9,6 +9,7 @@ import {
   withClients,
 } from '../../../test/fixtures/libsql/simulated-clients.ts'
 import type { ClientCluster } from '../../../test/fixtures/libsql/simulated-clients.ts'
+import { Rejected } from '../../core/index.ts'
 import { LibsqlClient } from '../client/client.ts'
 import { crashFaultTiming } from '../../testing/replicas/simulated-timing.ts'
 import { replicaOf } from '../../replicate/replicated.ts'
@@ -167,11 +168,81 @@ describe('the statement time limit', () => {
     })
   })
 
-  test('lets a write finish that delays nobody', async () => {
+  test('rolls a write back that delays nobody', async () => {
     await withClients({ statementTimeLimit }, async ({ on }) => {
-      await on('b').execute(slowWrite)
+      const slow = on('b').execute(slowWrite)
 
-      expect(await namesOn(on('c'))).toEqual(['slow after 0'])
+      await expect(slow).rejects.toMatchObject({ code: 'SQLITE_BUSY' })
+      expect(await namesOn(on('c'))).toEqual([])
+    })
+  })
+
+  test('applies to each statement of a transaction', async () => {
+    await withClients({ statementTimeLimit }, async ({ on }) => {
+      const withinLimit = taking(0.6 * statementTimeLimit, `INSERT INTO items (name) VALUES (${slowOne})`)
+      const transaction = await on('b').transaction()
+      await transaction.execute(withinLimit)
+      await transaction.execute(withinLimit)
+
+      const slow = transaction.execute(slowWrite)
+
+      await expect(slow).rejects.toThrow(/^SQLITE_BUSY.*statementTimeLimit/)
+      expect(await namesOn(on('c'))).toEqual([])
+    })
+  })
+})
+
+describe('a write that is stopped', () => {
+  const endless = taking(3_600_000, `INSERT INTO items (name) VALUES (${slowOne})`)
+
+  const calls: [string, (client: LibsqlClient) => Promise<unknown>][] = [
+    ['a statement', async (client) => client.execute(endless)],
+    ['a batch', async (client) => client.batch([insert('first'), endless])],
+    ['a batch that joins no group', async (client) => client.batch(['PRAGMA user_version = 1', endless])],
+    ['a script', async (client) => client.executeMultiple(`${insert('first')}; ${endless}\n;`)],
+  ]
+
+  test.each(calls)('because its caller has gone changes nothing, and frees the lock: %s', async (_, call) => {
+    await withClients({}, async (cluster) => {
+      const { on, remoteAt, until, threadStatements } = cluster
+      const caller = remoteAt('b')
+      const slow = call(caller).catch((error: unknown) => error)
+      await until(() => threadStatements.some((sql) => sql.includes(endless)))
+
+      caller.abandon()
+      const writeMs = await durationOf(cluster, async () => on('c').execute(insert('next')))
+
+      expect(writeMs).toBeLessThan(1000)
+      expect(await slow).toMatchObject({ code: 'CLIENT_CLOSED' })
+      expect(await namesOn(on('b'))).toEqual(['next'])
+    })
+  })
+
+  test.each([0, 1, 2])('at position %i of a group does not disturb the others', async (position) => {
+    await withClients({}, async ({ on, remoteAt, until, threadStatements }) => {
+      const others = ['one', 'two'].map((name) => taking(300, `${insert(name)} RETURNING ${slowOne}`))
+      const callers = [0, 1, 2].map(() => remoteAt('a'))
+      const statements = others.toSpliced(position, 0, endless)
+      const settled = Promise.allSettled(statements.map(async (sql, at) => callers[at]?.execute(sql)))
+      await until(() => threadStatements.includes(endless))
+
+      callers[position]?.abandon()
+      const outcomes = await settled
+
+      expect(outcomes.map(({ status }) => status === 'rejected')).toEqual([0, 1, 2].map((at) => at === position))
+      expect(await namesOn(on('b'))).toEqual(['one', 'two'])
+    })
+  })
+
+  test('by an operator gets the reason', async () => {
+    await withClients({}, async ({ on, transactionsOf, until, threadStatements }) => {
+      const slow = on('b').execute(endless)
+      await until(() => threadStatements.includes(endless))
+
+      transactionsOf('b').stopOpenJob(new Rejected('it was not wanted', { code: 'aborted' }))
+
+      await expect(slow).rejects.toThrow(/^SQLITE_BUSY: it was not wanted/)
+      expect(await namesOn(on('c'))).toEqual([])
     })
   })
 })

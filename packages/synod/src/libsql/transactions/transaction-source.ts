@@ -55,6 +55,8 @@ export function writeKindOf(traits: { readonly isSlow: boolean; readonly isPorta
 export interface WritePlan<State> {
   /** Called when it is the write's turn, or nearly. */
   assess(state: State): WriteKind
+  /** Whether the caller has withdrawn the statement that is running. The write then starts again, and must leave it out. */
+  isWithdrawn(): boolean
   /** Needed for the portable kinds. */
   readonly portable?: Portable
 }

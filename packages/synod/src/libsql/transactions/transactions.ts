@@ -33,7 +33,7 @@ type ExclusiveOutcome = { readonly type: 'completed' } | { readonly type: 'inter
 type Conclude = (settlement: Settlement) => void
 
 /** How long `drain` waits. */
-const drainMs = 3000
+export const drainMs = 3000
 
 /** The entry point to one member's transactions. A member has at most one of these. */
 export class Transactions<State, Change> implements TransactionSource<State, Change> {
@@ -126,7 +126,6 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     try {
       const message = decodeForwardingMessage(bytes)
       if (message.type === 'returned') scheduler.forwarding.returned(message.call)
-      else if (message.type === 'started') scheduler.forwarding.started(message.call)
       else
         receiveBundle(
           { member, jobParts, writesOf: options.guestWrites, isOpen, applied: this.tellSoon },
@@ -161,6 +160,12 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   /** Whether the parts of a large transaction are on their way. A simulation aims its faults at that time. */
   get isSendingParts(): boolean {
     return this.scheduler.chain.isSendingParts
+  }
+
+  /** Ends the open transaction, or the write that is running, with this reason. The rest of its group starts again. */
+  stopOpenJob(reason: Rejected): void {
+    this.replica.local.enter(() => this.scheduler.stopOpen(reason))
+    this.scheduler.wake()
   }
 
   /** Measures the writes and transactions that wait for their turn. */
@@ -258,7 +263,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   async writeForOperator<Result>(work: (change: Change) => Eventual<Result>): Promise<Result> {
     const isAllowed = (): boolean => this.scheduler.exclusiveLimit === undefined
     while (!isAllowed() && this.replica.local.refusal === undefined) await this.until(isAllowed)
-    return this.write(work, { plan: { assess: () => 'slow' } })
+    return this.write(work, { plan: { assess: () => 'slow', isWithdrawn: () => false } })
   }
 
   begin(origin: Error): Promise<WriteTransaction<Change>> {

@@ -22,7 +22,7 @@ export class Place {
   /** The connections of the sessions that have temporary objects here. */
   readonly own: Map<SqlSession, Writer> = new Map()
   /** Those who wait for the thread. Undefined while nobody has it. */
-  private waiting: (() => void)[] | undefined
+  private waiting: Map<object, (place: Place | undefined) => void> | undefined
 
   constructor(connector: Connector, thread?: SqlThread) {
     this.connector = connector
@@ -33,19 +33,31 @@ export class Place {
     return this.waiting !== undefined
   }
 
-  /** Waits until no other transaction or query uses the thread. On the member's own, no statement outlasts its call. */
-  take(): Eventual<this> {
+  /**
+   * Waits until no other transaction or query uses the thread. On the member's own, no statement outlasts its call.
+   * Returns undefined if `withdraw` is called for this taker meanwhile. Otherwise `giveBack` must follow.
+   */
+  take(taker: object): Eventual<Place | undefined> {
     const { waiting } = this
-    if (waiting !== undefined) return new Promise((resolve) => waiting.push(() => resolve(this)))
+    if (waiting !== undefined) return new Promise((resolve) => waiting.set(taker, resolve))
 
-    if (this.thread !== undefined) this.waiting = []
+    if (this.thread !== undefined) this.waiting = new Map()
     return this
   }
 
+  withdraw(taker: object): void {
+    this.answer(taker, undefined)
+  }
+
   giveBack(): void {
-    const next = this.waiting?.shift()
+    const [next] = this.waiting?.keys() ?? []
     if (next === undefined) this.waiting = undefined
-    else next()
+    else this.answer(next, this)
+  }
+
+  private answer(taker: object, place: Place | undefined): void {
+    this.waiting?.get(taker)?.(place)
+    this.waiting?.delete(taker)
   }
 
   /** Returns the connection that has the session's temporary objects. */
@@ -88,18 +100,22 @@ export class Writers {
     return place
   }
 
-  /** Returns the place for the session's next transaction, once that is free. `giveBack` must follow. */
-  take(session: SqlSession, mayBeSlow: boolean): Eventual<Place> {
+  /** Returns the place for the session's next transaction, once that is free. See `Place.take`. */
+  take(taker: object, session: SqlSession, mayBeSlow: boolean): Eventual<Place | undefined> {
     const chosen = this.placeOf(session) ?? (mayBeSlow ? this.placeOnThread() : this.local)
-    const taken = andThen(chosen, (place) => place.take())
+    const taken = andThen(chosen, (place) => place.take(taker))
 
     return andThen(taken, (place) => {
-      if (place.thread?.isAlive !== false) return place
+      if (place?.thread?.isAlive !== false) return place
 
       // The thread has ended with the statement for which this one has waited.
       place.giveBack()
-      return this.take(session, mayBeSlow)
+      return this.take(taker, session, mayBeSlow)
     })
+  }
+
+  withdraw(taker: object): void {
+    for (const place of this.remote) place.withdraw(taker)
   }
 
   private placeOnThread(): Eventual<Place> {

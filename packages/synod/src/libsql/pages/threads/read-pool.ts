@@ -68,7 +68,7 @@ export class ReadPool {
 
     const readOnlyThreads = [...this.busy].filter(({ isLentReadOnly }) => isLentReadOnly).length
 
-    // They get half of the threads at most. Here one counts for as long as its statement runs.
+    // They get half of the threads at most.
     if (readOnlyThreads >= Math.floor(this.threads.queryThreadsMax / 2)) return usualQueue
 
     const hasFewer = readOnlyThreads < this.busy.size - readOnlyThreads
@@ -83,8 +83,7 @@ export class ReadPool {
   }
 
   private get size(): number {
-    const inTime = [...this.busy].filter(({ thread }) => !this.threads.isOverdue(thread))
-    return this.idle.length + inTime.length + this.starting
+    return this.idle.length + this.busy.size + this.starting
   }
 
   private serve(): void {

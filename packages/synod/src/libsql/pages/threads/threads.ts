@@ -12,8 +12,6 @@ interface ThreadsParts {
   readonly module: WasmModule
   readonly places: PagePlaces
   /** See `StatementOptions`. */
-  readonly statementTimeLimit: number
-  /** See `StatementOptions`. */
   readonly slowStatementTime?: number | undefined
   /** See `StatementOptions`. */
   readonly memoryBytes?: number | undefined
@@ -29,12 +27,11 @@ const stoppingMsMax = 500
 export class Threads {
   /** False once a thread has failed to start. */
   canStart: boolean
-  /** How many may run queries. One whose statement has passed the time limit does not count. */
+  /** How many may run queries. */
   readonly queryThreadsMax: number
   private readonly parts: ThreadsParts
   /** One that was stopped stays here until it has ended. */
   private readonly threads = new Set<SqlThread>()
-  private readonly overdue = new WeakSet<object>()
   private readonly slowLog: SlowLog
   private isClosed = false
 
@@ -70,14 +67,8 @@ export class Threads {
     }
   }
 
-  /** Whether the thread's statement has passed the time limit, as of the last `review`. */
-  isOverdue({ statement }: SqlThread): boolean {
-    return statement !== undefined && this.overdue.has(statement)
-  }
-
   /** Call it periodically. */
   review(): void {
-    const { statementTimeLimit } = this.parts
     const now = performance.now()
 
     for (const thread of this.threads) {
@@ -86,7 +77,6 @@ export class Threads {
       if (statement === undefined) continue
 
       if (now - (statement.interruptedAt ?? now) > stoppingMsMax) thread.stop()
-      if (now - statement.since >= statementTimeLimit) this.overdue.add(statement)
     }
 
     const running = [...this.threads].flatMap(({ statement }) => statement ?? [])
