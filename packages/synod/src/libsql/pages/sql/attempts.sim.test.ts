@@ -40,6 +40,27 @@ test('a query runs on a thread only if it exceeds a bound of its attempt', async
   })
 })
 
+test.each([
+  { place: 'a CHECK', schema: "CREATE TABLE t (v CHECK (instr(v, 'x') = 0))", slowReads: 0 },
+  { place: 'an index', schema: `CREATE TABLE t (v); CREATE INDEX i ON "T" (Replace (v, 'x', 'y'))`, slowReads: 0 },
+  { place: 'a partial index', schema: "CREATE TABLE t (v); CREATE INDEX i ON t (v) WHERE trim(v) > ''", slowReads: 0 },
+  { place: 'a generated column', schema: "CREATE TABLE t (v, w AS (instr(v, 'x')))", slowReads: 1 },
+])('a function in $place gets only short values on the thread of the member', async ({ schema, slowReads }) => {
+  await withClients({}, async ({ on, threadStatements }) => {
+    const insertInto = (table: string, length: number): string =>
+      `INSERT INTO ${table} VALUES (hex(zeroblob(${length})))`
+    await on('a').executeMultiple(`${schema}; CREATE TABLE plain (v VARCHAR(10) CHECK (length(v) > 0))`)
+    threadStatements.length = 0
+
+    for (const table of ['t', 'plain'])
+      for (const length of [10, 10_000]) await on('a').execute(insertInto(table, length))
+    await on('a').execute('SELECT * FROM t')
+
+    const slow = [insertInto('t', 10_000), ...Array.from({ length: slowReads }, () => 'SELECT * FROM t')]
+    expect(threadStatements).toEqual(slow)
+  })
+})
+
 test('a query that reads many pages with few instructions runs on a thread', async () => {
   await withClients({}, async ({ on, threadStatements }) => {
     await on('a').execute(`${numbers(1500)} INSERT INTO items (name) SELECT zeroblob(3000) FROM numbers`)

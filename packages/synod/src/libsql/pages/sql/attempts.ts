@@ -30,6 +30,8 @@ const charactersPerCheck = 20
 const checksPerTick = 640
 /** The checks do not show a slow disk. So after the first, a statement gets this long, and a part of it for each further one. */
 const lateness = { baseMs: 10, msPerCheck: 0.05 }
+/** The limit on a value or a row. On the second, `instr` takes about 10 ms at worst. */
+const valueBytesMax = { usual: 256 * 1024, withSlowSchema: 8 * 1024 }
 
 /** `instr`, `replace` and the three kinds of `trim` are missing, because they multiply the lengths of two arguments. */
 const quickFunctions: ReadonlySet<string> = new Set(
@@ -57,7 +59,7 @@ export const needsThread: NeedsThread = new NeedsThread('the statement is too sl
 
 /** Bounds the statements of one query or one transaction. */
 export class Attempt implements Bounds {
-  readonly valueBytesMax: number = 256 * 1024
+  valueBytesMax: number = valueBytesMax.usual
   /** The time of LIKE and GLOB grows with the product of the lengths of the pattern and the text. */
   readonly patternBytesMax: number = 128
   /** The checks of the current statement. */
@@ -91,6 +93,11 @@ export class Attempt implements Bounds {
 
     this.checks = 0
     this.checksMax = Math.min(this.firstChecksMax + checksPerRepetition * this.statements++, checksInLongTransaction)
+  }
+
+  /** Called once the statement is prepared. A check such as `trim(name) <> ''` is too common to need a thread always. */
+  limitValues(usesSlowSchema: boolean): void {
+    this.valueBytesMax = usesSlowSchema ? valueBytesMax.withSlowSchema : valueBytesMax.usual
   }
 
   readonly mustStop = (): boolean => {

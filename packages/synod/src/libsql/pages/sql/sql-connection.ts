@@ -15,8 +15,10 @@ import type { Database, Execution, NativeStatement } from './database.ts'
 import { deferral } from './deferral.ts'
 import { refreshFullTextTables } from './full-text.ts'
 import { allowsGrouping, groupObstacles } from './grouping.ts'
+import { LocalDatabase } from './local-database.ts'
 import type { QueryState } from './query-state.ts'
 import { reachesSqlite, refusalOf } from './rules.ts'
+import { tablesWithSlowFunctions, type TablesWithSlowFunctions } from './schema-functions.ts'
 import { cachedLengthMax, StatementCache } from './statement-cache.ts'
 import { isInsert, type Statement } from './statement.ts'
 
@@ -52,6 +54,8 @@ export interface Effects {
   countsInTrigger: boolean
   /** Whether it calls a function that an attempt does not allow. */
   callsSlowFunction: boolean
+  /** Whether it uses a table whose definition may call such a function. */
+  usesSlowSchema: boolean
   /** The tables that it may write to, in lower case. */
   readonly writtenTables: Set<string>
 }
@@ -69,6 +73,7 @@ const noEffects = (): Effects => ({
   readsForeignKeys: false,
   countsInTrigger: false,
   callsSlowFunction: false,
+  usesSlowSchema: false,
   writtenTables: new Set(),
 })
 
@@ -103,6 +108,7 @@ export class SqlConnection {
   private ignoresPragma = false
   private actions = 0
   private isSchemaPlain: boolean | undefined
+  private slowTables: TablesWithSlowFunctions | undefined
 
   constructor(db: Database) {
     this.db = db
@@ -125,7 +131,7 @@ export class SqlConnection {
     if (isOwnPragma && (this.ignoresPragma || !reachesSqlite(current.pragma))) return verdict.ignore
 
     const isWrite = action === actions.insert || action === actions.update || action === actions.delete
-    if (isWrite) this.effects.writtenTables.add(foldCase(first ?? ''))
+    if (isWrite) this.noteWrite(foldCase(first ?? ''))
     if (isWrite && database === 'temp') this.effects.writesTemporary = true
     if (isWrite && /^sqlite_(?:master|stat)/i.test(first ?? '')) this.effects.writesCatalog = true
 
@@ -137,6 +143,12 @@ export class SqlConnection {
   private noteRead(table: string): void {
     this.effects.optimizes ||= table === 'pragma_optimize'
     this.effects.readsForeignKeys ||= table === 'pragma_foreign_keys'
+    this.effects.usesSlowSchema ||= this.slowTables?.whenRead.has(table) === true
+  }
+
+  private noteWrite(table: string): void {
+    this.effects.writtenTables.add(table)
+    this.effects.usesSlowSchema ||= this.slowTables?.whenWritten.has(table) === true
   }
 
   private noteCall(name: string, source: string | null): void {
@@ -194,6 +206,9 @@ export class SqlConnection {
     try {
       // RESET also switches the setting off.
       this.db.exec('PRAGMA writable_schema = RESET; SELECT 1 FROM sqlite_master LIMIT 0')
+
+      // Only the member's own thread makes attempts.
+      if (this.db instanceof LocalDatabase) this.slowTables = tablesWithSlowFunctions(this.db)
     } catch (error) {
       // Each statement that needs the schema will report this error.
       if (!isCorruption(error)) throw error
@@ -307,6 +322,7 @@ export class SqlConnection {
     const runChecked = (prepared: Prepared): Eventual<SqlResult> => {
       check?.(prepared)
       if (attempt !== undefined && prepared.callsSlowFunction) throw needsThread
+      attempt?.limitValues(prepared.usesSlowSchema)
 
       // The rules do not apply to Synod's own SQL.
       this.current = undefined
