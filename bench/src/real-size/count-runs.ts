@@ -1,19 +1,31 @@
 import { openSync, writeSync } from 'node:fs'
-import { StatementSync } from 'node:sqlite'
+import { LocalDatabase } from '../../../packages/synod/src/libsql/pages/sql/local-database.ts'
+import { SqlThread } from '../../../packages/synod/src/libsql/pages/threads/sql-thread.ts'
 import { countedMark, runsFileVariable } from './statements.ts'
 
-// Preloaded into every thread of a member. Appends one byte to a file whenever SQLite runs a marked statement.
+// Preloaded into a member. Appends one byte to a file for each run of a marked statement. An attempt on the member's own
+// thread does not count if it is given up, because that takes about a millisecond.
 
 const runsFile = openSync(process.env[runsFileVariable] ?? '', 'a')
 
-for (const name of ['run', 'all', 'get', 'iterate'] as const) {
-  const original = Reflect.get(StatementSync.prototype, name)
+function count(sql: string): void {
+  if (sql.includes(countedMark)) writeSync(runsFile, '.')
+}
 
-  Reflect.set(StatementSync.prototype, name, function (this: StatementSync, ...values: unknown[]): unknown {
-    const sql = this.sourceSQL
-    const isCounted = sql.includes(countedMark) && !/^explain/i.test(sql)
-    if (isCounted) writeSync(runsFile, '.')
+const start = Reflect.get(SqlThread.prototype, 'start')
+SqlThread.prototype.start = async function (request, listener, sql) {
+  if (request.operation.type === 'run') count(sql)
+  return start.call(this, request, listener, sql)
+}
 
-    return Reflect.apply(original, this, values)
-  })
+const prepare = Reflect.get(LocalDatabase.prototype, 'prepare')
+LocalDatabase.prototype.prepare = function (sql) {
+  const statement = prepare.call(this, sql)
+
+  const run: typeof statement.run = (...parameters) => {
+    const rows = statement.run(...parameters)
+    count(sql)
+    return rows
+  }
+  return { ...statement, run }
 }
