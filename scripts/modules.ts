@@ -133,6 +133,7 @@ const libsqlLayers = [
   'storage/',
   'conversion/',
   'client/',
+  'activity/',
   'hrana/',
   'startup/',
   'create-client.ts',

@@ -19,7 +19,7 @@ export interface AdminOptions extends ClientTlsOptions, SecretOptions {
 
 const adviceIfNoneResponds =
   '--endpoints must name the `clients` address of a running member, which `serve` has from --clients-listen. ' +
-  'For its HTTP port, use `sql --url` instead. ' +
+  'For its HTTP port, use --url with `sql`, `status` or `stop-statement`. ' +
   'If the member has a `secret`, pass that in --secret-file or SYNOD_SECRET. ' +
   "If it has certificates, pass a member's ca.crt, peer.crt and peer.key as --cacert, --cert and --key."
 

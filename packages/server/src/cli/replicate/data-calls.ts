@@ -12,11 +12,15 @@ export async function callMember(member: AdminConnection, operation: string, inp
   try {
     return await member.call(operation, input)
   } catch (error) {
-    const isUnsupported = error instanceof Rejected && error.message.endsWith(`has no operation named ${operation}`)
-    if (!isUnsupported) throw error
+    if (!isUnsupported(error, operation)) throw error
 
     throw new CommandError(`member ${member.status.member} runs a release of Synod without this command: upgrade it`)
   }
+}
+
+/** Whether the error says that the member's release lacks this operation. */
+export function isUnsupported(error: unknown, operation: string): boolean {
+  return error instanceof Rejected && error.message.endsWith(`has no operation named ${operation}`)
 }
 
 /** Sends a request that changes nothing to the first member that is ready. */

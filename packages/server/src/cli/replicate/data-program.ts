@@ -48,7 +48,15 @@ const urlSettings: readonly Setting[] = [
 /** These flags each name the database. One on the command line overrides the others' variables. */
 const targetFlags = ['database', 'url', 'endpoints'] as const
 
-function withOneTarget(options: SqlOptions, command: Command): SqlOptions {
+/** Returns the flags of a command that takes either `--url` or `--endpoints`, which is among `common`. */
+export function withUrlSettings(common: readonly Setting[]): Setting[] {
+  return [...urlSettings, ...common.map((setting) => ({ ...setting, required: false }))]
+}
+
+export function withOneTarget<Options extends Pick<SqlOptions, (typeof targetFlags)[number]>>(
+  options: Options,
+  command: Command,
+): Options {
   const given = targetFlags.filter((name) => options[name] !== undefined)
   const typed = given.filter((name) => command.getOptionValueSource(name) === 'cli')
 
@@ -119,11 +127,9 @@ export function protectSqlComment(argv: readonly string[]): readonly string[] {
 
 /** Adds the commands that read, change and move a cluster's data. `common` are the flags for reaching a member. */
 export function addDataCommands(group: Command, common: readonly Setting[], done: Done): void {
-  const withOptionalEndpoints = common.map((setting) => ({ ...setting, required: false }))
   addCommand(group, 'sql', 'Query or change a SQLite database.', [
     ...flagsOnly(sqlSettings),
-    ...urlSettings,
-    ...withOptionalEndpoints,
+    ...withUrlSettings(common),
   ])
     .argument('[sql]', 'Without this and --file, the SQL is read from standard input, or typed into a shell')
     .addHelpText('after', sqlHelp)

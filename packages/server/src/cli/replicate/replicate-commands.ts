@@ -8,40 +8,14 @@ import { Unknown } from 'synod/internal/core'
 import { saveBackup, type AdminConnection, type ClusterStatus } from 'synod/internal/replicate/admin'
 import { CommandError, exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { size } from '../../base/size.ts'
-import { printJson, printLine, printWarning, reader } from '../../terminal/output.ts'
+import { printJson, printLine, reader } from '../../terminal/output.ts'
 import { isReady, runUntilCtrlC, withMembers, type AdminOptions, type Connections } from './admin-session.ts'
 import { counted, type LongOperation } from './long-operation.ts'
-import { statusText } from './status-text.ts'
 
 export interface AddOptions extends AdminOptions {
   readonly nonVoting?: boolean
   /** With PBFT: the path of a file with the new member's public key. */
   readonly publicKey?: string
-}
-
-export async function status(options: AdminOptions): Promise<number> {
-  const clusterStatus = await withLeadersArchive(await withMembers(options, fetchStatus), options)
-  printResult(options, clusterStatus, statusText(clusterStatus))
-  return clusterStatus.problem === null ? exitCodes.ok : exitCodes.failed
-}
-
-/** Only the leader knows the archive's lag, so it is asked too, at the address that it has published. */
-async function withLeadersArchive(clusterStatus: ClusterStatus, options: AdminOptions): Promise<ClusterStatus> {
-  const { archive, leader, reportedBy, members } = clusterStatus
-  const endpoints = members.find(({ name }) => name === leader)?.clientAddress ?? undefined
-  if (archive === undefined || leader === reportedBy || endpoints === undefined) return clusterStatus
-
-  try {
-    const leadersStatus = await withMembers({ ...options, endpoints }, fetchStatus)
-    if (leadersStatus.archive === undefined)
-      printWarning(`nothing is archived: the leader lacks the option \`archive\``)
-    return { ...clusterStatus, archive: leadersStatus.archive ?? archive }
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error
-    const [reason] = error.message.split('\n')
-    printWarning(`cannot ask the leader for the archive's lag: ${reason}. Name it first in --endpoints`)
-    return clusterStatus
-  }
 }
 
 export async function add(name: string, address: string, options: AddOptions): Promise<number> {
@@ -107,7 +81,7 @@ export function printResult({ json }: Pick<AdminOptions, 'json'>, asJson: object
 }
 
 /** Asks the first member, which reports on the whole cluster. */
-async function fetchStatus([member]: Connections): Promise<ClusterStatus> {
+export async function fetchStatus([member]: Connections): Promise<ClusterStatus> {
   return (await member.call('status')) as ClusterStatus
 }
 

@@ -4,14 +4,16 @@ import { addCommand, type Done } from '../../terminal/add-command.ts'
 import type { AdminOptions } from './admin-session.ts'
 import { addArchiveCommands } from './archive-program.ts'
 import { addBuildCommand } from './build-program.ts'
-import { addDataCommands } from './data-program.ts'
+import { addDataCommands, withOneTarget, withUrlSettings } from './data-program.ts'
 import { addRecoveryCommands } from './recovery-program.ts'
 import type * as Commands from './replicate-commands.ts'
 import { addServeCommand } from './serve-program.ts'
+import type * as StatusCommands from './status-commands.ts'
 import type * as TimerCommands from './timer-commands.ts'
 
 // The commands' code is loaded only when one of them runs.
 const loadTimerCommands = async (): Promise<typeof TimerCommands> => import('./timer-commands.ts')
+const loadStatusCommands = async (): Promise<typeof StatusCommands> => import('./status-commands.ts')
 const loadCommands = async (): Promise<typeof Commands> => import('./replicate-commands.ts')
 
 const commonSettings: readonly Setting[] = [
@@ -60,6 +62,7 @@ export function addReplicateCommands(program: Command, done: Done): void {
     .description('Operate the cluster of a program that uses synod/libsql or replicate().')
     .exitOverride()
   addServeCommand(group, done)
+  addStatusCommands(group, done)
   addClusterCommands(group, done)
   addDataCommands(group, commonSettings, done)
   addRecoveryCommands(group, commonSettings, done)
@@ -77,24 +80,44 @@ interface Subcommand {
   readonly exampleArguments?: readonly string[]
   /** The flags that it has besides `commonSettings`. */
   readonly ownSettings?: readonly Setting[]
+  /** Whether `--url` may take the place of `--endpoints`. */
+  readonly takesUrl?: boolean
 }
 
 function addSubcommand(group: Command, subcommand: Subcommand): Command {
-  const { name, description, help, exampleArguments = [], ownSettings = [] } = subcommand
+  const { name, description, help, exampleArguments = [], ownSettings = [], takesUrl = false } = subcommand
+  const common = takesUrl ? withUrlSettings(commonSettings) : commonSettings
   const example = [name, ...exampleArguments].join(' ')
-  return addCommand(group, name, description, [...ownSettings, ...commonSettings]).addHelpText(
+  return addCommand(group, name, description, [...ownSettings, ...common]).addHelpText(
     'after',
     `\n${help}\n\nExample:\n  synod replicate ${example} --endpoints 127.0.0.1:7101`,
   )
 }
 
-function addClusterCommands(group: Command, done: Done): void {
+function addStatusCommands(group: Command, done: Done): void {
   addSubcommand(group, {
     name: 'status',
-    description: 'Show the members, their health and the state of an upgrade.',
-    help: 'The first endpoint that is ready reports on all members. The exit code is 1 if\nnone is ready.',
-  }).action(async (options: AdminOptions) => done(await (await loadCommands()).status(options)))
+    description: 'Show the members, their health, their running statements and the state of an upgrade.',
+    help: 'The first endpoint that is ready reports on all members. The exit code is 1 if\nnone is ready. --url needs a token that may write.',
+    takesUrl: true,
+  }).action(async (options: StatusCommands.StatusOptions, command: Command) =>
+    done(await (await loadStatusCommands()).status(withOneTarget(options, command))),
+  )
 
+  addSubcommand(group, {
+    name: 'stop-statement',
+    description: 'Stop a query, a write or a transaction that `status` shows, on any member.',
+    help: 'It changes nothing, and its caller gets SQLITE_BUSY. The exit code is 4 if it\nhas already ended, and 3 if its member does not respond.',
+    exampleArguments: ['b:3f9a0c12'],
+    takesUrl: true,
+  })
+    .argument('<id>')
+    .action(async (id: string, options: StatusCommands.StatusOptions, command: Command) =>
+      done(await (await loadStatusCommands()).stopStatement(id, withOneTarget(options, command))),
+    )
+}
+
+function addClusterCommands(group: Command, done: Done): void {
   addSubcommand(group, {
     name: 'add',
     description: "Add a member. Then start it with `join: true` or `join: 'auto'`.",

@@ -170,7 +170,7 @@ test('the error for a URL in --endpoints names the flags that fit', async () => 
   const { stderr } = await runCommandInProcess(['replicate', 'sql', '--endpoints', url, 'SELECT 1'])
 
   expect(stderr).toContain('--clients-listen')
-  expect(stderr).toContain('`sql --url`')
+  expect(stderr).toContain('use --url with `sql`')
 })
 
 test('the error for a large dump names the command that takes it', async () => {

@@ -1,4 +1,4 @@
-import type { ClusterStatus } from 'synod/internal/replicate/admin'
+import type { ClusterStatus, StatementActivity } from 'synod/internal/replicate/admin'
 import { table } from '../../terminal/output.ts'
 
 /**
@@ -32,6 +32,20 @@ export function statusText(status: ClusterStatus): string {
     ...archiveLines(status),
     toleranceText(status),
     ...upgradeLines(status),
+  ].join('\n')
+}
+
+/** The lines that follow `statusText` in a cluster of `synod/libsql`. */
+export function statementsText({ writeLock, statements, silentMembers }: StatementActivity): string {
+  const age = (seconds: number): string => `${seconds.toFixed(1)} s`
+  const rows = statements.map(({ id, kind, seconds, sql }) => [id, kind, age(seconds), sql])
+
+  return [
+    writeLock === null
+      ? 'the write lock is free'
+      : `${writeLock.member} has held the write lock for ${age(writeLock.seconds)}`,
+    ...silentMembers.map((name) => `${name} does not report its statements: it is unreachable, or runs release 0.5.0`),
+    ...(rows.length === 0 ? [] : ['', table([['STATEMENT', 'KIND', 'AGE', 'SQL'], ...rows])]),
   ].join('\n')
 }
 

@@ -1,4 +1,4 @@
-// Reads the flags with which `synod replicate sql` reaches a member's URL.
+// Reads the flags with which a command reaches a member's URL.
 
 import type { UrlEndpoint } from 'synod/internal/libsql/admin'
 import { UsageError } from '../../base/exit.ts'

@@ -1,5 +1,5 @@
 /**
- * Sends statements to a member's URL for `synod replicate sql`. Each call is one request, which is never repeated.
+ * Sends the requests of the `synod` command to a member's URL. Each call is one request, which is never repeated.
  *
  * @module
  */
@@ -17,6 +17,12 @@ export interface UrlEndpoint {
   readonly tls: Readonly<Partial<Record<'ca' | 'cert' | 'key', string | undefined>>> | undefined
   /** How long it may take to connect, in milliseconds. */
   readonly dialTimeout: number
+}
+
+interface UrlRequest {
+  readonly method: string
+  readonly path: string
+  readonly body?: string
 }
 
 export interface StepResult {
@@ -62,6 +68,7 @@ interface HranaBatch {
 /** It has `results` with the status 200, and otherwise a `message`. */
 interface HranaResponse {
   readonly message?: string
+  readonly code?: string
   readonly results?: readonly { readonly error?: HranaError; readonly response?: { readonly result?: HranaBatch } }[]
 }
 
@@ -78,12 +85,13 @@ export async function runSteps(
   const rollback = { stmt: { sql: 'ROLLBACK' }, condition: { type: 'not', cond: succeeded(steps.length - 1) } }
   const requests = [{ type: 'batch', batch: { steps: [...steps, rollback] } }, { type: 'close' }]
 
-  const body = await post(endpoint, JSON.stringify({ requests }), signal)
+  const request = { method: 'POST', path: '/v2/pipeline', body: JSON.stringify({ requests }) }
+  const body = await send(endpoint, request, signal)
   const [first] = jsonIn(body)?.results ?? []
   if (first?.error !== undefined) throw unknown(first.error.message)
 
   const batch = first?.response?.result
-  if (batch === undefined) throw unknown(`${endpoint.url.href} has not responded as a database does: check the URL`)
+  if (batch === undefined) throw noDatabase(endpoint)
 
   return statements.map((_, step) => {
     const result = batch.step_results[step]
@@ -93,6 +101,22 @@ export async function runSteps(
     if (error === null || error === undefined) throw unknown('the response lacks a result')
     throw error.code === 'SYNOD_OUTCOME_UNKNOWN' ? unknown(error.message) : new StepFailed(error, step)
   })
+}
+
+/** Returns the JSON of the response, which must have this field. Throws `Rejected` or `Unknown`. */
+export async function requestObject(
+  endpoint: UrlEndpoint,
+  request: UrlRequest,
+  field: string,
+  signal: AbortSignal,
+): Promise<object> {
+  const response: object = Object(jsonIn(await send(endpoint, request, signal)))
+  if (!(field in response)) throw noDatabase(endpoint)
+  return response
+}
+
+function noDatabase({ url }: UrlEndpoint): Unknown {
+  return unknown(`${url.href} has not responded as a database does: check the URL`)
 }
 
 function succeeded(step: number): object {
@@ -117,11 +141,14 @@ function jsonIn(body: string): HranaResponse | undefined {
 }
 
 /** Returns the body of a response with the status 200. A redirect is not followed, because it would get the token. */
-async function post(endpoint: UrlEndpoint, message: string, signal: AbortSignal): Promise<string> {
-  const { status, body } = await exchange(endpoint, message, signal)
+async function send(endpoint: UrlEndpoint, request: UrlRequest, signal: AbortSignal): Promise<string> {
+  const { status, body } = await exchange(endpoint, request, signal)
   if (status === 200) return body
 
-  const reason = jsonIn(body)?.message ?? 'check the URL, and the proxy if there is one'
+  // A member's own message for an unknown path is meant for those who open its URL in a browser.
+  const { message = 'check the URL, and the proxy if there is one', code } = jsonIn(body) ?? {}
+  const reason =
+    code === 'NOT_FOUND' ? "check the URL's path, and upgrade the member if it runs release 0.5.0" : message
   const advice = status === 401 ? '\nPass the token in --http-token-file or SYNOD_HTTP_TOKEN' : ''
   const problem = `${endpoint.url.href} has responded with the status ${status}: ${reason}${advice}`
   throw status >= 300 && status < 500 ? rejected(problem) : unknown(problem)
@@ -129,11 +156,11 @@ async function post(endpoint: UrlEndpoint, message: string, signal: AbortSignal)
 
 async function exchange(
   { url, token, tls, dialTimeout }: UrlEndpoint,
-  message: string,
+  { method, path, body }: UrlRequest,
   signal: AbortSignal,
 ): Promise<{ status: number; body: string }> {
   const isSecure = url.protocol === 'https:'
-  const target = new URL(`${url.pathname.replace(/\/+$/, '')}/v2/pipeline`, url)
+  const target = new URL(`${url.pathname.replace(/\/+$/, '')}${path}`, url)
   const headers = {
     'content-type': 'application/json',
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
@@ -141,7 +168,7 @@ async function exchange(
 
   // With a new connection, a failure to connect proves that nothing was sent.
   const request = (isSecure ? httpsRequest : httpRequest)(target, {
-    method: 'POST',
+    method,
     headers,
     agent: false,
     signal,
@@ -159,7 +186,7 @@ async function exchange(
 
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request.on('response', resolve).on('error', reject).end(message)
+      request.on('response', resolve).on('error', reject).end(body)
     })
     return { status: response.statusCode ?? 0, body: await text(response) }
   } catch (error) {

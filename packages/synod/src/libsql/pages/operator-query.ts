@@ -43,6 +43,7 @@ export async function runOperatorQuery(
     return resultWithin(limit, await views.whileReading(view, thread, query))
   } catch (cause) {
     signal.throwIfAborted()
+    if (view.failure !== undefined) throw view.failure
     if (view.endReason === undefined) throw cause
 
     const problem =

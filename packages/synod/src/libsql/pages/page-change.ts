@@ -63,6 +63,9 @@ export class PageChange implements SqlChange, InteractiveChange {
   whenApplied: (() => void) | undefined
   /** See `InteractiveChange`. */
   needsThread = false
+  /** See `StatementsInProgress`. */
+  latestSql: string | undefined
+  latestContext: SqlContext | undefined
   private readonly host: ChangeHost
   private readonly inputs: ChangeInputs
   private stage: 'open' | 'flushed' | 'rolledBack' = 'open'
@@ -121,6 +124,9 @@ export class PageChange implements SqlChange, InteractiveChange {
   execute(sql: string, values: SqlArguments, context?: SqlContext): Eventual<SqlOutcome> {
     this.checkConnection()
     if (this.fatal !== undefined) return this.fatal
+
+    this.latestSql = sql
+    this.latestContext = context
     if (this.runner !== undefined) return this.executeOn(this.runner, sql, values)
 
     return andThen(this.begin(context ?? ownContext(), sql), (runner) => this.executeOn(runner, sql, values))
@@ -371,6 +377,8 @@ export class PageChange implements SqlChange, InteractiveChange {
     // SQLite commits the temporary database after the main one, and that can fail too.
     this.isDoomed ||= this.writer?.hasTemporaryData === true && mayFailCommit(error)
 
+    // In a text that SQLite has refused, as for a missing quote, a value may look like a name.
+    this.latestSql = undefined
     this.failure = statementFailureOf(error, endsTransaction || this.isDoomed)
     return this.failure
   }

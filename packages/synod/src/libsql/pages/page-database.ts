@@ -1,6 +1,6 @@
 import { Malformed, present, type Logger } from '../../core/index.ts'
 import type { ChangeInputs, PageWrites } from '../../machine/index.ts'
-import type { SqlContext } from '../sql/contract.ts'
+import type { SqlContext, StatementsInProgress } from '../sql/contract.ts'
 import { initialSessionState, type SqlSession } from '../sql/session.ts'
 import { damaged, orFail } from '../../sqlite/node-sqlite.ts'
 import type { CounterValues } from './engine/counters.ts'
@@ -94,6 +94,11 @@ export class PageDatabase implements ChangeHost {
   /** Whether a statement of a transaction is running on a thread. */
   get isRunning(): boolean {
     return this.draft?.current?.isRunning === true || this.abandoned !== undefined
+  }
+
+  get latestWrite(): StatementsInProgress['write'] {
+    const change = this.draft?.current
+    return { sql: change?.latestSql, context: change?.latestContext }
   }
 
   /** Whether another member's large transaction is being written to frames. */

@@ -181,6 +181,7 @@ export class PageStorage {
       describe: (sql, context) => this.queries.describe(sql, context),
       openView: (context, isTransaction) => this.queries.openView(context, isTransaction),
       assess: (statements, context) => assessWrite(statements, context, this.database),
+      inProgress: () => ({ queries: views.queries, write: this.database.latestWrite }),
     }
     this.writeRecorder = this.createRecorder()
     this.files = this.durable && this.filesOf(this.durable, options)

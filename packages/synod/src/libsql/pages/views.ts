@@ -1,5 +1,5 @@
 import { Rejected } from '../../core/index.ts'
-import { ViewEnded } from '../sql/contract.ts'
+import { ViewEnded, type QueryOnThread } from '../sql/contract.ts'
 import type { SqlSession } from '../sql/session.ts'
 import type { Frames, Hold } from './frames/frames.ts'
 import type { QueryState } from './sql/query-state.ts'
@@ -47,11 +47,25 @@ export class Views {
   async whileReading<Result>(view: View, thread: SqlThread, query: () => Promise<Result> | Result): Promise<Result> {
     this.threads.set(view, thread)
     try {
-      return await query()
+      const result = await query()
+
+      // The thread may have finished before it saw the request, but the operator is told that the query was stopped.
+      if (view.failure !== undefined) throw view.failure
+      return result
     } finally {
       this.threads.delete(view)
       if (view.endReason !== undefined) this.release(view)
     }
+  }
+
+  /** The queries that are running, and have not been told to stop. */
+  get queries(): QueryOnThread[] {
+    return [...this.threads].flatMap(([view, { statement }]) => {
+      if (statement === undefined || view.endReason !== undefined) return []
+
+      const stop = (reason: Rejected): void => this.stop(view, reason)
+      return { owner: view, sql: statement.sql, ms: performance.now() - statement.since, stop }
+    })
   }
 
   end(view: View, reason: string): void {

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Rejected } from '../../core/errors.ts'
 import type { Eventual } from '../../platform/eventual.ts'
 import type { WriteKind } from '../transactions/transaction-source.ts'
 import type { SqlValue } from '../../sqlite/database.ts'
@@ -74,6 +75,25 @@ export interface SqlState {
   openView(context: SqlContext, isTransaction: boolean): SqlView
   /** Says where a transaction with these statements should run. */
   assess?(statements: readonly SqlStatement[], context: SqlContext): WriteKind
+  /** Returns undefined if the member has no database yet. */
+  inProgress?(): StatementsInProgress | undefined
+}
+
+/** What an operator can see of a member's statements. Their SQL still has its literals. */
+export interface StatementsInProgress {
+  readonly queries: readonly QueryOnThread[]
+  /** The latest statement of the open change, unless it has failed, and the context that it has come with. */
+  readonly write: { readonly sql: string | undefined; readonly context: SqlContext | undefined }
+}
+
+export interface QueryOnThread {
+  /** The same object for all queries on one view. */
+  readonly owner: object
+  readonly sql: string
+  /** For how many milliseconds it has run. */
+  readonly ms: number
+  /** Ends its view. This query and all later ones on it throw `reason`, and not `ViewEnded`. */
+  readonly stop: (reason: Rejected) => void
 }
 
 /** One state, which stays as it is while others write. It takes one call at a time, and must be closed. */

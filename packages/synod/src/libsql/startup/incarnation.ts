@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { messageOf, Rejected, type Halt, type Logger } from '../../core/index.ts'
 import { startInterval, startTimeout, withResolvers } from '../../platform/index.ts'
+import { statementMonitors } from '../../replicate/admin/running-statements.ts'
 import { scriptWriters } from '../../replicate/admin/sql-access.ts'
 import { defaultTimeout } from '../../replicate/execution/abandonment.ts'
 import type { Replicated } from '../../replicate/index.ts'
@@ -10,6 +11,7 @@ import { throwWithCode } from '../../replicate/startup/start-errors.ts'
 import { drainMs, Transactions } from '../transactions/transactions.ts'
 import { guardedLogger } from '../../runtime/index.ts'
 import type { SqlChange, SqlState } from '../sql/contract.ts'
+import { ClusterStatements } from '../activity/cluster-statements.ts'
 import { LibsqlClient } from '../client/client.ts'
 import { missingCommitError } from '../client/errors.ts'
 import { guestWrites } from '../client/portable-writes.ts'
@@ -186,9 +188,12 @@ export class Incarnation implements Claimant {
       transactions.writeForOperator((change) => runScriptIn(change, request)),
     )
 
+    const statements = new ClusterStatements(replicaOf(replicated), transactions)
+    statementMonitors.set(replicaOf(replicated), statements)
+
     if (!this.isStopping) await this.unlessStopped(indexCheck.finishIfAlone())
 
-    this.url?.started(replicated, () => this.sqlMetrics(running))
+    this.url?.started(replicated, statements, () => this.sqlMetrics(running))
     return running
   }
 

@@ -1,4 +1,6 @@
 import { Rejected, type Logger } from '../../core/index.ts'
+import { clusterStatus } from '../../replicate/admin/cluster-status.ts'
+import type { StatementMonitor } from '../../replicate/admin/running-statements.ts'
 import { replicaOf, type Replicated } from '../../replicate/replicated.ts'
 import type { StartWaits } from '../../runtime/start-waits.ts'
 import type { TunnelUser } from '../../runtime/transport/context.ts'
@@ -28,7 +30,11 @@ export class UrlService {
     return this.server.tunnelUser
   }
 
-  started(replicated: Replicated<unknown, never, unknown>, sqlMetrics: () => string): void {
+  started(
+    replicated: Replicated<unknown, never, unknown>,
+    statements: StatementMonitor,
+    sqlMetrics: () => string,
+  ): void {
     const { local } = replicaOf(replicated)
 
     this.server?.serveFor({
@@ -36,6 +42,8 @@ export class UrlService {
       isReady: () => this.gate.isOpen && replicated.ready,
       canHandOver: () => this.gate.isOpen && replicated.members.length > 1,
       prometheusMetrics: () => replicated.prometheusMetrics() + sqlMetrics(),
+      status: () => clusterStatus(replicaOf(replicated)),
+      statements,
     })
   }
 

@@ -31,6 +31,7 @@ export class LibsqlStorage implements Storage<SqlState, never, never>, DatabaseS
     describe: (sql, context) => this.pages?.state.describe?.(sql, context),
     openView: (context, isTransaction) => this.current.state.openView(context, isTransaction),
     assess: (statements, context) => this.pages?.state.assess?.(statements, context) ?? 'short',
+    inProgress: () => this.pages?.state.inProgress?.(),
   }
   readonly files: StorageFiles | undefined
   readonly hasOtherLineEnds = false

@@ -189,6 +189,17 @@ export class Scheduler {
     return this.chain.isEmpty && !this.hasWork && this.open?.isRunning !== true
   }
 
+  /**
+   * The job that is being worked on, for how many milliseconds it has been open, and whether it is a transaction. A guest
+   * does not count, because it ends soon, and its own member would run it again if it were stopped.
+   */
+  get openJob(): { readonly job: TransactionJob; readonly ms: number; readonly isTransaction: boolean } | undefined {
+    const { open: job } = this
+    if (job?.phase !== 'open' || job instanceof GuestJob) return undefined
+
+    return { job, ms: job.openMs + this.member.now() - this.openSince, isTransaction: job instanceof InteractiveJob }
+  }
+
   get waitsForLock(): boolean {
     return !this.lock.isHeld && (this.waiting.length > 0 || this.exclusiveLimit !== undefined)
   }

@@ -168,6 +168,11 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     this.scheduler.wake()
   }
 
+  /** See `Scheduler`. */
+  get openJob(): Scheduler['openJob'] {
+    return this.scheduler.openJob
+  }
+
   /** Measures the writes and transactions that wait for their turn. */
   get lockQueue(): WaitMeter {
     return this.scheduler.queueMeter

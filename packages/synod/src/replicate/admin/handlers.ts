@@ -8,6 +8,7 @@ import { changeTimers, listedTimers } from '../operations/failed-timers.ts'
 import { querySql, writeSql } from './operator-sql.ts'
 import { OutgoingBackup } from './outgoing-backup.ts'
 import { fieldsOf, positiveField, stringField, type Fields } from './request-fields.ts'
+import { statementMonitors, type StatementMonitor } from './running-statements.ts'
 
 type Operations = Pick<
   Replicated<unknown, never, unknown>,
@@ -51,6 +52,8 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
   return {
     ...dataHandlers(replica),
     status: () => clusterStatus(replica),
+    statements: async () => statementMonitors.get(replica)?.activity(),
+    stopStatement: async (input) => monitorOf(replica).stop(stringField(fieldsOf(input), 'id')),
     add: changeHandler('add a member', async (fields) =>
       member.addMember(stringField(fields, 'name'), stringField(fields, 'address'), {
         votes: fields['votes'] !== false,
@@ -69,6 +72,13 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
       return backup.send(signal)
     },
   }
+}
+
+function monitorOf(replica: Replica): StatementMonitor {
+  const monitor = statementMonitors.get(replica)
+  if (monitor !== undefined) return monitor
+
+  throw new Rejected('only the members of synod/libsql and `serve` can stop a statement', { code: 'undeclared' })
 }
 
 async function archiveSnapshot({ archiver }: Replica): Promise<unknown> {
