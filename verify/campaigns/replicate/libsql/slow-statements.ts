@@ -1,5 +1,9 @@
+import { Rejected } from 'synod/internal/core'
+import { GuestJob } from '../../../../packages/synod/src/libsql/transactions/guests.ts'
+import { InteractiveJob } from '../../../../packages/synod/src/libsql/transactions/interactive-job.ts'
+import type { Transactions } from '../../../../packages/synod/src/libsql/transactions/transactions.ts'
 import { replicaOf } from '../../../../packages/synod/src/replicate/replicated.ts'
-import type { SqlState } from '../../../../packages/synod/src/libsql/sql/contract.ts'
+import type { SqlChange, SqlState } from '../../../../packages/synod/src/libsql/sql/contract.ts'
 import { isReadOnly } from '../../../../packages/synod/src/sqlite/statements/statement-kind.ts'
 import type { StartThread } from '../../../../packages/synod/src/libsql/pages/threads/worker-port.ts'
 import type { SimulatedReplicas } from '../../../../packages/synod/src/testing/replicas/simulated-replicas.ts'
@@ -14,12 +18,17 @@ const slowMs = 200
 const statementsPerSlowOne = { duringFaults: 20, afterward: 50 }
 /** One slow write in this many meets a fault. */
 const slowWritesPerFault = 2
+/** During the faults, an operator stops one write on a thread in this many. */
+const writesPerStop = { slow: 3, other: 40 }
+
+export const stopByOperator = 'an operator has stopped it'
 
 /** What slow statements need of their trial. */
 interface TrialAccess {
   readonly replicas: SimulatedReplicas<SqlState, unknown, unknown>
   readonly aimedFaults: AimedFaults
   readonly checks: LibsqlChecks
+  callerOf(member: string): { readonly transactions: Transactions<SqlState, SqlChange> }
 }
 
 /** Gives the members threads, and chooses how long each statement takes there. */
@@ -56,7 +65,29 @@ export class SlowStatements {
     const milliseconds = this.takePlanned(sql) ?? this.randomDuration(isQuery)
     if (milliseconds >= slowMs) checks.count(isQuery ? 'slow queries' : 'slow writes')
     if (milliseconds >= slowMs && !isQuery) this.mayStrikeHolder()
+    if (!isQuery) void this.mayStopWithin(milliseconds)
     return milliseconds
+  }
+
+  /** The stop may also come just after the statement, and then hits its commit, or the next job. */
+  private async mayStopWithin(milliseconds: number): Promise<void> {
+    const trial = this.trial()
+    const { replicas, aimedFaults, checks } = trial
+    const rarity = milliseconds >= slowMs ? writesPerStop.slow : writesPerStop.other
+    if (!aimedFaults.isEnabled || replicas.choose(rarity) !== 0) return
+
+    await replicas.sleep(replicas.choose(milliseconds + 2))
+    if (!aimedFaults.isEnabled) return
+
+    for (const member of replicas.members) {
+      const { transactions } = trial.callerOf(member)
+      const job = transactions['scheduler']['open']
+      if (job?.phase !== 'open' || job.exclusive !== undefined) continue
+
+      if (job instanceof GuestJob) checks.count('stops of a forwarded write on the thread of the leader')
+      else checks.count(`stops by an operator, of a ${job instanceof InteractiveJob ? 'transaction' : 'single write'}`)
+      transactions.stopOpenJob(new Rejected(stopByOperator, { code: 'aborted' }))
+    }
   }
 
   private takePlanned(sql: string): number | undefined {

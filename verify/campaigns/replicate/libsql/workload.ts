@@ -3,6 +3,7 @@ import { weightedNames, type Weights } from '../weights.ts'
 import { chooseFrom, recordCall, type Caller, type EmbeddedCaller, type Program } from './caller.ts'
 import { useCounters, useTemporaryTable } from './connection-state.ts'
 import type { Call } from './history.ts'
+import { leaveAmongOthers } from './leaving-callers.ts'
 import { batch, failingBatch, failingWrite, migrate, recordRead, write } from './lone-calls.ts'
 import { batchWithUnsafeInteger, failingShortBatch, shortBatch, shortWrite, writeWithLongResult } from './lone-calls.ts'
 import { pipelineAnyCalls, pipelineLongCalls, pipelineReadsAndTransactions, pipelineShortCalls } from './pipeline.ts'
@@ -17,8 +18,14 @@ type Activity<Who> = (caller: Who, id: string) => Promise<unknown>
 /** The activities to choose from. Each occurs in proportion to its frequency. */
 export type Mix<Who = Caller> = readonly Activity<Who>[]
 
-/** These kinds of call may be rejected by their own fault: they reach the time limit, or write after a stale read. */
-export const riskyKinds: readonly string[] = ['slow', 'forget', 'stray write', 'write in a read transaction']
+/** These kinds of call may be rejected by their own fault: they reach the time limit, leave, or write after a stale read. */
+export const riskyKinds: readonly string[] = [
+  'slow',
+  'forget',
+  'stray write',
+  'left write',
+  'write in a read transaction',
+]
 
 /** Long enough for other members to commit meanwhile. */
 const readTransactionMsMax = 150
@@ -116,6 +123,7 @@ const activities = {
   'pipeline of reads and transactions': pipelineReadsAndTransactions,
   pipeline: pipelineAnyCalls,
   'stray write': writeBesideOwnTransaction,
+  'leaving caller': leaveAmongOthers,
   counters: useCounters,
   'temporary table': useTemporaryTable,
   'BEGIN as SQL': onOwnClient(sqlControl.beginAsSql),
@@ -130,6 +138,7 @@ const unusualShortCalls = {
   'long result': 3,
   'unsafe integer': 3,
   'short pipeline': 16,
+  'leaving caller': 4,
   counters: 4,
   'temporary table': 3,
 }
@@ -170,6 +179,7 @@ export const usualWeights: Readonly<Record<MixName, Weights>> = {
     'failing transaction': 4,
     pipeline: 16,
     'stray write': 1,
+    'leaving caller': 6,
     counters: 2,
     'temporary table': 3,
     'BEGIN as SQL': 6,

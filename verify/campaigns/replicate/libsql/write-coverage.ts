@@ -16,6 +16,7 @@ import type {
 } from '../../../../packages/synod/src/libsql/transactions/transaction-source.ts'
 import { firstContextsOf, type SqlChange, type SqlState } from '../../../../packages/synod/src/libsql/sql/contract.ts'
 import type { LibsqlChecks } from './history.ts'
+import { stopByOperator } from './slow-statements.ts'
 
 interface CoverageParts {
   readonly checks: LibsqlChecks
@@ -71,6 +72,12 @@ class WriteObserver {
         this.items = items
         return this.observePlan(groupable.planAll(items))
       },
+      withdrawRunning: (items, reason) => {
+        const hasOthers = groupable.withdrawRunning(items, reason)
+        if (hasOthers && reason.message.includes(stopByOperator))
+          this.parts.checks.count('stops by an operator, in a group')
+        return hasOthers
+      },
       runAll: (change, items) => {
         if (items.length > 1) this.parts.checks.count('groups of writes that shared a run')
         if (hasSeveralConnections(items)) this.parts.checks.count('groups of several connections that ran locally')
@@ -80,8 +87,14 @@ class WriteObserver {
   }
 
   private observePlan(plan: WritePlan<SqlState>): WritePlan<SqlState> {
+    const isWithdrawn = (): boolean => {
+      const isStopped = plan.isWithdrawn()
+      if (isStopped) this.parts.checks.count('stops of a running write whose caller had gone')
+      return isStopped
+    }
+
     const { portable } = plan
-    if (portable === undefined) return plan
+    if (portable === undefined) return { ...plan, isWithdrawn }
 
     const describe: Portable['describe'] = (numberOf, mayBeSlow) => {
       this.noteForwarding()
@@ -92,7 +105,7 @@ class WriteObserver {
       this.hasRunOnLeader = true
       return portable.conclude(answer)
     }
-    return { ...plan, portable: { ...portable, describe, conclude } }
+    return { ...plan, isWithdrawn, portable: { ...portable, describe, conclude } }
   }
 
   private noteForwarding(): void {
