@@ -13,6 +13,16 @@ export const portsOfCluster = 2 * nodes.length
 
 const libraryFlags = await bundledLibraryFlags()
 
+/** How the members differ from usual ones. */
+interface MemberSetup {
+  /** Returns the command and the arguments that start Node.js for the member with this data directory. */
+  readonly launcherFor?: (data: string) => readonly string[]
+  /** Flags of Node.js. */
+  readonly flags?: readonly string[]
+  /** Options of `createClient`. */
+  readonly options?: object
+}
+
 /** Three processes that run member.ts. */
 export class Cluster implements AsyncDisposable {
   readonly token: string = randomUUID()
@@ -21,10 +31,16 @@ export class Cluster implements AsyncDisposable {
   private readonly processes = new Map<string, Subprocess>()
   private readonly folder: string
   private readonly firstPort: number
+  private readonly setup: MemberSetup
 
-  constructor(folder: string, firstPort: number) {
+  constructor(folder: string, firstPort: number, setup: MemberSetup = {}) {
     this.folder = folder
     this.firstPort = firstPort
+    this.setup = setup
+  }
+
+  dataOf(node: string): string {
+    return join(this.folder, node)
   }
 
   httpAddressOf(node: string): string {
@@ -84,11 +100,14 @@ export class Cluster implements AsyncDisposable {
   private async startMember(node: string): Promise<void> {
     const members = Object.fromEntries(nodes.map((name, index) => [name, `127.0.0.1:${this.firstPort + index}`]))
     const http = { listen: this.httpAddressOf(node), token: this.token, migrationToken: this.migrationToken }
-    const config = { node, members, secret: this.secret, data: join(this.folder, node), http }
+    const { launcherFor, flags = [], options } = this.setup
+    const data = this.dataOf(node)
+    const config = { ...options, node, members, secret: this.secret, data, http }
 
-    const args = [...libraryFlags, join(import.meta.dirname, 'member.ts'), JSON.stringify(config)]
+    const program = [...flags, ...libraryFlags, join(import.meta.dirname, 'member.ts'), JSON.stringify(config)]
+    const [command = '', ...args] = [...(launcherFor?.(data) ?? []), process.execPath, ...program]
     const stdio = ['ignore', 'pipe', 'pipe', 'ipc'] as const
-    const started = new Subprocess(process.execPath, args, { stdio, waitTimeoutMs: timeLimitMs })
+    const started = new Subprocess(command, args, { stdio, waitTimeoutMs: timeLimitMs })
 
     this.processes.set(node, started)
     await started.nextMessage()

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { Checklist } from '../checklist.ts'
+import { checkBadStatements } from './bad-statements.ts'
 import { balancerNames, findBalancer, type BalancerName } from './balancers.ts'
 import { checkLeaderKills } from './leader-kills.ts'
 import { checkMemory } from './memory.ts'
@@ -39,7 +40,7 @@ const packages = [
 const sessionClients = ['libsql-client', 'serverless', 'python-libsql', 'python-serverless', 'go'] as const
 
 /** These checks need neither a balancer nor the clients of the lockfile. */
-const standalone = ['memory', 'leader-kills']
+const standalone = ['memory', 'bad-statements', 'leader-kills']
 
 const entries: readonly Entry[] = [
   ...packages.map((name) => ({ name, load: async () => importScenario(name) })),
@@ -113,6 +114,7 @@ if (isChosen(['types'])) {
   })
 }
 if (isChosen(['memory'])) await checkMemory(list)
+if (isChosen(['bad-statements'])) await checkBadStatements(list)
 if (isChosen(['leader-kills'])) await checkLeaderKills(list)
 for (const entry of entries) {
   const chosen = balancerNames.filter((balancer) => isChosen(selectorsOf(balancer, entry)))

@@ -8,7 +8,7 @@ export interface Load {
   readonly outcome?: string
 }
 
-const numbers = (count: number): string =>
+export const numbers = (count: number): string =>
   `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ${count})`
 
 export const schema = `
@@ -23,7 +23,7 @@ export function pipelineOf(...requests: readonly object[]): string {
   return JSON.stringify({ requests: [...requests, { type: 'close' }] })
 }
 
-function execute(sql: string, args: readonly object[] = []): object {
+export function execute(sql: string, args: readonly object[] = []): object {
   return { type: 'execute', stmt: { sql, args } }
 }
 

@@ -15,10 +15,10 @@ import { timeLimitMs } from './waiting.ts'
 // Goal: a member with 1 GiB serves many large requests at once. Method: give it the heap from which it derives that much
 // memory, send each load, and read the peak of its resident memory. A container would need privileges.
 
-const mebibyte = 2 ** 20
-const memoryBytes = 1024 * mebibyte
+export const mebibyte: number = 2 ** 20
+export const memoryBytes: number = 1024 * mebibyte
 /** With the young generation, this makes a heap of 512 MiB. */
-const heapFlags = ['--max-old-space-size=488', '--max-semi-space-size=8']
+export const heapFlags: readonly string[] = ['--max-old-space-size=488', '--max-semi-space-size=8']
 
 const tokens = { token: randomUUID(), readOnlyToken: randomUUID() }
 
