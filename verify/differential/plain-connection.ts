@@ -51,7 +51,7 @@ export class PlainConnection {
 
     try {
       for (const [at, value] of args.entries()) {
-        // The library would bind a whole number as an integer.
+        // The library would bind a float without a fraction as an integer.
         if (typeof value === 'number') capi.sqlite3_bind_double(statement, at + 1, value)
         else statement.bind(at + 1, value)
       }

@@ -117,5 +117,5 @@ const steps: Readonly<Record<string, () => Promise<void>>> = {
 }
 
 const run = steps[step]
-assert(run !== undefined, `there is no step ${step}`)
+assert(run !== undefined, `unknown step ${step}`)
 await run()

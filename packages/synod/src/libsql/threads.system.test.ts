@@ -36,7 +36,8 @@ function collectingWarnings(): { readonly log: Logger; readonly warnings: unknow
 test('threads start on first use, are used again, and end with their client', async () => {
   const threads = new GatedThreads()
   const gate = threads.openGate()
-  const [query, write] = [`SELECT ${gate.sql} FROM t`, `UPDATE t SET v = ${gate.sql}`]
+  const query = `SELECT ${gate.sql} FROM t`
+  const write = `UPDATE t SET v = ${gate.sql}`
   const client = await clientWithRow()
   await client.execute(all)
   expect(threads.started.length).toBe(0)
@@ -147,7 +148,8 @@ test('a query past `statementTimeLimit` is stopped, even inside a function', asy
 
 test('a batch past `statementTimeLimit` is rolled back, and runs no further statement', async () => {
   const threads = new GatedThreads()
-  const [gate, next] = [threads.newGate(), threads.openGate()]
+  const gate = threads.newGate()
+  const next = threads.openGate()
   const client = await clientWithRow({ data: folder(), statementTimeLimit: 500 })
 
   const slow = client.batch([`UPDATE t SET v = ${gate.sql}`, `UPDATE t SET v = ${next.sql}`])
@@ -164,7 +166,8 @@ test.each([
 ])("a client's $kind ends after `close`, although another client keeps the member running", async ({ statement }) => {
   const gate = new GatedThreads().newGate()
   const config = { data: folder() }
-  const [other, client] = [await clientWithRow(config), open(config)]
+  const other = await clientWithRow(config)
+  const client = open(config)
   const slow = client.execute(statement.replace('?', gate.sql)).catch((error: unknown) => error)
   await gate.reached()
 
@@ -178,7 +181,8 @@ test.each([
 test('`close` lets a write finish that is running', async () => {
   const gate = new GatedThreads().newGate()
   const config = { data: folder() }
-  const [other, client] = [await clientWithRow(config), open(config)]
+  const other = await clientWithRow(config)
+  const client = open(config)
   const slow = client.execute(`UPDATE t SET v = ${gate.sql}`)
   await gate.reached()
 
@@ -225,7 +229,8 @@ test.each([
   { kind: 'write', statement: 'UPDATE t SET v = ?' },
 ])('a $kind fails if its thread dies, and the next one gets a new thread', async ({ statement }) => {
   const threads = new GatedThreads()
-  const [gate, next] = [threads.newGate(), threads.openGate()]
+  const gate = threads.newGate()
+  const next = threads.openGate()
   const client = await clientWithRow()
   const slow = client.execute(statement.replace('?', gate.sql)).catch((error: unknown) => error)
   await gate.reached()

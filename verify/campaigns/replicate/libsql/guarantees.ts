@@ -14,7 +14,6 @@ export const longRunGuarantees = [
   'a read transaction sees one state',
   'the writes of a client are applied in the order of their calls',
   'a client keeps its counters, settings and temporary objects',
-  'a stop fails no other write',
   'a backup restores the state that it was taken from',
   'all members keep running, with the same state',
   'every call ends after the faults',

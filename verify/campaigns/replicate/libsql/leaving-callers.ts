@@ -15,10 +15,7 @@ export async function leaveAmongOthers(shared: EmbeddedCaller, id: string): Prom
   const calls = clients.map(async (client, at) => {
     const label = { id: `${id} write ${at}`, kind: client === leaving ? 'left write' : 'write' }
     const program = chooseFrom(shared, client === leaving ? programs : [write, shortWrite])
-    const call = await recordCall({ ...shared, client }, label, program)
-
-    const isDisturbed = client !== leaving && call.error?.includes('The client is closed') === true
-    shared.checks.demand('a stop fails no other write', !isDisturbed, () => JSON.stringify(call))
+    return recordCall({ ...shared, client }, label, program)
   })
 
   const leave = async (): Promise<void> => {

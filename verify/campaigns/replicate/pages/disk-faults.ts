@@ -34,7 +34,7 @@ export function freeDisk(host: Host): void {
 export function garbleWrite(host: Host): void {
   if (!host.mayMeet('changed bytes')) return
 
-  // A start needs neither file, so this is no reason for a repair.
+  // A start needs neither file, so this does not justify a repair.
   host.damage = 'errors'
   host.writeFault = { kind: pick(host.trial.random, ['changed', 'lost'] as const), writesLeft: someWrites(host) }
 }

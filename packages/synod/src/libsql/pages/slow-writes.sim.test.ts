@@ -213,7 +213,7 @@ describe('a storage that closes during a write', () => {
     expect(withDatabase(maker.path, (db) => db.prepare(all).all())).toEqual([{ v: 'replicated' }])
   })
 
-  test('does not report a commit that was under way as a success', async () => {
+  test('does not report a commit that was running as a success', async () => {
     const { maker } = pairWithRow()
     const change = maker.begin(true)
     await change.execute('DELETE FROM t', [], contextOf())

@@ -20,7 +20,8 @@ const hundredRows = `CREATE TABLE t (v);
 const unfinishedWrite = `PRAGMA cache_size = 1; BEGIN; UPDATE t SET v = printf('%3000d', 0)`
 
 function crashedAfter(script: string): string {
-  const [running, crashed] = [folder(), folder()]
+  const running = folder()
+  const crashed = folder()
   using db = new DatabaseSync(join(running, 'app.db'), { defensive: false })
   db.exec(script)
 

@@ -169,7 +169,7 @@ export class Connection {
     this.call(() => this.host.instance.c.sqlite3_limit(this.db, limits[kind], bytesMax))
   }
 
-  /** Lets a name in double quotes be a text if there is no such column, as old databases and dumps may need it. */
+  /** Lets a name in double quotes be a text if no column has that name, as old databases and dumps may need it. */
   allowTextInDoubleQuotes(): void {
     const { c } = this.host.instance
     for (const option of doubleQuoteOptions)

@@ -27,6 +27,18 @@ test('a query gets large counters at once', () => {
   expect(rows).toEqual([[77n, trillion, 2n * trillion]])
 })
 
+test("a query does not get a setting from its client's next transaction, which has run meanwhile", () => {
+  const { maker, write } = new PagePair()
+  const session = new SqlSession()
+  const transaction = contextOf(session)
+  const earlierQuery = { ...contextOf(session), next: { transaction } }
+
+  write('PRAGMA case_sensitive_like = ON', transaction)
+
+  expect(maker.select("SELECT 'a' LIKE 'A'", earlierQuery)).toEqual([[1n]])
+  expect(maker.select("SELECT 'a' LIKE 'A'", contextOf(session))).toEqual([[0n]])
+})
+
 test('a read transaction gets the counters that the client had at its start', () => {
   const { maker, write } = new PagePair()
   const session = sessionWith(trillion, 2n * trillion)

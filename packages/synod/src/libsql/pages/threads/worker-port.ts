@@ -28,7 +28,8 @@ const responseWaitMs = 60_000
 
 export async function startWorkerThread(data: ThreadData): Promise<ThreadPort> {
   const { port1, port2 } = new MessageChannel()
-  const [toThread, toMember] = [sharedInteger(), sharedInteger()]
+  const toThread = sharedInteger()
+  const toMember = sharedInteger()
   const channel: ChannelEnd = { port: port2, sent: toMember, received: toThread }
 
   // Without NODE_OPTIONS, the thread does not run the modules that the application preloads.
