@@ -164,7 +164,8 @@ test.each([
   { kind: 'query', statement: 'SELECT v, ? FROM t' },
   { kind: 'write', statement: 'UPDATE t SET v = ?' },
 ])("a client's $kind ends after `close`, although another client keeps the member running", async ({ statement }) => {
-  const gate = new GatedThreads().newGate()
+  const threads = new GatedThreads()
+  const gate = threads.newGate()
   const config = { data: folder() }
   const other = await clientWithRow(config)
   const client = open(config)
@@ -173,6 +174,7 @@ test.each([
 
   await client.close()
 
+  await until(() => threads.started[0]?.threadId === -1)
   expect(await slow).toMatchObject({ code: 'CLIENT_CLOSED' })
   await other.execute("INSERT INTO t VALUES ('second')")
   expect(await column(other, all)).toEqual(['first', 'second'])

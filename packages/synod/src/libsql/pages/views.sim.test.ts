@@ -261,11 +261,13 @@ describe('a query fails for good', () => {
     const { maker, threads } = pairWithRow({ timeout: 30_000 })
     const busy = [1, 2].map(async () => maker.read(heldQuery))
     await threads.reached(2)
-    const waiting = maker.beginRead().query(slowQuery, [])
+    const view = maker.beginRead()
+    const waiting = view.query(slowQuery, [])
 
     skipTime(30_001)
     maker.files.verify?.()
 
+    expect(view.isOpen()).toBe(false)
     await expect(waiting).rejects.toThrow(/kept the threads busy for 30000 ms/)
     await expect(waiting).rejects.toBeInstanceOf(Rejected)
     threads.release()

@@ -545,7 +545,7 @@ describe('a write that needs a thread', () => {
     })
   })
 
-  test('ends within a second once its caller has gone, and is known to have changed nothing', async () => {
+  test('ends soon once its caller has gone, and is known to have changed nothing', async () => {
     await withClients({}, async (cluster) => {
       const { replicas, on, remoteAt, until, guests } = cluster
       const endless = taking(3_600_000, update)
@@ -558,7 +558,8 @@ describe('a write that needs a thread', () => {
       const goneAt = replicas.now
       await on('a').execute(insert('next'))
 
-      expect(replicas.now - goneAt).toBeLessThan(1000)
+      // To take the lock from the leader would need four election timeouts.
+      expect(replicas.now - goneAt).toBeLessThan(400)
       expect(await writing).toMatchObject({ code: 'CLIENT_CLOSED' })
       expect(await namesOn(on('c'))).toEqual([0, 'next'])
     })
@@ -566,17 +567,18 @@ describe('a write that needs a thread', () => {
 
   test('does not begin on the leader after its member has taken it back', async () => {
     await withClients({}, async (cluster) => {
-      const { replicas, on, until, bundles, guests } = cluster
-      await pretendQuick(cluster, update)
-      const transaction = await on('a').transaction('write')
-      const writing = on('b').execute(update)
-      await until(() => bundles.length > 0)
+      const { on, remoteAt, until, bundles, guests } = cluster
+      const endless = taking(3_600_000, update)
+      await pretendQuick(cluster, endless)
+      const callers = Array.from({ length: 8 }, () => remoteAt('b'))
+      const writes = Promise.allSettled(callers.map(async (caller) => caller.execute(endless)))
+      await until(() => bundles.length === callers.length)
 
-      await replicas.sleep(2000)
-      await Promise.all([transaction.commit(), writing])
+      for (const caller of callers) caller.abandon()
+      await writes
 
-      expect(guests).toEqual([])
-      expect(await namesOn(on('c'))).toEqual([1])
+      expect(guests).toEqual(['a'])
+      expect(await namesOn(on('c'))).toEqual([0])
     })
   })
 })
