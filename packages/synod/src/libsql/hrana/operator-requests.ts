@@ -14,7 +14,7 @@ export interface OperatedMember {
   readonly statements: StatementMonitor
 }
 
-export type OperatorRequest = { readonly type: 'status' } | { readonly type: 'stop'; readonly id: string }
+type OperatorRequest = { readonly type: 'status' } | { readonly type: 'stop'; readonly id: string }
 
 /** Returns undefined for any other request. */
 export function operatorRequestOf(method: string | undefined, path: string): OperatorRequest | undefined {
