@@ -4,8 +4,7 @@ import type { RunningStatement, StatementActivity } from 'synod/internal/replica
 import { expect, test, vi } from 'vitest'
 import { newFolder } from '../../../test/fixtures/connect/certificate-holder.ts'
 import { runCommandInProcess, type Ended } from '../../../test/fixtures/processes.ts'
-import { readOnlyToken, remote, servedAlone, token } from '../../../test/fixtures/replicate/served-url.ts'
-import { startLibsql } from '../../../test/fixtures/replicate/sql-cluster.ts'
+import { readOnlyToken, remote, servedAlone, startLibsql, token } from '../../../test/fixtures/replicate/sql-cluster.ts'
 import { Cluster, failure, longTimeout } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
 // Goal: an operator sees a statement that never ends, and stops it. Method: real members, threads and commands.
