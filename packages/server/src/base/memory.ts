@@ -1,5 +1,5 @@
-import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
+import { machineMemory } from 'synod/internal/runtime'
 import { size } from './size.ts'
 
 // A member keeps its whole store in memory, so the store's two limits are derived from the memory that the process has.
@@ -17,9 +17,7 @@ export interface Memory {
 
 /** The memory that this process may use. */
 export function memoryHere(): Memory {
-  // The container's memory limit. If there is none, Node.js reports 0, or more than the machine has.
-  const constrained = process.constrainedMemory() || Infinity
-  return { heapBytes: getHeapStatistics().heap_size_limit, machineBytes: Math.min(totalmem(), constrained) }
+  return { heapBytes: getHeapStatistics().heap_size_limit, machineBytes: machineMemory() }
 }
 
 /**
