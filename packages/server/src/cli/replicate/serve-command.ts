@@ -78,12 +78,13 @@ function withNames(log: Logger, origins: Origins): Logger {
   }
 }
 
-/** Waits for the start, for a quorum and for `setup`, however long they take. Throws if the member fails first. */
+/** Waits until `/health` would pass, however long that takes. Throws if the member fails first. */
 async function untilReady(client: Client): Promise<void> {
   for (;;) {
     try {
+      // This query reports a failure of the start or of `setup`. With local reads, it succeeds without a quorum.
       await client.execute('SELECT 1')
-      return
+      if ((await client.member).ready) return
     } catch (error) {
       const hasTimedOut = (error as { readonly code?: unknown }).code === 'SQLITE_BUSY'
       if (!hasTimedOut) throw error

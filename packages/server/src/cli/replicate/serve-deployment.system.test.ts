@@ -31,6 +31,29 @@ test('it reports to systemd that it is ready once it has a quorum, and that it s
   await expect.poll(() => messages().slice(1)).toEqual(['STOPPING=1'])
 })
 
+test('with local reads, a member that restarts is not ready either until it has a quorum', async () => {
+  const { env, messages } = fakeSystemd()
+  const port = await freePorts(3)
+  const common = [`--members=a=127.0.0.1:${port},b=127.0.0.1:${port + 1}`, '--reads=local']
+  const flagsOf = (name: string): string[] => [`--data=${newFolder()}`, `--node=${name}`, ...common]
+  const [a, b] = [flagsOf('a'), flagsOf('b')]
+  const founders = [await serve(a, {}), await serve(b, {})]
+  for (const founder of founders) await founder.said(/^http:/m)
+  for (const founder of founders) await founder.kill()
+
+  const member = await serve([...a, `--http-listen=127.0.0.1:${port + 2}`], { env })
+  const body = JSON.stringify({ requests: [{ type: 'execute', stmt: { sql: 'SELECT 1' } }] })
+  await member.said(/listening for HTTP/)
+  await fetch(`http://127.0.0.1:${port + 2}/v2/pipeline`, { method: 'POST', body })
+  const health = await fetch(`http://127.0.0.1:${port + 2}/health`)
+
+  // The command prints its URL as it reports, which takes longer.
+  expect([health.status, member.stdout, messages()]).toEqual([503, '', []])
+
+  await serve(b, {})
+  await expect.poll(messages).toEqual([expect.stringContaining('READY=1')])
+})
+
 test.each([
   ['volume', []],
   ['from-flag', ['--data=from-flag']],
