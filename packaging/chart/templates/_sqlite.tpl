@@ -129,7 +129,13 @@ ports:
   - { name: peer, containerPort: 7001 }
   - { name: admin, containerPort: 7011 }
 {{- if not (.Values.sqlite).maintenance }}
-# A member responds here from its first second on, also while it restores the archive or waits for a quorum.
+# A member responds here once it listens, also while it recovers its database, restores the archive or waits for a quorum.
+# Not /health, which would end a member that waits for its peers.
+startupProbe:
+  httpGet: { path: /livez, port: client, scheme: {{ $scheme }} }
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 1800
 livenessProbe:
   httpGet: { path: /livez, port: client, scheme: {{ $scheme }} }
   periodSeconds: 10
