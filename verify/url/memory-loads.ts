@@ -44,6 +44,9 @@ function batchOf(count: number): string {
   return pipelineOf(storing, { type: 'batch', batch: { steps: [...steps, rollback] } })
 }
 
+/** SQLite has all arguments of a function in memory at once. */
+const manyLargeValues = `length(max(${Array.from({ length: 40 }, (_, at) => `zeroblob(30000000) || ${at}`).join()}))`
+
 const allOrders = execute('SELECT * FROM orders')
 
 export const loads: Readonly<Record<string, Load>> = {
@@ -70,6 +73,11 @@ export const loads: Readonly<Record<string, Load>> = {
     callers: 6,
   },
   'queries of a value of 600 MB': { ...query('SELECT randomblob(600000000)'), callers: 8, outcome: 'SQLITE_TOOBIG' },
+  'writes and queries that each need 1.2 GB in SQLite': {
+    body: () => pipelineOf(execute(`INSERT INTO sink SELECT ${manyLargeValues}`), execute(`SELECT ${manyLargeValues}`)),
+    callers: 12,
+    outcome: 'SQLITE_NOMEM',
+  },
   'bodies of nested lists': { body: () => '['.repeat(30e6), callers: 8, outcome: 'status 400' },
   'bodies of empty objects': { body: () => `[${'{},'.repeat(10e6)}{}]`, callers: 8, outcome: 'status 413' },
 }

@@ -1,10 +1,13 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
-import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, open, patiently } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { smallVolume } from '../../test/fixtures/sqlite/full-disk.ts'
+import { silent } from '../replicate/options.ts'
 import { databaseName } from '../sqlite/database-name.ts'
 
 // Goal: a member refuses writes while its disk still has room for reads, deletions and a restart.
@@ -70,6 +73,22 @@ test('a large transaction that is refused leaves nothing, and all members go on'
     expect(await column(client, 'SELECT v FROM t')).toEqual([1, 2, 3])
     expect(await column(client, 'PRAGMA integrity_check')).toEqual(['ok'])
   }
+})
+
+test("the archive's copy of the database does not begin if it would take the reserve", async () => {
+  const volume = smallVolume()
+  const data = folder()
+  const before = open({ data })
+  await before.batch(['CREATE TABLE t (v)', `INSERT INTO t VALUES (zeroblob(${3 * mebibyte}))`])
+  await before.close()
+  const reports: string[] = []
+  const report = (...message: unknown[]): void => void reports.push(inspect(message))
+  const log = { ...silent, warn: report, error: report }
+
+  volume.freeMebibytes = 28
+  open({ data, log, archive: { url: pathToFileURL(folder()).href } })
+
+  await expect.poll(() => reports.join(), patiently).toContain('too little free space')
 })
 
 test('the journal and the undo log stay within the reserve of a small volume', async () => {

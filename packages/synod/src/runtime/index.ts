@@ -4,6 +4,7 @@ export { type DirectoryLock, lockDirectory, lockOwner } from './disk/directory-l
 export { kindMarkerPrefix, ownerOfDirectory } from './disk/directory-owner.ts'
 export { hasExclusiveFlock } from './disk/file-locks.ts'
 export { findForeignData, type ForeignData, hasMember } from './disk/foreign-data.ts'
+export { hasRoomFor, keptFreeOn, reserveOn } from './disk/reserve.ts'
 export { limitOn, type Volume, volumeOf } from './disk/volume.ts'
 export { aConsentDate, isConsentCurrent, missingConsentText, today } from './creation-consent.ts'
 export { GuardedHost } from './guarded-host.ts'

@@ -8,6 +8,7 @@ import { BackgroundScan } from '../../sqlite/checksums/background-scan.ts'
 import type { SqlState } from '../sql/contract.ts'
 import { failureOf, orFail } from '../../sqlite/node-sqlite.ts'
 import { officialBuild, type Build } from './engine/build.ts'
+import type { MemoryCheck } from './engine/instance.ts'
 import { DatabaseFile, pageReaderOf } from './file/database-file.ts'
 import { freePagesIn, hasAutoVacuum, newImage, pageBytes } from './file/page.ts'
 import { Frames } from './frames/frames.ts'
@@ -17,6 +18,7 @@ import { assessWrite } from './sql/assessment.ts'
 import { LocalEngine } from './sql/local-engine.ts'
 import { requireFeatures } from './sql/missing-features.ts'
 import { PathCounts } from './sql/paths.ts'
+import { ownBytes, sharedBytesOf } from './sql/statement-memory.ts'
 import { AppliedPages } from './state/applied-pages.ts'
 import { Checkpoints } from './state/checkpoints.ts'
 import { DiskReserve } from './state/disk-reserve.ts'
@@ -44,7 +46,7 @@ export interface StatementOptions {
   readonly readTimeLimit?: number | undefined
   /** How many bytes of frames reads may keep out of the database file. Default: 1 GiB. */
   readonly readWalLimit?: number | undefined
-  /** The memory of the process, if the number of threads for queries must suit it. */
+  /** The memory of the process. It limits that of statements, and the number of threads for queries. */
   readonly memoryBytes?: number | undefined
   /** By default, a real member starts worker threads, and a simulated one has no threads. */
   readonly startThread?: StartThread | undefined
@@ -85,6 +87,11 @@ const scannedPagesPerRead = 32
 function checkpointFramesAt(path: string, isDurable: boolean): number {
   const usualBytes = usualCheckpointFrames * pageBytes
   return Math.ceil((isDurable ? limitOn(volumeOf(path), usualBytes) : usualBytes) / pageBytes)
+}
+
+/** The member's own engine could never repay shared memory. It borrows none, because large statements run on threads. */
+function ownMemoryCheck(memoryBytes: number | undefined): MemoryCheck {
+  return (bytes) => bytes <= ownBytes + sharedBytesOf(memoryBytes)
 }
 
 /** One member's storage for a `libsql` machine of version 2, which replicates pages. README.md explains it. */
@@ -128,7 +135,10 @@ export class PageStorage {
 
     const segmentLength = Math.ceil(checkpointFrames / 2)
     const file = new DatabaseFile(path, 4 * segmentLength)
-    const engine = new LocalEngine(build.module, file)
+    const engine = new LocalEngine(build.module, file, {
+      mayUseMemory: ownMemoryCheck(memoryBytes),
+      keepsReserve: isDurable,
+    })
     const frames = new Frames(sums, engine.reader.images, segmentLength)
     const applied = new AppliedPages(frames, engine.reader, bookmark.isShared)
     const threads = new Threads({
@@ -137,6 +147,7 @@ export class PageStorage {
       places: file,
       slowStatementTime: options.slowStatementTime,
       memoryBytes,
+      keepsReserve: isDurable,
       log,
     })
     const views = new Views(frames, (view) => this.queries.withdraw(view))

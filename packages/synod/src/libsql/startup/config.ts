@@ -246,8 +246,7 @@ export function readConfig(config: Config): Settings {
   const requiresFeatures = config.acceptMissingFeatures !== true
   const counters = { paths: new PathCounts(), threadQueue: new WaitMeter(() => performance.now()) }
 
-  // The callers of a URL can keep all threads busy, and their memory is outside its budget.
-  const memoryBytes = config.http === undefined ? undefined : usableMemory()
+  const memoryBytes = usableMemory()
   const times = { timeout: config.timeout ?? defaultTimeout(), statementTimeLimit, slowStatementTime, readTimeLimit }
   const statementOptions = { ...times, memoryBytes, build, requiresFeatures, ...counters }
   const member = memberConfigOf(given, statementOptions)

@@ -16,8 +16,8 @@ export interface ArchiveSettings {
   readonly keepMs: number
   /** Names where the member runs, as part of a key. It survives a restart of the process, and differs for any copy. */
   readonly place: string
-  /** Returns the free space in the data directory, in bytes. A simulation omits it. */
-  readonly freeBytes?: () => number
+  /** Whether the data directory has room for a copy of the state, given how much is copied. A simulation omits it. */
+  readonly hasRoomForCopy?: (copiedBytes: number) => boolean
   /** Keeps the process alive until the returned function is called, which the host's timers do not. */
   readonly holdProcess?: () => () => void
   /** Replaces the limits on memory with lower ones, which a simulation can reach. */

@@ -7,7 +7,7 @@ import { Spool } from './spool.ts'
 const { signal } = new AbortController()
 
 /** Returns a spool whose disk completes every operation at once, and the bytes of its file. */
-function spoolWith(freeBytes: number): { readonly spool: Spool; readonly file: Uint8Array } {
+function spoolWith(roomBytes: number): { readonly spool: Spool; readonly file: Uint8Array } {
   const file = new Uint8Array(6 * 2 ** 20)
   const disk: Partial<Disk> = {
     write: (_name, offset, bytes) => {
@@ -20,7 +20,9 @@ function spoolWith(freeBytes: number): { readonly spool: Spool; readonly file: U
   const member = { call: async (ask: (settle: (answer: unknown) => void) => void) => new Promise(ask) }
   const host = { startTimer: (_delay: number, ring: () => void) => ring() }
 
-  const parts = { disk, member, host, checksum: crc32, freeBytes: () => freeBytes } as ArchiveParts
+  const hasRoomForCopy = (copiedBytes: number): boolean => copiedBytes < roomBytes
+
+  const parts = { disk, member, host, checksum: crc32, hasRoomForCopy } as ArchiveParts
   return { spool: new Spool(parts, () => undefined), file }
 }
 

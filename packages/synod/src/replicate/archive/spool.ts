@@ -8,8 +8,6 @@ const fileName = 'archive-aside'
 const stepBytes = 256 * 1024
 /** One large sync, or the kernel's own writeback, would hold up the journal's syncs. */
 const bytesPerSync = 4 * 2 ** 20
-/** The copy is given up if it would leave the member less than this. */
-const spareBytes = 128 * 2 ** 20
 
 /**
  * A temporary copy of a snapshot in the data directory. An open snapshot makes SQLite's write-ahead log grow with every
@@ -18,7 +16,7 @@ const spareBytes = 128 * 2 ** 20
 export class Spool {
   /** In bytes. */
   length = 0
-  private readonly parts: Pick<ArchiveParts, 'member' | 'disk' | 'checksum' | 'host' | 'freeBytes'>
+  private readonly parts: Pick<ArchiveParts, 'member' | 'disk' | 'checksum' | 'host' | 'hasRoomForCopy'>
   private readonly advanced: () => void
   private crc = 0
 
@@ -34,6 +32,7 @@ export class Spool {
 
     for (;;) {
       signal.throwIfAborted()
+      this.checkFreeSpace()
       const isComplete = await this.inMember<boolean>((done) => done(this.copyStep(source)))
       if (isComplete) return
 
@@ -43,7 +42,6 @@ export class Spool {
       }
       syncedLength = this.length
       await this.inMember<undefined>((done) => this.parts.disk.sync(fileName, done))
-      this.checkFreeSpace()
     }
   }
 
@@ -71,10 +69,9 @@ export class Spool {
   }
 
   private checkFreeSpace(): void {
-    const free = this.parts.freeBytes?.() ?? Infinity
-    if (free < spareBytes)
+    if (this.parts.hasRoomForCopy?.(this.length) === false)
       throw new Error(
-        'the data directory has too little free space for a temporary copy of the state: enlarge its disk',
+        'the data directory has too little free space for a temporary copy of the state, besides its reserve: enlarge its disk',
       )
   }
 

@@ -6,8 +6,9 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { join } from 'node:path'
 import { messageOf, type Logger } from '../../core/index.ts'
-import { volumeOf } from '../../runtime/index.ts'
+import { hasRoomFor, volumeOf } from '../../runtime/index.ts'
 import type { Replica } from '../replica.ts'
 import type { BuildArchiver } from '../archive/archiver.ts'
 import { keepMsOf, type ArchiveOptions } from '../archive/options.ts'
@@ -30,7 +31,7 @@ export async function openArchive(archive: ArchiveOptions, dataDirectory: string
         "milliseconds, and 'm' means minutes. For months, write days, as in '180d'",
     )
 
-  const freeBytes = (): number => volumeOf(dataDirectory).freeBytes
+  const hasRoomForCopy = (copiedBytes: number): boolean => hasRoomIn(dataDirectory, copiedBytes)
   const record = new ArchiveRecord(dataDirectory, log)
   const store = await openStore(archive.url, { ...archive, isBackground: true, memory: record })
 
@@ -40,8 +41,16 @@ export async function openArchive(archive: ArchiveOptions, dataDirectory: string
   return (parts) => {
     record.open(store.url, parts.machine)
     if (store instanceof FileStore) watchForUse(store, record, parts.signals, log)
-    return archiverWith({ store, keepMs, place: placeOf(dataDirectory), freeBytes, holdProcess })(parts)
+    return archiverWith({ store, keepMs, place: placeOf(dataDirectory), hasRoomForCopy, holdProcess })(parts)
   }
+}
+
+/** A database's size is known, so its copy does not even begin unless all of it fits. Other states stop at the reserve. */
+function hasRoomIn(directory: string, copiedBytes: number): boolean {
+  const databaseBytes = statSync(join(directory, 'state.sqlite'), { throwIfNoEntry: false })?.size ?? 0
+  const moreBytes = Math.max(databaseBytes - copiedBytes, 0)
+
+  return hasRoomFor({ heldBytes: copiedBytes, moreBytes, mayUseReserve: false }, volumeOf(directory))
 }
 
 /**

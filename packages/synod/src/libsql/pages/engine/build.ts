@@ -15,7 +15,7 @@ export interface Build {
 /** Throws if the bytes are not a build of SQLite. */
 export function buildOf(bytes: Uint8Array): Build {
   const module = new wasm.Module(bytes)
-  const instance = new Instance(module, 0)
+  const instance = new Instance(module, () => true)
   const version = instance.textAt(instance.c.sqlite3_libversion()) ?? ''
 
   return { module, version, name: `SQLite ${version} (build ${crc32(bytes).toString(16).padStart(8, '0')})` }

@@ -3,7 +3,7 @@ import { resultCode, verdict, type Pointer } from './c-api.ts'
 import { Connection, type ConnectionHost, type ConnectionOptions } from './connection.ts'
 import type { Disk } from './disk.ts'
 import { pointerToExport, type Callback } from './function-pointers.ts'
-import { Instance } from './instance.ts'
+import { Instance, type MemoryCheck } from './instance.ts'
 import type { Pages } from './pages.ts'
 import type { TemporaryFile } from './scratch-file.ts'
 import { StopCheck } from './stop-check.ts'
@@ -13,9 +13,10 @@ import type { WasmModule } from './web-assembly.ts'
 export interface EngineOptions {
   /** That of a [build](build.ts). */
   readonly module: WasmModule
-  /** For all connections together. It is at most 2 GiB in any case. */
-  readonly memoryBytesMax: number
-  readonly createTemporaryFile: () => TemporaryFile
+  /** Limits the memory of all connections together. It is at most 2 GiB in any case. */
+  readonly mayUseMemory: MemoryCheck
+  /** `isJournal` is true if the file serves to roll a write back. */
+  readonly createTemporaryFile: (isJournal: boolean) => TemporaryFile
   /** Needed for `connectToFile`. SQL can then open any file too. */
   readonly disk?: Disk
 }
@@ -26,8 +27,8 @@ export class Engine {
   /** The connection for which SQLite is working. */
   private active: Connection | undefined
 
-  constructor({ module, memoryBytesMax, createTemporaryFile, disk }: EngineOptions) {
-    const instance = new Instance(module, memoryBytesMax)
+  constructor({ module, mayUseMemory, createTemporaryFile, disk }: EngineOptions) {
+    const instance = new Instance(module, mayUseMemory)
     const { c } = instance
 
     const vfs = new Vfs(instance, createTemporaryFile, disk)
@@ -93,7 +94,7 @@ export class Engine {
 
   /** How much memory SQLite has taken. It never shrinks. */
   get memoryBytes(): number {
-    return this.host.instance.heap.length
+    return this.host.instance.usedBytes
   }
 
   /** Counts how often a statement has used the time zone of this process. */

@@ -15,6 +15,9 @@ const growthBytesMin = 2 ** 20
  */
 const stackBytes = 16 * 2 ** 20
 
+/** Says whether SQLite may have this many bytes in all. If not, its statement fails with SQLITE_NOMEM. */
+export type MemoryCheck = (bytes: number) => boolean
+
 /** One copy of SQLite with its own memory. It uses none of the JavaScript that comes with the build. */
 export class Instance {
   readonly c: CApi
@@ -23,15 +26,15 @@ export class Instance {
   /** Counts how often SQLite has asked for the local time. */
   localTimeCalls = 0
   private readonly memory: WasmMemory
+  private readonly mayUseMemory: MemoryCheck
   private bytes: Buffer
   /** The first error that a callback has thrown during the current call. */
   private failure: { readonly error: unknown } | undefined
 
-  /** `memoryBytesMax` is what SQLite may allocate. Beyond that, a statement fails with SQLITE_NOMEM. */
-  constructor(module: WasmModule, memoryBytesMax: number) {
+  constructor(module: WasmModule, mayUseMemory: MemoryCheck) {
     const initial = (memoryBytes.initial + stackBytes) / wasmPageBytes
-    const maximum = Math.min(memoryBytesMax + stackBytes, memoryBytes.max) / wasmPageBytes
-    this.memory = new wasm.Memory({ initial, maximum: Math.max(initial, Math.floor(maximum)) })
+    this.memory = new wasm.Memory({ initial, maximum: memoryBytes.max / wasmPageBytes })
+    this.mayUseMemory = mayUseMemory
     this.bytes = Buffer.from(this.memory.buffer)
 
     const imports = this.importsOf(module)
@@ -71,8 +74,11 @@ export class Instance {
 
     // Growing is slow, so this first tries to take more than is needed.
     return [Math.max(missingBytes, growthBytesMin, this.heap.length / 8), missingBytes].some((bytes) => {
+      const pages = Math.ceil(bytes / wasmPageBytes)
+      if (!this.mayTake(pages * wasmPageBytes)) return false
+
       try {
-        this.memory.grow(Math.ceil(bytes / wasmPageBytes))
+        this.memory.grow(pages)
         return true
       } catch (error) {
         if (isError(error) && error.name === 'RangeError' && !isStackOverflow(error)) return false
@@ -149,6 +155,16 @@ export class Instance {
   get heap(): Buffer {
     if (this.bytes.length === 0) this.bytes = Buffer.from(this.memory.buffer)
     return this.bytes
+  }
+
+  /** The size of the memory without the stack, little of which is ever touched. */
+  get usedBytes(): number {
+    return this.heap.length - stackBytes
+  }
+
+  /** Whether SQLite may have this much more memory, or a copy of this size may be made of its values. */
+  mayTake(bytes: number): boolean {
+    return this.mayUseMemory(this.usedBytes + bytes)
   }
 
   /** Returns a part of `heap`. */

@@ -19,6 +19,8 @@ export interface StatementHost {
 const valueType = { integer: 1, float: 2, text: 3, blob: 4, null: 5 }
 /** SQLITE_STMTSTATUS_REPREPARE */
 const repreparationCounter = 5
+/** The copy of a larger row counts toward SQLite's memory. */
+const uncountedRowBytes = 2 ** 20
 
 /** `Connection.prepare` returns it. Its memory is freed only by its own `close`, or by that of its connection. */
 export class PreparedStatement {
@@ -31,6 +33,8 @@ export class PreparedStatement {
   private readonly host: StatementHost
   /** It is 0 once the statement is closed. */
   private pointer: Pointer
+  /** The length of the current row's texts and blobs that have been read. */
+  private rowBytes = 0
 
   constructor(host: StatementHost, pointer: Pointer, rest: string) {
     this.host = host
@@ -107,6 +111,7 @@ export class PreparedStatement {
 
   private currentRow(): SqlValue[] {
     const row: SqlValue[] = []
+    this.rowBytes = 0
     for (let column = 0; column < this.columns.length; column++) row.push(this.valueIn(column))
     return row
   }
@@ -125,6 +130,10 @@ export class PreparedStatement {
     const length = c.sqlite3_column_bytes(pointer, column)
     const start = c.sqlite3_column_blob(pointer, column)
     if (start === 0 && length > 0) throw outOfMemory()
+
+    // Thousands of columns can show one large value, which SQLite has only once.
+    this.rowBytes += length
+    if (this.rowBytes > uncountedRowBytes && !instance.mayTake(this.rowBytes)) throw outOfMemory()
 
     if (type === valueType.blob) return instance.bytesAt(start, length).slice()
     return instance.heap.toString('utf8', start, start + length)

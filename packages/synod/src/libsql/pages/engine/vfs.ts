@@ -37,6 +37,8 @@ const { ok } = resultCode
 const isMainDatabase = 0x100
 /** SQLITE_OPEN_MAIN_JOURNAL */
 const isMainJournal = 0x800
+/** SQLITE_OPEN_SUBJOURNAL, for the changes of one statement or savepoint. */
+const isSubjournal = 0x2000
 /** SQLITE_FCNTL_COMMIT_PHASETWO, which follows the last write of a commit. */
 const commitOperation = 22
 const sectorBytes = 512
@@ -56,7 +58,7 @@ export class Vfs {
   /** Called whenever SQLite is about to read from a database. */
   beforeRead: () => void = () => undefined
   private readonly instance: Instance
-  private readonly createTemporaryFile: () => TemporaryFile
+  private readonly createTemporaryFile: (isJournal: boolean) => TemporaryFile
   private readonly disk: Disk | undefined
   /** By the address of SQLite's `sqlite3_file`. */
   private readonly files = new Map<Pointer, OpenFile>()
@@ -67,7 +69,7 @@ export class Vfs {
   private lastJournal: ScratchFile | undefined
 
   /** Becomes the instance's only VFS. */
-  constructor(instance: Instance, createTemporaryFile: () => TemporaryFile, disk: Disk | undefined) {
+  constructor(instance: Instance, createTemporaryFile: Vfs['createTemporaryFile'], disk: Disk | undefined) {
     this.instance = instance
     this.createTemporaryFile = createTemporaryFile
     this.disk = disk
@@ -169,7 +171,8 @@ export class Vfs {
     if (name !== null && this.disk !== undefined) return this.disk.open(name)
     if ((flags & isMainDatabase) !== 0) return this.opening
 
-    const file = new ScratchFile(this.createTemporaryFile)
+    const isJournal = (flags & (isMainJournal | isSubjournal)) !== 0
+    const file = new ScratchFile(() => this.createTemporaryFile(isJournal))
     if ((flags & isMainJournal) !== 0) this.lastJournal = file
     return file
   }

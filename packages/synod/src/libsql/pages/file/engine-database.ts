@@ -15,8 +15,6 @@ import { buildAdvice } from '../sql/missing-features.ts'
 import { createTemporaryFile } from './scratch.ts'
 import { scratchDisk } from './scratch-disk.ts'
 
-/** All that an engine can address. One value of a source may have a gigabyte. */
-const memoryBytesMax = 2 ** 31
 /** SQLite also sorts in this much memory when it builds an index. */
 const cacheBytes = 8 * 2 ** 20
 
@@ -24,7 +22,8 @@ const cacheBytes = 8 * 2 ** 20
 export function scratchEngine({ module }: Build, scratch: string): ScratchSqlite {
   const engine = new Engine({
     module,
-    memoryBytesMax,
+    // One value of a source may have a gigabyte.
+    mayUseMemory: () => true,
     createTemporaryFile: () => createTemporaryFile(join(scratch, 'sort')),
     disk: scratchDisk,
   })

@@ -32,7 +32,7 @@ export function createTemporaryFile(databasePath: string): TemporaryFile {
   return { ...scratchFileOf(descriptor), close: () => closeSync(descriptor) }
 }
 
-function withSqliteErrors<Result>(work: () => Result): Result {
+export function withSqliteErrors<Result>(work: () => Result): Result {
   try {
     return work()
   } catch (error) {

@@ -16,6 +16,10 @@ export const schemaAdvice: string =
   'If a member with another SQLite has written the definition, give this one the same release of Synod and the same ' +
   '`sqliteBuild`, or remove the definition through that member'
 
+const memoryAdvice =
+  'the statement needs more than this member has left for statements. Use smaller values or fewer rows at a time, or ' +
+  'give the member more memory'
+
 const codesOfFailedCommits: ReadonlySet<number> = new Set([resultCode.full, resultCode.ioError, resultCode.noMemory])
 
 /** Whether the error can have occurred in the middle of a commit, and not only before it. */
@@ -33,6 +37,13 @@ export function readOnlyError(): Error {
 export function statementFailureOf(error: unknown, endsTransaction: boolean): SqlFailure {
   if (error instanceof StorageFailure) throw error
 
-  const message = isSchemaError(error) ? `${messageOf(error)}. ${schemaAdvice}` : messageOf(error)
-  return { type: 'failure', message, code: codeOf(error) || genericCode, endsTransaction }
+  return { type: 'failure', message: explained(error), code: codeOf(error) || genericCode, endsTransaction }
+}
+
+function explained(error: unknown): string {
+  const message = messageOf(error)
+  if (isSchemaError(error)) return `${message}. ${schemaAdvice}`
+
+  const isOutOfMemory = codeOf(error) === resultCode.noMemory && message === 'out of memory'
+  return isOutOfMemory ? `${message}: ${memoryAdvice}` : message
 }

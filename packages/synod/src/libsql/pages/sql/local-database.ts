@@ -7,6 +7,8 @@ import type { Authorizer, Connection } from '../engine/connection.ts'
 import type { CounterValues } from '../engine/counters.ts'
 import type { Engine } from '../engine/engine.ts'
 import type { PreparedStatement } from '../engine/prepared-statement.ts'
+import { pageBytes } from '../file/page.ts'
+import type { TemporarySpace } from '../file/temporary-space.ts'
 import { FrameWriter, type WriteTicket, type WrittenFrames } from '../frames/frame-writer.ts'
 import type { PageReader } from '../frames/page-reader.ts'
 import type { Segment } from '../frames/segment.ts'
@@ -31,14 +33,16 @@ export class LocalDatabase implements Database {
   private readonly engine: Engine
   private readonly connection: Connection
   private readonly reader: PageReader
+  private readonly space: TemporarySpace
   private readonly ownStatements = new Map<string, PreparedStatement>()
   private writer: FrameWriter | undefined
   private valueBytesMax = sqliteValueBytesMax
 
-  constructor(engine: Engine, connection: Connection, reader: PageReader) {
+  constructor(engine: Engine, connection: Connection, reader: PageReader, space: TemporarySpace) {
     this.engine = engine
     this.connection = connection
     this.reader = reader
+    this.space = space
   }
 
   get isOpen(): boolean {
@@ -83,9 +87,25 @@ export class LocalDatabase implements Database {
   }
 
   beginWriting(ticket: WriteTicket, segmentFor: (frame: number) => Segment): void {
-    this.writer = new FrameWriter(ticket, this.reader, segmentFor)
+    this.writer = new FrameWriter(ticket, this.reader, (frame) => this.checkedSegment(segmentFor(frame), ticket))
     this.hasUsedLocalTime = false
     this.connection.show(this.writer)
+  }
+
+  /** Throws if the disk has no room for the segment. The check before a commit comes too late for an endless write. */
+  private checkedSegment(segment: Segment, { firstFrame, reading }: WriteTicket): Segment {
+    if (!this.reader.images.isSpilled(segment)) return segment
+
+    // A deletion may add a few pages too, as in a full-text index.
+    const addedPages = present(this.writer, 'the connection has a ticket').pageCount - reading.view.pageCount
+    const writtenFrames = Math.max(0, segment.before + 1 - firstFrame)
+
+    this.space.check({
+      heldBytes: writtenFrames * pageBytes,
+      moreBytes: segment.length * pageBytes,
+      mayUseReserve: addedPages < segment.length,
+    })
+    return segment
   }
 
   finishWriting(): WrittenFrames | undefined {

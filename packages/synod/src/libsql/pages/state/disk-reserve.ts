@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { volumeOf, type Volume } from '../../../runtime/index.ts'
+import { keptFreeOn, reserveOn, volumeOf } from '../../../runtime/index.ts'
 import { SqlError } from '../../sql/contract.ts'
 import { orFail } from '../../../sqlite/node-sqlite.ts'
 import { pageBytes } from '../file/page.ts'
@@ -24,23 +24,11 @@ const mebibyte = 2 ** 20
 const copiesOnDisk = 3
 /** Room for the journal's share of a transaction, which is compacted while the parts arrive. */
 const journalBytesMax = 256 * mebibyte
-/**
- * The database stops growing while this much is free. It exceeds the journal's largest size, so deletions always find
- * room. It also covers the differences between members whose volumes are equal.
- */
-const reserve = { bytesMax: 512 * mebibyte, shareOfVolume: 1 / 4 }
-/** Other writes may use the reserve, except for this share. A restart needs it, and so do members whose logs are longer. */
-const lastShare = 1 / 3
 /** Between two measurements, small transactions may change pages of this share of the spare room. */
 const unmeasuredShare = 1 / 64
 
 /** SQLITE_FULL */
 const fullCode = 13
-
-/** Returns the free space at which the database stops growing. */
-function reserveOn({ totalBytes }: Volume): number {
-  return Math.min(reserve.bytesMax, totalBytes * reserve.shareOfVolume)
-}
 
 export class DiskReserve {
   private readonly path: string
@@ -69,7 +57,7 @@ export class DiskReserve {
     const reserveBytes = reserveOn(volume)
     this.unmeasuredBytes = (volume.freeBytes - workingBytes - reserveBytes) * unmeasuredShare
 
-    const keptBytes = grows ? reserveBytes : reserveBytes * lastShare
+    const keptBytes = keptFreeOn(volume, !grows)
     if (volume.freeBytes >= workingBytes + keptBytes) return
 
     const isLarge = changedBytes > reserveBytes / 16

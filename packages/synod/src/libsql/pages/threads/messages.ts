@@ -22,6 +22,8 @@ export interface ThreadData {
   readonly mustStop: Int32Array
   /** The actions for which the thread asks the member's authorizer. It allows all others, and reports them afterward. */
   readonly refusableActions: readonly number[]
+  /** See `LocalEngine`. */
+  readonly keepsReserve: boolean
 }
 
 /** To send the shared arrays of a view is slow, so they are left out if they are those of the last one that was sent. */
@@ -80,6 +82,8 @@ export type Question =
   | { readonly type: 'offer'; readonly size: ResultSize }
   /** The answer is the result of `Frames.segmentFor`. */
   | { readonly type: 'segment'; readonly frame: number }
+  /** The answer says whether the thread may have this much of the memory that all threads share. */
+  | { readonly type: 'memory'; readonly bytes: number }
 
 /** What the thread may send before its response. */
 export type Interim = Question | { readonly type: 'rows'; readonly rows: SqlValue[][] }
@@ -100,6 +104,6 @@ export interface Response {
   readonly actions: readonly Action[]
   /** Undefined if the connection is not open. */
   readonly state: ConnectionState | undefined
-  /** How much memory SQLite has taken on the thread. Undefined if it has become unusable, and has closed all connections. */
-  readonly memoryBytes: number | undefined
+  /** False if SQLite has become unusable on the thread, and has closed all connections. */
+  readonly isSound: boolean
 }

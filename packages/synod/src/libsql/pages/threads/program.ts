@@ -4,13 +4,14 @@ import { StorageFailure } from '../../../machine/contract/storage.ts'
 import type { SqlValue } from '../../../sqlite/database.ts'
 import { codeOf } from '../../../sqlite/node-sqlite.ts'
 import type { ResultSize } from '../../sql/result-size.ts'
-import { verdict } from '../engine/c-api.ts'
+import { outOfMemory, verdict } from '../engine/c-api.ts'
 import type { Engine } from '../engine/engine.ts'
 import type { Segment } from '../frames/segment.ts'
 import type { Reading } from '../frames/view.ts'
 import type { ConnectionState, Execution } from '../sql/database.ts'
 import type { LocalDatabase, LocalStatement } from '../sql/local-database.ts'
 import { LocalEngine } from '../sql/local-engine.ts'
+import { ownBytes } from '../sql/statement-memory.ts'
 import type { Action, Closing, Columns, Interim, Operation, Question } from './messages.ts'
 import type { Request, Response, SentError, Slice, ThreadData } from './messages.ts'
 
@@ -32,6 +33,8 @@ const sliceBytes = 2 ** 18
 const smallBlobBytes = 1024
 /** For the same reason, the thread asks about any action once it has this many to report. */
 const actionsMax = 1000
+/** The memory that each row and each blob of a result take, besides their `ResultSize`. */
+const bytesPerObject = 200
 
 /** Thrown to end a statement whose rows the member does not want. */
 const rowsRefused = new Error('the member has refused the rows')
@@ -46,30 +49,46 @@ export class ThreadProgram {
   private lastReading: Reading | undefined
   /** The actions of the current request. Undefined for Synod's own SQL, which may do anything. */
   private actions: Action[] | undefined
+  /** The member answers questions only during a request. */
+  private hasRequest = false
+  /** How much the member has lent of the memory that all threads share. */
+  private borrowedBytes = 0
+  /** The memory of the rows that the running statement has kept so far. */
+  private keptRowBytes = 0
 
   constructor(data: ThreadData, member: MemberLink) {
     this.data = data
     this.member = member
-    this.local = new LocalEngine(data.module, data.places)
+    const limits = { mayUseMemory: (bytes: number) => this.mayUseMemory(bytes), keepsReserve: data.keepsReserve }
+    this.local = new LocalEngine(data.module, data.places, limits)
     this.engine = this.local.current
   }
 
   handle(request: Request): Response {
-    const { engine } = this
     const { type } = request.operation
     this.actions = type === 'prepare' || type === 'run' ? [] : undefined
 
     let outcome: Pick<Response, 'value' | 'error'>
+    this.hasRequest = true
     try {
       outcome = { value: this.perform(this.adjusted(request), request.operation) }
     } catch (error) {
       outcome = { error: sentErrorOf(error) }
     }
+    this.hasRequest = false
 
     const db = this.connections.get(request.connection)?.db
     const state = db?.isOpen === true ? stateOf(db) : undefined
-    const memoryBytes = engine.isSound ? engine.memoryBytes : undefined
-    return { type: 'response', ...outcome, actions: this.actions ?? [], state, memoryBytes }
+    return { type: 'response', ...outcome, actions: this.actions ?? [], state, isSound: this.engine.isSound }
+  }
+
+  private mayUseMemory(engineBytes: number): boolean {
+    const bytes = engineBytes + this.keptRowBytes - ownBytes
+    if (bytes <= this.borrowedBytes) return true
+
+    const isLent = this.hasRequest && this.member.ask({ type: 'memory', bytes }) === true
+    if (isLent) this.borrowedBytes = bytes
+    return isLent
   }
 
   /** Returns the request's connection, with its adjustments. */
@@ -138,15 +157,23 @@ export class ThreadProgram {
     const slices: Slice[] = []
     let last: Slice = { rows: [], size: { bytes: 0, blobs: 0 } }
     let slicedBytes = 0
+    let rowCount = 0
+
+    const keep = (slice: Slice): void => {
+      slices.push(slice)
+      this.keptRowBytes = slice.size.bytes + (rowCount + slice.size.blobs) * bytesPerObject
+      if (!this.mayUseMemory(engine.memoryBytes)) throw outOfMemory()
+    }
 
     const takeRow = (row: SqlValue[], size: ResultSize): void => {
+      rowCount++
       last.rows.push(row)
       Object.assign(last.size, size)
       if (size.bytes - slicedBytes < sliceBytes) return
 
-      // Without a limit, a result that has no end must fill this thread's heap, and not the member's.
+      // Without a limit, a result that has no end must use up this thread's memory, and not the member's.
       if (isLimited) this.send(last, true)
-      else slices.push(last)
+      else keep(last)
 
       slicedBytes = size.bytes
       last = { rows: [], size: { ...size } }
@@ -162,6 +189,7 @@ export class ThreadProgram {
       throw error
     } finally {
       engine.stopWhen(undefined)
+      this.keptRowBytes = 0
     }
   }
 

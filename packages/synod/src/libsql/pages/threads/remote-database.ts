@@ -16,6 +16,7 @@ import type { Listener } from './worker-port.ts'
 /** What a connection needs of its `SqlThread`. */
 interface ThreadLink {
   readonly isAlive: boolean
+  borrow(bytes: number): boolean
   toSend(reading: Reading): SentReading
   call(request: Request, listener: Listener): Response
   start(request: Request, listener: Listener, sql: string): Promise<Response>
@@ -205,6 +206,8 @@ export class RemoteDatabase implements Database {
         return receiver?.add(message.rows)
       case 'segment':
         return present(this.segmentFor, 'the connection has a ticket')(message.frame)
+      case 'memory':
+        return this.thread.borrow(message.bytes)
     }
   }
 

@@ -14,33 +14,44 @@ interface RunningStatement {
   interruptedAt?: number
 }
 
-/** WebAssembly never gives memory back, so a thread that has needed more than this is replaced. */
-const keptMemoryBytesMax = 192 * 2 ** 20
-
 /** A thread with connections to SQLite. It runs one statement at a time. */
 export class SqlThread implements Connector {
   /** The statement that is running, if any. */
   statement: RunningStatement | undefined
-  /** Whether it should be stopped once it is not needed, to free its memory. */
-  isBloated = false
+  /** How much it has of the memory that all threads share. It keeps that until it is stopped. */
+  borrowedBytes = 0
   /** Set by `stop`. It resolves when the thread has ended. */
   ended: Promise<unknown> | undefined
   private readonly port: ThreadPort
   private readonly mustStop: Int32Array
   private readonly slowLog: SlowLog
+  private readonly spareBytes: () => number
   private lastConnection = 0
   private lastReading: Reading | undefined
 
-  /** `mustStop` is the one in the thread's `ThreadData`. */
-  constructor(port: ThreadPort, mustStop: Int32Array, slowLog: SlowLog) {
+  /** `mustStop` is the one in the thread's `ThreadData`. `spareBytes` returns the shared memory that no thread has. */
+  constructor(port: ThreadPort, mustStop: Int32Array, slowLog: SlowLog, spareBytes: () => number) {
     this.port = port
     this.mustStop = mustStop
     this.slowLog = slowLog
+    this.spareBytes = spareBytes
   }
 
   /** False once it has ended, or was told to. */
   get isAlive(): boolean {
     return this.ended === undefined
+  }
+
+  /** Whether it should be stopped once it is not needed, to free its memory. */
+  get isBloated(): boolean {
+    return this.borrowedBytes > 0
+  }
+
+  /** Raises `borrowedBytes` to this amount, unless that much is not left. */
+  borrow(bytes: number): boolean {
+    const isAvailable = bytes - this.borrowedBytes <= this.spareBytes()
+    if (isAvailable) this.borrowedBytes = bytes
+    return isAvailable
   }
 
   connect(reading: Reading): Database {
@@ -91,10 +102,7 @@ export class SqlThread implements Connector {
   }
 
   private noted(response: Response): Response {
-    const { memoryBytes } = response
-
-    if (memoryBytes === undefined) this.stop()
-    else this.isBloated = memoryBytes > keptMemoryBytesMax
+    if (!response.isSound) this.stop()
     return response
   }
 

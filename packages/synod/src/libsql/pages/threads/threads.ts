@@ -2,6 +2,7 @@ import { messageOf, type Logger } from '../../../core/index.ts'
 import type { WasmModule } from '../engine/web-assembly.ts'
 import type { PagePlaces } from '../file/database-file.ts'
 import { refusableActions } from '../sql/rules.ts'
+import { sharedBytesOf } from '../sql/statement-memory.ts'
 import { SlowLog } from './slow-log.ts'
 import { SqlThread } from './sql-thread.ts'
 import type { StartThread } from './worker-port.ts'
@@ -15,6 +16,8 @@ interface ThreadsParts {
   readonly slowStatementTime?: number | undefined
   /** See `StatementOptions`. */
   readonly memoryBytes?: number | undefined
+  /** See `LocalEngine`. */
+  readonly keepsReserve: boolean
   readonly log: Logger | undefined
 }
 
@@ -46,15 +49,15 @@ export class Threads {
 
   /** Returns undefined if that is not possible. */
   async start(): Promise<SqlThread | undefined> {
-    const { startThread, module, log } = this.parts
+    const { startThread, module, keepsReserve, log } = this.parts
     if (startThread === undefined || !this.canStart) return undefined
 
     const { path, descriptor, spill, memory } = this.parts.places
     const mustStop = new Int32Array(new SharedArrayBuffer(4))
-    const data = { module, places: { path, descriptor, spill, memory }, mustStop, refusableActions }
+    const data = { module, places: { path, descriptor, spill, memory }, mustStop, refusableActions, keepsReserve }
 
     try {
-      const thread = new SqlThread(await startThread(data), mustStop, this.slowLog)
+      const thread = new SqlThread(await startThread(data), mustStop, this.slowLog, () => this.spareBytes)
       this.threads.add(thread)
       if (this.isClosed) thread.stop()
       return thread.isAlive ? thread : undefined
@@ -65,6 +68,12 @@ export class Threads {
       this.canStart = false
       return undefined
     }
+  }
+
+  /** The shared memory that no thread has. A stopped thread frees its part sooner than another could fill that. */
+  private get spareBytes(): number {
+    const running = [...this.threads].filter(({ isAlive }) => isAlive)
+    return sharedBytesOf(this.parts.memoryBytes) - running.reduce((sum, { borrowedBytes }) => sum + borrowedBytes, 0)
   }
 
   /** Call it periodically. */
