@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
-import { clusterOf, column, open, patiently } from '../../test/fixtures/libsql/members.ts'
+import { clusterOf, column, open } from '../../test/fixtures/libsql/members.ts'
 import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { smallVolume } from '../../test/fixtures/sqlite/full-disk.ts'
 import { silent } from '../replicate/options.ts'
@@ -88,7 +88,7 @@ test("the archive's copy of the database does not begin if it would take the res
   volume.freeMebibytes = 28
   open({ data, log, archive: { url: pathToFileURL(folder()).href } })
 
-  await expect.poll(() => reports.join(), patiently).toContain('too little free space')
+  await expect.poll(() => reports.join(), { timeout: 30_000 }).toContain('too little free space')
 })
 
 test('the journal and the undo log stay within the reserve of a small volume', async () => {

@@ -19,6 +19,7 @@ import { holdsStatements } from '../conversion/old-directory.ts'
 import type { HttpSettings } from '../hrana/http-options.ts'
 import { fingerprintOf, hasChangedSinceImport, recordFingerprint, type Fingerprint } from './imported-file.ts'
 import { refuseRepeatedImport, writeReceipt } from './import-receipt.ts'
+import { recoverAtStart } from './recover-at-start.ts'
 import { hasPageFiles } from '../../sqlite/files/page-files.ts'
 
 const repairAttemptsMax = 10
@@ -31,7 +32,8 @@ export async function startDatabase(
   given: LaunchSettings,
 ): Promise<Replicated<SqlState, never, unknown>> {
   const { member, http } = settings
-  const launch = { ...given, hasProtectedUrl: http !== undefined && isProtected(http) }
+  const beforeOpening = async (): Promise<void> => recoverAtStart(member.data, startWaits(member, given))
+  const launch = { ...given, beforeOpening, hasProtectedUrl: http !== undefined && isProtected(http) }
 
   if (holdsStatements(member.data) || hasUnfinishedExchange(member.data)) {
     const { convertAtStart } = await import('../conversion/convert.ts')

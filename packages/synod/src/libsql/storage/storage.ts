@@ -76,24 +76,13 @@ export class LibsqlStorage implements Storage<SqlState, never, never>, DatabaseS
       return this
     } catch (error) {
       this.close()
-      throw this.explained(error)
+      throw openingFailure(error, directory)
     }
   }
 
   protected openSaved(): void {
     if (hasPageFiles(this.path)) this.openPages(false)
     else this.earlyProgress = readProgress(this.path) ?? noProgress
-  }
-
-  private explained(error: unknown): StorageFailure {
-    const { message, code } = failureOf(error)
-    if (message.startsWith(`${databaseName} in `)) return failureOf(error)
-
-    const remedy = code === 'corrupt' ? `. ${damageAdvice}` : ''
-    return new StorageFailure(`${databaseName} in ${this.options.directory}: ${message}${remedy}`, {
-      code,
-      cause: error,
-    })
   }
 
   private openPages(isNew: boolean): void {
@@ -236,6 +225,15 @@ export class LibsqlStorage implements Storage<SqlState, never, never>, DatabaseS
 
     if (this.temporaryDirectory !== undefined) rmSync(this.temporaryDirectory, { recursive: true, force: true })
   }
+}
+
+/** Adds the place of the database to an error, and what to do about damage. */
+export function openingFailure(error: unknown, directory: string): StorageFailure {
+  const { message, code } = failureOf(error)
+  if (message.startsWith(`${databaseName} in `)) return failureOf(error)
+
+  const remedy = code === 'corrupt' ? `. ${damageAdvice}` : ''
+  return new StorageFailure(`${databaseName} in ${directory}: ${message}${remedy}`, { code, cause: error })
 }
 
 /** Threads need real files, so a simulation uses some in memory. A container has only 64 MB for those. */

@@ -46,6 +46,8 @@ export interface LaunchSettings
    * The cluster's ID must begin with `foundingMark`.
    */
   readonly beforeFounding?: ((foundingMark: FoundingMark) => Promise<void>) | undefined
+  /** Called before the machine opens its files. The directory is locked by then. */
+  readonly beforeOpening?: (() => Promise<void>) | undefined
   /** Whether the member serves a URL with a token or a certificate, and so needs the option `create`. */
   readonly hasProtectedUrl?: boolean | undefined
   /** Keeps the journal small on a small volume, with more snapshots. That suits a storage whose snapshots copy no data. */
@@ -125,6 +127,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
       if (isError(fileNames)) throw fileNames
       // A directory records which kind of machine it holds, such as `sqlite`. `markKind` below writes that record.
       checkKind(data, fileNames, machineCode)
+      await settings.beforeOpening?.()
 
       // While a command runs, the clock and the random functions must return the same values on every member.
       if (machineCode.hasCommands) wrapPlatform({ crypto, syncBuiltinESMExports })

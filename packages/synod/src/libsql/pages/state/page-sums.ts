@@ -1,7 +1,8 @@
 import { readAt } from '../file/io.ts'
 import { hashOfPage, lockPage, pageBytes } from '../file/page.ts'
+import { stepBytes, withoutPauses, type Steps } from './steps.ts'
 
-const pagesPerRead = 256
+const pagesPerRead = stepBytes / pageBytes
 
 /** The hash of every page of a database, and their sum, which is the database's checksum. It takes 1 MiB for each GiB. */
 export class PageSums {
@@ -13,12 +14,17 @@ export class PageSums {
 
   /** Reads a whole database file. */
   static ofFile(file: number, pageCount: number): PageSums {
+    return withoutPauses(PageSums.ofFileInSteps(file, pageCount))
+  }
+
+  static *ofFileInSteps(file: number, pageCount: number): Steps<PageSums> {
     const sums = new PageSums()
     const buffer = new Uint8Array(pagesPerRead * pageBytes)
 
     while (sums.pageCount < pageCount) {
       const pages = Math.min(pagesPerRead, pageCount - sums.pageCount)
       sums.append(readAt(file, buffer.subarray(0, pages * pageBytes), sums.pageCount * pageBytes))
+      yield pages * pageBytes
     }
     return sums
   }

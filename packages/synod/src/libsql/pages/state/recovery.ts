@@ -6,7 +6,7 @@
  * | `state.sqlite` | The user's database, with nothing of Synod's |
  * | `state.sqlite-undo` | The undo log, with Synod's own records |
  * | `state.sqlite-parts-N` | The staged parts of a large transaction |
- * | `state.sqlite-sums` | The hash of each page. It exists only after a clean stop. |
+ * | `state.sqlite-sums` | The hash of each page. It exists only after a clean stop, or `prepareQuickStart`. |
  * | `state.sqlite-new`, `state.sqlite-new-undo` | A database that is about to replace the other |
  *
  * @module
@@ -21,8 +21,12 @@ import { writeAt } from '../file/io.ts'
 import { emptyDatabase, hashOfPage, pageBytes } from '../file/page.ts'
 import { PageSums } from './page-sums.ts'
 import { stagingPath } from './staged-parts.ts'
-import { readUndoLog, UndoLog, type Bookmark } from './undo-log.ts'
+import { withoutPauses, type Steps } from './steps.ts'
+import { readUndoLog, readUndoLogInSteps, UndoLog, type Bookmark } from './undo-log.ts'
 import { replacementPath, undoLogPath } from '../../../sqlite/files/page-files.ts'
+
+/** One sync of a long undo log's pages would block the process. This many are 64 MiB. */
+const restoredPagesPerSync = 16_384
 
 /** The undo log cannot turn the database into the state of a bookmark. */
 export class ChangedOutside extends StorageFailure {
@@ -98,17 +102,29 @@ function finishReplacement(path: string): void {
 
 /** Returns the database file to its bookmark, and syncs it. After an unclean stop, this reads the whole file. */
 export function recover(path: string): Recovered {
+  return withoutPauses(recoverInSteps(path))
+}
+
+/** Does the work of `recover`, and leaves the files as after a clean stop, so that the next `recover` has none. */
+export function* prepareQuickStart(path: string): Steps<void> {
+  const { bookmark, sums } = yield* recoverInSteps(path)
+
+  resetUndoLog(path, bookmark)
+  storeSums(path, sums)
+}
+
+function* recoverInSteps(path: string): Steps<Recovered> {
   // The last process may have died after a rename. A power failure must not bring back the undo log that it replaced.
   syncDirectory(dirname(path))
   finishReplacement(path)
   if (!existsSync(path)) throw damaged(`it is missing, but ${undoLogPath(path)} is there: put the database back`)
 
   // Files that fail the check stay as they are, because they may be all that is left of some writes.
-  const recovered = checkRecoverable(path)
+  const recovered = yield* checkRecoverable(path)
   checkStagedParts(path, recovered.bookmark)
 
   removeWal(path)
-  rollBack(path, recovered.bookmark)
+  yield* rollBack(path, recovered.bookmark)
   return recovered
 }
 
@@ -123,39 +139,47 @@ export function removeWal(path: string): void {
 /** Throws unless the file alone has the pages of its bookmark, as it does after a clean stop. This reads the whole file. */
 export function verifyPages(path: string): void {
   const bookmark = readUndoLog(undoLogPath(path), () => undefined)
-  const sums = withFile(path, (file) => PageSums.ofFile(file, bookmark.pageCount))
+  const sums = withoutPauses(sumsOf(path, bookmark))
   if (sums.sum !== bookmark.sum) throw damaged('its pages do not match their checksum')
 }
 
 /** Throws unless the undo log would turn the file into the state of its bookmark. */
-function checkRecoverable(path: string): Recovered {
+function* checkRecoverable(path: string): Steps<Recovered> {
   const storedSums = takeStoredSums(path)
   const undoneHashes = new Map<number, number>()
-  const bookmark = readUndoLog(undoLogPath(path), (page, _image, hash) => undoneHashes.set(page, hash))
+  const bookmark = yield* readUndoLogInSteps(undoLogPath(path), (page, _image, hash) => undoneHashes.set(page, hash))
 
   const matches = ({ pageCount, sum }: PageSums): boolean => pageCount === bookmark.pageCount && sum === bookmark.sum
   if (storedSums !== undefined && matches(storedSums)) return { bookmark, sums: storedSums, isVerified: false }
 
-  const sums = withFile(path, (file) => PageSums.ofFile(file, bookmark.pageCount))
+  const sums = yield* sumsOf(path, bookmark)
   for (const [page, hash] of undoneHashes) sums.set(page, hash)
 
   if (!matches(sums)) throw new ChangedOutside()
   return { bookmark, sums, isVerified: true }
 }
 
-function rollBack(path: string, { pageCount }: Bookmark): void {
-  withFile(path, (file) => {
-    readUndoLog(undoLogPath(path), (page, image) => writeAt(file, image, (page - 1) * pageBytes))
+function* sumsOf(path: string, { pageCount }: Bookmark): Steps<PageSums> {
+  const file = openSync(path, 'r+')
+  try {
+    return yield* PageSums.ofFileInSteps(file, pageCount)
+  } finally {
+    closeSync(file)
+  }
+}
+
+function* rollBack(path: string, { pageCount }: Bookmark): Steps<void> {
+  const file = openSync(path, 'r+')
+  let restoredPages = 0
+
+  try {
+    yield* readUndoLogInSteps(undoLogPath(path), (page, image) => {
+      writeAt(file, image, (page - 1) * pageBytes)
+      if (++restoredPages % restoredPagesPerSync === 0) fdatasyncSync(file)
+    })
 
     if (fstatSync(file).size !== pageCount * pageBytes) ftruncateSync(file, pageCount * pageBytes)
     fdatasyncSync(file)
-  })
-}
-
-function withFile<Result>(path: string, use: (file: number) => Result): Result {
-  const file = openSync(path, 'r+')
-  try {
-    return use(file)
   } finally {
     closeSync(file)
   }

@@ -16,6 +16,7 @@ import { hashOfPage, pageBytes } from '../file/page.ts'
 import { afterSyncs } from '../file/syncs.ts'
 import type { Preserver } from './applied-pages.ts'
 import type { Staging } from './staged-parts.ts'
+import { stepBytes, withoutPauses, type Steps } from './steps.ts'
 
 /** Describes the pages of a replicated state. */
 export interface PageState {
@@ -102,15 +103,28 @@ function putRecord(buffer: Buffer, start: number, page: number, bytes: Uint8Arra
   return start + recordHeaderBytes + bytes.length
 }
 
+type PageVisitor = (page: number, image: Uint8Array, hash: number) => void
+
 /** Passes each page of an undo log to `visit`, and returns its last bookmark. */
-export function readUndoLog(path: string, visit: (page: number, image: Uint8Array, hash: number) => void): Bookmark {
+export function readUndoLog(path: string, visit: PageVisitor): Bookmark {
+  return withoutPauses(readUndoLogInSteps(path, visit))
+}
+
+export function* readUndoLogInSteps(path: string, visit: PageVisitor): Steps<Bookmark> {
   const file = openSync(path, 'r')
   let bookmark: Bookmark | undefined
+  let bytesInStep = 0
 
   try {
     for (const { page, bytes, hash } of recordsIn(file)) {
       if (page === 0) bookmark = parseBookmark(bytes)
       else visit(page, bytes, hash)
+
+      bytesInStep += recordHeaderBytes + bytes.length
+      if (bytesInStep < stepBytes) continue
+
+      yield bytesInStep
+      bytesInStep = 0
     }
   } finally {
     closeSync(file)
