@@ -1,3 +1,4 @@
+/* oxlint-disable no-restricted-imports -- No public interface tells how often one statement has run. */
 import { openSync, writeSync } from 'node:fs'
 import { LocalDatabase } from '../../../packages/synod/src/libsql/pages/sql/local-database.ts'
 import { SqlThread } from '../../../packages/synod/src/libsql/pages/threads/sql-thread.ts'

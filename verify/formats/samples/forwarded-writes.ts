@@ -45,7 +45,6 @@ const messages = valuesOf<ForwardingMessage>({
     },
   ],
   returned: [{ call }],
-  started: [{ call }],
 }).map(([name, value]): Sample => {
   return { name, value, encode: () => encodeForwardingMessage(value), decode }
 })

@@ -9,7 +9,6 @@ import {
   withClients,
 } from '../../../test/fixtures/libsql/simulated-clients.ts'
 import type { ClientCluster } from '../../../test/fixtures/libsql/simulated-clients.ts'
-import { elect } from '../../../test/fixtures/replicate/leadership.ts'
 import { Unknown } from '../../core/index.ts'
 import type { InStatement } from '../client/client-interface.ts'
 import { LibsqlClient } from '../client/client.ts'

@@ -50,14 +50,14 @@ test.each([
     const insertInto = (table: string, length: number): string =>
       `INSERT INTO ${table} VALUES (hex(zeroblob(${length})))`
     await on('a').executeMultiple(`${schema}; CREATE TABLE plain (v VARCHAR(10) CHECK (length(v) > 0))`)
-    threadStatements.length = 0
+    const earlierCount = threadStatements.length
 
     for (const table of ['t', 'plain'])
       for (const length of [10, 10_000]) await on('a').execute(insertInto(table, length))
     await on('a').execute('SELECT * FROM t')
 
     const slow = [insertInto('t', 10_000), ...Array.from({ length: slowReads }, () => 'SELECT * FROM t')]
-    expect(threadStatements).toEqual(slow)
+    expect(threadStatements.slice(earlierCount)).toEqual(slow)
   })
 })
 
