@@ -78,6 +78,8 @@ export interface JobParts {
   readonly wake: () => void
   /** Returns undefined if the member has no state yet. */
   readonly assess: (plan: Pick<WritePlan<never>, 'assess'>) => WriteKind | undefined
+  /** Whether the member serves calls, and reaches a quorum. */
+  readonly hasQuorum: () => boolean
   /** Why the member takes no calls, once it has stopped. */
   readonly refusal: () => Rejected | undefined
   readonly quickWrites: QuickWrites

@@ -3,7 +3,7 @@ import type { LockTicket, MachineContext, MachineState, Operation } from '../../
 import type { LocalMember } from '../../replicate/base/local-member.ts'
 
 interface OwnLockParts {
-  readonly member: Pick<LocalMember, 'self' | 'sendAccepted'>
+  readonly member: Pick<LocalMember, 'self' | 'now' | 'sendAccepted'>
   readonly machine: Pick<MachineState, 'writeLock'>
   /** The ID of the first ticket. It differs from those of the member's earlier incarnations. */
   readonly firstId: number
@@ -19,12 +19,15 @@ export type LockTerms = Pick<LockTicket, 'limit' | 'silence'>
  * methods inside `member.enter`.
  */
 export class OwnLock implements MachineContext {
+  /** How long its latest operation has taken to be applied. */
+  commitMs = 0
   private readonly parts: OwnLockParts
   /** The ID of the ticket that the member has, or will ask for next. */
   private id: number
   /** The terms of that ticket, once it has been asked for. */
   private terms: LockTerms | undefined
   private operationsInFlight = 0
+  private lastSentAt = 0
   /** Whether the last operation was that of `leave`. */
   private isLeaving = false
   /** Whether another member has held the lock since this one asked for its ticket. */
@@ -147,11 +150,13 @@ export class OwnLock implements MachineContext {
   private send(operation: Operation): void {
     this.isLeaving = false
     this.operationsInFlight++
+    this.lastSentAt = this.parts.member.now()
     this.parts.member.sendAccepted(operation, this)
   }
 
   applied(): void {
     this.operationsInFlight--
+    if (this.operationsInFlight === 0) this.commitMs = this.parts.member.now() - this.lastSentAt
     this.parts.landed(undefined)
   }
 

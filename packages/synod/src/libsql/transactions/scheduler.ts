@@ -1,5 +1,5 @@
 /**
- * Runs this member's transactions one at a time, in the order of their calls, or forwards them. README.md explains the terms.
+ * Runs this member's transactions one at a time, in the order of its queue, or forwards them. README.md explains the terms.
  *
  * Whenever something may have changed, `advance` takes these steps:
  *
@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { membersOf, Queue, Rejected, type Failure, type Logger } from '../../core/index.ts'
+import { membersOf, Rejected, type Failure, type Logger } from '../../core/index.ts'
 import { WaitMeter } from '../../platform/wait-meter.ts'
 import { usualCommandRules, type ReplicatedMachine, type RunOperation, type Speculation } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../../replicate/base/alarm.ts'
@@ -26,7 +26,9 @@ import { AttemptChain } from './attempt-chain.ts'
 import { Forwarding } from './forwarding.ts'
 import { GuestJob } from './guests.ts'
 import { InteractiveJob } from './interactive-job.ts'
+import { JobQueue } from './job-queue.ts'
 import type { TransactionJob } from './job.ts'
+import { LockTurns } from './lock-turns.ts'
 import { OwnLock, type LockTerms } from './own-lock.ts'
 import type { ReadOrder } from './read-order.ts'
 
@@ -91,12 +93,11 @@ export class Scheduler {
   private readonly parts: SchedulerParts
   private readonly member: LocalMember
   private readonly alarm: Alarm
-  private waiting = new Queue<TransactionJob>()
+  private readonly waiting = new JobQueue()
+  private readonly turns: LockTurns
   private open: TransactionJob | undefined
   private openSince = 0
   private lastStamp: number
-  /** How many more jobs may begin under the current ticket while others wait. Undefined unless the lock is held. */
-  private quota: number | undefined
   /** When the current time slice ends. Undefined if no job has worked since the member's last tick. */
   private sliceEnd: number | undefined
   /** The longest that the jobs have blocked the member, if that was long enough to make it look dead. Otherwise 0. */
@@ -131,6 +132,15 @@ export class Scheduler {
       firstId: this.lastStamp,
       landed: (failure) => this.lockLanded(failure),
     })
+
+    this.turns = new LockTurns({
+      member,
+      machine: machine.state,
+      lock: this.lock,
+      waiting: this.waiting,
+      transactionLimit: parts.timeLimits.contended,
+    })
+    for (const signal of [signals.applied, signals.replaced]) signal.on(() => this.turns.watchHolder())
 
     this.forwarding = new Forwarding({
       member,
@@ -214,6 +224,10 @@ export class Scheduler {
     return state.allows.calls && machine.state.version > 0
   }
 
+  get hasQuorum(): boolean {
+    return this.canServe && this.parts.isReady()
+  }
+
   private advance(): void {
     const now = this.member.now()
     this.isClosing ||= this.parts.state.name === 'closing'
@@ -252,7 +266,7 @@ export class Scheduler {
 
     if (job.phase !== 'open') {
       // The job has left no run, so the leader would count its time against the next one.
-      this.open = undefined
+      this.closeOpen()
       this.lock.renew()
     } else if (this.chain.isBroken || !this.mayWrite(job)) {
       // What the job has seen may be lost. It waits until it can check that, and its time limit waits too.
@@ -297,6 +311,9 @@ export class Scheduler {
       'not its client, or raise `transactionTimeLimit`'
     this.parts.log.warn(problem, { began: job.origin.stack })
     job.abort(new Rejected(`${problem}: ${advice}`, { code: 'too-slow' }, job.origin))
+
+    // If its client is lost, so are its other transactions that wait. Those of the other clients are likely to be newer.
+    this.waiting.putNewestTransactionsFirst()
   }
 
   /** Ends the open job with this reason. Of a group, only the write that is running fails. */
@@ -319,21 +336,14 @@ export class Scheduler {
 
   /** Puts these jobs ahead of the waiting ones. */
   private queueFirst(jobs: readonly TransactionJob[]): void {
-    const waiting = new Queue<TransactionJob>()
-
-    // A job that could not be sent to the leader has not left the queue.
-    for (const job of new Set([...jobs, ...this.waiting])) {
-      if (job.phase === 'open') job.phase = 'waiting'
-      waiting.push(job)
-    }
-
-    this.waiting = waiting
+    for (const job of jobs) if (job.phase === 'open') job.phase = 'waiting'
+    this.waiting.putFirst(jobs)
   }
 
   private reviewWaiting(now: number): void {
-    const { machine, isReady, timeout } = this.parts
+    const { machine, timeout } = this.parts
     const { stamp } = machine.state
-    if (stamp !== this.contactStamp || (this.canServe && isReady())) this.contactAt = now
+    if (stamp !== this.contactStamp || this.hasQuorum) this.contactAt = now
     this.contactStamp = stamp
 
     // A job may wait for other transactions indefinitely. Only the time without a quorum counts toward its timeout.
@@ -406,14 +416,9 @@ export class Scheduler {
       const run = this.heldRunOf(job)
       if (run === undefined) return
 
-      this.takeFromQueue()
+      this.waiting.shift()
       this.chain.propose(job, run)
     }
-  }
-
-  private takeFromQueue(): void {
-    this.waiting.shift()
-    if (this.quota !== undefined) this.quota--
   }
 
   /** Returns the job that may work now, unless it has to wait until the storage takes another change. */
@@ -440,7 +445,7 @@ export class Scheduler {
 
   private workIfPossible(now: number): void {
     const { machine, clock } = this.parts
-    this.quota = this.lock.isHeld ? (this.quota ?? this.waiting.length) : undefined
+    this.reviewTurn()
     if (this.runnable() === undefined) return
     if (!this.canServe || !clock.read()) return this.alarm.at(now + retryMs)
 
@@ -476,7 +481,7 @@ export class Scheduler {
       const advanceBegan = this.member.now()
       const run = job.advance(speculation)
       if (run !== undefined) this.chain.propose(job, run)
-      if (job.phase !== 'open') this.open = undefined
+      if (job.phase !== 'open') this.closeOpen()
 
       const now = this.member.now()
       job.exclusive?.noteStatements(now - advanceBegan, now)
@@ -491,28 +496,53 @@ export class Scheduler {
     // A job that was aborted has left its change open. One that has had to wait may continue its own.
     if (!job.isOpenIn(speculation)) speculation.rollBackChange()
 
-    this.takeFromQueue()
+    this.waiting.shift()
     job.phase = 'open'
     this.open = job
 
     this.openSince = this.member.now()
     if (job instanceof GuestJob && job.needsLock) this.keepsLockUntil = this.openSince + this.member.electionTimeout / 2
-    if (job instanceof InteractiveJob) this.alarm.at(this.openSince + this.parts.timeLimits.contended - job.openMs)
+    if (!(job instanceof InteractiveJob)) return
+
+    this.turns.noteTransaction()
+    this.alarm.at(this.openSince + this.parts.timeLimits.contended - job.openMs)
+  }
+
+  /** Called when the open job has made its run, or has ended without one. */
+  private closeOpen(): void {
+    const wasTransaction = this.open instanceof InteractiveJob
+    this.open = undefined
+    if (wasTransaction) this.letWritesPass()
+  }
+
+  /**
+   * The single writes that wait now run before the next transaction. Later ones do not, so that it cannot starve. Nor
+   * does one that would only wait for the leader, and so make this member pass the lock on.
+   */
+  private letWritesPass(): void {
+    this.waiting.letWritesPass((job) => !this.followsForwardedJob(job))
   }
 
   // 3. The write lock
 
-  /** While others wait, a member serves only the jobs that were waiting when it got the lock. */
+  private reviewTurn(): void {
+    if (!this.lock.isHeld) return this.turns.end()
+    if (this.turns.hasBegun) return
+
+    this.turns.begin()
+    this.letWritesPass()
+  }
+
+  /** While others wait, a member serves only the jobs that belong to its turn. */
   private get mustPassLockOn(): boolean {
     // The leader needs the lock for the jobs that it has got from this member.
     const hasRivals = this.lock.hasRivals || !this.forwarding.isIdle
-    if (this.quota === undefined || !hasRivals) return false
+    if (!this.turns.hasBegun || !hasRivals) return false
     if (this.open !== undefined || this.chain.isBroken || this.exclusiveLimit !== undefined) return false
     if (this.chain.isSendingParts) return false
 
-    // A job that must repeat its work does so first, because the next holder would change what it has read.
     const job = this.next()
-    return job === undefined || this.reliesOnLeader(job) || (this.quota <= 0 && !job.hasBegun)
+    return job === undefined || this.reliesOnLeader(job) || !this.turns.includesFirstJob
   }
 
   private reviewLock(now: number): void {
@@ -563,7 +593,7 @@ export class Scheduler {
   /** Gives up the current ticket. If jobs are waiting, the member asks for another. */
   private passLockOn(): void {
     this.lock.passOn(this.chain.runs.at(-1)?.stamp)
-    this.quota = undefined
+    this.turns.end()
   }
 
   /** Lets others have the lock again. The ticket is given up, because its terms were meant for that work alone. */
@@ -590,11 +620,14 @@ export class Scheduler {
 
   /** Whether the leader is going to get this waiting job, or has earlier ones for which it must wait. */
   private reliesOnLeader(job: TransactionJob): boolean {
-    const { forwarding } = this
-    if (job.isOrdered && forwarding.hasOrderedJobs) return true
+    if (this.followsForwardedJob(job)) return true
     if (!this.mayForward) return false
 
-    return job.isOrdered ? this.forwardableInOrder().length > 0 : forwarding.canForward(job)
+    return job.isOrdered ? this.forwardableInOrder().length > 0 : this.forwarding.canForward(job)
+  }
+
+  private followsForwardedJob(job: TransactionJob): boolean {
+    return job.isOrdered && this.forwarding.hasOrderedJobs
   }
 
   private get mayForward(): boolean {
@@ -606,21 +639,11 @@ export class Scheduler {
     return !isOwnTurnFirst && this.canServe && this.forwarding.isWorthwhile
   }
 
-  /** Yields the first of the jobs that wait. */
-  private *foremost(): Generator<TransactionJob> {
-    let count = 0
-    for (const job of this.waiting) {
-      if (job.phase === 'waiting') yield job
-      if (++count === forwardedMax) return
-    }
-  }
-
   /** Returns the ordered jobs, or none if one of them needs the write lock. The others may then as well use it too. */
   private forwardableInOrder(): TransactionJob[] {
     const jobs: TransactionJob[] = []
 
-    for (const job of this.foremost()) {
-      if (!job.isOrdered) continue
+    for (const job of this.waiting.foremost('ordered', forwardedMax)) {
       if (!this.forwarding.canForward(job)) return []
       jobs.push(job)
     }
@@ -639,9 +662,8 @@ export class Scheduler {
     if (this.bundleStage === 'gathering') this.member.requestTick()
     if (!mayForward) return
 
-    // `forward` replaces the queue, and leaves this one as it is.
-    for (const job of this.foremost()) {
-      const isReady = !job.isOrdered && !this.isHeldBack(job) && forwarding.hasRoom
+    for (const job of this.waiting.foremost('unorderedWrites', forwardedMax)) {
+      const isReady = !this.isHeldBack(job) && forwarding.hasRoom
       if (isReady && forwarding.canForward(job)) this.forward([job])
     }
   }
@@ -656,13 +678,10 @@ export class Scheduler {
 
   private forward(jobs: readonly TransactionJob[]): void {
     this.forwarding.send(jobs, (job) => this.isHeldBack(job))
+    this.waiting.remove((job) => job.phase === 'forwarded')
 
-    const remaining = new Queue<TransactionJob>()
-    for (const job of this.waiting) if (job.phase !== 'forwarded') remaining.push(job)
-    this.waiting = remaining
-
-    // The first of those may need the lock.
-    if (remaining.length > 0) this.wake()
+    // The first of the remaining jobs may need the lock.
+    if (this.waiting.length > 0) this.wake()
   }
 }
 

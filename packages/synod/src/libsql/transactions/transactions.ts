@@ -97,6 +97,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       quickWrites: new QuickWrites(member.now),
       now: member.now,
       seed: () => host.seed(),
+      hasQuorum: () => scheduler.hasQuorum,
       refusal: () => member.refusal,
       enqueue: (job) => scheduler.add(job),
       wake: scheduler.wake,

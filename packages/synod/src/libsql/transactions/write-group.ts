@@ -5,7 +5,7 @@ import type { Groupable } from './transaction-source.ts'
 
 /** A larger group would gain little, and might not fit into a run without parts, or into the leader's answer. */
 const weightMax = 64
-/** A write that joins a group shares its timeout, so it must not be much younger. */
+/** A write that joins a group shares its timeout. While that is running, the write must not be much younger. */
 const joinMs = 50
 
 /**
@@ -34,9 +34,13 @@ export class WriteGroup<State, Change> {
   }
 
   canTake({ weight }: Groupable<State, Change>): boolean {
-    const { job } = this
+    const { job, parts } = this
     const isWaiting = !job.hasBegun && job.forwardings === 0 && job.phase !== 'ended'
-    return isWaiting && this.weight + weight <= weightMax && this.parts.now() - job.waitingSince < joinMs
+    if (!isWaiting || this.weight + weight > weightMax) return false
+
+    // The time for which a job waits for others does not count toward its timeout.
+    const waitsForOtherJobs = job.phase === 'waiting' && parts.hasQuorum()
+    return waitsForOtherJobs || parts.now() - job.waitingSince < joinMs
   }
 
   add({ item, weight }: Groupable<State, Change>, conclude: (settlement: Settlement) => void): void {
