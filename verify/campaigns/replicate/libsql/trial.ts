@@ -16,6 +16,7 @@ import { AimedFaults } from './aimed-faults.ts'
 import { goalsOf } from './call-coverage.ts'
 import type { EmbeddedCaller } from './caller.ts'
 import type { Call, LibsqlChecks } from './history.ts'
+import { countingRemoteJobs } from './order-coverage.ts'
 import { OrderExceptions } from './order-exceptions.ts'
 import type { LibsqlPlan } from './plan.ts'
 import type { SlowStatements } from './slow-statements.ts'
@@ -150,6 +151,8 @@ export class LibsqlTrial {
     const replicaNamed = (other: string): Replica => replicaOf(replicas.replica(other))
     const source = countingWrites(exceptions.watching(gate ?? transactions), { checks, replica, replicaNamed })
 
+    const remote = countingRemoteJobs(transactions.remote, checks)
+
     const newClient = (): LibsqlClient => new LibsqlClient(source, { intMode: 'number', close: async () => {} })
     const idleClients: LibsqlClient[] = []
     const borrowClient: EmbeddedCaller['borrowClient'] = async (use) => {
@@ -170,7 +173,7 @@ export class LibsqlTrial {
       newClient,
       checks,
       transactions,
-      remote: countingWrites(exceptions.watching(transactions.remote), { checks, replica, replicaNamed }),
+      remote: countingWrites(exceptions.watching(remote), { checks, replica, replicaNamed }),
       maintain: async () => (gate?.isOpen === false ? undefined : upkeep.review()),
       name: `${member}${this.callers.size}`,
       readsLocally,

@@ -302,7 +302,8 @@ export class PageChange implements SqlChange, InteractiveChange {
 
       // A connection on the member's thread has temporary objects only if no other thread could start.
       const mayMove = place.thread === undefined && inputs.mayBeSlow !== true && session.temporaryObjects.length === 0
-      if (mayMove && host.writers.canUseThread) this.attempt = new Attempt(host.isRealTime)
+      if (mayMove && host.writers.canUseThread)
+        this.attempt = new Attempt(host.isRealTime, { movesEarly: inputs.movesEarly })
 
       const writer = this.orAbort(() => host.writerFor(context, place, ticket))
       this.runner = new StatementRunner({

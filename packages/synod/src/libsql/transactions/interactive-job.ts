@@ -9,8 +9,6 @@ import { Transcript } from './transcript.ts'
 export interface InteractiveParts extends JobParts {
   /** Called once a job is sure to ask for a commit. */
   readonly committing: (job: TransactionJob) => void
-  /** Whether interactive jobs run on a thread from the start. Otherwise one is repeated there after a slow step. */
-  readonly usesThread?: boolean
 }
 
 interface PendingStep<Change> {
@@ -128,8 +126,7 @@ export class InteractiveJob<Change> extends TransactionJob implements WriteTrans
   protected work(speculation: Speculation): RunOperation | undefined {
     this.beginning.resolve(this)
 
-    const { usesThread = false } = this.interactiveParts
-    if (!this.isOpenIn(speculation)) this.current = speculation.beginChange(this.inputsIn(speculation, usesThread))
+    if (!this.isOpenIn(speculation)) this.current = this.beginChange(speculation)
     const open = present(this.current, 'the job has a change')
 
     if (this.verified !== open) {
@@ -150,6 +147,11 @@ export class InteractiveJob<Change> extends TransactionJob implements WriteTrans
     const flushed = this.resultIn(open, () => andThen(open.change.flush?.(), () => open))
     if (flushed === undefined || this.movesToThread(speculation, open)) return undefined
     return this.commitAttempt(speculation, undefined)
+  }
+
+  /** A thread costs little beside a remote caller's round trips, whereas a late move would repeat all its steps. */
+  private beginChange(speculation: Speculation): OpenChange {
+    return speculation.beginChange({ ...this.inputsIn(speculation, false), movesEarly: !this.isOrdered })
   }
 
   /** Takes all steps so far again, in a new change. */

@@ -12,6 +12,7 @@ import { InteractiveJob, type InteractiveParts } from './interactive-job.ts'
 import { unordered, type Settlement, type TransactionJob } from './job.ts'
 import { QuickWrites } from './quick-writes.ts'
 import { ReadOrder, type Hold } from './read-order.ts'
+import { ReadPacing } from './read-pacing.ts'
 import { closed, Scheduler, type TimeLimits } from './scheduler.ts'
 import { SingleWrite } from './single-write.ts'
 import { StallWatch } from './stall-watch.ts'
@@ -43,7 +44,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   private readonly readOrder = new ReadOrder()
   private readonly scheduler: Scheduler
   private readonly jobParts: InteractiveParts
-  private readonly remoteParts: InteractiveParts
+  private readonly readPacing: ReadPacing
   private readonly stallWatch: StallWatch
   /** Set while the work of `exclusively` runs. */
   private exclusive: ExclusiveWork | undefined
@@ -104,7 +105,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
       assess: (plan) => (scheduler.canServe ? machine.inspect((current) => plan.assess(current as never)) : undefined),
       committing: (job) => readOrder.noteWrite(job),
     }
-    this.remoteParts = { ...this.jobParts, usesThread: true }
+    this.readPacing = new ReadPacing({ member, state, signals, isLockInUse: () => scheduler.isObstructed })
 
     // The scheduler does not run while the member has no jobs for it, or has stopped.
     for (const signal of [state.changed, signals.statusChanged, signals.healthChanged]) signal.on(() => this.review())
@@ -141,12 +142,12 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
 
   /**
    * For callers in other processes. They await each of their calls, so their reads need not wait for the member's
-   * writes, no read waits for theirs, and their jobs are `unordered`. Their transactions run on a thread, which costs little beside a round trip.
+   * writes, no read waits for theirs, and their jobs are `unordered`.
    */
   readonly remote: TransactionSource<State, Change> = {
     read: (select) => this.readUnordered(select),
     write: (work, options = {}) => this.call((conclude) => this.submitRemoteWrite(work, options, conclude)),
-    begin: (origin) => this.submitTransaction(this.remoteParts, origin),
+    begin: (origin) => this.submitTransaction(this.jobParts, origin, unordered),
   }
 
   // Writes
@@ -228,7 +229,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     { needsLock = false, plan, groupable }: WriteOptions<State, Change>,
     conclude: Conclude,
   ): void {
-    const parts = this.remoteParts
+    const parts = this.jobParts
     const submitAlone = (): void => new SingleWrite(parts, unordered, { work, needsLock, plan }, conclude).submit()
     if (groupable?.sharedKey === undefined || plan === undefined) return submitAlone()
 
@@ -273,13 +274,16 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   }
 
   begin(origin: Error): Promise<WriteTransaction<Change>> {
-    return this.submitTransaction(this.jobParts, origin)
+    return this.submitTransaction(this.jobParts, origin, ++this.lastOrder)
   }
 
-  private async submitTransaction(parts: InteractiveParts, origin: Error): Promise<WriteTransaction<Change>> {
+  private async submitTransaction(
+    parts: InteractiveParts,
+    origin: Error,
+    order: number,
+  ): Promise<WriteTransaction<Change>> {
     this.checkNotClosing()
 
-    const order = parts === this.remoteParts ? unordered : ++this.lastOrder
     const job = new InteractiveJob<Change>(parts, order, origin)
     if (job.isOrdered) this.unshared.push(job)
 
@@ -316,9 +320,19 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
   }
 
   private async readUnordered<Result>(select: (state: State) => Result): Promise<Result> {
+    const selectUnlessDelayed = (state: State): { readonly result: Result } | { readonly delay: Promise<void> } => {
+      const delay = this.readPacing.delay()
+      return delay === undefined ? { result: select(state) } : { delay }
+    }
+
     this.calls++
     try {
-      return await this.handle.readState(select, { consistency: this.consistency })
+      const selected = await this.handle.readState(selectUnlessDelayed, { consistency: this.consistency })
+      if ('result' in selected) return selected.result
+
+      // The state was recent enough already.
+      await selected.delay
+      return await this.handle.readState(select, { consistency: 'local' })
     } finally {
       this.callEnded()
     }
@@ -475,7 +489,7 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
     return {
       read: (select) => enter(() => this.read(select)),
       write: (work) => enter(() => this.call((conclude) => this.submitWrite(parts, work, {}, conclude))),
-      begin: (origin) => enter(() => this.submitTransaction(parts, origin)),
+      begin: (origin) => enter(() => this.submitTransaction(parts, origin, ++this.lastOrder)),
     }
   }
 

@@ -29,6 +29,8 @@ export interface ChangeInputs {
   seed(): string
   /** Asks the storage to make the change on another thread. Its steps may then return promises. */
   readonly mayBeSlow?: boolean
+  /** Asks for a thread once the change has done some work, even if each step is quick. Few steps are then repeated. */
+  readonly movesEarly?: boolean
   /** Makes `finish` throw if the run would need parts, or if it depends on this member's time zone. */
   readonly mustBeSmall?: boolean
 }

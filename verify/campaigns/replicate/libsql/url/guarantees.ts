@@ -39,7 +39,10 @@ export const urlCoverageGoals = [
   'URL: results that were too large',
   'URL: statements behind a failed beginning or end',
   'URL: statements of a lost stream',
+  'URL: steps that were repeated on a thread',
   'URL: temporary tables that were read',
+  'URL: transactions that passed an older one',
   'URL: writes of version 1',
   'URL: writes that a savepoint undid',
+  'URL: writes that passed a waiting transaction',
 ] as const

@@ -24,6 +24,8 @@ const checksPerRepetition = 4
 const checksInLongTransaction = 2500
 /** All statements of one call share this many, and each takes at least one. */
 const checksPerCall = 12_000
+/** All calls of a transaction that moves early share this many. */
+const checksBeforeEarlyMove = 1000
 /** To prepare a statement takes one check for this many characters. */
 const charactersPerCheck = 20
 /** In a tick in which queries have used this many, the next ones get only two. */
@@ -57,6 +59,13 @@ const codesOfBounds: ReadonlySet<number> = new Set([resultCode.interrupt, result
 /** Nobody sees this error, so all attempts share one. */
 export const needsThread: NeedsThread = new NeedsThread('the statement is too slow for the thread of the member')
 
+interface AttemptOptions {
+  /** The checks of the first statement. */
+  readonly checksMax?: number
+  /** See `ChangeInputs`. */
+  readonly movesEarly?: boolean | undefined
+}
+
 /** Bounds the statements of one query or one transaction. */
 export class Attempt implements Bounds {
   valueBytesMax: number = valueBytesMax.usual
@@ -66,24 +75,26 @@ export class Attempt implements Bounds {
   checks = 0
   private readonly isRealTime: boolean
   private readonly firstChecksMax: number
+  private readonly movesEarly: boolean
   private checksMax = 0
   private checksOfCall = 0
   private statements = 0
   private firstCheckAt = 0
 
-  constructor(isRealTime: boolean, checksMax: number = checksPerStatement) {
+  constructor(isRealTime: boolean, { checksMax = checksPerStatement, movesEarly = false }: AttemptOptions = {}) {
     this.isRealTime = isRealTime
     this.firstChecksMax = checksMax
+    this.movesEarly = movesEarly
   }
 
-  /** Called when the program has made another call in the same transaction. */
+  /** Called when the program has made another call in the same transaction. If that moves early, all count as one. */
   beginCall(): void {
-    this.checksOfCall = 0
+    if (!this.movesEarly) this.checksOfCall = 0
   }
 
   /** If so, the current statement itself may be quick. */
   get isCallTooLong(): boolean {
-    return this.checksOfCall > checksPerCall
+    return this.checksOfCall > (this.movesEarly ? checksBeforeEarlyMove : checksPerCall)
   }
 
   /** Called before a statement is prepared. Throws `NeedsThread`. */
@@ -127,7 +138,7 @@ export class QueryAttempts {
   }
 
   run<Result>(query: (attempt: Attempt) => Result): Result {
-    const attempt = new Attempt(this.isRealTime, this.checks < checksPerTick ? checksPerStatement : 2)
+    const attempt = new Attempt(this.isRealTime, { checksMax: this.checks < checksPerTick ? checksPerStatement : 2 })
 
     try {
       return query(attempt)
