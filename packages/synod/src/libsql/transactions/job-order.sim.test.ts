@@ -45,7 +45,7 @@ async function repeatUntil(wanted: Promise<unknown>, call: () => Promise<unknown
   const waiting = wanted.finally(() => (progress.isDone = true))
 
   for (let calls = 0; !progress.isDone; calls++) {
-    if (calls === 100) throw new Error('the call starves')
+    if (calls === 20) throw new Error('the call starves')
     await call()
   }
   await waiting
@@ -132,7 +132,7 @@ describe.each(['a', 'b'])('on member %s', (member) => {
   test('a transaction does not starve among single writes that never cease', async () => {
     await withClients({}, async (cluster) => {
       const { on, remoteAt } = cluster
-      const slowWrite = taking(20, `INSERT INTO items (name) VALUES (${slowOne})`)
+      const slowWrite = taking(300, `INSERT INTO items (name) VALUES (${slowOne})`)
       const transactions = Promise.all(['T1', 'T2'].map(async (name) => transact(cluster, remoteAt(member), name, 10)))
 
       const writers = [remoteAt(member), remoteAt(member), remoteAt('c')]
@@ -158,12 +158,13 @@ test('a write does not wait for all the transactions of another member', async (
 
 test('quick transactions share a turn with the lock, although another member waits', async () => {
   await withClients({}, async (cluster) => {
+    const first = await startTransactions(cluster, 'a', ['a'])
     const calls = ['b', 'c'].flatMap((member) =>
       [1, 2, 3].map(async () => transact(cluster, cluster.remoteAt(member), member, 0)),
     )
-    await Promise.all(calls)
+    await Promise.all([...first, ...calls])
 
-    expect((await namesOn(cluster.on('a'))).join('')).toMatch(/^(bbbccc|cccbbb)$/)
+    expect((await namesOn(cluster.on('a'))).join('')).toMatch(/^a(bbbccc|cccbbb)$/)
   })
 })
 

@@ -3,7 +3,7 @@ import type { LocalMember } from '../../replicate/base/local-member.ts'
 import type { Signals } from '../../replicate/base/signals.ts'
 import type { ReplicaState } from '../../replicate/base/states.ts'
 
-interface PacingParts {
+export interface PacingParts {
   readonly member: Pick<LocalMember, 'enter' | 'requestTick'>
   readonly state: Pick<ReplicaState, 'changed'>
   readonly signals: Pick<Signals, 'ticked'>

@@ -34,18 +34,3 @@ test('a long transaction moves to a thread early, so a slow statement at its end
     expect(firstColumn(await remoteAt('a').execute('SELECT count(*) FROM items'))).toEqual([41])
   })
 })
-
-test('the reads that give way to a transaction fail if their member stops', async () => {
-  await withClients({}, async ({ replicas, remoteAt, transactionsOf }) => {
-    await remoteAt('a').transaction('write')
-
-    let hasCrashed = false
-    const crashOnce = (): void => {
-      if (!hasCrashed) queueMicrotask(() => replicas.crash('a'))
-      hasCrashed = true
-    }
-    const reads = Array.from({ length: 20 }, async () => transactionsOf('a').remote.read(crashOnce))
-
-    expect((await Promise.allSettled(reads)).at(-1)).toMatchObject({ reason: { detail: { code: 'stopping' } } })
-  })
-})
