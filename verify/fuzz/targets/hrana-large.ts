@@ -3,7 +3,8 @@ import { Malformed } from '../../../packages/synod/src/core/index.ts'
 import { controlOf } from '../../../packages/synod/src/libsql/client/control.ts'
 import { encodeBaton, firstBaton } from '../../../packages/synod/src/libsql/hrana/baton.ts'
 import { refusalAfterLoss, refusalOfFutileStatement } from '../../../packages/synod/src/libsql/hrana/refusals.ts'
-import { costOfJson, costOfSql, hasMoreResultsThan } from '../../../packages/synod/src/libsql/hrana/request-cost.ts'
+import { mayWaitForLock } from '../../../packages/synod/src/libsql/hrana/lock-use.ts'
+import { costOfJson, costOfSql } from '../../../packages/synod/src/libsql/hrana/request-cost.ts'
 import { parseMessage, type Message } from '../../../packages/synod/src/libsql/hrana/requests.ts'
 import { isReadOnly, mayCreateTemporaryObject } from '../../../packages/synod/src/sqlite/statements/statement-kind.ts'
 import { tryStatementOf } from '../../../packages/synod/src/libsql/pages/sql/statement.ts'
@@ -114,7 +115,7 @@ export const largeRequest: Target = {
       const message = parseMessage('pipeline', input)
 
       costOfSql(message)
-      hasMoreResultsThan(1, message)
+      mayWaitForLock(message, undefined)
       refusalAfterLoss(message)
       refusalOfFutileStatement(message, false)
 

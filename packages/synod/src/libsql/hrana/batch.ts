@@ -8,10 +8,11 @@
  * @module
  */
 import { SqlError } from '../sql/contract.ts'
+import { controlOf, type Control } from '../client/control.ts'
 import { LibsqlError } from '../client/errors.ts'
 import { emptyResult } from '../client/outcomes.ts'
 import type { Statement } from '../client/statement.ts'
-import type { Condition, Step } from './requests.ts'
+import type { Condition, SqlReference, Step } from './requests.ts'
 import type { StepOutcome } from './responses.ts'
 import type { Statements } from './statements.ts'
 
@@ -54,36 +55,50 @@ function holds(condition: Condition, outcomes: readonly StepOutcome[], isInTrans
 
 /** If a whole transaction begins at `start`, this returns the statements between its BEGIN and its COMMIT. */
 function wholeTransactionAt(steps: readonly Step[], start: number, statements: Statements): Statement[] | undefined {
-  const statementAt = (index: number): Statement | undefined => {
-    const step = steps[index]
-    try {
-      return step && statements.bind(step.statement)
-    } catch (error) {
-      // The steps then run one by one, and this one reports its error.
-      if (error instanceof LibsqlError) return undefined
-      throw error
-    }
+  if (!statements.canExecuteTogether([])) return undefined
+
+  try {
+    const commitAt = commitOfWholeTransaction(steps, start, (sql) => statements.stream.textOf(sql))
+    if (commitAt === undefined) return undefined
+
+    // The BEGIN, the COMMIT and the ROLLBACK must have valid arguments too.
+    const bound = steps.slice(start, commitAt + 2).map(({ statement }) => statements.bind(statement))
+    const body = bound.slice(1, -2)
+    return statements.canExecuteTogether(body) ? body : undefined
+  } catch (error) {
+    // The steps then run one by one, and the one that is to blame reports its error.
+    if (error instanceof LibsqlError) return undefined
+    throw error
   }
-  if (!statements.canExecuteTogether([]) || statementAt(start)?.control?.type !== 'begin') return undefined
+}
 
-  const body: Statement[] = []
-  for (let index = start + 1; ; index++) {
-    const statement = statementAt(index)
-    const type = statement?.control?.type
-    if (statement === undefined || type === 'begin' || type === 'rollback') return undefined
-    if (!isSuccessOf(index - 1, steps[index]?.condition)) return undefined
+/** If a whole transaction begins at `start`, this returns the position of its COMMIT. */
+export function commitOfWholeTransaction(
+  steps: readonly Step[],
+  start: number,
+  textOf: (sql: SqlReference) => string,
+): number | undefined {
+  const typeAt = (index: number): Control['type'] | undefined => {
+    const step = steps[index]
+    return step && controlOf(textOf(step.statement.sql))?.type
+  }
+  if (typeAt(start) !== 'begin') return undefined
 
+  let commitAt = start + 1
+  for (; ; commitAt++) {
+    const type = typeAt(commitAt)
+    if (type === 'begin' || type === 'rollback') return undefined
+    if (!isSuccessOf(commitAt - 1, steps[commitAt]?.condition)) return undefined
     if (type === 'commit') break
-    body.push(statement)
   }
 
   // Without its ROLLBACK, the client could go on with a transaction in which a statement has failed.
-  const commitAt = start + body.length + 1
-  const isRollback = statementAt(commitAt + 1)?.control?.type === 'rollback'
+  const isRollback = typeAt(commitAt + 1) === 'rollback'
   const condition = whileInTransaction(steps[commitAt + 1]?.condition)
   const undoesFailure = isRollback && condition?.type === 'not' && isSuccessOf(commitAt, condition.part)
 
-  return undoesFailure && body.length > 0 && statements.canExecuteTogether(body) ? body : undefined
+  const hasBody = commitAt > start + 1
+  return undoesFailure && hasBody ? commitAt : undefined
 }
 
 function isSuccessOf(step: number, condition: Condition | undefined): boolean {

@@ -1,69 +1,65 @@
 import { expect, test } from 'vitest'
-import { Budget } from './budget.ts'
+import { Budget, type Share } from './budget.ts'
 
-test('claims are granted in their order, and a small one does not pass a large one', () => {
-  const budget = new Budget(10)
-  const [holder, large, small] = [budget.newShare(), budget.newShare(), budget.newShare()]
-  budget.resize(holder, 5)
-
-  void budget.claim(large, 8)
-  void budget.claim(small, 2)
-  const whileHeld = [large.bytes, small.bytes]
-  budget.resize(holder, 0)
-
-  expect(whileHeld).toEqual([0, 0])
-  expect([large.bytes, small.bytes, budget.used]).toEqual([8, 2, 10])
-})
-
-test('new shares get only the room that the oldest claim will not need', () => {
-  const budget = new Budget(10)
-  const [holder, large, first, second] = [budget.newShare(), budget.newShare(), budget.newShare(), budget.newShare()]
-  budget.resize(holder, 4)
-  void budget.claim(large, 7)
-
-  const attempts = [
-    budget.tryResize(first, 2),
-    budget.tryResize(second, 2),
-    budget.tryResize(first, 4),
-    budget.tryResize(second, 1),
-  ]
-  budget.resize(holder, 0)
-
-  expect([attempts, large.bytes]).toEqual([[true, false, false, true], 7])
-})
-
-test('a share is empty while it waits, so two that want to grow do not block each other', () => {
-  const budget = new Budget(10)
-  const [first, second] = [budget.newShare(), budget.newShare()]
-  budget.resize(first, 5)
-  budget.resize(second, 5)
-
-  void budget.claim(first, 8)
-  void budget.claim(second, 8)
-
-  expect([first.bytes, second.bytes, budget.waiting]).toEqual([8, 0, 1])
-})
-
-test('a claim for more than the budget is granted once it would be alone', () => {
-  const budget = new Budget(10)
+function shareOf(budget: Budget, bytes: number): Share {
   const share = budget.newShare()
-  const uncharge = budget.charge(1)
+  budget.resize(share, bytes)
+  return share
+}
 
-  void budget.claim(share, 15)
-  const whileCharged = share.bytes
-  uncharge()
+test('one share may have any size, and the others must fit together', () => {
+  const budget = new Budget(10)
 
-  expect([whileCharged, share.bytes]).toEqual([0, 15])
+  const attempts = [6, 100, 6, 4, 1].map((bytes) => budget.tryResize(budget.newShare(), bytes))
+
+  expect([attempts, budget.used]).toEqual([[true, true, false, true, false], 110])
 })
 
-test('a claim that is withdrawn gets nothing, and lets the next one in', async () => {
+test('shares keep their size while they wait, and become exempt in their order', () => {
   const budget = new Budget(10)
-  const [gone, next] = [budget.newShare(), budget.newShare()]
-  budget.charge(5)
-  const claims = [budget.claim(gone, 8), budget.claim(next, 2)]
+  const [exempt, first, second] = [shareOf(budget, 100), shareOf(budget, 5), shareOf(budget, 5)]
+  void budget.claim(first, 50)
+  void budget.claim(second, 50)
+  const whileWaiting = [first.bytes, second.bytes, budget.waiting]
+
+  budget.release(exempt)
+
+  expect(whileWaiting).toEqual([5, 5, 2])
+  expect([budget.tryResize(second, 50), budget.tryResize(first, 50), budget.waiting]).toEqual([false, true, 1])
+})
+
+test('a claim that fits passes an older one', () => {
+  const budget = new Budget(10)
+  shareOf(budget, 100)
+  const [holder, large, modest] = [shareOf(budget, 10), budget.newShare(), budget.newShare()]
+  void budget.claim(large, 50)
+  void budget.claim(modest, 4)
+
+  budget.release(holder)
+
+  expect([large.bytes, modest.bytes, budget.waiting]).toEqual([0, 4, 1])
+})
+
+test('a share is exempt until it has shrunk enough to fit', () => {
+  const budget = new Budget(10)
+  const exempt = shareOf(budget, 100)
+  void budget.claim(budget.newShare(), 50)
+
+  budget.resize(exempt, 11)
+  const whileLarge = budget.waiting
+  budget.resize(exempt, 10)
+
+  expect([whileLarge, budget.waiting]).toEqual([1, 0])
+})
+
+test('a claim that is withdrawn gets nothing', async () => {
+  const budget = new Budget(10)
+  const [exempt, gone] = [shareOf(budget, 100), budget.newShare()]
+  const claim = budget.claim(gone, 50)
 
   budget.withdrawClaim(gone)
-  await Promise.all(claims)
+  await claim
+  budget.release(exempt)
 
-  expect([gone.bytes, next.bytes]).toEqual([0, 2])
+  expect([gone.bytes, budget.tryResize(budget.newShare(), 100)]).toEqual([0, true])
 })

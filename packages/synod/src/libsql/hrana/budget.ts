@@ -1,8 +1,14 @@
 /**
- * Divides an amount of memory among messages. Sizes are estimates, in bytes.
+ * Divides an amount of memory among messages. Sizes are estimates, in bytes. "Memory" in README.md has the rules.
  *
  * @module
  */
+
+/** One holder's part of a budget. Only that budget changes it. */
+export interface Share {
+  readonly budget: Budget
+  bytes: number
+}
 
 interface Claim {
   readonly bytes: number
@@ -10,12 +16,17 @@ interface Claim {
 }
 
 export class Budget {
+  /** All shares but the exempt one fit into this together, unless one has overdrawn it. */
   readonly size: number
+  /** The total of all shares. */
   used = 0
-  /** They are granted in their order. */
+  /**
+   * The one share that may have any size. It never waits, so the others can keep what they have while they wait. There
+   * is always one while claims wait.
+   */
+  private exempt: Share | undefined
+  /** The oldest is first. */
   private readonly claims = new Map<Share, Claim>()
-  /** The shares that have begun while a claim was waiting. */
-  private readonly overtakers = new Set<Share>()
 
   constructor(size: number) {
     this.size = size
@@ -25,37 +36,33 @@ export class Budget {
     return this.claims.size
   }
 
-  isWaiting(share: Share): boolean {
-    return this.claims.has(share)
-  }
-
   newShare(): Share {
-    return { bytes: 0 }
+    return { budget: this, bytes: 0 }
   }
 
   /** Changes a share at once, even if that overdraws the budget. */
   resize(share: Share, bytes: number): void {
-    if (bytes === 0) this.overtakers.delete(share)
-    else if (share.bytes === 0 && this.claims.size > 0) this.overtakers.add(share)
+    const shrinks = bytes < share.bytes
+    if (!this.hasRoom(share, bytes)) this.exempt ??= share
 
-    this.used += bytes - share.bytes
-    share.bytes = bytes
+    this.setBytes(share, bytes)
+    if (shrinks && share === this.exempt && this.used <= this.size) this.exempt = undefined
     this.grantClaims()
   }
 
-  /** Like `resize`, but only if there is room, and the oldest claim does not need it. */
+  /** Like `resize`, but returns false instead of overdrawing the budget. */
   tryResize(share: Share, bytes: number): boolean {
-    const isPossible = bytes <= share.bytes || (this.hasRoom(share, bytes) && !this.delaysOldestClaim(share, bytes))
+    const isPossible = this.exempt === undefined || this.hasRoom(share, bytes)
 
     if (isPossible) this.resize(share, bytes)
     return isPossible
   }
 
-  /** Empties a share, so that nobody can be waiting for it, and resolves once it has this size or the claim is withdrawn. */
+  /** Resolves once the share has at least this size or is exempt, or once the claim is withdrawn. */
   claim(share: Share, bytes: number): Promise<void> {
     return new Promise((grant) => {
       this.claims.set(share, { bytes, grant })
-      this.resize(share, 0)
+      this.grantClaims()
     })
   }
 
@@ -63,46 +70,43 @@ export class Budget {
   withdrawClaim(share: Share): void {
     this.claims.get(share)?.grant()
     this.claims.delete(share)
-    this.grantClaims()
   }
 
-  /** A share that is larger than the budget must be the only one. */
+  /** Empties a share, and ends its wait or its exemption. */
+  release(share: Share): void {
+    this.withdrawClaim(share)
+
+    // Most messages are small, and must not pay for a look at all the claims.
+    if (share === this.exempt) this.exempt = undefined
+    else if (share.bytes === 0) return
+
+    this.resize(share, 0)
+  }
+
+  private setBytes(share: Share, bytes: number): void {
+    this.used += bytes - share.bytes
+    share.bytes = bytes
+  }
+
   private hasRoom(share: Share, bytes: number): boolean {
-    const others = this.used - share.bytes
-    return others === 0 || others + bytes <= this.size
+    if (share === this.exempt || bytes <= share.bytes) return true
+
+    const others = this.used - share.bytes - (this.exempt?.bytes ?? 0)
+    return others + bytes <= this.size
   }
 
-  /** The claim must fit beside all its overtakers, so that it waits only for the shares that were there before it. */
-  private delaysOldestClaim(share: Share, bytes: number): boolean {
-    const [oldest] = this.claims.values()
-    const isOvertaking = share.bytes === 0 || this.overtakers.has(share)
-    if (oldest === undefined || !isOvertaking) return false
-
-    let overtakingBytes = bytes - share.bytes
-    for (const overtaker of this.overtakers) overtakingBytes += overtaker.bytes
-    return overtakingBytes + oldest.bytes > this.size
-  }
-
+  /** A claim that fits passes the older ones. Those do not starve, because they become exempt in their order. */
   private grantClaims(): void {
-    for (const [share, { bytes, grant }] of this.claims) {
-      if (!this.hasRoom(share, bytes)) return
+    for (const [share, { bytes }] of this.claims) {
+      if (this.hasRoom(share, bytes)) this.setBytes(share, Math.max(bytes, share.bytes))
+      else if (this.exempt === undefined) this.exempt = share
+      else continue
 
-      this.claims.delete(share)
-      this.used += bytes
-      share.bytes = bytes
-      grant()
+      this.withdrawClaim(share)
     }
-  }
-
-  /** Counts memory that is already in use, until the returned function is called. */
-  charge(bytes: number): () => void {
-    const share = this.newShare()
-    this.resize(share, bytes)
-    return () => this.resize(share, 0)
   }
 }
 
-/** One holder's part of a budget. Only the budget changes it. */
-export interface Share {
-  bytes: number
+export function release(share: Share | undefined): void {
+  share?.budget.release(share)
 }

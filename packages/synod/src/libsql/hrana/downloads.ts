@@ -5,7 +5,7 @@
  */
 import type { ServerResponse } from 'node:http'
 import { withResolvers } from '../../platform/index.ts'
-import type { Budget } from './budget.ts'
+import { release, type Share } from './budget.ts'
 import { smallBodyBytes, type Exchange } from './exchange.ts'
 import type { UrlHost } from './host.ts'
 import { costPerEncodedByte, type Limits } from './limits.ts'
@@ -22,27 +22,28 @@ interface Download {
 const pieceBytes = 2 ** 18
 
 export class Downloads {
-  private readonly budget: Budget
   private readonly limits: Limits
   private readonly host: UrlHost
   /** The oldest is first. */
   private readonly unsent = new Set<Download>()
   private unsentBytes = 0
 
-  constructor(budget: Budget, limits: Limits, host: UrlHost) {
-    this.budget = budget
+  constructor(limits: Limits, host: UrlHost) {
     this.limits = limits
     this.host = host
   }
 
-  send({ response, ended }: Exchange, status: number, type: string, body: Uint8Array): void {
-    if (response.destroyed) return
+  /** `share` is the memory of the body. This releases it. */
+  send({ response, ended }: Exchange, status: number, type: string, body: Uint8Array, share: Share | undefined): void {
+    if (response.destroyed) return release(share)
 
     response.writeHead(status, { 'content-type': type, 'content-length': body.length })
-    if (body.length <= smallBodyBytes) return void response.end(body)
+    if (body.length <= smallBodyBytes) {
+      response.end(body)
+      return release(share)
+    }
 
-    const uncharge = this.budget.charge(body.length * costPerEncodedByte)
-    const download = { response, bytes: body.length, uncharge, silentMs: 0 }
+    const download = { response, bytes: body.length, uncharge: () => release(share), silentMs: 0 }
     this.makeRoom(body.length)
     this.unsent.add(download)
     this.unsentBytes += body.length
@@ -72,10 +73,14 @@ export class Downloads {
     await this.host.nextTick()
   }
 
-  /** Messages that wait for the budget never get this far. Those of the lock's holder and of other owners may. */
+  /** Messages that wait for a budget never get this far. Those of the lock's holder and of other owners may. */
   private makeRoom(bytes: number): void {
+    // This is more than the responses within both budgets can have, together with the two exempt ones.
+    const { budgetBytes, responseBytes } = this.limits
+    const bytesMax = budgetBytes + 2 * responseBytes * costPerEncodedByte
+
     for (const older of this.unsent) {
-      if (this.unsentBytes + bytes <= this.budget.size) return
+      if (this.unsentBytes + bytes <= bytesMax) return
       this.drop(older)
     }
   }

@@ -8,9 +8,9 @@ export interface Limits {
   readonly responseBytes: number
   /** The size of one text, blob or stored row that a statement uses. */
   readonly valueBytes: number
-  /** The memory for requests that are parsed, results that are built, and responses that are not read yet. */
+  /** The size of each budget for requests that are parsed, results that are built, and responses that are not read yet. */
   readonly budgetBytes: number
-  /** The most that one request may cost. One that exceeds the budget runs alone. */
+  /** The most that one request may cost. */
   readonly requestCost: number
   /** A message that costs no more than this needs none of the budget. The number of requests bounds their total. */
   readonly smallMessageBytes: number
@@ -18,7 +18,7 @@ export interface Limits {
   readonly uploadBytes: number
   /** For how long an upload or a download may make no progress while others wait for its memory. */
   readonly stallMs: number
-  /** The total size of the statements in open transactions. */
+  /** The size of the statements in one transaction, and in all read transactions together. */
   readonly transactionBytes: number
   /** The total length of the SQL that all streams have stored. */
   readonly storedSqlLength: number
@@ -67,7 +67,7 @@ export function limitsFor(memoryBytes: number): Limits {
     requestBytes,
     responseBytes: Math.min(32, Math.ceil(memoryBytes / 32 / mebibyte)) * mebibyte,
     valueBytes: Math.floor(Math.min(sqliteValueBytesMax, Math.max(requestBytes, memoryBytes / 16))),
-    budgetBytes: (memoryBytes * 3) / 16,
+    budgetBytes: memoryBytes / 16,
     requestCost: (memoryBytes * 3) / 8,
     smallMessageBytes: memoryBytes / 8192,
     uploadBytes: memoryBytes / 16,
@@ -92,7 +92,6 @@ export function limitsFor(memoryBytes: number): Limits {
 export function readOnlyLimitsOf(limits: Limits): Limits {
   return {
     ...limits,
-    budgetBytes: limits.budgetBytes / 2,
     requestCost: limits.requestCost / 2,
     uploadBytes: limits.uploadBytes / 2,
     transactionBytes: limits.transactionBytes / 2,

@@ -21,7 +21,8 @@ import { limitsFor, readOnlyLimitsOf } from './limits.ts'
 // verify/url/memory.ts checks that the real limits keep a process within its memory.
 
 const mebibyte = 2 ** 20
-const small = { budgetBytes: 4 * mebibyte, responseBytes: mebibyte, smallMessageBytes: 2 ** 16 }
+/** Only an exempt message can be large with these. */
+const small = { budgetBytes: 2 ** 16, smallMessageBytes: 2 ** 16, stallMs: Infinity }
 
 const used = 'synod_http_memory_used_bytes{access="write"}'
 const waiting = 'synod_http_memory_waiting_requests{access="write"}'
@@ -34,7 +35,8 @@ const withinTrial = execute(`SELECT 1 FROM t UNION ALL SELECT ${Array(60).fill('
   args: [{ type: 'text', value: 'a'.repeat(1000) }],
 })
 const manyColumns = `SELECT ${'*, '.repeat(200)}1 FROM (SELECT 1 AS ${'a'.repeat(2000)})`
-const largeValue = `SELECT hex(zeroblob(${10 * mebibyte})) AS a`
+const largeColumn = `hex(zeroblob(${10 * mebibyte})) AS a`
+const largeValue = `SELECT ${largeColumn}`
 
 function insertOf(length: number): string {
   return `INSERT INTO t VALUES ('${'a'.repeat(length)}')`
@@ -44,26 +46,34 @@ function bodyOf(sql: string): string {
   return JSON.stringify({ requests: [execute(sql), { type: 'close' }] })
 }
 
-function until(url: string, metric: string, bearer?: string) {
-  return expect.poll(() => metricOf(url, metric, bearer), patiently)
+function until(url: string, metric: string) {
+  return expect.poll(() => metricOf(url, metric), patiently)
 }
 
-/** Lets a write take nearly the whole budget, and wait for the lock of the stream that this returns. */
-async function exhaust(url: string, bearer?: string): Promise<RawStream> {
-  const holder = new RawStream(url, bearer)
+/** Lets a write take the budget of the writes, and wait for the lock of the stream that this returns. */
+async function exhaust(url: string): Promise<RawStream> {
+  const holder = new RawStream(url)
   await holder.run('BEGIN')
 
-  const writing = Promise.allSettled([new RawStream(url, bearer).run(insertOf(1_000_000))])
+  const writing = Promise.allSettled([new RawStream(url).run(insertOf(1_000_000))])
   onTestFinished(async () => void (await Promise.allSettled([holder.run('ROLLBACK'), writing])))
 
-  await until(url, used, bearer).toBeGreaterThan(3 * mebibyte)
+  await until(url, used).toBeGreaterThan(3 * mebibyte)
   return holder
 }
 
-/** Lets an unread response take the whole budget, but not the write lock. It gives way once another message waits. */
+/** Lets the response to a query or a write take its budget, until the returned request is ended. */
+async function leaveUnread(url: string, sql: string): Promise<ClientRequest> {
+  const request = begin(url).end(bodyOf(sql))
+  await responseTo(request)
+  return request.on('error', () => 'The test ends it on purpose.')
+}
+
+/** Lets an unread response take the budget of the writes, but not the lock. It gives way once another message waits. */
 async function servedWithoutRoom(): Promise<string> {
-  const url = await servedWithLimits({ budgetBytes: 30 * mebibyte, smallMessageBytes: 2 ** 14, stallMs: 0 })
-  await responseTo(begin(url).end(bodyOf(largeValue)))
+  const url = await servedWithLimits({ budgetBytes: 2 ** 16, smallMessageBytes: 2 ** 14, stallMs: 0 })
+  await remote(url).execute('CREATE TABLE other (v)')
+  await leaveUnread(url, `INSERT INTO other VALUES (1) RETURNING ${largeColumn}`)
   return url
 }
 
@@ -74,40 +84,66 @@ async function stall(url: string, sentBytes: number): Promise<ClientRequest> {
   return request
 }
 
-/** Sends the requests while the budget is exhausted. Afterward, the table must have this many rows. */
-async function expectWaitForBudget(requests: readonly object[], rows: string): Promise<void> {
+const largeQuery = execute(`SELECT length('${'a'.repeat(50_000)}')`)
+
+const queries = [
+  ['a query on a thread', [execute(manyRows)]],
+  ['a short query', [execute('SELECT zeroblob(500000)')]],
+  ['a query in an attempt', [withinTrial]],
+  ['a query with long column names', [execute(manyColumns)]],
+  ['a long description', [{ type: 'describe', sql: 'SELECT ?32766' }]],
+  ['a batch of queries', [batchOf(manyRows, count)]],
+  ['a large query', [largeQuery]],
+  ['a query in a read transaction', [execute('BEGIN READONLY'), execute(manyRows), execute('COMMIT')]],
+] as const
+
+test.for(queries)('%s waits for the memory of other queries, and is then served', async ([, requests]) => {
+  const url = await servedWithLimits(small)
+  const unread = await leaveUnread(url, largeValue)
+
+  const answering = new RawStream(url).pipeline(...requests)
+  await until(url, waiting).toBe(1)
+  unread.destroy()
+
+  expect(JSON.stringify(await answering)).not.toContain('"code"')
+  await until(url, used).toBe(0)
+})
+
+test('no query waits for the memory of a write', async () => {
+  const url = await servedWithLimits(small)
+  await exhaust(url)
+
+  const answering = queries.map(([, requests]) => new RawStream(url).pipeline(...requests))
+
+  expect(JSON.stringify(await unlessBlocked(Promise.all(answering)))).not.toContain('"code"')
+})
+
+test('a large write waits for the memory of other writes, holds none meanwhile, and is then served', async () => {
   const url = await servedWithLimits(small)
   const holder = await exhaust(url)
   const usedBefore = await metricOf(url, used)
 
-  const answering = new RawStream(url).pipeline(...requests)
+  const writing = new RawStream(url).run(insertOf(500_000))
   await until(url, waiting).toBe(1)
   const usedMeanwhile = await metricOf(url, used)
   await holder.run('COMMIT')
 
-  expect(JSON.stringify(await answering)).not.toContain('"code"')
-  expect([usedMeanwhile, await holder.run(count)]).toEqual([usedBefore, [rows]])
+  expect([usedMeanwhile, await writing, await holder.run(count)]).toEqual([usedBefore, ['ok'], ['2']])
   await until(url, used).toBe(0)
-}
-
-test.for([
-  ['a query on a thread', [execute(manyRows)], '1'],
-  ['a short query', [execute('SELECT zeroblob(500000)')], '1'],
-  ['a query in a trial', [withinTrial], '1'],
-  ['a query with long column names', [execute(manyColumns)], '1'],
-  ['a long description', [{ type: 'describe', sql: 'SELECT ?32766' }], '1'],
-  ['a batch', [batchOf(manyRows, count)], '1'],
-  ['a script with a query', [{ type: 'sequence', sql: manyRows }], '1'],
-  ['a large request', [execute(insertOf(500_000))], '2'],
-] as const)('%s waits for the budget, holds none of it meanwhile, and is then served', async ([, requests, rows]) => {
-  await expectWaitForBudget(requests, rows)
 })
 
-test('a query in a read transaction waits for the budget too', async () => {
-  await expectWaitForBudget([execute('BEGIN READONLY'), execute(manyRows), execute('COMMIT')], '1')
+test('messages that already have results wait for the memory of their later queries', async () => {
+  const url = await servedWithLimits({ ...small, budgetBytes: mebibyte })
+  const unread = await leaveUnread(url, largeValue)
+
+  const answering = [1, 2].map(() => new RawStream(url).run('SELECT 1, zeroblob(50000)', manyRows, manyRows))
+  await until(url, waiting).toBe(2)
+  unread.destroy()
+
+  expect((await unlessBlocked(Promise.all(answering))).flat()).toEqual(Array(6).fill('1'))
 })
 
-test('queries that together need ten times the budget all get their rows', async () => {
+test('queries that together need far more than the budget all get their rows', async () => {
   const client = remote(await servedWithLimits(small))
 
   const results = await Promise.all(Array.from({ length: 20 }, () => client.execute(manyRows)))
@@ -146,40 +182,15 @@ test('a write to a temporary table is not stopped for lack of room, which would 
 })
 
 test('a script is not stopped for lack of room after it has written', async () => {
-  const url = await servedWithLimits({ ...small, budgetBytes: 9 * mebibyte })
-  const holder = new RawStream(url)
-  await holder.run('BEGIN')
+  const stream = new RawStream(await servedWithoutRoom())
 
-  // The script reserves 4 MiB, but its blobs need nearly twice as much. A large write waits behind it, with the rest.
-  const script = `BEGIN; INSERT INTO t VALUES (1); ${numbers} SELECT x'' FROM numbers; COMMIT`
-  const answering = new RawStream(url).pipeline({ type: 'sequence', sql: script })
-  await until(url, used).toBeGreaterThan(4 * mebibyte)
-  const writing = new RawStream(url).run(insertOf(1_000_000))
-  await until(url, used).toBeGreaterThan(7 * mebibyte)
+  const [reply] = await stream.pipeline({
+    type: 'sequence',
+    sql: `INSERT INTO t VALUES (1); BEGIN; ${manyRows}; COMMIT`,
+  })
 
-  await holder.run('COMMIT')
-  const [[reply]] = await Promise.all([answering, writing])
-
-  expect([reply.type, await holder.run(count)]).toEqual(['ok', ['2']])
+  expect([reply.type, await stream.run(count)]).toEqual(['ok', ['1']])
 })
-
-test.for([
-  ['result', execute('SELECT zeroblob(100000)')],
-  ['description', { type: 'describe', sql: 'SELECT ?10000' }],
-] as const)(
-  'a message with a large %s takes the room for its later queries, which could not wait',
-  async ([, first]) => {
-    const url = await servedWithLimits(small)
-    const holder = new RawStream(url)
-    await holder.run('BEGIN')
-
-    const answering = new RawStream(url).pipeline(first, execute('INSERT INTO t VALUES (1)'), execute(count))
-
-    await until(url, used).toBeGreaterThanOrEqual(small.budgetBytes)
-    await holder.run('COMMIT')
-    expect((await answering).map(({ type }) => type)).toEqual(['ok', 'ok', 'ok'])
-  },
-)
 
 test('small requests and the holder of the write lock do not wait for the budget', async () => {
   const url = await servedWithLimits({ ...small, uploadBytes: 1 })
@@ -190,19 +201,6 @@ test('small requests and the holder of the write lock do not wait for the budget
   const afterSmallRequest = await unlessBlocked(holder.run(manyRows))
 
   expect([outsideTransaction, inTransaction, afterSmallRequest]).toEqual([['0'], ['ok', '1'], ['1']])
-})
-
-test('a modest result does not wait behind two writes that each need a reserve, and wait for the lock', async () => {
-  const url = await servedWithLimits(limitsFor(1024 * mebibyte))
-  const holder = new RawStream(url)
-  await holder.run('BEGIN')
-  const writes = [1, 2].map(() => new RawStream(url).run(`${insertOf(50_000)} RETURNING rowid`))
-  await until(url, waiting).toBe(1)
-
-  const read = await unlessBlocked(new RawStream(url).run('SELECT 1, zeroblob(50000)'))
-
-  expect([read, await metricOf(url, waiting), await holder.run('COMMIT')]).toEqual([['1'], 1, ['ok']])
-  expect((await Promise.all(writes)).flat().toSorted()).toEqual(['1', '2'])
 })
 
 test('a request whose caller goes while it waits for the budget is not run', async () => {
@@ -236,6 +234,9 @@ test.for([
   ['at once', 'SELECT length(randomblob(2000))'],
   ['on a thread', `${numbers} SELECT length(randomblob(2000)) FROM numbers LIMIT 1`],
   ['in a write', 'INSERT INTO t VALUES (randomblob(2000))'],
+  // Some versions of SQLite return NULL instead.
+  ['with printf()', "SELECT length(printf('%2000d', 1))"],
+  ['with format() in a write', "INSERT INTO t VALUES (format('%2000d', 1))"],
 ])('SQLite builds no value beyond the limit %s', async ([, sql = '']) => {
   const stream = new RawStream(await servedWithLimits({ valueBytes: 1000 }))
 
@@ -265,12 +266,28 @@ test('small blobs from a thread keep their bytes, although they share a buffer',
   expect(rows.map((row) => textOf(row[1]) + textOf(row[2]))).toEqual(rows.map((row) => String(Number(row[0]))))
 })
 
-test('the statements of open transactions are limited, and their end frees the room', async () => {
+test('the statements of a transaction are limited, and its end frees the room', async () => {
   const stream = new RawStream(await servedWithLimits({ transactionBytes: 15_000 }))
   const insert = insertOf(10_000)
 
   expect(await stream.run('BEGIN', insert, insert, 'COMMIT')).toEqual(['ok', 'ok', 'SQLITE_TOOBIG', 'ok'])
   expect(await stream.run('BEGIN', insert, 'COMMIT', count)).toEqual(['ok', 'ok', 'ok', '2'])
+})
+
+test('read transactions share a limit on their statements, which a writer neither uses nor meets', async () => {
+  const url = await servedWithLimits({ transactionBytes: 15_000 })
+  const [first, second, writer] = [new RawStream(url), new RawStream(url), new RawStream(url)]
+  const query = `SELECT length('${'a'.repeat(10_000)}')`
+
+  // This transaction becomes the writer with its insert.
+  await writer.run('BEGIN READONLY', query, 'INSERT INTO t VALUES (1)')
+  const besideWriter = await first.run('BEGIN READONLY', query)
+  const besideReader = await second.run('BEGIN READONLY', query)
+  const ofWriter = await writer.run('COMMIT', 'BEGIN', query)
+  await first.run('COMMIT')
+
+  expect([besideWriter[1], besideReader[1], ofWriter[2]]).toEqual(['10000', 'SQLITE_BUSY', '10000'])
+  expect(await second.run(query)).toEqual(['10000'])
 })
 
 test('uploads that stall take only the room of what they have sent', async () => {
@@ -304,7 +321,7 @@ test('uploads pause while the requests that have arrived fill their room, and al
 })
 
 test('a client that does not read its response loses it once others wait for the budget', async () => {
-  const url = await servedWithLimits({ budgetBytes: 90 * mebibyte, stallMs: 500 })
+  const url = await servedWithLimits({ budgetBytes: 30 * mebibyte, stallMs: 500 })
   const unread = await responseTo(begin(url).end(bodyOf(largeValue)))
 
   const [value] = await unlessBlocked(new RawStream(url).run(largeValue))
@@ -324,12 +341,12 @@ test('the unread response to a large request is dropped once uploads wait for it
 })
 
 test('unread responses of transactions that had the lock do not exceed the budget either', async () => {
-  const url = await servedWithLimits({ budgetBytes: 30 * mebibyte, stallMs: Infinity })
+  const url = await servedWithLimits({ ...small, responseBytes: 21 * mebibyte })
   const statements = ['BEGIN', largeValue, 'COMMIT']
   const body = JSON.stringify({ requests: statements.map((sql) => execute(sql)) })
   const unread = await responseTo(begin(url).end(body))
 
-  await responseTo(begin(url).end(body))
+  for (let more = 0; more < 4; more++) await responseTo(begin(url).end(body))
 
   await expect(unlessBlocked(text(unread))).rejects.toThrow('aborted')
 })
@@ -343,7 +360,7 @@ test('read-only tokens have their own budget, streams and stored SQL', async () 
 
   const thirdReader = await new RawStream(url, readOnlyToken).run('BEGIN')
   const writer = await new RawStream(url, token).pipeline(store)
-  await exhaust(url, token)
+  await responseTo(begin(url, { authorization: `Bearer ${token}` }).end(bodyOf(largeValue)))
   const largeRead = await unlessBlocked(new RawStream(url, readOnlyToken).run(manyRows))
 
   expect([thirdReader, writer[0].type, largeRead]).toEqual([['SQLITE_BUSY'], 'ok', ['1']])

@@ -1,41 +1,26 @@
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { Budget } from './budget.ts'
-import { limitsFor } from './limits.ts'
 import { MessageMemory } from './message-memory.ts'
 
-test('rows that arrive after the end of their message take nothing from the budget', () => {
-  const limits = limitsFor(2 ** 30)
-  const budget = new Budget(limits.budgetBytes)
-  const memory = new MessageMemory({ budget, limits })
-  memory.growForRows({ bytes: 2 ** 20, blobs: 0 }, false)
-  const usedByMessage = budget.used
+test('a message takes only what it has made, and in the end only its response', () => {
+  const budget = new Budget(2 ** 20)
+  const memory = new MessageMemory(budget, 1000, 0)
 
-  memory.release()
-  memory.growForRows({ bytes: 2 ** 21, blobs: 0 }, false)
+  memory.tryAdmit(false)
+  const forRequest = budget.used
+  memory.growForRows({ bytes: 500, blobs: 0 }, false)
+  const withRows = budget.used
+  memory.end(100)
 
-  expect(usedByMessage).toBeGreaterThan(0)
-  expect(budget.used).toBe(0)
+  expect([forRequest, withRows, budget.used]).toEqual([1000, 3000, 200])
 })
 
-test('rows of a statement that was given up take nothing while a later one waits for room', async () => {
-  const limits = limitsFor(2 ** 30)
-  const budget = new Budget(limits.budgetBytes)
-  const memory = new MessageMemory({ budget, limits })
-  const uncharge = budget.charge(budget.size * 0.75)
-  const produceLargeResult = async (): Promise<void> => memory.growForRows({ bytes: budget.size, blobs: 0 }, false)
-  const findsRoom = (): Promise<boolean> =>
-    produceLargeResult().then(
-      () => true,
-      () => false,
-    )
-  const running = memory.withRoom(1, findsRoom, (hasRoom) => !hasRoom)
-  await vi.waitUntil(() => budget.waiting === 1, { interval: 1 })
+test('rows that arrive after the end of their message take nothing from the budget', () => {
+  const budget = new Budget(2 ** 20)
+  const memory = new MessageMemory(budget, 1000, 0)
 
-  // They may overdraw the budget, because their client has the write lock by now.
-  memory.growForRows({ bytes: 2 ** 20, blobs: 0 }, true)
-  uncharge()
-  await running
-  memory.release()
+  memory.end(0)
+  memory.growForRows({ bytes: 500, blobs: 0 }, false)
 
   expect(budget.used).toBe(0)
 })

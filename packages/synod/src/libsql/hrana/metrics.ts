@@ -57,22 +57,22 @@ export const urlMetrics: readonly Metric<UrlCounters>[] = [
   {
     name: 'synod_http_memory_budget_bytes',
     type: 'gauge',
-    help: 'The memory budget for large requests and results, for the tokens that may write and those that only read.',
+    help: 'The memory budgets for large requests and results, for the tokens that may write and those that only read.',
     label: 'access',
-    read: byAccess(({ quota }) => Math.round(quota.budget.size)),
+    read: byAccess(({ quota }) => Math.round(quota.total('size'))),
   },
   {
     name: 'synod_http_memory_used_bytes',
     type: 'gauge',
-    help: 'The part of that budget that is in use.',
+    help: 'The memory that those requests and results take. One of them may exceed each budget.',
     label: 'access',
-    read: byAccess(({ quota }) => quota.budget.used),
+    read: byAccess(({ quota }) => quota.total('used')),
   },
   {
     name: 'synod_http_memory_waiting_requests',
     type: 'gauge',
-    help: 'Requests that wait for that budget, or whose upload is paused.',
+    help: 'Requests that wait for a budget, or whose upload is paused.',
     label: 'access',
-    read: byAccess(({ quota, uploads }) => quota.budget.waiting + uploads.waiting),
+    read: byAccess(({ quota, uploads }) => quota.total('waiting') + uploads.waiting),
   },
 ]

@@ -5,12 +5,12 @@
  * @module
  */
 import { Malformed } from '../../core/index.ts'
-import { isReadOnly } from '../../sqlite/statements/statement-kind.ts'
 import { cachedLengthMax } from '../pages/sql/statement-cache.ts'
 import { statementsIn } from '../../sqlite/statements/split-statements.ts'
 import { tokenCountOf } from '../../sqlite/statements/sql-tokens.ts'
-import { controlOf } from '../client/control.ts'
-import { textsOf, type Message } from './requests.ts'
+import { HttpError } from './access.ts'
+import { inMebibytes, moreMemory, type Limits } from './limits.ts'
+import { parseMessage, textsOf, type Endpoint, type Message } from './requests.ts'
 
 /** A text is decoded, parsed, sent to a thread, and bound. */
 const costPerByte = 4
@@ -27,6 +27,28 @@ const depthMax = 256
 
 const quote = 0x22
 const backslash = 0x5c
+
+/** Throws `Malformed`, or an `HttpError` if the request can never fit. */
+export function parseWithCost(
+  endpoint: Endpoint,
+  body: Uint8Array,
+  limits: Limits,
+): { message: Message; cost: number } {
+  const jsonCost = costOfJson(body)
+  checkFits(jsonCost, limits)
+
+  const message = parseMessage(endpoint, body)
+  const cost = jsonCost + costOfSql(message)
+  checkFits(cost, limits)
+  return { message, cost }
+}
+
+function checkFits(cost: number, { requestCost }: Limits): void {
+  if (cost <= requestCost) return
+
+  const problem = `the request needs about ${inMebibytes(cost)} of memory, but may have ${inMebibytes(requestCost)}`
+  throw new HttpError(413, 'SQLITE_TOOBIG', `${problem}: split it into several, or ${moreMemory}`)
+}
 
 /** Returns the cost of parsing a body. Throws `Malformed` if it is nested too deeply. Other faults are left to the parser. */
 export function costOfJson(body: Uint8Array): number {
@@ -64,17 +86,10 @@ function endOfString(body: Uint8Array, opening: number): number {
   return at
 }
 
-/** What the SQL of a message adds to the cost of its JSON. */
-export interface SqlCost {
-  readonly bytes: number
-  /** Whether a script may build rows. They are dropped, but a script cannot stop and wait for their memory. */
-  readonly hasScriptWithRows: boolean
-}
-
-export function costOfSql(message: Message): SqlCost {
+/** Returns what the SQL of a message adds to the cost of its JSON. */
+export function costOfSql(message: Message): number {
   let bytes = 0
   let mostTokens = 0
-  let hasScriptWithRows = false
 
   const noteTokens = (sql: string): void => {
     if (sql.length > cachedLengthMax) mostTokens = Math.max(mostTokens, tokenCountOf(sql))
@@ -88,33 +103,10 @@ export function costOfSql(message: Message): SqlCost {
   }
 
   for (const script of scripts) {
-    hasScriptWithRows ||= script === undefined
-
     for (const sql of statementsIn(script ?? '')) {
       bytes += costPerScriptStatement
       noteTokens(sql)
-      hasScriptWithRows ||= mayReturnRows(sql)
     }
   }
-  return { bytes: bytes + mostTokens * costPerToken, hasScriptWithRows }
-}
-
-/** Whether more than `count` of a message's statements may return rows, or are described. */
-export function hasMoreResultsThan(count: number, message: Message): boolean {
-  // A stored text may be named many times.
-  const judged = new Map<string | undefined, boolean>([[undefined, true]])
-  let results = 0
-
-  for (const { sql, use } of textsOf(message)) {
-    if (use === 'sequence') continue
-
-    const hasRows = judged.get(sql) ?? mayReturnRows(sql ?? '')
-    judged.set(sql, hasRows)
-    if ((hasRows || use === 'describe') && ++results > count) return true
-  }
-  return false
-}
-
-function mayReturnRows(sql: string): boolean {
-  return controlOf(sql) === undefined && (isReadOnly(sql) || /\breturning\b/i.test(sql))
+  return bytes + mostTokens * costPerToken
 }

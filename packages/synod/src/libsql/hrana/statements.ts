@@ -67,10 +67,10 @@ export class Statements {
   }
 
   private async executeWithRoom(statement: Statement): Promise<SqlResult> {
-    if (!this.canRunAgain(statement)) return this.memory.withoutStopping(() => this.stream.execute(statement))
+    if (!this.canRunAgain(statement)) return this.stream.execute(statement)
 
     const attempt = (): Promise<SqlOutcome> => this.stream.execute(statement).catch(lackOfRoomIn)
-    const outcome = await this.withRoom(1, attempt, isForLackOfRoom)
+    const outcome = await this.withRoom(attempt, isForLackOfRoom)
     if (outcome.type === 'failure') throw new SqlError(outcome)
     return outcome
   }
@@ -87,15 +87,11 @@ export class Statements {
   executeTogether(statements: readonly Statement[]): Promise<SqlOutcome[]> {
     const attempt = (): Promise<SqlOutcome[]> =>
       this.stream.executeTogether(statements).catch((error: unknown) => [lackOfRoomIn(error)])
-    return this.withRoom(statements.length, attempt, (outcomes) => isForLackOfRoom(outcomes.at(-1)))
+    return this.withRoom(attempt, (outcomes) => isForLackOfRoom(outcomes.at(-1)))
   }
 
   /** See `MessageMemory.withRoom`. A rollback keeps `last_insert_rowid()` and the settings, so this puts them back. */
-  private withRoom<Result>(
-    count: number,
-    attempt: () => Promise<Result>,
-    lacksRoom: (result: Result) => boolean,
-  ): Promise<Result> {
+  private withRoom<Result>(attempt: () => Promise<Result>, lacksRoom: (result: Result) => boolean): Promise<Result> {
     const { session } = this.stream
     const { state } = session
 
@@ -103,7 +99,7 @@ export class Statements {
       session.state = state
       return attempt()
     }
-    return this.memory.withRoom(count, attemptFromStart, lacksRoom)
+    return this.memory.withRoom(attemptFromStart, lacksRoom)
   }
 
   /** Throws the error of the first statement that fails. */
@@ -116,8 +112,8 @@ export class Statements {
 
     this.checkOpen()
 
-    // A script that is stopped for lack of room cannot run again, because it may have committed a part.
-    await this.memory.withoutStopping(() => this.stream.runScript(script))
+    // This is not stopped for lack of room. It could not run again, because it may have committed a part.
+    await this.stream.runScript(script)
   }
 
   /** Counts a statement or a request, and says whether the member must first have a turn. */
@@ -139,7 +135,7 @@ export class Statements {
     this.checkRoom()
 
     const attempt = (): Promise<string | SqlFailure> => this.describeIfRoom(sql).catch(lackOfRoomIn)
-    const description = await this.withRoom(1, attempt, (outcome) => typeof outcome !== 'string')
+    const description = await this.withRoom(attempt, (outcome) => typeof outcome !== 'string')
     if (typeof description !== 'string') throw new SqlError(description)
 
     this.noteEncoded(description.length)

@@ -167,7 +167,8 @@ export class Stream {
 
     this.checkRunnable()
     this.checkAllowed(statement)
-    if (this.hasOpenTransaction && statement.control === undefined) this.transactionSize.add(statement)
+    if (this.hasOpenTransaction && statement.control === undefined)
+      this.transactionSize.add(statement, this.holdsWriteLock)
     return this.connection.execute(statement)
   }
 
@@ -246,6 +247,7 @@ export class Stream {
       throw error
     } finally {
       if (!this.hasOpenTransaction) this.transactionSize.clear()
+      else if (this.holdsWriteLock) this.transactionSize.stopSharing()
     }
   }
 

@@ -4,13 +4,16 @@ import { SqlSession } from '../sql/session.ts'
 import { LibsqlError } from '../client/errors.ts'
 import type { SqlSource } from '../sql/source.ts'
 import { encodeBaton, peekBaton, type Baton } from './baton.ts'
+import type { Share } from './budget.ts'
 import { busy } from './errors.ts'
 import type { Limits } from './limits.ts'
+import { mayWaitForLock } from './lock-use.ts'
 import { MessageMemory } from './message-memory.ts'
 import { runRequests } from './pipeline.ts'
 import { quotaOf, quotasFor, type Quota, type Quotas } from './quota.ts'
 import { mayNeedMemory, refusalAfterLoss, refusalOfFutileStatement } from './refusals.ts'
-import { isVersion1, type Endpoint, type Message } from './requests.ts'
+import { parseWithCost } from './request-cost.ts'
+import { isVersion1, parseMessage, type Endpoint, type Message } from './requests.ts'
 import { cursorBody, pipelineBody } from './responses.ts'
 import { Statements, type StatementsParts } from './statements.ts'
 import { Stream } from './stream.ts'
@@ -38,6 +41,8 @@ export interface Answer {
   readonly body: Uint8Array
   /** Whether the client's next request needs this member. */
   readonly isKept: boolean
+  /** The memory of the body. Whoever sends that must release it. */
+  readonly share?: Share
 }
 
 /** For a caller that has gone, and for a tunnel whose stream is not here. */
@@ -107,23 +112,40 @@ export class Streams {
     caller: Caller,
     { place }: Baton = peekBaton(body),
   ): Promise<Answer> {
-    const memory = new MessageMemory(quotaOf(this.quotas, caller))
-    const holdsWriteLock = this.kept.get(place?.key ?? '')?.stream.holdsWriteLock === true
+    const key = place?.key ?? ''
+    const { memory, message: admitted } = this.admit(endpoint, body, caller, this.kept.get(key)?.stream)
 
     caller.onGone = () => memory.cancel()
     if (caller.hasGone) memory.cancel()
 
     this.running++
     try {
-      const message = await memory.admit(endpoint, body, holdsWriteLock)
-      if (message === undefined) return this.giveUp(place?.key ?? '')
-      if (caller.isTunnel === true && !this.has(message.baton)) return noAnswer
-
-      return await this.run(message, caller, memory)
+      const message = admitted ?? (await parseWithRoom(endpoint, body, memory))
+      const answer = message === undefined ? this.giveUp(key) : await this.run(message, caller, memory)
+      return { body: answer.body, isKept: answer.isKept, share: memory.end(answer.body.length) }
+    } catch (error) {
+      memory.end(0)
+      throw error
     } finally {
       this.running--
-      memory.release()
     }
+  }
+
+  /** Only the parsed message shows its budget and its cost. It is dropped if there is no room for it. */
+  private admit(
+    endpoint: Endpoint,
+    body: Uint8Array,
+    caller: Caller,
+    stream: Stream | undefined,
+  ): { memory: MessageMemory; message: Message | undefined } {
+    const { limits, queryBudget, writeBudget } = quotaOf(this.quotas, caller)
+    const { message, cost } = parseWithCost(endpoint, body, limits)
+
+    const holdsWriteLock = stream?.holdsWriteLock === true
+    const budget = holdsWriteLock || mayWaitForLock(message, stream?.storedSql) ? writeBudget : queryBudget
+
+    const memory = new MessageMemory(budget, cost, limits.smallMessageBytes)
+    return { memory, message: memory.tryAdmit(holdsWriteLock) ? message : undefined }
   }
 
   /** A caller that has gone gets no further baton, so its stream ends. */
@@ -133,6 +155,8 @@ export class Streams {
   }
 
   private async run(message: Message, caller: Caller, memory: MessageMemory): Promise<Answer> {
+    if (caller.isTunnel === true && !this.has(message.baton)) return noAnswer
+
     const { endpoint } = message
     const requests = isVersion1(endpoint) ? guardedRequests(message.requests) : message.requests
     const stream = this.resume(message.baton, caller) ?? this.open(message, caller)
@@ -236,6 +260,15 @@ export class Streams {
     this.stopReviews()
     this.dropIdle(0)
   }
+}
+
+/** Parses a message again once there is room for it. Returns undefined if its caller goes first. */
+async function parseWithRoom(
+  endpoint: Endpoint,
+  body: Uint8Array,
+  memory: MessageMemory,
+): Promise<Message | undefined> {
+  return (await memory.admitLater()) ? parseMessage(endpoint, body) : undefined
 }
 
 /** Returns the same limit, but it also takes the memory for the rows. */

@@ -16,7 +16,7 @@ export class Traffic {
   constructor(quota: Quota, host: UrlHost) {
     this.quota = quota
     this.uploads = new Uploads(quota.limits)
-    this.downloads = new Downloads(quota.budget, quota.limits, host)
+    this.downloads = new Downloads(quota.limits, host)
   }
 
   /** Time is counted in calls, so that a pause of this process does not make its clients look stalled. */
@@ -24,7 +24,7 @@ export class Traffic {
     this.uploads.review(periodMs)
 
     // A request's body counts as an upload until its response has been read.
-    const isMemoryAwaited = this.quota.budget.waiting > 0 || this.uploads.waiting > 0
+    const isMemoryAwaited = this.quota.total('waiting') > 0 || this.uploads.waiting > 0
     this.downloads.review(periodMs, isMemoryAwaited)
   }
 }

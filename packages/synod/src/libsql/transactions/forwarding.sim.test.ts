@@ -231,6 +231,22 @@ describe('results', () => {
       expect(await namesOn(cluster.on('a'))).toEqual(['first', 'returned', 'last'])
     })
   })
+
+  // Some versions of SQLite return NULL for a result of these functions that exceeds the limit on values.
+  test.for(['printf', 'format'])(
+    "%s() gives its whole text, although that exceeds the leader's limit",
+    async (name) => {
+      await withClients({}, async (cluster) => {
+        const length = 2 ** 24 + 1
+        await rivalWrites(cluster)
+
+        await cluster.on('b').execute(`INSERT INTO items (name) VALUES (length(${name}('%${length}d', 1)))`)
+
+        expect(cluster.bundles).toHaveLength(1)
+        expect(await namesOn(cluster.on('a'))).toEqual([length])
+      })
+    },
+  )
 })
 
 describe('the order of reads', () => {

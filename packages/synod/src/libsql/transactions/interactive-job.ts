@@ -216,6 +216,7 @@ export class InteractiveJob<Change> extends TransactionJob implements WriteTrans
   private rejectCalls(reason: unknown): void {
     this.aborted ??= { reason }
     this.isAbortSeen ||= this.pending.length > 0
+    this.transcript.discard()
 
     this.beginning.reject(reason)
     for (let next = this.pending.shift(); next !== undefined; next = this.pending.shift()) next.reject(reason)

@@ -16,18 +16,22 @@ const keptBytesMax = 32 * 2 ** 20
 
 /** The steps that an interactive transaction has taken, with the results that its program has seen. */
 export class Transcript<Change> {
-  private readonly entries: Entry<Change>[] = []
+  /** The number of steps, even after `discard`. */
+  length = 0
+  private entries: Entry<Change>[] = []
   private keptBytes = 0
-
-  get length(): number {
-    return this.entries.length
-  }
 
   add(step: (change: Change) => unknown, result: unknown): void {
     // Results are rarely compared, so hashing them all would be a waste of time.
     this.keptBytes += sizeOf(result)
     const isHashed = this.keptBytes > keptBytesMax
     this.entries.push({ step, seen: isHashed ? hashOf(result) : result, isHashed })
+    this.length++
+  }
+
+  /** Frees the steps of a transaction that was aborted. Its program may keep that for long. */
+  discard(): void {
+    this.entries = []
   }
 
   /** Takes the steps again, and returns whether each has had the same result. Even on the same state, it may not. */

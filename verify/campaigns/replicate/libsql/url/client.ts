@@ -10,6 +10,7 @@ import type { Demand } from './connection-model.ts'
 import { invalidVariantOf } from './invalid-requests.ts'
 import type { Mix, UrlPlan } from './plan.ts'
 import { tokens, type HttpRequest } from './server.ts'
+import { SizeModel } from './size-model.ts'
 import { rollback, type Statement } from './statements.ts'
 import { failuresIn, StreamModel, type Sending } from './stream-model.ts'
 import { messageJson, parseResponse, statementsOf, type Message } from './wire.ts'
@@ -43,6 +44,7 @@ export class StreamClient {
   private readonly mix: Mix
   private readonly name: string
   private readonly model: StreamModel
+  private readonly sizes: SizeModel
   /** A careless client goes on after an error, instead of rolling back. */
   private readonly isCareless: boolean
   /** The messages and responses so far, for the report of a failure. */
@@ -67,6 +69,7 @@ export class StreamClient {
     const mix = chooseFrom(trial.replicas, habits.mixes)
     this.mix = isMigrator ? { ...mix, requests: { ...mix.requests, rebuild: rebuildsOfMigrator } } : mix
 
+    this.sizes = new SizeModel(parts.balancer.hasFaults ? plan.strictLimits : {})
     this.model = new StreamModel({
       stream: this.name,
       isMigrator,
@@ -75,6 +78,7 @@ export class StreamClient {
       commits,
       checks: trial.checks,
       demand: this.demand,
+      sizes: this.sizes,
     })
   }
 
@@ -135,14 +139,14 @@ export class StreamClient {
     const authorization = `Bearer ${tokens[this.access]}`
     const request = { endpoint: message.endpoint, headers: { host: 'localhost', authorization }, body: bodyOf(json) }
 
-    // An invalid message does not count as the lock holder's, so it may wait for memory until its transaction times out.
-    const mayBeInvalid = balancer.hasFaults || this.model.savepoints.length === 0
-    const isInvalid = trial.replicas.choose(messagesPerInvalidOne) === 0 && mayBeInvalid
+    const isInvalid = trial.replicas.choose(messagesPerInvalidOne) === 0
     if (isInvalid) return this.sendInvalid(invalidVariantOf(request, plan, trial.replicas))
 
     const began = trial.now()
     trial.checks.count('URL: messages')
     this.note(`> (${this.access}) ${JSON.stringify({ ...json, baton: undefined })}`)
+    this.sizes.noteSent(message, this.baton !== null && decodeBaton(this.baton).isInTransaction)
+
     const delivery = { isRepeatable: this.isRepeatable(message), endsTransaction: this.endsTransaction(message), burst }
     const response = await balancer.send(request, delivery)
 
@@ -195,13 +199,10 @@ export class StreamClient {
   }
 
   private get faultCodes(): string[] {
-    const { plan, balancer } = this.parts
-    const { responseBytes, transactionBytes } = plan.strictLimits
-    const hasSmallLimit = responseBytes !== undefined || transactionBytes !== undefined
+    const { balancer } = this.parts
 
     return [
       ...(balancer.hasFaults ? ['SQLITE_BUSY', 'SYNOD_OUTCOME_UNKNOWN'] : []),
-      ...(balancer.hasFaults && hasSmallLimit ? ['SQLITE_TOOBIG'] : []),
       ...(this.isReadOnly ? ['SQLITE_READONLY'] : []),
     ]
   }

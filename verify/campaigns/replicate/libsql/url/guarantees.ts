@@ -14,6 +14,8 @@ export const urlGuarantees = [
   'a rebuild at the URL deletes no rows of other tables',
   'a dump is exact, or does not end normally',
   "the URL's memory is free once its clients have gone",
+  'a stream reaches a limit on sizes only by its own statements',
+  'no read at the URL waits for a writer',
   'every message ends after the faults',
   'without faults, no statement at the URL fails',
 ] as const
@@ -34,6 +36,7 @@ export const urlCoverageGoals = [
   'URL: messages that found others waiting for memory',
   'URL: messages through a tunnel',
   'URL: messages with the baton of an unanswered one',
+  'URL: reads beside waiting writers',
   'URL: repeated messages',
   'URL: requests that were too large',
   'URL: results that were too large',

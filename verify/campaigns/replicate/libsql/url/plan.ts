@@ -137,9 +137,8 @@ function drawPlanOfScarceMemory(stream: RandomState): UrlPlan {
     isMemoryScarce: true,
     clients: { count: 6, mixes: drawMixes(stream, mixForScarceMemory) },
     hasDumps: false,
-    // A statement waits and runs again only if its message is small, and its result is not.
+    // A statement waits and runs again only if its message has been admitted, as a small one always is.
     pacingLimits: { ...plan.pacingLimits, smallMessageBytes: pick(stream, [6000, 30_000, 30_000]) },
-    // With the default, a script would reserve more than its rows can ever need.
     strictLimits: { responseBytes: 4000, ownerSilenceMs: 2000 },
   }
 }

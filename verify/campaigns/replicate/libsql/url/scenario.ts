@@ -16,6 +16,7 @@ import { Commits } from './commits.ts'
 import { createDumpTables, downloadDump } from './dumps.ts'
 import { writeInFirstVersion } from './first-version.ts'
 import type { UrlPlan } from './plan.ts'
+import { checkReadsBesideWriters } from './reads-beside-writers.ts'
 import { createUrlTables } from './statements.ts'
 
 const faultRounds = 3
@@ -49,6 +50,7 @@ async function play(trial: LibsqlTrial, plan: UrlPlan, fail: (error: unknown) =>
     // The members that were restarted last must catch up, and the leader must remove the tickets of their predecessors.
     await replicas.heal()
     await replicas.sleep(2 * ampleTimeLimit)
+    await checkReadsBesideWriters(trial, plan, fail)
     await underLoad(partsFor({ hasFaults: false }), plan.isClusterHealthy ? untilEnoughMessages : waitBriefly)
   }
 

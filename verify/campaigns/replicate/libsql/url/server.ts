@@ -1,6 +1,7 @@
 import { Malformed, overlay, Rejected, type Logger } from 'synod/internal/core'
 import { Gate } from '../../../../../packages/synod/src/libsql/startup/gate.ts'
 import { HttpError, Tokens, type Access } from '../../../../../packages/synod/src/libsql/hrana/access.ts'
+import { release } from '../../../../../packages/synod/src/libsql/hrana/budget.ts'
 import { applyCors } from '../../../../../packages/synod/src/libsql/hrana/cors.ts'
 import { sendDump } from '../../../../../packages/synod/src/libsql/hrana/dump/send-dump.ts'
 import type { Exchange } from '../../../../../packages/synod/src/libsql/hrana/exchange.ts'
@@ -158,7 +159,10 @@ export class SimulatedServer {
     void departure?.then(() => this.connections.has(caller) && leave(caller))
 
     try {
-      const answer = await Promise.race([broken.promise, this.forwarder.answer(endpoint, body, caller)])
+      const answer = await Promise.race([
+        broken.promise,
+        this.forwarder.answer(endpoint, body, caller).then(sendAtOnce),
+      ])
       return caller.hasGone ? undefined : answer
     } finally {
       this.connections.delete(caller)
@@ -168,7 +172,8 @@ export class SimulatedServer {
   private async run(endpoint: Endpoint, body: Uint8Array, caller: Caller): Promise<Answer> {
     const { checks } = this.parts.trial
     if (caller.isTunnel === true) checks.count('URL: messages through a tunnel')
-    if (this.streams.quotas.write.budget.waiting > 0) checks.count('URL: messages that found others waiting for memory')
+    if (this.streams.quotas.write.total('waiting') > 0)
+      checks.count('URL: messages that found others waiting for memory')
 
     const answer = await this.streams.answer(endpoint, body, caller)
     if (this.isStopped) return answer
@@ -178,10 +183,15 @@ export class SimulatedServer {
     return answer
   }
 
-  /** Takes all memory of the callers that may write, as a large response does, until the returned function is called. */
+  /** Takes all memory of the callers that may write, as large responses do, until the returned function is called. */
   fillBudget(): () => void {
-    const { budget } = this.streams.quotas.write
-    return budget.charge(budget.size)
+    // In each budget, the first share becomes exempt if no other is, and the second one fills it.
+    const shares = this.streams.quotas.write.budgets.flatMap((budget) => [budget.newShare(), budget.newShare()])
+    for (const share of shares) share.budget.resize(share, share.budget.size + 1)
+
+    return () => {
+      for (const share of shares) release(share)
+    }
   }
 
   /** A message may outlast its caller's wait. */
@@ -194,10 +204,10 @@ export class SimulatedServer {
     if (this.isStopped) return
     this.stop()
 
-    for (const { budget, storedSqlLength, transactionBytes, keptStreams } of Object.values(
-      this.streams.quotas,
-    ) as Quota[]) {
-      const amounts = { budget: budget.used, waiting: budget.waiting, storedSqlLength, transactionBytes, keptStreams }
+    for (const quota of Object.values(this.streams.quotas) as Quota[]) {
+      const { storedSqlLength, readTransactionBytes, keptStreams } = quota
+      const budgets = { used: quota.total('used'), waiting: quota.total('waiting') }
+      const amounts = { ...budgets, storedSqlLength, readTransactionBytes, keptStreams }
       const isFree = Object.values(amounts).every((amount) => amount === 0)
       this.parts.trial.checks.demand("the URL's memory is free once its clients have gone", isFree, () =>
         JSON.stringify(amounts),
@@ -257,6 +267,11 @@ function failingLogger(fail: (error: unknown) => void): Logger {
   const error = (message: string, fields: object = {}): void =>
     fail('error' in fields ? fields.error : new Error(message))
   return { debug: ignore, info: ignore, warn: ignore, error }
+}
+
+function sendAtOnce(answer: Answer): Answer {
+  release(answer.share)
+  return answer
 }
 
 function ignore(): void {}

@@ -149,11 +149,6 @@ export function largeAppend(random: Chooser, id: string): Statement {
   return { ...shortAppend(random, id), sql: `${appendAtOnce}, ${padding(random)}` }
 }
 
-/** Such a statement reaches no limit by itself. */
-export function isSmallWrite({ meaning, sql }: Statement): boolean {
-  return (meaning.type === 'append' || meaning.type === 'update') && !sql.endsWith('AS padding')
-}
-
 /** It runs on a thread, if the member has one. */
 export function slowAppend(id: string): Statement {
   return { ...appendInScript(id), sql: append, args: [id, 'append'] }
@@ -243,7 +238,7 @@ export function failure(random: Chooser, unique: number): Statement {
 const withNumbers = (count: string): string =>
   `WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ${count})`
 
-/** A script drops its rows, but they still take memory. Many short blobs take more than their message has reserved. */
+/** A script drops its rows, but they still take memory. Short blobs take the most. */
 export function queryInScript(random: Chooser): Statement {
   const count = chooseFrom(random, ['25', '100', '100', '500'])
   return { sql: `${withNumbers(count)} SELECT x'' FROM numbers`, meaning: { type: 'values', rows: [] } }

@@ -3,6 +3,7 @@ import { encodeBaton, firstBaton } from '../../../../../packages/synod/src/libsq
 import { Checks } from '../../checks.ts'
 import type { Commits } from './commits.ts'
 import type { UrlPlan } from './plan.ts'
+import { SizeModel } from './size-model.ts'
 import type { Statement } from './statements.ts'
 import { StreamModel } from './stream-model.ts'
 import type { Reply } from './wire.ts'
@@ -23,6 +24,7 @@ function problemsOfRefusal(script: Statement[], isInTransaction: boolean): strin
     plan: { errors: 'synod' } as UrlPlan,
     commits: { noteUnknown: () => undefined } as unknown as Commits,
     checks: new Checks(),
+    sizes: new SizeModel({}),
     demand: (_, holds, problem) => void (holds || problems.push(problem)),
   })
 

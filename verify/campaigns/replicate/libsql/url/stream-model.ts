@@ -4,7 +4,8 @@ import type { LibsqlChecks } from '../history.ts'
 import { observationsOf, type Observation } from '../ledger.ts'
 import type { Access, Commits } from './commits.ts'
 import { ConnectionModel, type ConnectionParts } from './connection-model.ts'
-import { deferredViolation, initialFacts, isSmallWrite, isWrite, unusualValue } from './statements.ts'
+import type { SizeModel } from './size-model.ts'
+import { deferredViolation, initialFacts, isWrite, unusualValue } from './statements.ts'
 import type { Meaning, Statement } from './statements.ts'
 import { statementsOf, type Condition, type Failure, type Message, type Outcome } from './wire.ts'
 import type { Reply, Request, Response, Result, Step } from './wire.ts'
@@ -12,6 +13,7 @@ import type { Reply, Request, Response, Result, Step } from './wire.ts'
 interface ModelParts extends ConnectionParts {
   readonly commits: Commits
   readonly checks: LibsqlChecks
+  readonly sizes: SizeModel
 }
 
 /** The circumstances of one message. */
@@ -23,7 +25,7 @@ export interface Sending {
   readonly isLocal: boolean
   /** Whether its stream may be lost. */
   readonly hasFaults: boolean
-  /** The codes with which a fault or a limit can make any statement fail. */
+  /** The codes with which a fault or the token can make any statement fail. */
   readonly faultCodes: readonly string[]
 }
 
@@ -69,8 +71,6 @@ export class StreamModel {
   private isInDoubt = false
   /** Whether a statement has succeeded that would have failed on a lost stream. */
   private hasProvedAlive = false
-  /** Whether the response has a result so far. The member cannot give back the memory for that while it waits for more. */
-  private hasResult = false
   /** What the response says of the open transaction's writes since the last error, if the message has any. */
   private uncommitted: 'acknowledged' | 'refused' | undefined
 
@@ -97,25 +97,16 @@ export class StreamModel {
     const isFutile = this.transaction === undefined && isFutileMessage(message, this.parts.isMigrator)
     this.sending = isFutile ? { ...sending, faultCodes: [...sending.faultCodes, 'SQLITE_MISUSE'] } : sending
     this.hasProvedAlive = false
-    this.hasResult = false
     this.uncommitted = undefined
     if (sending.isReadOnly) this.connection.forgetCounters()
 
     this.parts.demand(ownError, replies.length === requests.length, 'each request has one reply')
-    this.checkSmallWrite(requests[0], replies[0])
     for (const [at, request] of requests.entries()) this.followRequest(request, replies[at] ?? unknown)
 
     if (isFutile) this.checkFutile()
     this.checkUncommitted(requests.at(-1)?.type === 'close')
     this.parts.demand(batonIsRight, (baton === null) === (requests.at(-1)?.type === 'close'), 'only `close` closes')
     if (baton !== null) this.endMessage(baton, replies)
-  }
-
-  /** A message's first write must not get the error of a larger one, with which it may have shared a commit. */
-  private checkSmallWrite(request: Request | undefined, reply: Reply | undefined): void {
-    const isSmall = request?.type === 'execute' && isSmallWrite(request.statement) && this.transaction === undefined
-    const isTooBig = reply?.type === 'error' && reply.code === 'SQLITE_TOOBIG'
-    this.parts.demand(ownError, !isSmall || !isTooBig, 'a small write has reached a limit')
   }
 
   private checkUncommitted(isClosed: boolean): void {
@@ -319,7 +310,6 @@ export class StreamModel {
     demand(ownError, storedAs === undefined || this.stored.has(storedAs), `no text has the number ${storedAs}`)
 
     this.connection.succeeded(statement, result, this.transaction !== undefined)
-    this.hasResult = true
     this.mustFail = false
     this.isUnsure = false
     this.isInDoubt = false
@@ -383,20 +373,22 @@ export class StreamModel {
 
   private checkError(reply: Reply, isOwn: boolean): void {
     if (reply.type !== 'error') return
-    const { demand, checks } = this.parts
+    const { demand, checks, sizes } = this.parts
     const { code, message } = reply
     this.connection.checkStyle(reply)
     this.uncommitted = undefined
 
     if (/transaction (was lost|is gone)|were lost/.test(message)) checks.count('URL: statements of a lost stream')
-    if (code === 'SQLITE_TOOBIG') checks.count('URL: results that were too large')
+    if (code === 'SQLITE_TOOBIG') {
+      checks.count('URL: results that were too large')
+      return demand('a stream reaches a limit on sizes only by its own statements', sizes.explains(message), message)
+    }
 
     // Even a healthy cluster aborts a read transaction whose state is gone, and does not repeat a temporary change.
     const isConflict = /has read: begin it|received a snapshot|temporary objects cannot be repeated/.test(message)
-    const couldNotWait = this.hasResult && message.startsWith('other requests have the memory')
     const isDueToFault = this.lastingCodes.has(code) || this.sending.faultCodes.includes(code)
 
-    const isExplained = isOwn || isConflict || couldNotWait || isDueToFault
+    const isExplained = isOwn || isConflict || isDueToFault
     demand(isFaultCode(code) ? 'without faults, no statement at the URL fails' : ownError, isExplained, message)
   }
 

@@ -165,7 +165,7 @@ test.runIf(canUse('sqlite3'))('a dump that fails halfway breaks its connection, 
 })
 
 test('a dump that is not read gives way to one that waits for its memory', async () => {
-  const url = await servedWithLimits({ budgetBytes: 2 ** 22, stallMs: 1000 })
+  const url = await servedWithLimits({ budgetBytes: 2 ** 20, stallMs: 1000 })
   await remote(url).execute(manyRows)
   const stalled = await beginDump(url)
 

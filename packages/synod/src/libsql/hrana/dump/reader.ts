@@ -40,7 +40,7 @@ export class DumpReader {
   private latestRows: Rows = []
   private isClosed = false
 
-  constructor(source: SqlSource, { budget, limits }: Quota) {
+  constructor(source: SqlSource, { queryBudget: budget, limits }: Quota) {
     // Such a session's queries run only on threads, and leave half of those to others.
     this.session.isReadOnly = true
     this.connection = new Connection(source, 'bigint', this.session)
@@ -73,8 +73,12 @@ export class DumpReader {
 
   async page(sql: string, values: readonly SqlValue[], shareBytes: number = usualShareBytes): Promise<Page> {
     this.freeLatestRows()
+    this.budget.release(this.share)
     if (!this.isClosed) await this.budget.claim(this.share, shareBytes)
     if (this.isClosed) throw clientClosedError()
+
+    // A claim that has made the share exempt has left it empty.
+    this.budget.resize(this.share, shareBytes)
 
     let cost = 0
     const check = ({ bytes, blobs }: ResultSize): void => {
@@ -102,7 +106,6 @@ export class DumpReader {
   close(): void {
     this.isClosed = true
     this.connection.abandon()
-    this.budget.withdrawClaim(this.share)
-    this.budget.resize(this.share, 0)
+    this.budget.release(this.share)
   }
 }
