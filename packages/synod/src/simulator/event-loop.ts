@@ -16,6 +16,9 @@ interface EventLoopWorld<Simulated extends SimulatedNode> {
   count(fault: FaultName): void
 }
 
+/** Unwinds the stack of a process that was killed during an event, so that the rest of its handler does not run. */
+export class ProcessKilled extends Error {}
+
 /**
  * Runs the events of simulated nodes. Each node handles one event at a time, in order of arrival. For example, if a
  * node needs 10 ms per event (`turnTime`), the events that arrive at 1, 2 and 3 ms run at 1, 11 and 21 ms.
@@ -55,8 +58,12 @@ export class EventLoop<Simulated extends SimulatedNode> {
 
     if (node.turnTime > 0) node.busyUntil = now + node.turnTime
     this.world.trace.event(kind, now, node.number, detail)
-    event.call()
-    this.endTurn(node, life)
+    try {
+      event.call()
+      this.endTurn(node, life)
+    } catch (error) {
+      if (!(error instanceof ProcessKilled)) throw error
+    }
   }
 
   /** Runs the first queued event of a busy node. The others wait until it has finished. */

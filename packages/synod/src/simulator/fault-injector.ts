@@ -1,5 +1,5 @@
 import { present, type Milliseconds, type NodeId } from '../core/index.ts'
-import { ArmedPowerCuts } from './armed-power-cuts.ts'
+import { Countdowns } from './countdowns.ts'
 import { flipBits, isDataFile, makeUnreadable, truncateFile } from './disk-damage.ts'
 import type { Fault } from './plan/faults.ts'
 import type { SubjectRun } from './subject-run.ts'
@@ -47,14 +47,18 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   private readonly downCounts = new Map<NodeId, number>()
   /** The faults that are currently active on single nodes. */
   private readonly activeFaults = new Set<NodeFault>()
-  private readonly armedPowerCuts = new ArmedPowerCuts()
+  /** The power cuts that wait for a number of disk operations. */
+  private readonly diskCountdowns = new Countdowns()
+  /** The crashes that wait for a number of messages. */
+  private readonly messageCountdowns = new Countdowns()
   private readonly revertRule: RevertRule
 
   constructor(world: World<Simulated>, end: Milliseconds, revertRule: RevertRule = {}) {
     this.revertRule = revertRule
     this.world = world
     this.deadline = end
-    world.onDisk = (node) => this.armedPowerCuts.onDiskOperation(node)
+    world.onDisk = ({ id }) => this.diskCountdowns.step(id)
+    world.beforeSend = (id) => this.messageCountdowns.step(id)
   }
 
   /** Whether a fault currently keeps this node down. */
@@ -217,10 +221,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
           node.stalled = active.length > 0
         })
       case 'crash':
-        return this.down(id, fault, () => {
-          world.count('crash')
-          world.kill(id)
-        })
+        return this.crash(fault)
       case 'powerCut':
         return this.cutPower(fault, node)
       case 'wipe':
@@ -288,6 +289,27 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   }
 
   /**
+   * Kills the process at once, or when it tries to send more than `fault.messages` further messages. If the fault is
+   * over before that, the process survives.
+   */
+  private crash(fault: Extract<Fault, { type: 'crash' }>): void {
+    const { world } = this
+    const { node: id, messages } = fault
+    const kill = (): void =>
+      this.down(id, fault, () => {
+        world.count('crash')
+        world.kill(id)
+      })
+    if (messages === undefined) {
+      kill()
+      return
+    }
+
+    const disarm = this.messageCountdowns.start(id, messages + 1, kill)
+    this.whenOver(fault, disarm)
+  }
+
+  /**
    * Cuts the power after `fault.operations` further disk operations, or at once if that is 0. If the fault is over
    * before the disk has done that many, the power is not cut.
    */
@@ -304,7 +326,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       return
     }
 
-    const disarm = this.armedPowerCuts.arm(node, fault.operations, cut)
+    const disarm = this.diskCountdowns.start(id, fault.operations, cut)
     this.whenOver(fault, disarm)
   }
 

@@ -24,6 +24,8 @@ export interface Violation {
 export interface Outcome {
   /** The first violation, or undefined if the run passed. */
   readonly violation: Violation | undefined
+  /** The exception that caused the violation, if one did. Its stack trace shows where it was thrown. */
+  readonly exception?: Error
   /** Whether the run reached its end and the final checks were run. */
   readonly judged: boolean
   /** The hash of all events. Identical runs have the same hash. */

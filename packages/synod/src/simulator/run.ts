@@ -1,4 +1,4 @@
-import { messageOf, present, type Halt, type Milliseconds, type NodeId } from '../core/index.ts'
+import { isError, messageOf, present, type Halt, type Milliseconds, type NodeId } from '../core/index.ts'
 import { Administrator } from './administrator.ts'
 import { declareCheck, type Check, type CheckContext } from './check.ts'
 import { Clients, type ClientObserver } from './clients.ts'
@@ -139,6 +139,8 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private isOver = false
   /** The violation that ended the run, if any. */
   violation: Violation | undefined
+  /** The exception that caused `violation`, if one did. */
+  private exception: Error | undefined
 
   constructor(
     subject: Subject<Simulated, Node>,
@@ -301,6 +303,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     const plannedTypes = new Set<string>([...plan.faults, ...plan.errands].map(({ type }) => type))
     return {
       violation: this.violation,
+      ...(this.exception !== undefined && { exception: this.exception }),
       judged,
       trace: world.trace,
       simulated: world.now,
@@ -425,6 +428,8 @@ export class Run<Simulated extends SimulatedNode, Node> {
         this.fail('time goes on', error.message)
         return
       }
+
+      if (this.violation === undefined && isError(error)) this.exception = error
 
       // Shrinking must recognize the same violation in a different run, so its name must not hold details of this run.
       // Those follow a colon or begin with a digit: "gap in the log: entry 7" is named "assertion: gap in the log".

@@ -39,6 +39,8 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   readonly faults?: readonly FaultType[]
   /** @internal Whether the protocol assumes that no message is lost. See `Plan.reliableLinks`. Default: false. */
   readonly reliableLinks?: boolean
+  /** @internal Returns how many of a plan's nodes may crash in the middle of a broadcast. Default: none. */
+  readonly crashesMax?: (plan: Plan) => number
   /** Returns how many nodes in a cluster of this size may be _frail_: they lose synced data, or are lost for good. */
   readonly frail: (nodes: number) => number
   /**

@@ -12,7 +12,7 @@ import {
   type RandomState,
 } from '../core/index.ts'
 import { Copies } from './copies.ts'
-import { EventLoop } from './event-loop.ts'
+import { EventLoop, ProcessKilled } from './event-loop.ts'
 import { Handshakes } from './handshakes.ts'
 import type { Bottleneck } from './plan/bottlenecks.ts'
 import { Draws, draw, type Duration } from './plan/draws.ts'
@@ -113,6 +113,8 @@ export class World<Simulated extends SimulatedNode> {
   readonly cut: Set<string> = new Set()
   /** How often each fault took effect. */
   readonly fired: Map<FaultName, number> = new Map()
+  /** @internal Called when a node is about to send a frame. It may kill the node, which then stops in mid-event. */
+  beforeSend: ((from: NodeId) => void) | undefined
   /** Called for each frame that is sent. Return false to drop the frame. */
   onFrame: ((from: NodeId, to: NodeId, frame: Uint8Array) => boolean) | undefined
   /** Called after each operation that changes a disk. It may cut the power. */
@@ -470,6 +472,9 @@ export class World<Simulated extends SimulatedNode> {
   /** Returns false if there is no connection. A frame that the network drops counts as sent. */
   private send(node: VirtualNode<Simulated>, to: NodeId, channel: Channel, parts: readonly Uint8Array[]): boolean {
     if (!node.welcomedBy.has(to)) return false
+
+    this.beforeSend?.(node.id)
+    if (node.member === undefined) throw new ProcessKilled()
 
     const frame = this.frameCopies.joined(parts)
     const link = this.linkBetween(node, to)

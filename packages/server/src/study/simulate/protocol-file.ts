@@ -44,7 +44,7 @@ export async function subjectOfFile(file: string): Promise<Subject> {
 }
 
 /** The path that `synod` resolves to from a module, or undefined if it does not resolve. */
-function synodPathFrom(module: string): string | undefined {
+export function synodPathFrom(module: string): string | undefined {
   try {
     return createRequire(module).resolve('synod')
   } catch {

@@ -3,6 +3,7 @@ import { planOf, type Scenario } from './files/scenario.ts'
 import type { Protocol } from './protocols.ts'
 import type { Result } from './tasks.ts'
 import type { TimelineEntry } from './timeline-recording.ts'
+import { userFramesOf } from './user-frames.ts'
 
 /** The most short runs that follow a seed's main run. */
 const shortRunsMax = 10
@@ -46,6 +47,7 @@ export function runPlan(protocol: Protocol, plan: Plan, { withTimeline, beat }: 
   return {
     plan,
     violation: outcome.violation,
+    thrownAt: outcome.exception && userFramesOf(outcome.exception),
     trace: outcome.trace.hash,
     events: outcome.trace.count,
     simulated: outcome.simulated,

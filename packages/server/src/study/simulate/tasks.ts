@@ -37,6 +37,8 @@ export type Task =
 export interface Result {
   readonly plan: Plan
   readonly violation: Violation | undefined
+  /** If the violation is an exception, the places in the user's code through which it was thrown, innermost first. */
+  readonly thrownAt?: readonly string[] | undefined
   /** A hash of all events of the run. Two runs with the same hash were identical. */
   readonly trace: string
   /** The number of events that were simulated. */

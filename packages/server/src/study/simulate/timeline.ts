@@ -87,7 +87,7 @@ function withoutRepetitions(lines: readonly TimelineEntry[]): readonly (Timeline
 
 /** Summarizes the result of a run in one line. */
 export function endingText(result: Result): string {
-  if (result.violation !== undefined) return violationText(result.violation)
+  if (result.violation !== undefined) return violationText(result.violation, result.thrownAt)
   return `No violation in ${grouped(Math.round(result.simulated))} ms; ${livenessText(result)}.`
 }
 
@@ -103,7 +103,12 @@ function livenessText({ progress, plan }: Result): string {
   return plan.patience > 0 ? 'too few nodes were left to check liveness' : 'liveness was not checked'
 }
 
-/** The violation, and when it happened. */
-export function violationText({ invariant, message, at, event }: NonNullable<Result['violation']>): string {
-  return `Violated at ${grouped(at, 1)} ms (event ${grouped(event)}): ${checkTitle(invariant)}\n  ${message.replaceAll('\n', '\n  ')}`
+/** The violation, when it happened, and where in the user's code if it is an exception. */
+export function violationText(
+  { invariant, message, at, event }: NonNullable<Result['violation']>,
+  thrownAt: readonly string[] = [],
+): string {
+  const title = `Violated at ${grouped(at, 1)} ms (event ${grouped(event)}): ${checkTitle(invariant)}`
+  const details = [...message.split('\n'), ...thrownAt.map((frame) => `  at ${frame}`)]
+  return [title, ...details].join('\n  ')
 }

@@ -6,7 +6,7 @@ import { ParticipantRun } from './participant-run.ts'
 import { lossyFaults } from '../plan/faults.ts'
 import type { Plan } from '../plan/plan.ts'
 import { checkDescription } from './check-description.ts'
-import { drawInput, paceOf } from './protocol-description.ts'
+import { crashesMax, drawInput, paceOf } from './protocol-description.ts'
 import type { AnyDescription, ProtocolDescription } from './protocol-description.ts'
 import { simulate } from '../run.ts'
 import type { SimulatedParticipant } from './simulated-participant.ts'
@@ -54,6 +54,7 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
     decidesOnce: description.decidesOnce ?? false,
     ...(description.faults !== undefined && { faults: description.faults }),
     reliableLinks: description.faults?.every((type) => !lossyFaults.has(type)) ?? false,
+    crashesMax: (plan) => crashesMax(description, plan),
     // `frail` is the number of nodes that may lose data which they have synced. A protocol can survive that only if it
     // is told of the loss, and a user's protocol is never told.
     frail: () => 0,

@@ -1,3 +1,4 @@
+import { majority } from '../../core/index.ts'
 import type { Codec, Invariant, Milliseconds, NodeId, Protocol, RandomState, Signs } from '../../core/index.ts'
 import type { ParticipantEnvironment, Responds } from '../../participant/index.ts'
 import type { ByzantineFaults } from './byzantine.ts'
@@ -5,7 +6,7 @@ import { agreement, consensusInvariants, integrity } from './consensus-invariant
 import type { ParticipantNode } from './participant-node.ts'
 import { pick } from '../plan/draws.ts'
 import type { FaultType } from '../plan/faults.ts'
-import type { Json } from '../plan/plan.ts'
+import type { Json, Plan } from '../plan/plan.ts'
 import type { Requests } from './requests.ts'
 import type { Situation } from '../subject-run.ts'
 
@@ -78,6 +79,8 @@ export interface ProtocolDescription<P extends Protocol<unknown, Message, Durabl
   /**
    * The size of the core, the group of healed nodes that must make progress in the liveness check. `'all that work'`
    * includes every running honest node. Default: a majority, or all but the tolerated number if `byzantine` is set.
+   *
+   * A run has at most as many crashes in the middle of a broadcast as there are nodes beyond this number.
    */
   readonly quorum?: ((nodes: number, settings: Json) => number) | 'all that work'
   /**
@@ -119,6 +122,18 @@ export function invariantsOf<P extends Protocol<unknown, Message, Durable>, Mess
 }: ProtocolDescription<P, Message, Durable>): readonly Invariant<ParticipantNode<P['state']>>[] {
   // A Byzantine node may propose a value that no client gave it.
   return invariants ?? (byzantine === undefined ? consensusInvariants : [agreement, integrity])
+}
+
+/** Returns how many of a plan's nodes the protocol claims that it can do without. */
+export function crashesMax(
+  { quorum = majority, byzantine, liars }: Pick<AnyDescription, 'quorum' | 'liars'> & { readonly byzantine?: unknown },
+  { nodes, settings }: Plan,
+): number {
+  // The faulty nodes may already be as many as the protocol tolerates.
+  if (byzantine !== undefined || liars !== undefined) return 0
+
+  const needed = quorum === 'all that work' ? 1 : quorum(nodes.length, settings as Json)
+  return Math.max(0, nodes.length - needed)
 }
 
 /** Generates a random argument for an input method. */

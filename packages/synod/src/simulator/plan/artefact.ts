@@ -4,9 +4,9 @@ import type { Plan } from './plan.ts'
 // Writes and reads replay files, which the API calls artefacts. Each is one JSON object with the plan of a failed run.
 
 /** The replay file format's version. Increase it whenever an older reader would misread a file. */
-export const artefactVersion = 7
+export const artefactVersion = 8
 
-const readableVersions: ReadonlySet<unknown> = new Set([2, 3, 4, 5, 6, artefactVersion])
+const readableVersions: ReadonlySet<unknown> = new Set([2, 3, 4, 5, 6, 7, artefactVersion])
 
 /**
  * The contents of a replay file, which the API calls an artefact: the plan of a failed run, and the result that a
@@ -16,9 +16,10 @@ export interface Artefact {
   readonly synod: 'artefact'
   /**
    * Version 2 has no `outage` in its plan, version 3 has no `bottlenecks`, version 4 has no `strikes` or
-   * `slowdown`, version 5 has no `contests` or `restores`, and version 6 has no `reliableLinks` or late messages.
+   * `slowdown`, version 5 has no `contests` or `restores`, version 6 has no `reliableLinks` or late messages, and
+   * version 7 has no crashes with `messages`.
    */
-  readonly version: 2 | 3 | 4 | 5 | 6 | typeof artefactVersion
+  readonly version: 2 | 3 | 4 | 5 | 6 | 7 | typeof artefactVersion
   readonly plan: Plan
   /** The violation that the run ended with. */
   readonly violation: { readonly invariant: string; readonly message: string } | undefined

@@ -40,7 +40,14 @@ export type Fault =
   | (OnNode & { readonly type: 'slow'; readonly turn: Milliseconds })
   /** The process is paused. */
   | (OnNode & { readonly type: 'stall' })
-  | (OnNode & { readonly type: 'crash' })
+  | (OnNode & {
+      readonly type: 'crash'
+      /**
+       * The node sends this many further messages to its peers, and crashes in the middle of the handler that sends the
+       * next one. Default: it crashes immediately.
+       */
+      readonly messages?: number
+    })
   // Machines and disks
   | (OnNode & {
       readonly type: 'powerCut'

@@ -33,8 +33,11 @@ export function faultText(fault: Fault, nodes: Plan['nodes']): string {
       return `${fault.node} is slow, ${fault.turn} ms per event${period}`
     case 'stall':
       return `${fault.node} is paused${period}`
-    case 'crash':
-      return `crash of ${fault.node}${period}`
+    case 'crash': {
+      const trigger =
+        fault.messages === undefined ? '' : `, after it has sent ${counted(fault.messages, 'more message')}`
+      return `crash of ${fault.node}${period}${trigger}`
+    }
     case 'powerCut': {
       const trigger = fault.operations === 0 ? '' : `, after ${counted(fault.operations, 'disk operation')}`
       return `power cut at ${fault.node}${period}${trigger}`

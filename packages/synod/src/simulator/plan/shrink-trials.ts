@@ -78,13 +78,17 @@ export class ShrinkTrials<Simulated extends SimulatedNode, Node> {
     return false
   }
 
-  /** Whether the subject tolerates the plan's settings, and the number of disks that lose durable data. */
+  /** Whether the subject tolerates the plan's settings, its crashes, and the number of disks that lose durable data. */
   private isSurvivable(plan: Plan): boolean {
     const { nodes } = plan
     // In a smaller cluster than it was written for, a protocol may stall without any bug, for example because a lone
     // node waits for votes.
     if (this.invariant === 'progress' && nodes.length < Math.min(...this.subject.sizes)) return false
     if (this.subject.tolerates?.(plan) === false) return false
+
+    const cutBroadcasts = plan.faults.filter((fault) => fault.type === 'crash' && fault.messages !== undefined)
+    if (cutBroadcasts.length > (this.subject.crashesMax?.(plan) ?? 0)) return false
+
     // A frail node is one whose disk loses durable data. `subject.frail` says how many a cluster of this size survives.
     return frailNodesOf(plan).length <= this.subject.frail(nodes.length)
   }

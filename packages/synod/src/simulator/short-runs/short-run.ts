@@ -2,7 +2,8 @@
 // rare, because the first attempt usually succeeds within a few round trips.
 //
 // All nodes get an input at about the same time, and a `MessageScheduler` chooses the fate of each message while the
-// run goes on. Its choices are then written into the plan, which can be replayed and shrunk like any other.
+// run goes on. Its choices are then written into the plan, which can be replayed and shrunk like any other. If the
+// protocol allows crashes but no loss, a short run may instead cut broadcasts short.
 
 import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import type { ParticipantNode } from '../described/participant-node.ts'
@@ -14,7 +15,9 @@ import { beginRun, type RunOptions } from '../run.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Subject } from '../subject.ts'
 import { nodesOf } from '../swarm.ts'
+import { searchCutBroadcasts } from './cut-broadcasts.ts'
 import { MessageScheduler } from './message-scheduler.ts'
+import type { ShortRun } from './short-run-result.ts'
 
 /** The parts of a subject from which plans are drawn. */
 type PlanSource = Omit<Subject, 'play'>
@@ -23,14 +26,6 @@ type PlanSource = Omit<Subject, 'play'>
 const runPaces = 8
 /** The rest of a run that ends soon after its first decision. */
 const pacesAfterDecision = 2
-
-/** The result of a short run. */
-export interface ShortRun {
-  /** The number of events that were simulated. */
-  readonly events: number
-  /** If the run has violated an invariant, the plan that repeats it. */
-  readonly failedPlan: Plan | undefined
-}
 
 /** Simulates one of a seed's short runs of a described protocol. The same seed and number give the same run. */
 export function searchShortRun<Simulated extends SimulatedNode, State>(
@@ -41,6 +36,12 @@ export function searchShortRun<Simulated extends SimulatedNode, State>(
 ): ShortRun {
   const stream = new Draws(seed).for(`short run ${number}`)
   const plan = drawShortPlan(subject, seed, stream)
+
+  // Where messages may be lost, the scheduler already keeps a broadcast from some of its receivers.
+  const mayCutBroadcasts = allows(subject, 'crash') && !allows(subject, 'loss')
+  const crashesMax = mayCutBroadcasts ? (subject.crashesMax?.(plan) ?? 0) : 0
+  if (crashesMax > 0 && (!mayHoldMessages(subject) || chance(stream, 0.5)))
+    return searchCutBroadcasts(subject, plan, { stream, crashesMax }, options)
 
   const scheduler = new MessageScheduler<Simulated>({
     stream,

@@ -65,7 +65,8 @@ function faultFields(nodes: readonly string[]): FaultFields {
     slow: { ...onNode, turn: time },
     // The process is paused.
     stall: onNode,
-    crash: onNode,
+    // With `messages`, the node first sends that many more.
+    crash: { ...onNode, messages: v.optional(integer(0, amountMax)) },
     // The power fails after this many more changes to the disk.
     powerCut: { ...onNode, operations: integer(0, amountMax) },
     // All machines lose power. The nodes in `except` are only killed, and so keep their unsynced writes.

@@ -99,7 +99,7 @@ function runDetailText(result: Result, protocol: Protocol, quiet: boolean): stri
 }
 
 function findingText({ result, death }: Finding): string {
-  if (result?.violation !== undefined) return violationText(result.violation)
+  if (result?.violation !== undefined) return violationText(result.violation, result.thrownAt)
   return `the worker thread died\n  ${death}`
 }
 
@@ -114,6 +114,7 @@ function findingJson(
   return {
     seed,
     ...(death === undefined ? result?.violation : { death }),
+    thrownAt: result?.thrownAt,
     ...(saved === undefined ? {} : savedFailureJson(saved)),
     replay: replayHint,
   }
