@@ -13,6 +13,15 @@ export interface KeyValue {
   readonly lease?: string
 }
 
+export interface RangeRequest {
+  readonly key: Base64
+  /** The first key after the range, or `\0` for no upper bound. Default: only `key` is read. */
+  readonly range_end?: Base64
+  readonly limit?: number
+  readonly keys_only?: boolean
+  readonly revision?: number | string
+}
+
 export interface RangeResponse {
   readonly kvs?: readonly KeyValue[]
   readonly more?: boolean
@@ -20,6 +29,7 @@ export interface RangeResponse {
 }
 
 export interface TxnResponse {
+  readonly header: { readonly revision: string }
   readonly succeeded?: boolean
   readonly responses?: readonly { readonly response_range?: RangeResponse }[]
 }
@@ -36,6 +46,11 @@ export class Failed extends Error {
     super(message)
     this.status = status
     this.isUnknown = isUnknown
+  }
+
+  /** Whether the user lacks the permission for the request. */
+  get isForbidden(): boolean {
+    return this.status === 403
   }
 }
 
@@ -55,7 +70,7 @@ export class Api {
     return this.ask('cluster', {}, AbortSignal.timeout(clusterTimeoutMs))
   }
 
-  async range(request: object, signal?: AbortSignal): Promise<RangeResponse> {
+  async range(request: RangeRequest, signal?: AbortSignal): Promise<RangeResponse> {
     return this.ask('kv/range', { ...request, serializable: this.readsLocally }, signal)
   }
 

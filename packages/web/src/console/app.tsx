@@ -4,7 +4,7 @@ import type { Api } from './api.ts'
 import type { Cluster } from './cluster.ts'
 import { BackupsView } from './backups-view.tsx'
 import { Banner } from './banner.tsx'
-import { shownName } from './bytes.ts'
+import { shownName } from './key-text.ts'
 import { ClusterView } from './cluster-view.tsx'
 import { useDrafts, type Drafts } from './keys/drafts.ts'
 import { capitalized } from './format.ts'
@@ -13,7 +13,7 @@ import { KeysView } from './keys/keys-view.tsx'
 import { LeasesView } from './leases-view.tsx'
 import { LoadView } from './load-view.tsx'
 import { LogIn } from './log-in.tsx'
-import { useRoute } from './navigation.ts'
+import { navigate, useRoute } from './navigation.ts'
 import { KeyLink } from './parts.tsx'
 import { hrefOf, views, type Route } from './route.ts'
 import { useCluster } from './use-cluster.ts'
@@ -33,17 +33,18 @@ const componentByView = {
 export function App({ api }: { readonly api: Api }): JSX.Element {
   // `cluster` is the member's latest report, or undefined before the first. If a later request fails, the old report
   // stays on the screen, and `problem` says what went wrong.
-  const [{ cluster, needsLogIn = false, problem }, refresh] = useCluster(api)
+  const { cluster, needsLogIn = false, problem, refresh, logOut } = useCluster(api)
   const route = useRoute()
   // The user's unsaved edits are kept here at the root, so that they survive a change of tabs.
-  const drafts = useDrafts(cluster?.user)
+  const drafts = useDrafts(cluster)
 
-  const logOut = (): void => {
+  const clearAndLogOut = (): void => {
     if (drafts.hasInput && !confirm('Log out and discard your unsaved changes?')) return
 
     drafts.clear()
-    api.logOut()
-    void refresh()
+    // The address may name a key.
+    navigate({ view: route.view }, 'replace')
+    logOut()
   }
 
   const health = bannerHealth(cluster, problem)
@@ -54,9 +55,13 @@ export function App({ api }: { readonly api: Api }): JSX.Element {
         <b>Synod</b>
         <strong>{cluster?.self}</strong>
         {cluster !== undefined && <Tabs cluster={cluster} route={route} />}
-        {cluster?.mayWrite === false && <span class="mode">Read-only</span>}
+        {cluster?.mayWrite === false && (
+          <span class="mode" title="To change keys here, start this member with --console write.">
+            Read-only
+          </span>
+        )}
         {cluster?.user !== undefined && (
-          <button type="button" class="plain" onClick={logOut}>
+          <button type="button" class="plain" onClick={clearAndLogOut}>
             Log out <span class="user">{shownName(cluster.user)}</span>
           </button>
         )}

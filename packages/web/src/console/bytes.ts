@@ -19,6 +19,11 @@ export function base64OfText(text: string): Base64 {
   return base64Of(new TextEncoder().encode(text))
 }
 
+/** Converts text to a _binary string_ of its UTF-8 bytes, which has one character for each byte. */
+export function binaryOf(text: string): string {
+  return atob(base64OfText(text))
+}
+
 const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** Returns undefined if the bytes are not valid UTF-8. */
@@ -28,28 +33,6 @@ export function textOf(bytes: Uint8Array): string | undefined {
   } catch {
     return undefined
   }
-}
-
-/** Writes a character as its code point, such as `\u{a}` for a line break. */
-function escaped(character: string): string {
-  return `\\u{${character.codePointAt(0)?.toString(16) ?? ''}}`
-}
-
-/** Formats a key on one line. Line breaks, bidirectional controls and other invisible characters are escaped. */
-export function shownKey(key: Uint8Array): string {
-  const text = textOf(key)
-  if (text !== undefined) return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, escaped)
-
-  // Not UTF-8: keep the printable ASCII characters, and escape the other bytes.
-  return Array.from(key, (byte) => {
-    const isPrintable = byte > 0x20 && byte < 0x7f
-    return isPrintable ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`
-  }).join('')
-}
-
-/** Like `shownKey`, for a user name or role name. */
-export function shownName(name: string): string {
-  return shownKey(new TextEncoder().encode(name))
 }
 
 /**

@@ -57,6 +57,8 @@ export interface Cluster {
   /** Whether the console may offer to change keys. */
   readonly mayWrite: boolean
   readonly revision: number
+  /** Counts the changes to users and roles. */
+  readonly authRevision: number
   readonly sizeBytes: number
   readonly quotaBytes: number
   /** How many more voters can fail before writes stop. If negative, this many are missing from a quorum. */
@@ -84,6 +86,11 @@ export function presentOf({ history }: Pick<Cluster, 'history'>): Moment {
 }
 
 /** A token that changes whenever the keys on the page should be read again. */
-export function storeVersion({ revision, readsLocally }: Cluster): string {
-  return `${revision} ${readsLocally}`
+export function storeVersion(cluster: Cluster): string {
+  return `${cluster.revision} ${cluster.readsLocally} ${permissionsVersion(cluster)}`
+}
+
+/** A token that changes whenever the user's permissions may have changed. */
+export function permissionsVersion({ authRevision, user = '' }: Cluster): string {
+  return `${authRevision} ${user}`
 }

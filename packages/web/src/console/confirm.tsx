@@ -6,10 +6,13 @@ interface ConfirmProps {
   readonly confirmLabel: string
   readonly action: () => Promise<void>
   /** What the user is asked to confirm. */
-  readonly children?: ComponentChildren
+  readonly children: ComponentChildren
 }
 
-/** A button that asks before it acts. The focus stays on the harmless choice. */
+/**
+ * A button that asks before it acts. The focus stays on the harmless choice. Give it a `key` that changes with the value
+ * that the action would destroy: that withdraws an open question, which was about another value.
+ */
 export function Confirm({ label, confirmLabel, action, children }: ConfirmProps): JSX.Element {
   const [state, setState] = useState<'closed' | 'open' | 'busy'>('closed')
   const isOpen = state !== 'closed'
@@ -24,7 +27,10 @@ export function Confirm({ label, confirmLabel, action, children }: ConfirmProps)
     wasOpen.current = isOpen
   }, [isOpen])
 
-  const confirm = async (): Promise<void> => {
+  const confirm = async ({ detail: clicks }: MouseEvent): Promise<void> => {
+    // The question moves other content, so the second half of a double click could land on this button.
+    if (clicks > 1) return
+
     setState('busy')
     await action()
     setState('closed')
@@ -40,7 +46,7 @@ export function Confirm({ label, confirmLabel, action, children }: ConfirmProps)
   return (
     <div class="confirm" role="group" aria-label={`${confirmLabel}?`}>
       {children}
-      <button type="button" class="plain danger" disabled={state === 'busy'} onClick={() => void confirm()}>
+      <button type="button" class="plain danger" disabled={state === 'busy'} onClick={(event) => void confirm(event)}>
         {confirmLabel}
       </button>
       <button type="button" class="plain" ref={harmlessButton} onClick={() => setState('closed')}>

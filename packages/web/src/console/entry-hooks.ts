@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Api, KeyValue, RangeResponse } from './api.ts'
-import { storeVersion, type Cluster } from './cluster.ts'
+import type { Api, Failed, KeyValue, RangeResponse } from './api.ts'
+import { permissionsVersion, storeVersion, type Cluster } from './cluster.ts'
 import type { Base64 } from './bytes.ts'
 import { mayChange } from './permissions.ts'
 import { useQuery } from './use-query.ts'
@@ -11,7 +11,7 @@ interface StoredKey {
   /** The key with its value. Undefined if the key does not exist, or has not been read yet. */
   readonly kv: KeyValue | undefined
   readonly isLoaded: boolean
-  readonly error: Error | undefined
+  readonly error: Failed | undefined
   /** Reads the key again at once. */
   readonly refresh: () => Promise<void>
 }
@@ -32,17 +32,17 @@ export function useLastSeen(
   return [kv ?? lastSeen, setLastSeen]
 }
 
-interface WritePermission {
+export interface WritePermission {
   /** Whether the pane offers to change the key. */
   readonly mayWrite: boolean
   /** The console allows writes, but the user's roles do not allow writing this key. */
   readonly isDeniedToUser: boolean
 }
 
-/** Reads the user's permission for a key. It is read again only when another user logs in. */
+/** Reads the user's permission for a key. It is read again whenever users or roles change. */
 export function useWritePermission(api: Api, cluster: Cluster, name: Base64): WritePermission {
   const read = async (): Promise<boolean> => mayChange(api, cluster.user, name)
-  const { data: isAllowed, error } = useQuery(read, { name, version: cluster.user ?? '' })
+  const { data: isAllowed, error } = useQuery(read, { name, version: permissionsVersion(cluster) })
 
   // While the permission is loading, the pane offers no changes. If it cannot be read, the user may try to write,
   // because the member checks the permission in any case.

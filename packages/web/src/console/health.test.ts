@@ -20,6 +20,7 @@ function bannerText(now: Moment, changes: Partial<Cluster> = {}): string {
     level: 2,
     mayWrite: false,
     revision: 1,
+    authRevision: 1,
     sizeBytes: 0,
     quotaBytes: 1000,
     spare: 1 - now.silent.length,

@@ -1,5 +1,6 @@
 import type { Api } from './api.ts'
-import { base64Of, bytesOf, prefixEnd, shownKey, type Base64 } from './bytes.ts'
+import { base64Of, bytesOf, prefixEnd, type Base64 } from './bytes.ts'
+import { shownKey, typedKey } from './key-text.ts'
 import { firstKey, keyAfter, type Listing, type Row } from './keys/listing.ts'
 
 // Searches the names of keys for the console.
@@ -25,7 +26,12 @@ export async function searchKeys(
   pages: number,
 ): Promise<Listing & { readonly searched: number }> {
   const end = base64Of(prefixEnd(bytesOf(prefix)))
-  const wanted = text.toLowerCase()
+  // A part of a key may be shown with other escapes than the whole key, so the bytes are compared too.
+  const wantedText = text.toLowerCase()
+  const wantedBytes = atob(typedKey(text))
+  const matches = (key: Base64): boolean =>
+    atob(key).includes(wantedBytes) || shownKey(bytesOf(key)).toLowerCase().includes(wantedText)
+
   const rows: Row[] = []
   const isFull = (): boolean => rows.length >= pages * searchPage.matches
   // The API does not accept an empty key, so an empty prefix starts at the smallest possible one.
@@ -43,7 +49,7 @@ export async function searchKeys(
     for (const { key } of kvs) {
       const row = { key, isFolder: false }
       scanned.push(row)
-      if (shownKey(bytesOf(key)).toLowerCase().includes(wanted)) rows.push(row)
+      if (matches(key)) rows.push(row)
       if (isFull()) break
     }
     searched += scanned.length

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact'
 import { presentOf, type Cluster } from './cluster.ts'
-import { bytesOf, shownKey, type Base64 } from './bytes.ts'
+import { bytesOf, type Base64 } from './bytes.ts'
+import { shownKey, typedKey } from './key-text.ts'
 import { counted, duration, number } from './format.ts'
 import { navigate } from './navigation.ts'
 import { KeyLink, MemberLink, Panel, Report, SearchField, Table, Unknown } from './parts.tsx'
@@ -82,7 +83,9 @@ const leaseColumns: readonly Column<Lease>[] = [
 
 /** The console's Leases tab: the leases with their keys, and the locks and elections that they hold. */
 export function LeasesView({ api, cluster, route: { search = '' } }: ViewProps): JSX.Element {
-  const read = async (): Promise<Leases> => api.ask(`leases?${new URLSearchParams({ search })}`, {})
+  // The member expects one character for each byte.
+  const parameters = new URLSearchParams({ search: atob(typedKey(search)) })
+  const read = async (): Promise<Leases> => api.ask(`leases?${parameters}`, {})
   // A search waits briefly before it starts, because the user may still be typing.
   const query = useQuery(read, { name: search, intervalMs: 2000, delayMs: search === '' ? 0 : 200 })
 

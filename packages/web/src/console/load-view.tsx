@@ -1,6 +1,6 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { shownName } from './bytes.ts'
+import { shownName } from './key-text.ts'
 import { duration, number, rounded, size } from './format.ts'
 import type { Load, Row, Stored } from './load-report.ts'
 import { KeyLink, Panel, Report, Table, type Column, type ViewProps } from './parts.tsx'

@@ -1,7 +1,8 @@
 import type { ComponentChildren, JSX } from 'preact'
 import type { Api } from './api.ts'
 import type { Cluster, SeenMember } from './cluster.ts'
-import { bytesOf, shownKey, type Base64 } from './bytes.ts'
+import { bytesOf, type Base64 } from './bytes.ts'
+import { shownKey } from './key-text.ts'
 import type { ClusterEvent } from './events.ts'
 import { capitalized, timeAgo, timeOfDay } from './format.ts'
 import { hrefOf, type Route } from './route.ts'
@@ -87,7 +88,7 @@ interface ReportProps<Data> {
  * that only the root role may see, so a refusal (403) gets that explanation.
  */
 export function Report<Data>({ query: { data, error }, children }: ReportProps<Data>): JSX.Element {
-  if (error?.status === 403) return <p class="nothing">This view requires the root role.</p>
+  if (error?.isForbidden === true) return <p class="nothing">This view requires the root role.</p>
   return (
     <>
       {error !== undefined && (

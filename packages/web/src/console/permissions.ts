@@ -3,7 +3,6 @@
 
 import type { Api } from './api.ts'
 import { base64Of, bytesOf, prefixEnd, type Base64 } from './bytes.ts'
-import type { Row } from './keys/listing.ts'
 
 /**
  * A role's permission for one key, or for the keys from `key` up to `range_end`. An end of `\0` means no upper bound.
@@ -28,21 +27,13 @@ async function grantsOf(api: Api, user: string): Promise<Grants> {
   return { roles, permissions: granted.flatMap(({ perm = [] }) => perm) }
 }
 
-/**
- * Suggests what the user may read instead, after the member has refused to list a prefix. Without a user there are no
- * roles to look up, so the empty result means "no suggestion", and not that nothing is readable.
- *
- * A row can link only to a folder or to one key. A permission for a prefix becomes a folder. Any other range is
- * represented by its first key alone.
- */
-export async function readableRows(api: Api, user: string | undefined): Promise<readonly Row[]> {
+/** The permissions that let a user read keys. Without a user, there are no roles to look up. */
+export async function readPermissionsOf(api: Api, user: string | undefined): Promise<readonly Permission[]> {
   if (user === undefined) return []
 
   const { permissions } = await grantsOf(api, user)
   // READ and READWRITE both allow reading.
-  return permissions
-    .filter(({ permType }) => permType !== 'WRITE')
-    .map((permission) => ({ key: permission.key ?? '', isFolder: scopeOf(permission) === 'prefix' }))
+  return permissions.filter(({ permType }) => permType !== 'WRITE')
 }
 
 /** Which keys a permission covers: one `key`, a `prefix`, `all` keys, all `from` a key on, or some other `range`. */

@@ -1,4 +1,4 @@
-import { base64Of, bytesOf, type Base64 } from './bytes.ts'
+import { binaryOf, bytesOf, type Base64 } from './bytes.ts'
 
 // A key can be any bytes, which this file handles in two forms: base64, as in a `Route`, and a "binary string" with one
 // character for each byte, which can be searched and sliced. `atob` converts base64 to a binary string, and `btoa`
@@ -60,11 +60,6 @@ function folderOf(key: Base64): Base64 {
 /** The folder that contains a prefix. */
 export function parentOf(prefix: Base64): Base64 {
   return folderOf(btoa(atob(prefix).replace(/\/$/, '')))
-}
-
-/** Converts text to a binary string of its UTF-8 bytes. */
-function binaryOf(text: string): string {
-  return atob(base64Of(new TextEncoder().encode(text)))
 }
 
 /** Unlike `encodeURIComponent`, this works on bytes, because a key need not be UTF-8. */

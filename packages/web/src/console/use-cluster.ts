@@ -1,4 +1,4 @@
-import { useCallback, useEffect, useState } from 'preact/hooks'
+import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { Failed, type Api } from './api.ts'
 import type { Cluster } from './cluster.ts'
 
@@ -20,17 +20,25 @@ interface Connection {
   readonly problem?: string
 }
 
-/**
- * Polls the member that serves the console for a report on the cluster. Returns the current result, and a function that
- * fetches a new report immediately.
- */
-export function useCluster(api: Api): readonly [Connection, refresh: () => Promise<void>] {
+interface PolledCluster extends Connection {
+  /** Fetches a new report immediately. */
+  readonly refresh: () => Promise<void>
+  /** Forgets the login and the report at once. It needs no response from the member. */
+  readonly logOut: () => void
+}
+
+/** Polls the member that serves the console for a report on the cluster. */
+export function useCluster(api: Api): PolledCluster {
   const [connection, setConnection] = useState<Connection>({})
   const { needsLogIn = false } = connection
+  const logOuts = useRef(0)
 
   const refresh = useCallback(async () => {
+    const logOutsBefore = logOuts.current
     try {
-      setConnection({ cluster: await api.cluster() })
+      const cluster = await api.cluster()
+      // The user for whom this report was requested may have logged out meanwhile.
+      if (logOuts.current === logOutsBefore) setConnection({ cluster })
     } catch (error) {
       setConnection((previous) => afterFailure(previous, error))
     }
@@ -39,7 +47,13 @@ export function useCluster(api: Api): readonly [Connection, refresh: () => Promi
   // `startPolling` returns its own cleanup function.
   useEffect(() => startPolling(refresh, needsLogIn), [refresh, needsLogIn])
 
-  return [connection, refresh]
+  const logOut = (): void => {
+    api.logOut()
+    logOuts.current++
+    setConnection({ needsLogIn: true })
+  }
+
+  return { ...connection, refresh, logOut }
 }
 
 function afterFailure(previous: Connection, error: unknown): Connection {

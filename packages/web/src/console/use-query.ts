@@ -3,7 +3,7 @@ import type { Failed } from './api.ts'
 import { QueryReader, type QuerySource } from './query-reader.ts'
 
 export interface Query<Data> {
-  /** The last result. It stays while a later read is in progress, or has failed. */
+  /** The last result. It stays while a later read is in progress, or has failed, unless the user may not read it. */
   readonly data: Data | undefined
   readonly error: Failed | undefined
   /** Reads again at once. Resolves when the result is shown. */
@@ -45,9 +45,16 @@ export function useQuery<Data>(read: (signal: AbortSignal) => Promise<Data>, opt
   useEffect(() => {
     const reader = new QueryReader<Data>({
       source: () => latest.current,
-      // After a failure, the earlier data stays beside the error, unless it belongs to another `name`.
-      show: (outcome) =>
-        setState((before) => ({ name, data: before.name === name ? before.data : undefined, ...outcome })),
+      // After a failure, the earlier data stays beside the error, unless it belongs to another `name`, or the user has
+      // lost the permission to see it.
+      show: (outcome) => {
+        const isForbidden = 'error' in outcome && outcome.error.isForbidden
+        setState((before) => ({
+          name,
+          data: before.name === name && !isForbidden ? before.data : undefined,
+          ...outcome,
+        }))
+      },
       intervalMs,
       delayMs,
     })

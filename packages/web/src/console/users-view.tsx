@@ -1,5 +1,6 @@
 import type { JSX } from 'preact'
-import { bytesOf, shownKey, shownName } from './bytes.ts'
+import { bytesOf } from './bytes.ts'
+import { shownKey, shownName } from './key-text.ts'
 import { KeyLink, Panel, Report, Table, type Column, type ViewProps } from './parts.tsx'
 import { scopeOf, type Permission } from './permissions.ts'
 import { useQuery } from './use-query.ts'

@@ -59,6 +59,7 @@ export class ClusterReport {
       // The cluster level says which features all members' releases support.
       level: store.level,
       revision: store.revision,
+      authRevision: store.users.revision,
       sizeBytes: store.sizeInUseBytes,
       quotaBytes: config.quotaBytes,
       // How many more voters may fail.

@@ -1,15 +1,18 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { askHttp } from '../../../test/fixtures/ask-http.ts'
 import { askConsole, base64, put, type Headers } from '../../../test/fixtures/observe/console-requests.ts'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
+import { temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // The console shows each user only what the API allows that user to see. `askConsole(node, call, body, headers)` calls
 // the console's API as its page does.
 
 /** Starts a node with the key app/a, and enables authentication for root and for reader, who may read app/. */
-async function startWithUsers(): Promise<OneNode> {
-  const node = await startedNode({ bcryptCost: 4 })
+async function startWithUsers(settings: Parameters<typeof startedNode>[0] = {}): Promise<OneNode> {
+  const node = await startedNode({ bcryptCost: 4, ...settings })
   await put(node, 'app/a', '1')
   const api = async (path: string, body: object): Promise<void> => {
     const { status, text } = await askHttp(node.port, 'POST', `/v3/auth/${path}`, JSON.stringify(body))
@@ -52,6 +55,20 @@ describe('with authentication enabled', () => {
     expect(JSON.parse((await askConsole(node, 'cluster', {}, asReader)).text)).toMatchObject({ user: 'reader' })
     expect((await askConsole(node, 'kv/range', { key: base64('app/a') }, asReader)).status).toBe(200)
     expect((await askConsole(node, 'kv/range', { key: base64('secret') }, asReader)).status).toBe(403)
+  })
+
+  test('a user whose JWT no longer gives access to keys must log in again', async () => {
+    using folder = temporaryFolder()
+    const keyFile = join(folder.path, 'key')
+    writeFileSync(keyFile, 'a secret of at least thirty-two bytes')
+    const node = await startWithUsers({ authToken: `jwt,sign-method=HS256,priv-key=${keyFile}` })
+    const asReader = await logIn(node, 'reader')
+    const asRoot = await logIn(node, 'root')
+    expect((await askConsole(node, 'cluster', {}, asReader)).status).toBe(200)
+
+    await askHttp(node.port, 'POST', '/v3/auth/user/revoke', '{"name":"reader","role":"reader"}', asRoot)
+
+    expect((await askConsole(node, 'cluster', {}, asReader)).status).toBe(401)
   })
 
   test('only root sees leases, users, backups and load', async () => {

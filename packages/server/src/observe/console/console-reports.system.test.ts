@@ -29,7 +29,9 @@ describe('reports', () => {
     await put(node, 'jobs/a', 'first lease', '10')
     await put(node, 'nodes/é', '', '12')
     const report = async (search: string): Promise<unknown> =>
-      JSON.parse((await askConsole(node, `leases?search=${encodeURIComponent(search)}`)).text)
+      JSON.parse(
+        (await askConsole(node, `leases?search=${encodeURIComponent(Buffer.from(search).toString('latin1'))}`)).text,
+      )
 
     expect(await report('')).toMatchObject({
       isComplete: true,

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs'
-import { chromium, type Browser, type Locator, type Page } from 'playwright'
+import { chromium, type Browser, type Locator, type Page, type Route } from 'playwright'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { chromiumOptions } from '../../../../../scripts/programs.ts'
+import type { Json } from '../../../test/conformance/transcript.ts'
 import { refreshPages } from '../../../test/fixtures/built-pages.ts'
 import { PagePool } from '../../../test/fixtures/page-pool.ts'
 import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
@@ -147,8 +148,115 @@ describe.each(screens)('on $name', (screen) => {
     await page.getByRole('link', { name: 'binary' }).click()
     await page.getByText('This value is binary.').waitFor()
     expect(await page.locator('.entry pre').textContent()).toContain('00 01 ff')
+    await page.getByText('A binary value cannot be edited here.').waitFor()
     expect(await page.getByRole('button', { name: 'Edit' }).count()).toBe(0)
   })
+
+  // A binary value has no button "Edit", so its button "Delete" is in another place.
+  test.each(['text', '\0'])('a double click only asks whether to delete the value %j', async (value) => {
+    await put('doomed', value)
+    const page = await open({ screen, path: 'keys?key=doomed' })
+    const deleteButton = page.getByRole('button', { name: 'Delete', exact: true })
+    const confirmButton = page.getByRole('button', { name: 'Delete this key' })
+    const { x = NaN, y = NaN, height = NaN } = (await deleteButton.boundingBox()) ?? {}
+
+    // Some browsers report a double tap as two single clicks.
+    for (let taps = 0; taps < 2; taps++) await page.mouse.click(x + 10, y + height - 2)
+    await page.getByRole('button', { name: 'Cancel' }).click()
+    await deleteButton.dblclick()
+
+    // The second click of a double click is ignored even if it hits the button.
+    await confirmButton.dispatchEvent('click', { detail: 2 })
+    expect(await confirmButton.isEnabled()).toBe(true)
+    expect(await valueOf('doomed')).toBe(value)
+  })
+})
+
+test('the question whether to delete a key is withdrawn when its value changes', async () => {
+  await put('contested', 'seen')
+  const page = await open({ path: 'keys?key=contested' })
+  await page.getByRole('button', { name: 'Delete' }).click()
+  await page.getByRole('button', { name: 'Delete this key' }).waitFor()
+
+  await put('contested', 'unseen')
+
+  await page.locator('pre.value', { hasText: 'unseen' }).waitFor()
+  expect(await page.getByRole('button', { name: 'Delete this key' }).count()).toBe(0)
+})
+
+test('“Saved” and “Deleted” disappear when another client changes the key', async () => {
+  await put('shared', 'first')
+  const page = await open({ path: 'keys?key=shared' })
+  const status = page.locator('.entry [role=status]')
+  const statusAfterPut = async (value: string): Promise<string | null> => {
+    await put('shared', value)
+    await page.locator('pre.value', { hasText: value }).waitFor()
+    return status.textContent()
+  }
+
+  await page.getByRole('button', { name: 'Edit' }).click()
+  await page.getByRole('textbox', { name: 'Value' }).fill('mine')
+  await page.getByRole('button', { name: 'Save', exact: true }).click()
+  await page.getByText('Saved.').waitFor()
+  expect(await statusAfterPut('theirs')).not.toContain('Saved')
+
+  await page.getByRole('button', { name: 'Delete' }).click()
+  await page.getByRole('button', { name: 'Delete this key' }).click()
+  await page.getByText('Deleted.').waitFor()
+  expect(await statusAfterPut('theirs again')).not.toContain('Deleted')
+
+  // The message does not return for another client's deletion.
+  await cluster.ask(1, 'KV/DeleteRange', { key: base64('shared') })
+  await page.getByText('This key does not exist.').waitFor()
+  expect(await status.textContent()).not.toContain('Deleted')
+})
+
+test('different keys look different, and can be typed as the list shows them', async () => {
+  const binary = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('base64')
+  await cluster.ask(1, 'Lease/LeaseGrant', { TTL: 600, ID: 0xb1 })
+  await cluster.ask(1, 'KV/Put', { key: binary('d\xff/bin\xff\xfe'), lease: 0xb1 })
+  for (const name of [String.raw`bin\xff\xfe`, 'bin', 'bin '])
+    await cluster.ask(1, 'KV/Put', { key: binary(`d\xff/${name}`) })
+  const page = await open({ path: 'keys?prefix=d%ff/' })
+
+  await page.getByLabel('Prefix').press('End')
+  await page.keyboard.type('b')
+  await page.getByText('4 keys').waitFor()
+  const names = await page.locator('.rows a').allInnerTexts()
+  expect(new Set(names.map((name) => name.trim())).size).toBe(4)
+
+  for (const name of names) {
+    await page.getByRole('button', { name: 'New key' }).click()
+    await page.keyboard.press('End')
+    await page.keyboard.type(name.slice(1))
+    await page.getByLabel('Value').fill('another value')
+    await page.getByRole('button', { name: 'Create' }).click()
+    await page.getByText('a key with this name already exists').waitFor()
+    await page.getByRole('button', { name: 'Cancel' }).click()
+  }
+
+  // The field keeps what was typed, although the list would write this prefix differently.
+  await page.getByLabel('Prefix').pressSequentially('in ')
+  await page.getByText('1 key', { exact: true }).waitFor()
+  expect(await page.getByLabel('Prefix').inputValue()).toBe(String.raw`d\xff/bin `)
+
+  await page.getByRole('link', { name: 'Leases' }).click()
+  await page.getByRole('searchbox').fill(String.raw`bin\xff`)
+  await page.getByRole('link', { name: String.raw`d\xff/bin\xff\xfe` }).waitFor()
+})
+
+test('the page says why a value cannot be edited', async () => {
+  await put('mixed', 'one\r\ntwo\n')
+  const page = await open({ path: 'keys?key=mixed' })
+  await page.getByText('This value has mixed line endings').waitFor()
+
+  // From now on, the member reports that its console is read-only.
+  await page.route(/api\/cluster/, async (route) => {
+    const report = (await (await route.fetch()).json()) as object
+    await route.fulfill({ json: { ...report, mayWrite: false } })
+  })
+  await page.locator('.entry').getByText('--console write').waitFor()
+  expect(await page.getByText('Read-only', { exact: true }).getAttribute('title')).toContain('--console write')
 })
 
 test('the cluster view shows the revision, member IDs and the times of events', async () => {
@@ -417,48 +525,156 @@ test('a page from another origin cannot read the console', async () => {
   expect(got).toEqual(['rejected', 'rejected'])
 })
 
-test('a reader sees only the permitted keys', async () => {
-  const { client } = cluster.member(1)
-  for (const name of ['root', 'reader']) {
+describe('with authentication', () => {
+  /** Makes a call of the Auth service as root. */
+  async function asRoot(method: string, request: Json): Promise<void> {
+    const { client } = cluster.member(1)
+    const { token } = (await client.call('Auth/Authenticate', { name: 'root', password: 'secret' })) as {
+      token: string
+    }
+    await client.call(`Auth/${method}`, request, { token })
+  }
+
+  /** Adds a user, with a role of the same name that may read these ranges. A range without an end is one key. */
+  async function addUser(name: string, ...ranges: (readonly [key: string, end?: string])[]): Promise<void> {
+    const { client } = cluster.member(1)
     await client.call('Auth/RoleAdd', { name })
     await client.call('Auth/UserAdd', { name, password: 'secret' })
     await client.call('Auth/UserGrantRole', { user: name, role: name })
+    for (const [key, end = ''] of ranges) {
+      const perm = { permType: 'READ', key: base64(key), rangeEnd: base64(end) }
+      await client.call('Auth/RoleGrantPermission', { name, perm })
+    }
   }
-  const perm = { permType: 'READ', key: base64('services/'), rangeEnd: base64('services0') }
-  await client.call('Auth/RoleGrantPermission', { name: 'reader', perm })
-  await client.call('Auth/AuthEnable', {})
 
-  // The page asks for a login, and then offers only what the reader may do.
-  const page = await open({ screen: phone, allowsRefusals: true })
-  const logIn = async (password: string): Promise<void> => {
-    await page.getByLabel('User').fill('reader')
+  /** Enables authentication until the test ends, because the other tests share the cluster. */
+  async function enableAuthentication(): Promise<void> {
+    await cluster.member(1).client.call('Auth/AuthEnable', {})
+    onTestFinished(async () => asRoot('AuthDisable', {}))
+  }
+
+  async function logIn(page: Page, name: string, password = 'secret'): Promise<void> {
+    await page.getByLabel('User').fill(name)
     await page.getByLabel('Password').fill(password)
     await page.getByRole('button', { name: 'Log in' }).click()
   }
 
-  await logIn('wrong')
-  await page.getByText('The user name or password is wrong.').waitFor()
+  beforeAll(async () => addUser('root'))
 
-  await logIn('secret')
-  await page.getByText('You may not read this prefix. You may read:').waitFor()
-  await page.getByRole('link', { name: 'services/' }).click()
-  await page.getByRole('link', { name: 'billing/' }).waitFor()
-  await page.getByLabel('Prefix').fill('services/billing/staging/')
-  await page.getByRole('link', { name: 'config' }).click()
-  await page.getByText('You may read this key, but not change it.').waitFor()
-  expect(await page.getByRole('button', { name: 'Edit' }).count()).toBe(0)
+  test('a reader sees only the permitted keys', async () => {
+    await addUser('reader', ['services/', 'services0'])
+    await enableAuthentication()
 
-  await page.getByRole('link', { name: 'Users' }).click()
-  await page.getByText('This view requires the root role.').waitFor()
+    // The page asks for a login, and then offers only what the reader may do.
+    const page = await open({ screen: phone, allowsRefusals: true, path: 'keys?prefix=other/' })
+    await logIn(page, 'reader', 'wrong')
+    await page.getByText('The user name or password is wrong.').waitFor()
 
-  await page.getByRole('button', { name: 'Log out' }).click()
-  await page.getByText('Log in to see this cluster').waitFor()
+    await logIn(page, 'reader')
+    await page.getByText('You may not read this prefix. You may read:').waitFor()
+    await page.getByRole('link', { name: 'services/' }).click()
+    await page.getByRole('link', { name: 'billing/' }).waitFor()
+    await page.getByLabel('Prefix').fill('services/billing/staging/')
+    await page.getByRole('link', { name: 'config' }).click()
+    await page.getByText('You may read this key, but not change it.').waitFor()
+    expect(await page.getByRole('button', { name: 'Edit' }).count()).toBe(0)
 
-  // The other tests share the cluster, and need authentication off.
-  const { token } = (await client.call('Auth/Authenticate', { name: 'root', password: 'secret' })) as {
-    token: string
-  }
-  await client.call('Auth/AuthDisable', {}, { token })
+    await page.getByRole('link', { name: 'Users' }).click()
+    await page.getByText('This view requires the root role.').waitFor()
+
+    await page.getByRole('button', { name: 'Log out' }).click()
+    await page.getByText('Log in to see this cluster').waitFor()
+  })
+
+  test('the keys of granted ranges can be listed and searched', async () => {
+    for (const key of ['r/0', 'r/b', 'r/m/1', 'r/y', 'r/z', 'single', 'single2']) await put(key, '')
+    await addUser('ranger', ['r/a', 'r/n'], ['r/c', 'r/z'], ['single'])
+    await enableAuthentication()
+    const page = await open({ allowsRefusals: true })
+    const rows = page.locator('.rows a')
+
+    await logIn(page, 'ranger')
+    await page.getByText('4 keys that you may read').waitFor()
+    expect(await rows.allTextContents()).toEqual(['r/', 'single'])
+
+    await page.getByLabel('Name contains').fill('/m')
+    await page.getByText('1 match in 4 keys').waitFor()
+    expect(await rows.allTextContents()).toEqual(['r/m/1'])
+
+    await page.getByLabel('Name contains').fill('')
+    await page.getByRole('link', { name: 'r/', exact: true }).click()
+    await page.getByText('3 keys that you may read').waitFor()
+    expect(await rows.allTextContents()).toEqual(['b', 'm/', 'y'])
+  })
+
+  test('the page follows a change of permissions without any write to the store', async () => {
+    for (const value of ['first secret', 'second secret']) await put('vault/key', value)
+    await addUser('guest', ['vault/', 'vault0'])
+    await enableAuthentication()
+    const page = await open({ allowsRefusals: true, path: 'keys?key=vault/key' })
+    await logIn(page, 'guest')
+    await page.getByText('first secret').first().waitFor()
+    await page.getByText('You may read this key').waitFor()
+
+    const range = { key: base64('vault/'), rangeEnd: base64('vault0') }
+    await asRoot('RoleRevokePermission', { role: 'guest', ...range })
+    await page.getByText('The key cannot be read: permission denied.').waitFor()
+    await page.getByText('You may not read this prefix.').waitFor()
+    expect(await page.locator('main').textContent()).not.toMatch(/secret|You may read|Version|Download/)
+
+    await asRoot('RoleGrantPermission', { name: 'guest', perm: { permType: 'READWRITE', ...range } })
+    await page.getByRole('link', { name: 'key', exact: true }).waitFor()
+    await page.getByRole('button', { name: 'Edit' }).click()
+
+    // An edit in progress goes from the screen too, and can be discarded.
+    await page.getByRole('textbox', { name: 'Value' }).fill('third secret')
+    await asRoot('RoleRevokePermission', { role: 'guest', ...range })
+    await page.getByRole('textbox', { name: 'Value' }).waitFor({ state: 'detached' })
+    await page.getByRole('button', { name: 'Discard my changes' }).click()
+    await page.getByRole('button', { name: 'Discard my changes' }).waitFor({ state: 'detached' })
+  })
+
+  test('logging out clears the page while the member is down, and a late response does not bring it back', async () => {
+    await put('hidden', 'a secret')
+    await enableAuthentication()
+    const page = await open({ allowsRefusals: true, path: 'keys?key=hidden' })
+    await logIn(page, 'root')
+    await page.getByText('a secret').waitFor()
+
+    // The member answers no more requests, except for one that it has received before the user logs out.
+    const lateRequest = Promise.withResolvers<Route>()
+    await page.route(/api\//, () => undefined)
+    await page.route(/api\/cluster/, lateRequest.resolve, { times: 1 })
+    const route = await lateRequest.promise
+
+    await page.getByRole('button', { name: 'Log out' }).click()
+    await page.getByText('Log in to see this cluster').waitFor()
+    expect(await page.locator('body').textContent()).not.toMatch(/secret|hidden|root/)
+    expect(page.url()).not.toContain('hidden')
+
+    // A page that took the late report would remove the form, and lose this input.
+    await page.getByLabel('User').fill('next')
+    await route.continue()
+    await page.getByText('No connection').waitFor()
+    expect(await page.getByRole('button', { name: 'Log out' }).count()).toBe(0)
+    expect(await page.getByLabel('User').inputValue()).toBe('next')
+  })
+
+  test('an edit from before authentication was enabled is not shown to a user', async () => {
+    await put('forbidden', 'value')
+    await addUser('latecomer')
+    const page = await open({ allowsRefusals: true, path: 'keys?key=forbidden' })
+    await page.getByRole('button', { name: 'Edit' }).click()
+    await page.getByRole('textbox', { name: 'Value' }).fill('edited')
+    await page.getByRole('link', { name: 'Alarms' }).click()
+    await page.getByText('Unsaved changes').waitFor()
+
+    await enableAuthentication()
+    await logIn(page, 'latecomer')
+
+    await page.getByText('No alarm is active.').waitFor()
+    expect(await page.locator('main').textContent()).not.toMatch(/Unsaved|forbidden/)
+  })
 })
 
 test('one dead member of three is a warning, and two are an outage, in color, title and icon', async () => {

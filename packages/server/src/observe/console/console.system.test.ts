@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import type { Api } from '../../../../web/src/console/api.ts'
 import { searchKeys } from '../../../../web/src/console/key-search.ts'
 import { list, listPages } from '../../../../web/src/console/keys/listing.ts'
 import { versionsOf } from '../../../../web/src/console/keys/versions.ts'
@@ -13,17 +14,13 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 // own code. `askConsole` calls the console's API with the headers that the page sends.
 
 /** The API that the page's code calls, backed by the node. `asked` collects the names of its calls. */
-function pageApiOf(node: OneNode): {
-  readonly range: (request: object) => Promise<object>
-  readonly txn: (request: object) => Promise<object>
-  readonly asked: string[]
-} {
+function pageApiOf(node: OneNode): Pick<Api, 'range' | 'txn'> & { readonly asked: string[] } {
   const asked: string[] = []
-  const call = async (name: string, request: object): Promise<object> => {
+  const call = async <Response>(name: string, request: object): Promise<Response> => {
     const { status, text } = await askConsole(node, name, request)
     asked.push(name)
     expect(status, text).toBe(200)
-    return JSON.parse(text) as object
+    return JSON.parse(text) as Response
   }
   return { range: async (request) => call('kv/range', request), txn: async (request) => call('kv/txn', request), asked }
 }
@@ -60,17 +57,17 @@ describe('the store', () => {
     await put(node, 'k', 'one', '7')
     const revision = String(node.etcd.member.store.revision)
 
-    expect(await save(page, base64('k'), base64('two'), revision)).toBe(true)
+    expect(await save(page, base64('k'), base64('two'), revision)).toBe(String(Number(revision) + 1))
     expect(await page.range({ key: base64('k') })).toMatchObject({ kvs: [{ value: base64('two'), lease: '7' }] })
 
     // `revision` is out of date now.
-    expect(await save(page, base64('k'), base64('three'), revision)).toBe(false)
-    expect(await remove(page, base64('k'), revision)).toBe(false)
-    expect(await remove(page, base64('k'), String(node.etcd.member.store.revision))).toBe(true)
+    expect(await save(page, base64('k'), base64('three'), revision)).toBeUndefined()
+    expect(await remove(page, base64('k'), revision)).toBeUndefined()
+    expect(await remove(page, base64('k'), String(node.etcd.member.store.revision))).toBe('0')
 
     // Revision 0 creates a key only if it does not exist.
-    expect(await save(page, base64('k'), base64('new'), '0')).toBe(true)
-    expect(await save(page, base64('k'), base64('other'), '0')).toBe(false)
+    expect(await save(page, base64('k'), base64('new'), '0')).toBeDefined()
+    expect(await save(page, base64('k'), base64('other'), '0')).toBeUndefined()
     expect(await page.range({ key: base64('k') })).toMatchObject({ kvs: [{ value: base64('new'), version: '1' }] })
   })
 })

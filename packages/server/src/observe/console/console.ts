@@ -119,7 +119,8 @@ class Console implements ConsolePages {
   private serveCluster(exchange: Exchange): void {
     const { etcd, backups } = this.sources
     const credentials = credentialsOf(exchange)
-    const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.checkRight(credentials, 'user')
+    // A JWT gives no access to keys once a user or a role has changed, so the page must then ask for a new login.
+    const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.checkRight(credentials, 'keys')
     if (refused !== undefined) return this.refuseCluster(exchange, refused.code, refused.message)
 
     // The caller has no `user` if authentication is disabled, or the credentials are not valid.

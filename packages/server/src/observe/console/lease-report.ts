@@ -33,10 +33,11 @@ interface Contender {
   readonly revision: number
 }
 
-/** Reports the leases, oldest first, whose ID or one of whose keys contains `search`, and the locks that match it. */
-export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'lessor'>, search: string): object {
-  // Convert the search to the store's text form, in which the keys are compared.
-  const wanted = Buffer.from(search).toString('latin1')
+/**
+ * Reports the leases, oldest first, whose ID or one of whose keys contains `wanted`, and the locks that match it. Like
+ * the store's keys, `wanted` has one character for each byte.
+ */
+export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'lessor'>, wanted: string): object {
   const scanned = scanLeases(store)
 
   const matchingLeases = scanned.filter((lease) => matchesId(lease, wanted) || matchingKeys(lease, wanted).length > 0)

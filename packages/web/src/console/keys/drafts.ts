@@ -2,7 +2,11 @@
 
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Base64 } from '../bytes.ts'
+import type { Cluster } from '../cluster.ts'
 import type { EditableText } from './value-text.ts'
+
+/** Stands for the user while authentication is disabled. No real user has an empty name. */
+const anonymous = ''
 
 /** An edit in progress. */
 export interface Draft {
@@ -33,8 +37,8 @@ export interface Drafts {
   readonly clear: () => void
 }
 
-/** `user` is undefined while nobody is logged in. */
-export function useDrafts(user: string | undefined): Drafts {
+/** `cluster` is undefined while the page waits for a login. */
+export function useDrafts(cluster: Cluster | undefined): Drafts {
   const [edits, setEdits] = useState<ReadonlyMap<Base64, Draft>>(new Map())
   const [newKey, setNewKey] = useState<NewKeyDraft>()
   const unsaved = [...edits].filter(([, draft]) => draft.text !== draft.original.text).map(([key]) => key)
@@ -59,11 +63,12 @@ export function useDrafts(user: string | undefined): Drafts {
 
   // Drafts survive an expired login, during which `user` is undefined. But they are discarded if a different user then
   // logs in, because they contain values that the new user may not be allowed to read.
+  const user = cluster === undefined ? undefined : (cluster.user ?? anonymous)
   const lastUser = useRef(user)
   useLayoutEffect(() => {
     if (user === undefined) return
 
-    const isDifferentUser = lastUser.current !== undefined && user !== lastUser.current
+    const isDifferentUser = user !== anonymous && user !== lastUser.current
     if (isDifferentUser) clear()
     lastUser.current = user
   }, [user])

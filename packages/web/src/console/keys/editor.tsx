@@ -49,7 +49,7 @@ export function Editor({ api, name, kv, draft, change, finish }: EditorProps): J
     setProblem('')
 
     const outcome = await attempt('saved', async () => save(api, name, value, baseRevision))
-    if (outcome.isDone) return finish(outcome)
+    if (outcome.revision !== undefined) return finish(outcome)
 
     setProblem(outcome.message)
     setBusy(false)

@@ -1,18 +1,17 @@
 import type { JSX } from 'preact'
-import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Api, KeyValue } from '../api.ts'
 import type { Cluster } from '../cluster.ts'
-import { bytesOf, shownKey, type Base64 } from '../bytes.ts'
-import { Confirm } from '../confirm.tsx'
+import { bytesOf, type Base64 } from '../bytes.ts'
+import { shownKey } from '../key-text.ts'
 import type { Drafts } from './drafts.ts'
 import { Editor } from './editor.tsx'
 import { useLastSeen, useStoredKey, useWritePermission } from '../entry-hooks.ts'
-import { ExportValue } from './export-value.tsx'
 import { FindDeleted } from './find-deleted.tsx'
 import { History } from './history.tsx'
 import { KeyFacts } from './key-facts.tsx'
-import { editable, valueText, type EditableText } from './value-text.ts'
-import { Value } from './value.tsx'
+import { StoredValue } from './stored-value.tsx'
+import type { EditableText } from './value-text.ts'
 import { attempt, remove, revisionOf, save, type Outcome } from './writes.ts'
 
 interface EntryProps {
@@ -31,9 +30,9 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
   // A deleted key still has a history. It begins at the last version that this pane has seen, or that the user has
   // found with `FindDeleted`.
   const [newest, setLastSeen] = useLastSeen(kv)
-  const { mayWrite, isDeniedToUser } = useWritePermission(api, cluster, name)
+  const permission = useWritePermission(api, cluster, name)
 
-  const [outcome, setOutcome] = useState<Outcome>()
+  const [outcome, setOutcome] = useOutcome(error === undefined ? revisionOf(kv) : undefined)
   const finishChange = async (result: Outcome | undefined): Promise<void> => {
     // `result` is undefined if the user has cancelled. After a write, read the key first, or the message "Saved" would
     // appear above the old value.
@@ -49,7 +48,6 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
     setOutcome(undefined)
     drafts.setEdit(name, { original, text: original.text, baseRevision: revisionOf(kv) })
   }
-  const editableValue = useMemo(() => editableTextOf(kv?.value ?? ''), [kv?.value])
 
   // Each write succeeds only if the key is still at the revision on the screen. `attempt` words the outcome for the user.
   const restore = async ({ value = '' }: KeyValue): Promise<void> => {
@@ -67,7 +65,7 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
         {shownKey(bytesOf(name))}
       </h2>
       <p class="summary" role="status">
-        {outcome !== undefined && <b class={outcome.isDone ? 'good' : 'bad'}>{outcome.message} </b>}
+        {outcome !== undefined && <b class={outcome.revision === undefined ? 'bad' : 'good'}>{outcome.message} </b>}
         {error !== undefined && <span class="bad">The key cannot be read: {error.message}. </span>}
         {isLoaded && kv === undefined && 'This key does not exist.'}
         {kv !== undefined && <KeyFacts api={api} kv={kv} />}
@@ -82,33 +80,42 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
           finish={finishChange}
         />
       )}
-      {draft === undefined && kv !== undefined && (
-        <>
-          <Value value={kv.value ?? ''} />
-          {isDeniedToUser && <p class="summary">You may read this key, but not change it.</p>}
-          <div class="actions">
-            {mayWrite && editableValue !== undefined && (
-              <button type="button" class="plain" ref={editButton} onClick={() => startEditing(editableValue)}>
-                Edit
-              </button>
-            )}
-            {mayWrite && <Confirm label="Delete" confirmLabel="Delete this key" action={deleteKey} />}
-            <ExportValue kv={kv} />
-          </div>
-        </>
+      {draft !== undefined && error?.isForbidden === true && (
+        <button type="button" class="plain" onClick={() => void finishChange(undefined)}>
+          Discard my changes
+        </button>
       )}
-      {draft === undefined && newest !== undefined && (
-        <History api={api} newest={newest} current={kv} restore={mayWrite ? restore : undefined} />
+      {draft === undefined && kv !== undefined && (
+        <StoredValue
+          kv={kv}
+          cluster={cluster}
+          permission={permission}
+          editButton={editButton}
+          edit={startEditing}
+          remove={deleteKey}
+        />
+      )}
+      {draft === undefined && isLoaded && newest !== undefined && (
+        <History api={api} newest={newest} current={kv} restore={permission.mayWrite ? restore : undefined} />
       )}
       {isLoaded && newest === undefined && <FindDeleted api={api} name={name} found={setLastSeen} />}
     </>
   )
 }
 
-/** Undefined if the value cannot be edited as text. */
-function editableTextOf(value: Base64): EditableText | undefined {
-  const text = valueText(bytesOf(value))
-  return text === undefined ? undefined : editable(text)
+/**
+ * The outcome of the user's last change. A success is forgotten once the key is at another revision than it left.
+ * `storedRevision` is undefined while the key cannot be read.
+ */
+function useOutcome(
+  storedRevision: string | undefined,
+): readonly [Outcome | undefined, (outcome: Outcome | undefined) => void] {
+  const [outcome, setOutcome] = useState<Outcome>()
+  useLayoutEffect(() => {
+    const written = outcome?.revision
+    if (written !== undefined && storedRevision !== undefined && written !== storedRevision) setOutcome(undefined)
+  }, [outcome, storedRevision])
+  return [outcome, setOutcome]
 }
 
 /** Returns a ref for the button that gets the focus when the editor closes, since the editor had the focus. */

@@ -1,7 +1,8 @@
 import type { JSX } from 'preact'
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import type { KeyValue } from '../api.ts'
-import { bytesOf, shownKey } from '../bytes.ts'
+import { bytesOf } from '../bytes.ts'
+import { shownKey } from '../key-text.ts'
 import { valueText } from './value-text.ts'
 
 /** Buttons that copy or download a value exactly as it is stored, also if the page formats or shortens it. */

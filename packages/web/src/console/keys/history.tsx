@@ -53,8 +53,6 @@ export function History({ api, newest, current, restore }: HistoryProps): JSX.El
                 {kv.mod_revision === current?.mod_revision && ' (current)'}
               </span>
               {restore !== undefined && (current === undefined || kv.value !== current.value) && (
-                // If another client changes the value, the new `key` resets this component, which closes an open
-                // question. Otherwise the user could confirm overwriting a value that they have not seen.
                 <RestoreButton key={current?.mod_revision} old={kv} current={current} restore={restore} />
               )}
             </div>

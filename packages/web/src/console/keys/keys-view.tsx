@@ -1,7 +1,8 @@
 import type { JSX } from 'preact'
-import { useEffect, useRef } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Cluster } from '../cluster.ts'
-import { base64OfText, bytesOf, shownKey, textOf, type Base64 } from '../bytes.ts'
+import { bytesOf, type Base64 } from '../bytes.ts'
+import { shownKey, typedKey } from '../key-text.ts'
 import type { Drafts } from './drafts.ts'
 import { Entry } from './entry.tsx'
 import { counted, number } from '../format.ts'
@@ -58,7 +59,7 @@ export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.El
             Back to the list
           </a>
         )}
-        {isNew && <NewKey api={api} drafts={drafts} prefix={textOf(bytesOf(prefix)) ?? ''} close={closeNewKeyForm} />}
+        {isNew && <NewKey api={api} drafts={drafts} prefix={shownKey(bytesOf(prefix))} close={closeNewKeyForm} />}
         {!isNew && selectedKey !== undefined && (
           <Entry key={selectedKey} api={api} cluster={cluster} drafts={drafts} name={selectedKey} />
         )}
@@ -71,13 +72,18 @@ export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.El
 /** The controls above the list: the prefix, the search, and the button for a new key. */
 function ListControls({ route, mayWrite }: { readonly route: Route; readonly mayWrite: boolean }): JSX.Element {
   const { prefix = '', search = '' } = route
+
+  // A prefix can be written in several ways. The field keeps the user's own, so that it does not change while they type.
+  const [typed, setTyped] = useState('')
+  const prefixText = typedKey(typed) === prefix ? typed : shownKey(bytesOf(prefix))
+  const changePrefix = (text: string): void => {
+    setTyped(text)
+    navigate({ ...route, prefix: typedKey(text) }, 'replace')
+  }
+
   return (
     <div class="finder">
-      <SearchField
-        label="Prefix"
-        value={textOf(bytesOf(prefix)) ?? shownKey(bytesOf(prefix))}
-        change={(text) => navigate({ ...route, prefix: base64OfText(text) }, 'replace')}
-      />
+      <SearchField label="Prefix" value={prefixText} change={changePrefix} />
       <button
         type="button"
         class="plain"
@@ -120,7 +126,7 @@ function Summary({ query, cluster }: { readonly query: Query<ListedKeys>; readon
   if (data === undefined) return <p class="summary">Loading …</p>
 
   // `count` is the number of keys under the prefix. If the prefix is forbidden, `rows` has what the user may read.
-  const { rows, count, searched, isForbidden = false } = data
+  const { rows, count, searched, isPartial = false, isForbidden = false } = data
   if (isForbidden) return <p class="summary">You may not read this prefix.{rows.length > 0 && ' You may read:'}</p>
 
   const scope = searched === undefined || searched >= count ? '' : `the first ${number(searched)} of `
@@ -128,6 +134,7 @@ function Summary({ query, cluster }: { readonly query: Query<ListedKeys>; readon
     <p class="summary">
       {searched !== undefined && `${counted(rows.length, 'match', 'matches')} in ${scope}`}
       {counted(count, 'key')}
+      {isPartial && ' that you may read'}
       {cluster.readsLocally && ` in ${cluster.self}'s copy, which may be out of date`}
     </p>
   )
@@ -135,7 +142,7 @@ function Summary({ query, cluster }: { readonly query: Query<ListedKeys>; readon
 
 /** The list itself: a link for each key or folder. */
 function Rows({
-  found: { rows, isForbidden },
+  found: { rows, searched, isForbidden = false },
   route,
 }: {
   readonly found: ListedKeys
@@ -143,9 +150,10 @@ function Rows({
 }): JSX.Element {
   // The Tab key reaches only one row: the selected one, or else the first.
   const tabStop = rows.find(({ key }) => key === route.key) ?? rows[0]
-  // A row's name omits the listed folder, which is the prefix up to its last slash. If the prefix is forbidden, the
-  // rows come from other folders, so they are shown whole. `atob` gives one character for each byte of the prefix.
-  const folderLength = isForbidden === true ? 0 : atob(route.prefix ?? '').lastIndexOf('/') + 1
+  // A row's name omits the listed folder, which is the prefix up to its last slash. The rows of a search or of a
+  // forbidden prefix come from several folders, so they are shown whole. `atob` gives one character for each byte.
+  const showsWholeKeys = isForbidden || searched !== undefined
+  const folderLength = showsWholeKeys ? 0 : atob(route.prefix ?? '').lastIndexOf('/') + 1
   const target = ({ key, isFolder }: Row): Route =>
     isFolder ? { ...route, prefix: key } : { ...route, key, isNew: false }
 

@@ -2,6 +2,7 @@ import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Api } from '../api.ts'
 import { base64OfText, type Base64 } from '../bytes.ts'
+import { typedKey } from '../key-text.ts'
 import type { Drafts } from './drafts.ts'
 import { attempt, save } from './writes.ts'
 
@@ -33,13 +34,13 @@ export function NewKey({ api, drafts, prefix, close }: NewKeyProps): JSX.Element
     setBusy(true)
     setProblem('')
 
-    const key = base64OfText(name)
+    const key = typedKey(name)
     // `save` writes only if the key is at the given revision. A key that does not exist has revision 0.
-    const write = async (): Promise<boolean> => save(api, key, base64OfText(value), '0')
+    const write = async (): Promise<string | undefined> => save(api, key, base64OfText(value), '0')
     // `attempt` words the outcome for the user, as in "Not saved: …". It gives this reason if the revision differs.
     const conflictReason = 'a key with this name already exists'
-    const { isDone, message } = await attempt('saved', write, conflictReason)
-    if (isDone) return finish(key)
+    const { revision, message } = await attempt('saved', write, conflictReason)
+    if (revision !== undefined) return finish(key)
 
     setProblem(message)
     setBusy(false)

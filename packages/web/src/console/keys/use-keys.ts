@@ -1,10 +1,11 @@
 import { useEffect, useState } from 'preact/hooks'
-import { Failed } from '../api.ts'
+import { Failed, type Api, type RangeRequest } from '../api.ts'
 import { storeVersion } from '../cluster.ts'
 import { searchKeys } from '../key-search.ts'
-import { listPages, type Listing } from './listing.ts'
+import { listPages, type Listing, type Row } from './listing.ts'
 import type { ViewProps } from '../parts.tsx'
-import { readableRows } from '../permissions.ts'
+import { readPermissionsOf, scopeOf, type Permission } from '../permissions.ts'
+import { readableKeys } from './readable-keys.ts'
 import { useQuery, type Query } from '../use-query.ts'
 
 /**
@@ -14,6 +15,8 @@ import { useQuery, type Query } from '../use-query.ts'
 export interface ListedKeys extends Listing {
   /** For a search, the number of keys that were examined. */
   readonly searched?: number
+  /** The user may read only some keys with this prefix. The others are neither listed nor counted. */
+  readonly isPartial?: boolean
   /** The user may not read this prefix. The rows are what the user may read instead. */
   readonly isForbidden?: boolean
 }
@@ -30,16 +33,21 @@ export function useKeys({ api, cluster, route }: ViewProps): readonly [Query<Lis
   const [paging, setPaging] = useState({ listId, pages: 1 })
   const pages = paging.listId === listId ? paging.pages : 1
 
-  const read = async (signal: AbortSignal): Promise<ListedKeys> => {
-    const source = { range: async (request: object) => api.range(request, signal) }
-    try {
-      return await (search === '' ? listPages(source, prefix, pages) : searchKeys(source, prefix, search, pages))
-    } catch (error) {
-      const isForbidden = error instanceof Failed && error.status === 403
-      if (!isForbidden) throw error
+  const listFrom = async (source: Pick<Api, 'range'>): Promise<ListedKeys> =>
+    search === '' ? listPages(source, prefix, pages) : searchKeys(source, prefix, search, pages)
 
-      return { rows: await readableRows(api, cluster.user), next: undefined, count: 0, isForbidden }
+  const read = async (signal: AbortSignal): Promise<ListedKeys> => {
+    const store = { range: async (request: RangeRequest) => api.range(request, signal) }
+    try {
+      return await listFrom(store)
+    } catch (error) {
+      if (!(error instanceof Failed && error.isForbidden)) throw error
     }
+
+    const permissions = await readPermissionsOf(api, cluster.user)
+    const readable = await listFrom(readableKeys(store, permissions))
+    if (readable.count > 0) return { ...readable, isPartial: true }
+    return { rows: permissions.flatMap(suggestedRows), next: undefined, count: 0, isForbidden: true }
   }
 
   // The query calls `read` for each new `name`, and again whenever the `version` changes. A search waits briefly before
@@ -55,4 +63,10 @@ export function useKeys({ api, cluster, route }: ViewProps): readonly [Query<Lis
 
   const showMore = (): void => setPaging({ listId, pages: pages + 1 })
   return [query, showMore]
+}
+
+/** A row can link only to a folder or to one key, so a permission for any other range gets none. */
+function suggestedRows(permission: Permission): Row[] {
+  const scope = scopeOf(permission)
+  return scope === 'key' || scope === 'prefix' ? [{ key: permission.key ?? '', isFolder: scope === 'prefix' }] : []
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { base64Of, bytesOf, shownKey } from '../bytes.ts'
+import { base64Of, bytesOf } from '../bytes.ts'
 import { prettyJson, compactJson } from './json-text.ts'
 import { editable, hexRows, readable, valueText } from './value-text.ts'
 
@@ -71,10 +71,8 @@ test('a hex dump has eight bytes in each row', () => {
   )
 })
 
-test('invisible characters and invalid bytes are escaped', () => {
+test('bidirectional controls are escaped', () => {
   // U+202E would reverse the direction of the text that follows it.
-  expect(shownKey(bytes('a\nb\u202ec'))).toBe('a\\u{a}b\\u{202e}c')
-  expect(shownKey(Uint8Array.of(0x6b, 0xff))).toBe('k\\xff')
   expect(readable('a\u202eb')).toBe('a\\u202eb')
 })
 

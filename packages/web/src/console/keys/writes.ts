@@ -15,61 +15,60 @@ function unchangedSince(key: Base64, revision: string): object[] {
 }
 
 /**
- * Writes the value if the key is still at this revision. Returns true if the key has that value afterwards, and false
- * if another client has changed or deleted it.
+ * Writes the value if the key is still at this revision. Returns the key's revision with that value, or undefined if
+ * another client has changed or deleted it.
  */
 export async function save(
   api: Pick<Api, 'txn' | 'range'>,
   key: Base64,
   value: Base64,
   revision: string,
-): Promise<boolean> {
-  if (await putIfUnchanged(api, key, value, revision)) return true
+): Promise<string | undefined> {
+  // Without `ignore_lease`, a put would detach the key from its lease. A new key has no lease.
+  const lease = revision === '0' ? {} : { ignore_lease: true }
+  const success = [{ request_put: { key, value, ...lease } }]
+  const { succeeded = false, header } = await api.txn({ compare: unchangedSince(key, revision), success })
+  if (succeeded) return header.revision
 
   const { kvs: [kv] = [] } = await api.range({ key })
   // The key has changed, but perhaps by the user's own earlier attempt, whose response was lost. So if the key already
   // has the wanted value, the save counts as a success.
-  return kv !== undefined && (kv.value ?? '') === value
+  return kv !== undefined && (kv.value ?? '') === value ? kv.mod_revision : undefined
 }
 
 export interface Outcome {
-  /** True if the write was applied. False if it was not, or if that is unknown. `message` tells these apart. */
-  readonly isDone: boolean
+  /**
+   * The `revisionOf` the key after the write. Undefined if the write was not applied, or if that is unknown. `message`
+   * tells these apart.
+   */
+  readonly revision: string | undefined
   readonly message: string
 }
 
 /**
  * Runs a conditional write, and tells the user whether it was applied, was rejected, or has an unknown outcome. `write`
- * returns false if its condition failed. `done` is the verb for the message, as in "Saved." or "Not saved: …", and
+ * returns undefined if its condition failed. `done` is the verb for the message, as in "Saved." or "Not saved: …", and
  * `conflict` is the reason that is given for a failed condition.
  */
 export async function attempt(
   done: 'saved' | 'deleted' | 'restored',
-  write: () => Promise<boolean>,
+  write: () => Promise<string | undefined>,
   conflict = 'another client has changed this key',
 ): Promise<Outcome> {
   try {
-    const isDone = await write()
-    return { isDone, message: isDone ? `${capitalized(done)}.` : `Not ${done}: ${conflict}.` }
+    const revision = await write()
+    return { revision, message: revision === undefined ? `Not ${done}: ${conflict}.` : `${capitalized(done)}.` }
   } catch (error) {
     if (!(error instanceof Failed)) throw error
 
     const unknown = `The key may or may not have been ${done}: ${error.message}. It is safe to try again.`
-    return { isDone: false, message: error.isUnknown ? unknown : `Not ${done}: ${error.message}.` }
+    return { revision: undefined, message: error.isUnknown ? unknown : `Not ${done}: ${error.message}.` }
   }
 }
 
-async function putIfUnchanged(api: Pick<Api, 'txn'>, key: Base64, value: Base64, revision: string): Promise<boolean> {
-  // Without `ignore_lease`, a put would detach the key from its lease. A new key has no lease.
-  const lease = revision === '0' ? {} : { ignore_lease: true }
-  const success = [{ request_put: { key, value, ...lease } }]
-  const { succeeded = false } = await api.txn({ compare: unchangedSince(key, revision), success })
-  return succeeded
-}
-
-/** Deletes the key if it is still at this revision. Returns false if it is not. */
-export async function remove(api: Pick<Api, 'txn'>, key: Base64, revision: string): Promise<boolean> {
+/** Deletes the key if it is still at this revision. Returns the revision of a missing key, or else undefined. */
+export async function remove(api: Pick<Api, 'txn'>, key: Base64, revision: string): Promise<string | undefined> {
   const success = [{ request_delete_range: { key } }]
   const { succeeded = false } = await api.txn({ compare: unchangedSince(key, revision), success })
-  return succeeded
+  return succeeded ? revisionOf(undefined) : undefined
 }
