@@ -236,7 +236,8 @@ test('different keys look different, and can be typed as the list shows them', a
   }
 
   // The field keeps what was typed, although the list would write this prefix differently.
-  await page.getByLabel('Prefix').pressSequentially('in ')
+  await page.getByLabel('Prefix').press('End')
+  await page.keyboard.type('in ')
   await page.getByText('1 key', { exact: true }).waitFor()
   expect(await page.getByLabel('Prefix').inputValue()).toBe(String.raw`d\xff/bin `)
 

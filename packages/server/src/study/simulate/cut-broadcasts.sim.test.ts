@@ -48,14 +48,6 @@ test('no more nodes crash in a broadcast than the quorum can spare', () => {
   expect(firstFailure(protocol, 20)).toBeUndefined()
 })
 
-test('shrinking leaves enough nodes for the crashes', () => {
-  // Four nodes would fail too, but their majority can spare only one.
-  const protocol = floodSet({ rounds: 2, sizes: [5] })
-  const failure = present(firstFailure(protocol, usualSeeds), 'a seed fails')
-
-  expect(protocol.shrink(failure.plan, 'agreement', {})?.plan.nodes).toHaveLength(5)
-})
-
 test('no node crashes unless the description allows it', () => {
   expect(firstFailure(floodSet({ rounds: 1, faults: [] }), 5)).toBeUndefined()
 })

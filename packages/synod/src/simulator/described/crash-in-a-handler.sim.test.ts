@@ -1,11 +1,20 @@
 import { expect, test } from 'vitest'
-import type { NodeId } from '../../core/index.ts'
-import { describeProtocol, drawPlan, jsonCommand, simulate, type ParticipantEnvironment } from '../index.ts'
+import type { Invariant, NodeId } from '../../core/index.ts'
+import {
+  describeProtocol,
+  drawPlan,
+  jsonCommand,
+  shrink,
+  simulate,
+  type ParticipantEnvironment,
+  type ParticipantNode,
+  type Plan,
+} from '../index.ts'
 
 type Environment = ParticipantEnvironment<string, never>
 
 /** The node with the input tells its peers, and then decides. They decide what they are told. */
-const subject = describeProtocol({
+const description = {
   name: 'announcement',
   make: (env: Environment, nodes: readonly NodeId[]) => ({
     state: {},
@@ -18,25 +27,31 @@ const subject = describeProtocol({
     start() {},
     timeout() {},
   }),
-  sizes: [3],
+  sizes: [4],
+  quorum: () => 3,
   faults: ['crash'],
   inputs: { propose: () => 'red' },
-})
+} as const
+
+const subject = describeProtocol(description)
+
+function planWithCrashAfter(messages: number): Plan {
+  return {
+    ...drawPlan(subject, 1, { without: 'all', duration: 2000 }),
+    operations: [{ at: 1000, client: 'client', node: 'a', operation: { propose: 'red' } }],
+    faults: [{ type: 'crash', at: 900, for: 500, node: 'a', messages }],
+    patience: 0,
+  }
+}
 
 test.each([
   { messages: 0, deciders: [] },
   { messages: 1, deciders: ['b'] },
-  { messages: 2, deciders: ['a', 'b', 'c'] },
+  { messages: 3, deciders: ['a', 'b', 'c', 'd'] },
 ])('a crash after $messages messages stops the handler at the next one', ({ messages, deciders }) => {
-  const plan = {
-    ...drawPlan(subject, 1, { without: 'all', duration: 2000 }),
-    operations: [{ at: 1000, client: 'client', node: 'a', operation: { propose: 'red' } }],
-    faults: [{ type: 'crash', at: 900, for: 500, node: 'a', messages } as const],
-    patience: 0,
-  }
   const decided: NodeId[] = []
 
-  const { violation } = simulate(subject, plan, {
+  const { violation } = simulate(subject, planWithCrashAfter(messages), {
     log: (_at, id, _level, message) => {
       if (message === 'decides') decided.push(id)
     },
@@ -44,4 +59,20 @@ test.each([
 
   expect(violation).toBeUndefined()
   expect(decided.toSorted()).toEqual(deciders)
+})
+
+test('shrinking leaves enough nodes for the crash', () => {
+  const senderDecidesFirst: Invariant<ParticipantNode<unknown>> = {
+    name: 'a decides first',
+    watch: () => (node, nodes) => {
+      const isUndecided = nodes.some(({ id, decided }) => id === 'a' && decided.length === 0)
+      return isUndecided && node.decided.length > 0 ? `${node.id} has decided first` : undefined
+    },
+  }
+  const strict = describeProtocol({ ...description, invariants: [senderDecidesFirst] })
+
+  const shrunk = shrink(strict, planWithCrashAfter(1), senderDecidesFirst.name)
+
+  // Three nodes would fail too, but the quorum can spare none of them.
+  expect(shrunk?.plan.nodes).toHaveLength(4)
 })
