@@ -133,6 +133,9 @@ describe.each(['a', 'b'])('on member %s', (member) => {
     await withClients({}, async (cluster) => {
       const { on, remoteAt } = cluster
       const slowWrite = taking(300, `INSERT INTO items (name) VALUES (${slowOne})`)
+
+      // Once the write is known to be slow, it joins no group. So one of them waits whenever another one ends.
+      await remoteAt(member).execute(slowWrite)
       const transactions = Promise.all(['T1', 'T2'].map(async (name) => transact(cluster, remoteAt(member), name, 10)))
 
       const writers = [remoteAt(member), remoteAt(member), remoteAt('c')]
