@@ -45,8 +45,8 @@ function commandsPage(program: Command): string {
 
 function sharedOptionsOf(program: Command): SharedOptions[] {
   const clientOptions = optionsOf(subcommand(program, 'put')).filter(({ long }) => clientFlags.has(long))
-  // `status` has no options of its own.
-  const replicateOptions = optionsOf(subcommand(subcommand(program, 'replicate'), 'status'))
+  // `finalize` has no options of its own.
+  const replicateOptions = optionsOf(subcommand(subcommand(program, 'replicate'), 'finalize'))
 
   return [
     {
