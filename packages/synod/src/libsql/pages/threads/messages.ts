@@ -82,8 +82,11 @@ export type Question =
   | { readonly type: 'offer'; readonly size: ResultSize }
   /** The answer is the result of `Frames.segmentFor`. */
   | { readonly type: 'segment'; readonly frame: number }
-  /** The answer says whether the thread may have this much of the memory that all threads share. */
+  /** The thread wants this much of the memory that all threads share. The answer is an `Availability`. */
   | { readonly type: 'memory'; readonly bytes: number }
+
+/** With `now`, the thread has the memory. With `soon`, it should ask again, because other threads are about to end. */
+export type Availability = 'now' | 'soon' | 'no'
 
 /** What the thread may send before its response. */
 export type Interim = Question | { readonly type: 'rows'; readonly rows: SqlValue[][] }

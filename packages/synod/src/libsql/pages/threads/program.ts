@@ -12,7 +12,7 @@ import type { ConnectionState, Execution } from '../sql/database.ts'
 import type { LocalDatabase, LocalStatement } from '../sql/local-database.ts'
 import { LocalEngine } from '../sql/local-engine.ts'
 import { ownBytes } from '../sql/statement-memory.ts'
-import type { Action, Closing, Columns, Interim, Operation, Question } from './messages.ts'
+import type { Action, Availability, Closing, Columns, Interim, Operation, Question } from './messages.ts'
 import type { Request, Response, SentError, Slice, ThreadData } from './messages.ts'
 
 /** How a thread reaches its member during a request. */
@@ -35,6 +35,8 @@ const smallBlobBytes = 1024
 const actionsMax = 1000
 /** The memory that each row and each blob of a result take, besides their `ResultSize`. */
 const bytesPerObject = 200
+/** A request waits this often, and this long each time, for other threads to end and give back their memory. */
+const memoryWait = { timesMax: 300, ms: 10 }
 
 /** Thrown to end a statement whose rows the member does not want. */
 const rowsRefused = new Error('the member has refused the rows')
@@ -51,6 +53,8 @@ export class ThreadProgram {
   private actions: Action[] | undefined
   /** The member answers questions only during a request. */
   private hasRequest = false
+  /** How often the current request has waited for memory. */
+  private memoryWaits = 0
   /** How much the member has lent of the memory that all threads share. */
   private borrowedBytes = 0
   /** The memory of the rows that the running statement has kept so far. */
@@ -70,6 +74,7 @@ export class ThreadProgram {
 
     let outcome: Pick<Response, 'value' | 'error'>
     this.hasRequest = true
+    this.memoryWaits = 0
     try {
       outcome = { value: this.perform(this.adjusted(request), request.operation) }
     } catch (error) {
@@ -86,9 +91,19 @@ export class ThreadProgram {
     const bytes = engineBytes + this.keptRowBytes - ownBytes
     if (bytes <= this.borrowedBytes) return true
 
-    const isLent = this.hasRequest && this.member.ask({ type: 'memory', bytes }) === true
+    const isLent = this.hasRequest && this.borrow(bytes)
     if (isLent) this.borrowedBytes = bytes
     return isLent
+  }
+
+  private borrow(bytes: number): boolean {
+    for (;;) {
+      const availability = this.member.ask({ type: 'memory', bytes }) as Availability
+      if (availability !== 'soon' || ++this.memoryWaits > memoryWait.timesMax) return availability === 'now'
+
+      // A statement that must stop does not wait.
+      Atomics.wait(this.data.mustStop, 0, 0, memoryWait.ms)
+    }
   }
 
   /** Returns the request's connection, with its adjustments. */

@@ -9,14 +9,14 @@ import type { WriteTicket, WrittenFrames } from '../frames/frame-writer.ts'
 import type { Segment } from '../frames/segment.ts'
 import type { Reading } from '../frames/view.ts'
 import type { ConnectionState, Database, Execution, NativeStatement } from '../sql/database.ts'
-import type { Adjustments, Closing, Columns, Interim, Operation, Request } from './messages.ts'
+import type { Adjustments, Availability, Closing, Columns, Interim, Operation, Request } from './messages.ts'
 import type { Response, SentReading, Slice } from './messages.ts'
 import type { Listener } from './worker-port.ts'
 
 /** What a connection needs of its `SqlThread`. */
 interface ThreadLink {
   readonly isAlive: boolean
-  borrow(bytes: number): boolean
+  borrow(bytes: number): Availability
   toSend(reading: Reading): SentReading
   call(request: Request, listener: Listener): Response
   start(request: Request, listener: Listener, sql: string): Promise<Response>

@@ -2,7 +2,7 @@ import { assert, messageOf } from '../../../core/index.ts'
 import { resultCode, SqliteError } from '../engine/c-api.ts'
 import type { Reading } from '../frames/view.ts'
 import type { Connector, Database } from '../sql/database.ts'
-import type { Closing, Request, Response, SentReading } from './messages.ts'
+import type { Availability, Closing, Request, Response, SentReading } from './messages.ts'
 import { RemoteDatabase } from './remote-database.ts'
 import type { SlowLog } from './slow-log.ts'
 import type { Listener, ThreadPort } from './worker-port.ts'
@@ -18,23 +18,23 @@ interface RunningStatement {
 export class SqlThread implements Connector {
   /** The statement that is running, if any. */
   statement: RunningStatement | undefined
-  /** How much it has of the memory that all threads share. It keeps that until it is stopped. */
+  /** How much it has of the memory that all threads share. It keeps that until it has ended. */
   borrowedBytes = 0
   /** Set by `stop`. It resolves when the thread has ended. */
   ended: Promise<unknown> | undefined
   private readonly port: ThreadPort
   private readonly mustStop: Int32Array
   private readonly slowLog: SlowLog
-  private readonly spareBytes: () => number
+  private readonly availabilityOf: (bytes: number) => Availability
   private lastConnection = 0
   private lastReading: Reading | undefined
 
-  /** `mustStop` is the one in the thread's `ThreadData`. `spareBytes` returns the shared memory that no thread has. */
-  constructor(port: ThreadPort, mustStop: Int32Array, slowLog: SlowLog, spareBytes: () => number) {
+  /** `mustStop` is the one in the thread's `ThreadData`. `availabilityOf` concerns the memory that all threads share. */
+  constructor(port: ThreadPort, mustStop: Int32Array, slowLog: SlowLog, availabilityOf: SqlThread['availabilityOf']) {
     this.port = port
     this.mustStop = mustStop
     this.slowLog = slowLog
-    this.spareBytes = spareBytes
+    this.availabilityOf = availabilityOf
   }
 
   /** False once it has ended, or was told to. */
@@ -48,10 +48,12 @@ export class SqlThread implements Connector {
   }
 
   /** Raises `borrowedBytes` to this amount, unless that much is not left. */
-  borrow(bytes: number): boolean {
-    const isAvailable = bytes - this.borrowedBytes <= this.spareBytes()
-    if (isAvailable) this.borrowedBytes = bytes
-    return isAvailable
+  borrow(bytes: number): Availability {
+    const availability = this.availabilityOf(bytes - this.borrowedBytes)
+    if (availability === 'now') this.borrowedBytes = bytes
+
+    // Without a statement, the member is blocked by the request, and could end no thread.
+    return availability === 'soon' && this.statement === undefined ? 'no' : availability
   }
 
   connect(reading: Reading): Database {
@@ -120,6 +122,6 @@ export class SqlThread implements Connector {
 
   /** Ends the thread together with its statement, and so closes its connections. */
   stop(): void {
-    this.ended ??= this.port.terminate()
+    this.ended ??= this.port.terminate().then(() => (this.borrowedBytes = 0))
   }
 }

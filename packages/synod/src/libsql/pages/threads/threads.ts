@@ -3,6 +3,7 @@ import type { WasmModule } from '../engine/web-assembly.ts'
 import type { PagePlaces } from '../file/database-file.ts'
 import { refusableActions } from '../sql/rules.ts'
 import { sharedBytesOf } from '../sql/statement-memory.ts'
+import type { Availability } from './messages.ts'
 import { SlowLog } from './slow-log.ts'
 import { SqlThread } from './sql-thread.ts'
 import type { StartThread } from './worker-port.ts'
@@ -57,7 +58,9 @@ export class Threads {
     const data = { module, places: { path, descriptor, spill, memory }, mustStop, refusableActions, keepsReserve }
 
     try {
-      const thread = new SqlThread(await startThread(data), mustStop, this.slowLog, () => this.spareBytes)
+      const thread = new SqlThread(await startThread(data), mustStop, this.slowLog, (bytes) =>
+        this.availabilityOf(bytes),
+      )
       this.threads.add(thread)
       if (this.isClosed) thread.stop()
       return thread.isAlive ? thread : undefined
@@ -70,10 +73,15 @@ export class Threads {
     }
   }
 
-  /** The shared memory that no thread has. A stopped thread frees its part sooner than another could fill that. */
-  private get spareBytes(): number {
-    const running = [...this.threads].filter(({ isAlive }) => isAlive)
-    return sharedBytesOf(this.parts.memoryBytes) - running.reduce((sum, { borrowedBytes }) => sum + borrowedBytes, 0)
+  /** Says whether a thread can have this much more of the shared memory. */
+  private availabilityOf(bytes: number): Availability {
+    const threads = [...this.threads]
+    const fitsBeside = (borrowers: readonly SqlThread[]): boolean =>
+      borrowers.reduce((sum, { borrowedBytes }) => sum + borrowedBytes, bytes) <= sharedBytesOf(this.parts.memoryBytes)
+    if (fitsBeside(threads)) return 'now'
+
+    // A thread that has borrowed memory usually ends soon after its statement.
+    return fitsBeside(threads.filter(({ statement }) => statement !== undefined)) ? 'soon' : 'no'
   }
 
   /** Call it periodically. */
