@@ -22,8 +22,8 @@ test('the generic lens shows the states and decisions of a run, and does not cha
   // The trace is a hash of all events, so the recorded run is the same as one without the page.
   expect(record.trace).toBe(simulate(paxosSubject, plan).trace.hash)
 
-  // The page says that a member has decided, and shows the fields of its Paxos state (its look).
-  const id = plan.nodes.find((node) => storyText(record).includes(`${node} has decided`)) ?? 'nobody'
+  // The page says what a member has decided, and shows the fields of its Paxos state (its look).
+  const id = plan.nodes.find((node) => storyText(record).includes(`${node} decided red`)) ?? 'nobody'
   expect(lastLookAt(record, id, record.now)?.fields).toHaveProperty('promised')
 })
 

@@ -7,6 +7,7 @@ import { addVerify } from './chain/verify-program.ts'
 import type { CheckOptions } from './check/check-history.ts'
 import { addExercise } from './exercise/program.ts'
 import { exploreSettings, type ExploreOptions } from './explore/settings.ts'
+import { defaultPort } from './play/default-port.ts'
 import type { PlayOptions } from './play/play.ts'
 import { simulateHelp, simulateSettings, type SimulateOptions } from './simulate/settings.ts'
 
@@ -69,8 +70,7 @@ function addPlay(program: Command, done: Done): void {
       flag: '--port',
       argument: 'number',
       parse: integerIn(0, 65_535),
-      fallback: 0,
-      description: 'Port to listen on at 127.0.0.1; 0 picks a free port',
+      description: `Port to listen on at 127.0.0.1; 0 picks a free port (default: ${defaultPort}, or a free port if it is in use)`,
       environment: false,
     },
     {

@@ -74,6 +74,7 @@ function Election(props: PictureProps): JSX.Element {
 
   return (
     <>
+      <Schedule {...props} />
       <div class={`election-row ${part('voters')}`}>
         <span>stake</span>
         <StakeBar stakes={stakes} holders={record.members} label={coins} />
@@ -87,7 +88,6 @@ function Election(props: PictureProps): JSX.Element {
           {record.members.filter((id) => !elected.includes(id)).map(renderCandidate)}
         </>
       )}
-      <Schedule {...props} />
     </>
   )
 }

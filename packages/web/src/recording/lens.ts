@@ -37,7 +37,7 @@ export interface Tally {
 /** The visible state of one member. */
 export interface Look {
   readonly role: Role
-  /** The role in a word or two, for example `leader` or `has decided`. */
+  /** The role in a word or two, for example `leader` or `decided red`. */
   readonly words: string
   /** The member's term, ballot, view or round as text, for example `term 2`. May be empty. */
   readonly number: string

@@ -132,6 +132,8 @@ export interface Challenge extends Pick<Scene, 'shows'> {
    * members are left for a quorum.
    */
   readonly goal: string | readonly string[]
+  /** The parts of the picture that show the result, as in a `Scene`. They are highlighted with the explanation. */
+  readonly focus: readonly string[]
   /** The moves that the student may make: `"crash"` for any target, or `"crash a"` for one. */
   readonly allowed: readonly string[]
   /** Moves that reach the goal. "Show me" plays them. */

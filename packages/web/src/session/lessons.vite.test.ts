@@ -125,7 +125,7 @@ describe.each(allLessons)('%s', (name, lesson) => {
     expect(challenge.explanation).toMatch(oneLineOf40To320Characters)
   })
 
-  test('waiting does not solve its challenge, and its solution reaches the goal', async () => {
+  test('waiting does not solve its challenge, and its solution reaches the goal and highlights it', async () => {
     const { session, player } = await openRun(`#s=${name}&challenge`)
     expect(session.notice).toBe('')
 
@@ -136,9 +136,12 @@ describe.each(allLessons)('%s', (name, lesson) => {
     await session.restartChallenge(/* withSolution */ true)
 
     // The goal must be reached, but not before the solution's last move. The default of -1 makes the check fail.
-    const { record, goalTime = -1 } = present(session.player, 'the solution is shown')
+    const { record, picture, goalTime = -1 } = present(session.player, 'the solution is shown')
     const lastMove = Math.max(...challenge.solution.map(([at]) => at))
     expect(goalTime, factsAt(record, record.now).join('\n')).toBeGreaterThanOrEqual(lastMove)
+
+    expect(challenge.focus).not.toEqual([])
+    expectHighlightsExist('The result', { run: { record, picture }, scene: challenge, at: goalTime, since: 0 })
   })
 })
 

@@ -103,6 +103,12 @@ export class Session {
     return { hash, plan: player.plan, at: player.at, versions: [...versions] }
   }
 
+  /** Stores the student's moves and the current moment in the browser's history. */
+  keepWork(): void {
+    // If another page is still loading, the current entry of the history already belongs to that page.
+    if (!this.isLoading) this.saveWork?.(this.work)
+  }
+
   /** Opens a replay file at its end. Throws an error that says why it cannot. */
   async openArtefact(text: string, file = 'run.json'): Promise<void> {
     const navigation = this.beginNavigation()
@@ -204,10 +210,9 @@ export class Session {
   private async replay(player: Player, plan: SwitchedPlan, at: number): Promise<void> {
     await player.replay(plan, at)
 
-    // The student may have navigated away meanwhile. If another page is still loading, the current entry of the
-    // browser's history already belongs to that page, and must not get these moves.
+    // The student may have navigated away meanwhile.
     if (player !== this.player) return
-    if (!this.isLoading) this.saveWork?.(this.work)
+    this.keepWork()
 
     // The replay has made a new record, so find the opened message and the selected member in it.
     const { members, messages } = player.record
@@ -225,6 +230,11 @@ export class Session {
   get isSolved(): boolean {
     const { player } = this
     return player !== undefined && this.moves > 0 && (player.goalTime ?? Infinity) <= player.at
+  }
+
+  /** Whether the student has solved the challenge, or is watching its solution. */
+  get isExplained(): boolean {
+    return this.isSolved || this.origin.solution !== undefined
   }
 
   /** A URL fragment that shows the same run and moment. Undefined if it would be too long. */

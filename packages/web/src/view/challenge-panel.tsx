@@ -1,11 +1,11 @@
 import type { JSX } from 'preact'
-import { useEffect, useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import { lessonAfter } from '../session/course.ts'
 import type { Challenge } from '../session/lesson.ts'
 import { lessonLink } from '../session/link.ts'
 import type { FreePlayProps } from './change.ts'
-import { markFinished } from './finished.ts'
 import { momentText } from './moment-text.ts'
+import { markFinished } from './progress.ts'
 import { Prose } from './words.tsx'
 
 /**
@@ -15,15 +15,19 @@ import { Prose } from './words.tsx'
 export function ChallengePanel(props: FreePlayProps & { readonly challenge: Challenge }): JSX.Element {
   // `change` runs an action and redraws the page.
   const { session, change, challenge } = props
-  const { isSolved, moves: moveCount } = session
+  const { isSolved, isExplained, moves: moveCount } = session
   // `origin` says where the run comes from. It has a `solution` only after "Show me".
   const { lesson = '', solution } = session.origin
-  const isExplained = isSolved || solution !== undefined
   const next = lessonAfter(lesson)
 
-  useEffect(() => {
-    if (isSolved) markFinished(lesson)
-  }, [isSolved, lesson])
+  useLayoutEffect(() => {
+    if (!isSolved) return
+
+    markFinished(lesson)
+    // A reload would otherwise return to the last move, which comes before the goal.
+    session.keepWork()
+    scrollToPicture()
+  }, [isSolved, lesson, session])
 
   const panel = useRef<HTMLElement>(null)
   const restart = ({ withSolution }: { withSolution: boolean }): void => {
@@ -93,7 +97,7 @@ function Solution({ session, player, change }: FreePlayProps): JSX.Element {
   )
 }
 
-/** While a solution is shown, the picture is at the top of the page. On a phone, this panel is then below it. */
+/** While a solution or a result is shown, the picture is at the top of the page. On a phone, this panel is then below it. */
 function scrollToPicture(): void {
   scrollTo(0, 0)
 }

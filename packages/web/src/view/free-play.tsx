@@ -1,4 +1,5 @@
 import type { JSX } from 'preact'
+import { useMemo } from 'preact/hooks'
 import type { Message } from '../recording/message.ts'
 import { Adversary } from './adversary.tsx'
 import { ChallengePanel } from './challenge-panel.tsx'
@@ -42,6 +43,7 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
 
   // `origin` says where the run comes from, for example from a lesson's challenge.
   const { opened: openedMessage, origin } = session
+  const focus = useFocus(props)
 
   return (
     <>
@@ -65,7 +67,7 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
             at={at}
             since={0}
             scene={origin.challenge}
-            focus={[`member ${session.selected}`]}
+            focus={focus}
             select={selectMember}
             selectMessage={openMessage}
             selectedMessage={openedMessage}
@@ -86,4 +88,16 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
       <TimeBar player={player} actions={actions} />
     </>
   )
+}
+
+/**
+ * The parts of the picture to highlight: the result of a challenge once that is explained, and otherwise the selected
+ * member. Each new array scrolls the picture, so playback keeps the same one. The goal gets a new one, because the
+ * result may not have been in the picture before.
+ */
+function useFocus({ session, player }: FreePlayProps): readonly string[] {
+  const result = session.isExplained ? session.origin.challenge?.focus : undefined
+  const isPastGoal = player.at >= (player.goalTime ?? Infinity)
+  const { selected } = session
+  return useMemo(() => [...(result ?? [`member ${selected}`])], [result, selected, isPastGoal])
 }

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact'
 import { chapters, lessons } from '../session/course.ts'
 import { lessonLink, scenarioLink } from '../session/link.ts'
-import { finishedLessons } from './finished.ts'
+import { bookmark, finishedLessons } from './progress.ts'
 
 /** Free play starts in a Raft cluster at this time in milliseconds, when the cluster has elected its first leader. */
 const freePlayStart = 800
@@ -10,7 +10,14 @@ const freePlayStart = 800
 export function FrontPage(): JSX.Element {
   const finished = finishedLessons()
   const finishedCount = lessons.filter(({ name }) => finished.has(name)).length
-  const next = lessons.find(({ name }) => !finished.has(name))
+
+  // The course continues at the bookmark. Once that lesson is finished, it continues with the first unfinished one.
+  const lastRead = bookmark()
+  const unfinished = lessons.filter(({ name }) => !finished.has(name))
+  const next = unfinished.find(({ name }) => name === lastRead?.name) ?? unfinished[0]
+  const nextPage = next?.name === lastRead?.name ? lastRead?.page : 0
+  const hasStarted = finishedCount > 0 || lastRead !== undefined
+
   const chaptersWithLessons = Object.entries(chapters).filter(([id]) => lessons.some(({ chapter }) => chapter === id))
 
   return (
@@ -23,8 +30,8 @@ export function FrontPage(): JSX.Element {
         </p>
         <p class="buttons">
           {next !== undefined && (
-            <a class="button primary" href={lessonLink(next.name)}>
-              {finishedCount === 0 ? 'Start the course' : `Continue: ${next.title}`}
+            <a class="button primary" href={lessonLink(next.name, nextPage)}>
+              {hasStarted ? `Continue: ${next.title}` : 'Start the course'}
             </a>
           )}
           <a class="button" href={scenarioLink('a-leader-is-lost', freePlayStart)}>

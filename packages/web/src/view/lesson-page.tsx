@@ -1,10 +1,11 @@
 import type { JSX } from 'preact'
-import { useEffect, useRef } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import { rulesOff } from '../recording/rule-switch.ts'
 import { lessonAfter } from '../session/course.ts'
 import { lessonLink } from '../session/link.ts'
 import type { Reading, Shown } from '../session/reading.ts'
 import { Ending, Quiz, StepText, type LessonProps } from './lesson-text.tsx'
+import { moveBookmark } from './progress.ts'
 import { Stage } from './stage.tsx'
 
 /** Turns to a page of the lesson, and keeps it in the URL so that a reload returns there. */
@@ -45,6 +46,8 @@ export function LessonPage({ reading, change }: LessonProps): JSX.Element {
   // Each page starts at its top.
   const main = useRef<HTMLElement>(null)
   useEffect(() => main.current?.scrollTo(0, 0), [page])
+
+  useLayoutEffect(() => moveBookmark(reading), [reading, page])
 
   return (
     <main ref={main} class={`lesson${isStep ? '' : ' closing'}${isEnding ? ' ended' : ''}`} aria-busy={isMoving}>

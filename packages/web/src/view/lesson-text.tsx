@@ -2,7 +2,7 @@ import type { JSX } from 'preact'
 import { challengeLink, sourceLink } from '../session/link.ts'
 import type { Reading } from '../session/reading.ts'
 import type { Change } from './change.ts'
-import { finishedLessons, markFinished } from './finished.ts'
+import { finishedLessons, isAnswered, markAnswered } from './progress.ts'
 import { Prose } from './words.tsx'
 
 // The text on the three kinds of page in a lesson: a step, the question and the ending. `Prose` renders its markup.
@@ -36,12 +36,13 @@ export function StepText({ step }: Pick<Reading, 'step'>): JSX.Element {
 export function Quiz({ reading, change }: LessonProps): JSX.Element {
   const { text, answers, right: rightIndex, because: explanation } = reading.lesson.question
   // `answerOrder` has the indexes of `answers`, in the order in which they are displayed.
-  const { name, answer: chosenIndex, answerOrder } = reading
+  const { name, answer, answerOrder } = reading
+  const chosenIndex = answer ?? (isAnswered(name) ? rightIndex : undefined)
   const isRight = chosenIndex === rightIndex
 
   const choose = (i: number): void => {
     reading.answer = i
-    if (i === rightIndex) markFinished(name)
+    if (i === rightIndex) markAnswered(name)
   }
 
   return (

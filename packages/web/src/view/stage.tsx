@@ -8,7 +8,7 @@ interface StageProps extends Omit<PictureProps, 'width' | 'height' | 'isPhone' |
   readonly picture: Picture
   /** A student can switch off rules of the protocol. These were already off when the run was opened. */
   readonly omitted: readonly string[]
-  /** The parts of the picture to highlight, such as `member a`. */
+  /** The parts of the picture to highlight, such as `member a`. Each new array scrolls them into view. */
   readonly focus: readonly string[]
 }
 

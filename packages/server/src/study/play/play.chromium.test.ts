@@ -42,7 +42,7 @@ let server: Running
 
 beforeAll(async () => {
   await refreshPages('playground')
-  server = synod(['play', '--no-open'])
+  server = synod(['play', '--no-open', '--port', '0'])
   const [, url = ''] = await server.said(/at (http:\S+)/)
   address = url
   browser = await chromium.launch(chromiumOptions())
@@ -101,11 +101,17 @@ async function accessibilityViolations(page: Page): Promise<string[]> {
     violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ': ' + html)))`)
 }
 
-/** The plan of a lesson's run, if it has one. */
-function planOf(lesson: string): Plan | undefined {
-  const { plan } = JSON.parse(readFileSync(join(web, 'scenarios', `${lesson}.json`), 'utf8')) as { plan?: Plan }
-  return plan
+interface LessonFile {
+  readonly plan?: Plan
+  readonly steps: readonly { readonly focus?: readonly string[] }[]
 }
+
+function lessonFile(name: string): LessonFile {
+  return JSON.parse(readFileSync(join(web, 'scenarios', `${name}.json`), 'utf8')) as LessonFile
+}
+
+/** The plan of a lesson's run, if it has one. */
+const planOf = (lesson: string): Plan | undefined => lessonFile(lesson).plan
 
 /** One lesson for each protocol, and all those without a plan. A protocol's lessons are made of the same elements. */
 const sampleLessons = new Set(new Map(lessons.map((name) => [planOf(name)?.protocol ?? name, name])).values())
@@ -222,22 +228,121 @@ describe.each(screens)('on $name', (screen) => {
   })
 })
 
-// These steps are taller than the screen, because of banners, a second run, or highlights that are far apart.
-test.each(['figure-8&step=10', 'joint-consensus&step=5', 'raft-and-multi-paxos&step=3', 'proof-of-stake&step=8'])(
-  'the highlights of %s are in view on a phone with the browser’s bars',
-  async (step) => {
-    const page = await open(`#s=${step}`, { ...phone, height: 664 })
-    await page.locator('.lit').first().waitFor()
+// What is in view
 
-    const smallestVisibleShare = (): Promise<number> =>
-      page.evaluate<number>(`new Promise((resolve) => {
-        const observer = new IntersectionObserver((entries) => resolve(Math.min(...entries.map((entry) => entry.intersectionRatio))))
-        for (const highlight of document.querySelectorAll('.lit')) observer.observe(highlight)
-      })`)
+/** A small phone, of which the browser's bars take a part. */
+const smallPhone = { ...phone, width: 360, height: 640 }
 
-    await expect.poll(smallestVisibleShare).toBeGreaterThan(0.5)
-  },
-)
+/**
+ * A function for the page. It returns the elements for a selector that are not in view, or a note if there are none at
+ * all. An element is in view if no scrolling frame, no edge of the screen and no time bar hides over a tenth of it.
+ */
+const findHidden = `(selector) => new Promise((resolve) => {
+  const elements = document.querySelectorAll(selector)
+  if (elements.length === 0) resolve(['nothing matches ' + selector])
+
+  const timeBarHeight = document.querySelector('footer')?.offsetHeight ?? 0
+  const observer = new IntersectionObserver((entries) => {
+    observer.disconnect()
+    const hidden = entries.filter(({ intersectionRatio }) => intersectionRatio < 0.9)
+    resolve(hidden.map(({ target }) => target.getAttribute('class') + ': ' + target.textContent))
+  }, { rootMargin: '0px 0px ' + -timeBarHeight + 'px' })
+  for (const element of elements) observer.observe(element)
+})`
+
+async function expectInView(page: Page, selector: string, message = selector): Promise<void> {
+  await expect.poll(() => page.evaluate(`(${findHidden})('${selector}')`), { message }).toEqual([])
+}
+
+/** Presses Show me, and goes to the moment at which the solution reaches the goal. */
+async function showResult(page: Page): Promise<void> {
+  await page.getByRole('button', { name: 'Show me' }).dispatchEvent('click')
+  const result = page.locator('.solution li:last-child button')
+  await result.dispatchEvent('click')
+  await result.and(page.locator('.made')).waitFor()
+}
+
+test('a small phone shows the highlights of every step and every solution', { timeout: 600_000 }, async () => {
+  const page = await open('', smallPhone)
+
+  for (const name of lessons) {
+    await page.evaluate(`location.hash = 's=${name}'`)
+    await page.locator(`header a[href^="#s=${name}&"]`).waitFor({ state: 'attached' })
+    for (const [i, { focus = [] }] of lessonFile(name).steps.entries()) {
+      if (focus.length > 0) await expectInView(page, '.lit', `${name}, step ${i + 1}`)
+      await page.keyboard.press('ArrowRight')
+    }
+
+    await page.evaluate(`location.hash = 's=${name}&challenge'`)
+    await showResult(page)
+    await expectInView(page, '.lit', `${name}, solution`)
+  }
+})
+
+// The test above trusts a lesson to highlight what its text is about. These count the things that the text names.
+test.each([
+  { step: 'figure-8&step=8', subject: '.log-entry[title^="x"][title$="1"]', count: 4 },
+  { step: 'a-payment-that-vanishes&step=8', subject: '.block.is-discarded', count: 5 },
+])('a small phone shows all $count things that $step names', async ({ step, subject, count }) => {
+  const page = await open(`#s=${step}`, smallPhone)
+
+  await expectInView(page, subject)
+  expect(await page.locator(subject).count()).toBe(count)
+})
+
+const lastLog = '.logs > .log:last-of-type'
+
+test('the solution of Figure 8 shows e’s log on a phone, and playback does not undo scrolling', async () => {
+  const page = await open('#s=figure-8&challenge', smallPhone)
+  await page.getByRole('button', { name: 'Show me' }).click()
+  await page.locator('.solution').waitFor()
+  await expectInView(page, lastLog)
+
+  // Go to the solution's move, scroll the picture, and go one moment further.
+  await page.locator('.solution button').first().click()
+  await page.evaluate(`document.querySelector('.picture').scrollTop = 30`)
+  const moment = page.getByLabel('Moment')
+  const before = await moment.inputValue()
+  await page.keyboard.press('ArrowRight')
+  await expect.poll(() => moment.inputValue()).not.toBe(before)
+
+  expect(await page.evaluate(`document.querySelector('.picture').scrollTop`)).toBe(30)
+})
+
+test('solving Figure 8 by hand brings the logs into view on a phone, and a reload keeps it solved', async () => {
+  const page = await open('#s=figure-8&challenge', smallPhone)
+
+  await page.getByRole('button', { name: 'e', exact: true }).click()
+  await page.getByRole('button', { name: 'Restart' }).click()
+  await page.getByRole('button', { name: 'Start over' }).waitFor()
+  await page.getByLabel('Moment').press('End')
+  await page.locator('.solved').waitFor()
+  await expectInView(page, '.log:not(.indexes)')
+
+  await page.reload()
+  await page.locator('.solved').waitFor()
+})
+
+test.each(screens)('on $name, the solution of the double spend shows which payment is lost', async (screen) => {
+  const page = await open('#s=a-payment-that-vanishes&challenge', screen)
+
+  await showResult(page)
+
+  expect(await page.locator('.block.is-discarded .payment').allTextContents()).toEqual(['a→c 100'])
+  expect(await page.locator('.block.is-firm .payment').allTextContents()).toEqual(['a→b 100'])
+  await expectInView(page, '.block .payment')
+  expect(await page.locator('.blocks > .key').textContent()).toMatch(/not shown: 0–\d/)
+})
+
+test('on a laptop, the banner of a violation stays in view beside the rules', async () => {
+  const page = await open('#s=figure-8&t=4500', { ...largeScreen, width: 1280, height: 800 })
+  await page.getByLabel('Commit only entries of the current term').click()
+  await page.locator('.violation').waitFor()
+
+  await page.evaluate('scrollTo(0, document.body.scrollHeight)')
+
+  await expectInView(page, '.banners p, .rules')
+})
 
 test('on a laptop, the DPoS lesson shows the number of the block that its text names', async () => {
   const page = await open('#s=delegated-proof-of-stake&step=8', { ...largeScreen, width: 1366, height: 768 })
@@ -313,7 +418,67 @@ test('a translation leaves the names of members and messages alone', async () =>
   expect(await page.evaluate(`document.querySelector('.ring').parentElement.translate`)).toBe(false)
 })
 
+// Progress
+
+/** Starts `synod play` without a port. Returns its address, and whether it has found its usual port in use. */
+async function playOnDefaultPort(): Promise<{ command: Running; url: string; isTaken: boolean }> {
+  const command = synod(['play', '--no-open'])
+  onTestFinished(() => command.kill())
+  const [, note, url = ''] = await command.said(/(is in use.*\n)?The playground is at (http:\S+)/)
+  return { command, url, isTaken: note !== undefined }
+}
+
+test('progress and links survive a new synod play, and a second one runs beside it', async ({ skip }) => {
+  const page = await pages.borrow(largeScreen)
+  const first = await playOnDefaultPort()
+  skip(first.isTaken, 'another program has the default port')
+  await page.goto(`${first.url}#s=safety-and-liveness&step=${lessonFile('safety-and-liveness').steps.length + 1}`)
+  await page.locator('.quiz').waitFor()
+  await page.evaluate(`document.querySelectorAll('.quiz button').forEach((answer) => answer.click())`)
+  const link = page.url()
+  first.command.signal('SIGINT')
+  await first.command.ended()
+
+  const second = await playOnDefaultPort()
+  skip(second.isTaken, 'another program has the default port')
+  await page.goto('about:blank')
+  await page.goto(second.url)
+  expect(await page.locator('.welcome span').textContent()).toBe(`1 of ${lessons.length} lessons finished`)
+
+  await page.goto(link)
+  await page.locator('.quiz').waitFor()
+  expect(await page.locator('.quiz .right').count()).toBe(1)
+
+  const third = await playOnDefaultPort()
+  expect(third.isTaken).toBe(true)
+  expect((await fetch(third.url)).status).toBe(200)
+})
+
+test('Continue opens the last step that was read, and then the first unfinished lesson', async () => {
+  const page = await open('#s=figure-8&step=3')
+  const next = page.locator('.welcome .primary')
+  await page.keyboard.press('ArrowRight')
+  await page.getByRole('link', { name: '‹ Lessons' }).click()
+  await page.reload()
+  expect(await next.getAttribute('href')).toBe('#s=figure-8&step=4')
+
+  await page.goto(`${address}#s=figure-8&step=${lessonFile('figure-8').steps.length + 1}`)
+  await page.getByRole('button', { name: 'a term 3 entry' }).click()
+  await page.getByRole('link', { name: '‹ Lessons' }).click()
+  expect(await next.getAttribute('href')).toBe('#s=safety-and-liveness')
+})
+
 // Lessons and free play
+
+test('the inspector does not say that a member which has decided had no input', async () => {
+  const page = await open('#s=safety-and-liveness&challenge')
+
+  await showResult(page)
+  await page.getByRole('button', { name: 'b', exact: true }).click()
+
+  await page.getByRole('heading', { name: 'Member b: decided green' }).waitFor()
+  expect(await page.locator('.fields dt:text-is("input") + dd').textContent()).toBe('no longer needed')
+})
 
 test('the arrow keys turn the pages of a lesson, which highlights a step when its animation ends', async () => {
   const page = await open('', { ...largeScreen, reducedMotion: 'no-preference' })
@@ -488,6 +653,17 @@ test('a link from a phone shows the same run elsewhere, and the simulator replay
   expect(simulate(raftSubject, plan).trace.hash).toBe(trace)
 })
 
+test('the simulator names the playground for a saved run with a rule off', async () => {
+  using folder = temporaryFolder()
+  const file = join(folder.path, 'run.json')
+  writeFileSync(file, await saved(await open('#s=figure-8&run=broken&t=100')))
+
+  expect(await runCommandInProcess(['simulate', '--artefact', file])).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('only the playground can replay: npx synod play '),
+  })
+})
+
 test('the browser and the command line compute the same trace for each protocol', async () => {
   const page = await open('')
 
@@ -513,7 +689,7 @@ test.each([
   { file: 'two-liars.json', violation: 'Both values are proposed in round 1' },
   { file: 'two-registers.json', violation: 'No order of the operations explains the answers' },
 ])('synod play $file shows what is wrong', async ({ file, violation }) => {
-  const command = synod(['play', join(web, 'testdata', file), '--no-open'])
+  const command = synod(['play', join(web, 'testdata', file), '--no-open', '--port', '0'])
   const [, url = ''] = await command.said(/at (http:\S+)#file/)
   const page = await pages.borrow(largeScreen)
 
@@ -528,7 +704,7 @@ test('synod play opens the first lesson of a chapter, even beside a folder of th
   using folder = temporaryFolder()
   mkdirSync(join(folder.path, 'raft'))
 
-  const command = synod(['play', 'raft', '--no-open'], { directory: folder.path })
+  const command = synod(['play', 'raft', '--no-open', '--port', '0'], { directory: folder.path })
   onTestFinished(() => command.kill())
 
   const [, lesson] = await command.said(/#s=(\S+)\n/)
@@ -536,7 +712,7 @@ test('synod play opens the first lesson of a chapter, even beside a folder of th
 })
 
 test('synod play opens a lesson by its name, and suggests one for a typo', async () => {
-  const command = synod(['play', 'figure-8', '--no-open'])
+  const command = synod(['play', 'figure-8', '--no-open', '--port', '0'])
   await command.said(/at http:\S+#s=figure-8\n/)
   command.signal('SIGINT')
   await command.ended()
@@ -558,7 +734,7 @@ test('synod play shows a run of a user’s protocol that shares its name with a 
   // A replay file may contain a recording of the run. Without one, the protocol's module is needed to show the run.
   writeArtefactFile(file, artefact)
 
-  const command = synod(['play', file, '--protocol', module, '--no-open'])
+  const command = synod(['play', file, '--protocol', module, '--no-open', '--port', '0'])
   const [, url = ''] = await command.said(/at (http:\S+#file)/)
   const page = await pages.borrow(largeScreen)
 
@@ -566,6 +742,13 @@ test('synod play shows a run of a user’s protocol that shares its name with a 
   await page.getByRole('rowheader', { name: 'promises' }).waitFor()
   const decision = await heading(page)
   expect(decision).toMatch(/ decides (red|green|blue)/)
+  // The ring and the table show the decided value, and brackets show where a nested list ends.
+  const [member, , value] = decision?.split(' ') ?? []
+  expect(await page.locator(`.member[aria-label^="${member},"]`).textContent()).toContain(value)
+  expect(await page.getByRole('row', { name: 'decided value' }).textContent()).toContain(value)
+  expect(await page.getByRole('row', { name: 'votes' }).textContent()).toMatch(/\d+: \[\w, \w/)
+  // The ring is not shrunk so much that its labels become hard to read.
+  expect((await page.locator('.ring').boundingBox())?.width).toBeGreaterThan(380)
   // The page shows no note and no banner.
   expect(await page.locator('.note, .banners').allTextContents()).toEqual(['', ''])
 

@@ -8,12 +8,14 @@ import { printLine } from '../../terminal/output.ts'
 import { CommandError, exitCodes } from '../../base/exit.ts'
 import { builtSite, type Site } from '../../http/site.ts'
 import { Interruption } from '../../terminal/interruption.ts'
+import { defaultPort } from './default-port.ts'
 import { serveSite } from './site.ts'
 import { findLesson, type ListedLesson } from './find-lesson.ts'
 import { readReplayFile, recordWithUserProtocol } from './replay-file.ts'
 
 export interface PlayOptions {
-  readonly port: number
+  /** Default: `defaultPort`, or a free port if that one is in use. */
+  readonly port?: number
   /** Default: only when run in a terminal. */
   readonly open?: boolean
   /** The module of the user's own protocol, to simulate the run again instead of showing its recording. */
@@ -86,15 +88,19 @@ function listLessons(): readonly ListedLesson[] {
 }
 
 /** Returns the port that was bound, which the system chooses if `port` is 0. */
-async function listen(server: Server, port: number): Promise<number> {
-  server.listen(port, '127.0.0.1')
+async function listen(server: Server, port: number | undefined): Promise<number> {
+  server.listen(port ?? defaultPort, '127.0.0.1')
   try {
     await once(server, 'listening')
   } catch (cause) {
     const isInUse = isError(cause) && 'code' in cause && cause.code === 'EADDRINUSE'
     if (!isInUse) throw cause
+    if (port !== undefined)
+      throw new CommandError(`port ${port} is in use: choose another --port, or none`, exitCodes.failed, { cause })
 
-    throw new CommandError(`port ${port} is in use: choose another --port, or none`, exitCodes.failed, { cause })
+    // A student may open a replay file while another `synod play` serves the course.
+    printLine(`Port ${defaultPort} is in use, so this page will not show your progress in the course.`)
+    return listen(server, 0)
   }
   return (server.address() as AddressInfo).port
 }

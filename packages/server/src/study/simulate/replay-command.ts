@@ -54,6 +54,11 @@ export async function replayFile(
  * may come from a user's protocol that shares its name with a built-in one, whose plans look different.
  */
 function checkArtefactPlan(file: string, { plan }: Artefact, protocol: Protocol, target: string | undefined): void {
+  if ('without' in plan)
+    throw new UsageError(
+      `${file} is a run with a rule switched off, which only the playground can replay: npx synod play ${quoted(file)}`,
+    )
+
   try {
     checkPlan(`${file}: plan`, plan, protocol)
   } catch (cause) {

@@ -49,10 +49,15 @@ function valuesText(fields: readonly Field[]): string {
   return [...values, ...requestNumbers].join(' ')
 }
 
+/** Like `textOf`, but never blank: a protocol may well decide `false` or `null`. */
+export function wholeText(value: unknown): string {
+  return textOf(value) || (JSON.stringify(value) ?? '')
+}
+
 /** Formats a value as briefly as possible, for a narrow cell. */
-export function textOf(value: unknown): string {
+function textOf(value: unknown): string {
   if (value === null || value === undefined || value === false || value === '') return ''
-  if (Array.isArray(value)) return value.map(textOf).join(', ')
+  if (Array.isArray(value)) return value.map(nestedText).join(', ')
   if (typeof value === 'string') return value
   if (typeof value !== 'object') return JSON.stringify(value) ?? ''
 
@@ -61,8 +66,15 @@ export function textOf(value: unknown): string {
 
   // Any other object becomes `name: value, name: value`, without its blank fields.
   return fieldsOf(value)
-    .map(([name, field]) => [name, textOf(field)])
+    .map(([name, field]) => [name, nestedText(field)])
     .filter(([, text]) => text !== '')
     .map((pair) => pair.join(': '))
     .join(', ')
+}
+
+/** Formats a value inside another one. Brackets show where a list or an object ends, as in `3: [e, a], 7: [e]`. */
+function nestedText(value: unknown): string {
+  const text = textOf(value)
+  if (text === '' || typeof value !== 'object') return text
+  return Array.isArray(value) ? `[${text}]` : `{${text}}`
 }

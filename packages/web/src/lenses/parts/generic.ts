@@ -8,26 +8,42 @@
 // - `write` makes the operation for the Write button, and is undefined if there is none.
 
 import type { SceneNode } from 'synod/internal/explorer'
-import type { ParticipantNode } from 'synod/internal/simulator'
 import type { ExploredLens } from '../../recording/explored-lens.ts'
 import type { Lens, Look } from '../../recording/lens.ts'
 import { phrase } from '../../recording/phrase.ts'
 import { logIn, numberIn, type FoundLog } from './generic-log.ts'
-import { fieldTexts, genericMeaning, textOf } from './generic-text.ts'
+import { fieldTexts, genericMeaning, wholeText } from './generic-text.ts'
 
 /** Every lens must supply a title and a legend for a table of log entries. These lenses draw none, so it is blank. */
 const table = { title: 'State', columns: undefined, firm: '', open: '', note: '' }
 
-/** Shows a simulated run. Its messages cannot be decoded without the protocol's codec, so they get no text. */
-export function genericRunLens(title: string, describe: (operation: unknown) => string = textOf): Lens<unknown> {
+/** A member's status is cut off after this many characters, so that it fits beside the member in the ring. */
+const statusMax = 24
+
+/**
+ * Shows a simulated run. Its messages cannot be decoded without the protocol's codec, so they get no text. `describe`
+ * labels a client's operation, and `describeDecision` an element of a member's list `decided`.
+ */
+export function genericRunLens(
+  title: string,
+  describe: (operation: unknown) => string = wholeText,
+  describeDecision: (decision: unknown) => string = wholeText,
+): Lens<unknown> {
   return {
     title,
     picture: 'state',
     table,
     beginning: { phrase: phrase`Nothing has happened yet`, tone: 'calm' },
     look: (node) => {
-      const { state, decided = [] } = node as Partial<ParticipantNode<unknown>>
-      return stateLook(state, decided.length > 0 ? 'has decided' : '')
+      const { state, decided = [] } = node as { readonly state?: unknown; readonly decided?: readonly unknown[] }
+      const look = stateLook(state, '')
+      // A log already shows its decisions, as committed entries.
+      if (decided.length === 0 || look.log !== undefined) return look
+
+      const value = describeDecision(decided.at(-1))
+      const status = `decided ${value}`
+      const words = status.length > statusMax ? `${status.slice(0, statusMax - 1)}…` : status
+      return { ...look, words, value, fields: { 'decided value': value, ...look.fields } }
     },
     // The kind `gives` is drawn as a message that carries data.
     read: () => ({ kind: 'gives', text: '' }),

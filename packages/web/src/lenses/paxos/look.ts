@@ -63,7 +63,8 @@ export function lookOf({ state, durable }: ParticipantNode<PaxosState>, members:
       cell(decided, durable.chosen !== undefined),
     ],
     firstCell: 0,
-    fields,
+    // A member forgets its input when it decides. "none" would suggest that it never had one.
+    fields: decided === '' ? fields : { ...fields, input: 'no longer needed' },
     // A lesson can outline the members that share one of these facts.
     facts: [`promised ${promised}`, `accepted ${acceptedIn}`, `accepted ${accepted}`],
     // The member is drawn in the color of `value`, and `tells` is its response to its client.

@@ -191,6 +191,7 @@ function Legend(props: PictureProps & { readonly placed: readonly Placed[]; read
   // The legend explains only what the picture currently uses. `style` is the CSS class of an entry's sample.
   const hasPlainPayment = blocks.some((block) => block.payments.length > 0 && !hasConflict(block, tree))
   const hasDoubleSpend = blocks.some((block) => hasConflict(block, tree))
+  const omitted = omittedHeights(blocks)
   const entries = [
     { style: 'is-firm', text: firm, isUsed: true },
     { style: 'is-open', text: open, isUsed: true },
@@ -200,7 +201,7 @@ function Legend(props: PictureProps & { readonly placed: readonly Placed[]; read
     { style: 'is-discarded', text: 'discarded', isUsed: blocks.some(({ status }) => status === 'discarded') },
     { style: 'payment', text: 'payment', isUsed: hasPlainPayment },
     { style: 'payment conflict', text: 'conflicting payments', isUsed: hasDoubleSpend },
-    { style: 'skips', text: 'blocks not shown', isUsed: placed.some(skips) },
+    { style: 'skips', text: `not shown: ${omitted.join(', ')}`, isUsed: omitted.length > 0 },
   ]
 
   return (
@@ -218,6 +219,17 @@ function Legend(props: PictureProps & { readonly placed: readonly Placed[]; read
       )}
     </p>
   )
+}
+
+/** The ranges of heights that are left out below and between these blocks, such as `0–2` and `5`. */
+function omittedHeights(blocks: readonly TreeBlock[]): string[] {
+  const shown = blocks.map(({ height }) => height).toSorted((a, b) => a - b)
+  return shown.flatMap((height, i) => {
+    const first = (shown[i - 1] ?? -1) + 1
+    const last = height - 1
+    if (first > last) return []
+    return first === last ? `${first}` : `${first}–${last}`
+  })
 }
 
 /** The view `network`: the ring, which small screens otherwise leave out. */

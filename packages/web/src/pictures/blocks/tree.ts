@@ -6,7 +6,8 @@
 
 import type { NodeId } from 'synod/internal/core'
 import type { ChainLook, ShownBlock } from '../../lenses/parts/blockchain.ts'
-import { lastLookAt, type Recorded } from '../../recording/recording.ts'
+import type { Look } from '../../recording/lens.ts'
+import { lastLookAt, lookAt, type Recorded, type StateSample } from '../../recording/recording.ts'
 import { firstAfter, timeOf } from '../../recording/sorted.ts'
 
 /** A block, with its status across all members. */
@@ -15,7 +16,7 @@ export interface TreeBlock extends ShownBlock {
    * - `firm`: at least one member has decided it, which means that it is confirmed or final there.
    * - `open`: it is in a member's chain, but undecided.
    * - `secret`: a selfish miner withholds it.
-   * - `discarded`: it is in no member's chain.
+   * - `discarded`: it is in no member's chain, or a running member has dropped it and no other running member has it.
    */
   status: 'firm' | 'open' | 'secret' | 'discarded'
   /** The members whose chains end here. */
@@ -48,10 +49,11 @@ export function treeAt(record: Recorded, at: number): Tree {
   const tree = new Map<string, TreeBlock>()
 
   // Collect every block that a member has recently had. Each counts as discarded until a current chain claims it.
-  const samples = record.members.flatMap((id) => {
+  const recentSamples = (id: NodeId): readonly StateSample[] => {
     const end = firstAfter(record.samples(id), at, timeOf)
     return record.samples(id).slice(Math.max(0, end - samplesMax), end)
-  })
+  }
+  const samples = record.members.flatMap(recentSamples)
   for (const { look } of samples.toSorted((a, b) => a.at - b.at)) {
     const { blocks = [], rivals = [] } = (look ?? {}) as Partial<ChainLook>
     for (const block of [...blocks, ...rivals])
@@ -65,7 +67,25 @@ export function treeAt(record: Recorded, at: number): Tree {
   // Each chain overwrites the marks of the blocks that it shares with others. The longest chain has the latest marks,
   // so it comes last.
   for (const { id, look } of looks.toSorted((a, b) => a.look.height - b.look.height)) addChain(tree, id, look)
+
+  // A member that is down cannot switch branches, so its chain may still claim blocks that the others have dropped.
+  const running = record.members.filter((id) => lookAt(record, id, at) !== undefined)
+  const currentLooks = running.map((id) => lookAt(record, id, at))
+  const recentLooks = running.flatMap(recentSamples).map(({ look }) => look)
+  const kept = blocksInChains(tree, currentLooks)
+  for (const block of blocksInChains(tree, recentLooks)) if (!kept.has(block)) block.status = 'discarded'
+
   return tree
+}
+
+/** All blocks that are in the chain of one of these looks. */
+function blocksInChains(tree: Tree, looks: readonly (Look | undefined)[]): ReadonlySet<TreeBlock> {
+  const found = new Set<TreeBlock>()
+  for (const look of looks) {
+    const tip = tree.get((look as ChainLook | undefined)?.blocks.at(-1)?.key ?? '')
+    for (let block = tip; block !== undefined && !found.has(block); block = tree.get(block.parent)) found.add(block)
+  }
+  return found
 }
 
 /** Walks back from a member's tip, and updates the status of each block in its chain. */
@@ -84,8 +104,9 @@ function addChain(tree: Tree, id: NodeId, { blocks, height, decided, marks, with
 }
 
 /**
- * Chooses at most `count` heights to draw, in ascending order. The most interesting blocks get their heights first.
- * `highlighted` has the blocks of each highlight of a lesson's step.
+ * Chooses `count` heights to draw, in ascending order. The most interesting blocks get their heights first.
+ * `highlighted` has the blocks of each highlight of a lesson's step. All highlights and a tip are drawn, even if that
+ * takes more heights.
  */
 export function heightsToShow(
   tree: Tree,
@@ -126,7 +147,8 @@ export function heightsToShow(
     ...newestFirst,
   ]
   const distinctHeights = [...new Set(byPriority.map(({ height }) => height))]
-  return distinctHeights.slice(0, count).toSorted((a, b) => a - b)
+  const neededCount = new Set([...newestHighlighted, ...tipBlocks.slice(0, 1)].map(({ height }) => height)).size
+  return distinctHeights.slice(0, Math.max(count, neededCount)).toSorted((a, b) => a - b)
 }
 
 /**
