@@ -110,7 +110,8 @@ test.for(queries)('%s waits for the memory of other queries, and is then served'
 })
 
 test('no query waits for the memory of a write', async () => {
-  const url = await servedWithLimits(small)
+  // The end of the transaction would end the wait too.
+  const url = await servedWithLimits(small, {}, { transactionTimeLimit: 600_000 })
   await exhaust(url)
 
   const answering = queries.map(([, requests]) => new RawStream(url).pipeline(...requests))
