@@ -1,16 +1,9 @@
+import { free } from '../sql/free.ts'
+
 /** A piece of a response. */
 export type Part = string | Uint8Array
 
 const chunkLength = 2 ** 16
-
-/** The compiler's library is that of Node.js 20, which cannot run `synod/libsql`. */
-type Transferable = ArrayBuffer & { transfer(length: number): ArrayBuffer }
-
-/** Frees a buffer at once, and so empties all of its views. */
-export function free(chunk: Uint8Array): void {
-  const buffer = chunk.buffer as Transferable
-  buffer.transfer(0)
-}
 
 /** Collects the text of a response. A long one leaves the heap in chunks, so that no large string is ever made or copied. */
 export class Output {

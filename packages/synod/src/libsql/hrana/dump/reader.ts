@@ -1,6 +1,7 @@
 import type { SqlValue } from '../../../sqlite/database.ts'
 import { SqlError, type SqlResult } from '../../sql/contract.ts'
 import { resultTooLarge, sqliteValueBytesMax, type ResultSize } from '../../sql/result-size.ts'
+import { free } from '../../sql/free.ts'
 import { SqlSession } from '../../sql/session.ts'
 import { Connection } from '../../client/connection.ts'
 import { clientClosedError } from '../../client/errors.ts'
@@ -8,7 +9,6 @@ import { statementWithoutValues } from '../../client/statement.ts'
 import type { SqlSource } from '../../sql/source.ts'
 import type { Budget, Share } from '../budget.ts'
 import { costPerBlob, costPerResultByte } from '../limits.ts'
-import { free } from '../output.ts'
 import type { Quota } from '../quota.ts'
 
 export type Rows = SqlResult['rows']

@@ -3,6 +3,7 @@ import { messageOf } from '../../../core/realms.ts'
 import { StorageFailure } from '../../../machine/contract/storage.ts'
 import type { SqlValue } from '../../../sqlite/database.ts'
 import { codeOf } from '../../../sqlite/node-sqlite.ts'
+import { free } from '../../sql/free.ts'
 import type { ResultSize } from '../../sql/result-size.ts'
 import { outOfMemory, verdict } from '../engine/c-api.ts'
 import type { Engine } from '../engine/engine.ts'
@@ -209,11 +210,14 @@ export class ThreadProgram {
   }
 
   private send({ rows, size }: Slice, mayShareBuffers: boolean): void {
-    if (this.member.ask({ type: 'offer', size }) !== true) throw rowsRefused
-
-    // A large blob would stay in this thread's memory until its next garbage collection, unless it is moved.
+    // A large blob would stay in this thread's memory until its next garbage collection, unless it is moved or freed.
     const largeBlobs = (rows.at(-1) ?? []).filter((value) => isBlob(value) && value.length > sliceBytes) as Uint8Array[]
     const buffers = largeBlobs.map(({ buffer }) => buffer as ArrayBuffer)
+
+    if (this.member.ask({ type: 'offer', size }) !== true) {
+      for (const blob of largeBlobs) free(blob)
+      throw rowsRefused
+    }
     this.member.tell({ type: 'rows', rows: mayShareBuffers && size.blobs > 0 ? withBlobsPacked(rows) : rows }, buffers)
   }
 
