@@ -30,7 +30,7 @@ export function Picture(props: PictureProps): JSX.Element {
   const consensusRows = Object.keys(anyLook?.consensus ?? {})
 
   const truthCell = (id: NodeId): JSX.Element =>
-    lookAt(record, id, at) === undefined ? <b class="chip filled crashed">crashed</b> : <b class="chip">up</b>
+    lookAt(record, id, at) === undefined ? <b class="chip filled crashed">down</b> : <b class="chip">up</b>
   const consensusCell = (name: string, id: NodeId): JSX.Element | undefined => {
     const cell = lookOf(id)?.consensus[name]
     if (cell === undefined) return undefined

@@ -290,6 +290,29 @@ test.each([
   expect(await page.locator(subject).count()).toBe(count)
 })
 
+/** A script for the page. It returns the words in the picture's table that are spread over several lines. */
+const findBrokenWords = `(() => {
+  const broken = []
+  const texts = document.createTreeWalker(document.querySelector('.board'), NodeFilter.SHOW_TEXT)
+  while (texts.nextNode()) {
+    for (const { 0: word, index } of texts.currentNode.data.matchAll(/[a-z]+/gi)) {
+      const range = new Range()
+      range.setStart(texts.currentNode, index)
+      range.setEnd(texts.currentNode, index + word.length)
+      // A range has one rectangle for each of its lines.
+      if (range.getClientRects().length > 1) broken.push(word)
+    }
+  }
+  return broken
+})()`
+
+test('a small phone breaks no word in the table of a failure detector', async () => {
+  const page = await open('#s=slow-or-dead&step=2', smallPhone)
+  await page.locator('.chip.crashed').waitFor()
+
+  expect(await page.evaluate(findBrokenWords)).toEqual([])
+})
+
 const lastLog = '.logs > .log:last-of-type'
 
 test('the solution of Figure 8 shows e’s log on a phone, and playback does not undo scrolling', async () => {
