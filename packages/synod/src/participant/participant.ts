@@ -321,7 +321,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   /** Handles what a call into the protocol has left in `effects` and in `adopted`. It must follow every such call. */
   private afterProtocolCall(): void {
     const { ports, effects } = this
-    const { observer, id, goOn } = this.parts
+    const { id, goOn } = this.parts
 
     // The inbox has the messages that the protocol has sent to itself. Delivering them may produce more.
     while (effects.inbox.length > 0) {
@@ -332,12 +332,18 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
       }
     }
 
-    for (const { kept, commands } of this.adopted.splice(0)) observer.adopts?.(kept, commands)
-    for (const output of effects.outputs.splice(0))
-      if (output.type === 'decided') observer.decides?.(output.index, output.term, output.command)
+    this.reportOutputs()
 
     // Request a `flush`, which writes the records of all calls in this turn of the event loop together.
     ports.endOfTurn()
+  }
+
+  /** @internal Tells the observer what the protocol has adopted and decided since the last call. */
+  reportOutputs(): void {
+    const { observer } = this.parts
+    for (const { kept, commands } of this.adopted.splice(0)) observer.adopts?.(kept, commands)
+    for (const output of this.effects.outputs.splice(0))
+      if (output.type === 'decided') observer.decides?.(output.index, output.term, output.command)
   }
 
   /** @internal Tells `onWait` of the waits that have become too long. Call it about once a second. */

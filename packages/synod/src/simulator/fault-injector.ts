@@ -305,7 +305,11 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       return
     }
 
-    const disarm = this.messageCountdowns.start(id, messages + 1, kill)
+    const disarm = this.messageCountdowns.start(id, messages + 1, () => {
+      // Peers may already have been told of a decision in this handler, so the invariants must know of it too.
+      world.node(id).member?.reportOutputs?.()
+      kill()
+    })
     this.whenOver(fault, disarm)
   }
 

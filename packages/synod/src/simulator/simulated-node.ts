@@ -10,6 +10,8 @@ export interface SimulatedNode extends Host {
    * the `halt` function that it was created with, and passes undefined to `done`. Any other value means success.
    */
   open(done: (opened: unknown) => void): void
+  /** @internal Reports the decisions that the current handler has made so far. Called before a crash interrupts it. */
+  reportOutputs?(): void
   /** The disk's ID, once the disk has been read. */
   readonly diskId: string | undefined
   readonly options: {

@@ -42,8 +42,9 @@ test.each([1, 2])(
   },
 )
 
-test('no more nodes crash in a broadcast than the quorum can spare', () => {
-  const protocol = floodSet({ rounds: 2, sizes: [4], quorum: (nodes) => nodes - 1 })
+// A formula such as `n - (n - 1) / 2` gives a fraction.
+test.each([3, 2.5])('no more nodes crash in a broadcast than the quorum can spare, if it is %d of 4', (quorum) => {
+  const protocol = floodSet({ rounds: 2, sizes: [4], quorum: () => quorum })
 
   expect(firstFailure(protocol, 20)).toBeUndefined()
 })

@@ -35,6 +35,14 @@ const description = {
 
 const subject = describeProtocol(description)
 
+const senderDecidesFirst: Invariant<ParticipantNode<unknown>> = {
+  name: 'a decides first',
+  watch: () => (node, nodes) => {
+    const isUndecided = nodes.some(({ id, decided }) => id === 'a' && decided.length === 0)
+    return isUndecided && node.decided.length > 0 ? `${node.id} has decided first` : undefined
+  },
+}
+
 function planWithCrashAfter(messages: number): Plan {
   return {
     ...drawPlan(subject, 1, { without: 'all', duration: 2000 }),
@@ -61,14 +69,26 @@ test.each([
   expect(decided.toSorted()).toEqual(deciders)
 })
 
+test('a decision that came before the unsent message counts', () => {
+  const decidesAndTells = describeProtocol({
+    ...description,
+    make: (env: Environment, nodes: readonly NodeId[]) => ({
+      ...description.make(env, nodes),
+      propose(value: string) {
+        env.decide(1, 0, jsonCommand(value))
+        for (const id of nodes) if (id !== env.self) env.send(id, value)
+      },
+    }),
+    invariants: [senderDecidesFirst],
+  })
+
+  const { violation, fired } = simulate(decidesAndTells, planWithCrashAfter(1))
+
+  expect(fired.get('crash')).toBe(1)
+  expect(violation).toBeUndefined()
+})
+
 test('shrinking leaves enough nodes for the crash', () => {
-  const senderDecidesFirst: Invariant<ParticipantNode<unknown>> = {
-    name: 'a decides first',
-    watch: () => (node, nodes) => {
-      const isUndecided = nodes.some(({ id, decided }) => id === 'a' && decided.length === 0)
-      return isUndecided && node.decided.length > 0 ? `${node.id} has decided first` : undefined
-    },
-  }
   const strict = describeProtocol({ ...description, invariants: [senderDecidesFirst] })
 
   const shrunk = shrink(strict, planWithCrashAfter(1), senderDecidesFirst.name)

@@ -133,7 +133,7 @@ export function crashesMax(
   if (byzantine !== undefined || liars !== undefined) return 0
 
   const needed = quorum === 'all that work' ? 1 : quorum(nodes.length, settings as Json)
-  return Math.max(0, nodes.length - needed)
+  return Math.max(0, Math.floor(nodes.length - needed))
 }
 
 /** Generates a random argument for an input method. */
