@@ -73,6 +73,20 @@ describe('memory', () => {
     member.apply(await member.proposeSlow('INSERT INTO t VALUES (2)'))
     expect(member.select('SELECT v FROM t')).toEqual([[2n]])
   })
+
+  test.each([
+    { kind: 'many rows', count: 400, bytes: 500_000 },
+    { kind: 'one row', count: 1, bytes: 100 * mebibyte },
+  ])('a write that cannot return $kind ends its transaction, which has its changes', async ({ count, bytes }) => {
+    useHeldThreads()
+    const member = new PageMember(folder(), { memoryBytes })
+    member.apply(member.propose('CREATE TABLE t (v)'))
+
+    const rows = `${endless} SELECT n FROM numbers LIMIT ${count}`
+    const { ended } = member.beginSlow(`INSERT INTO t ${rows} RETURNING zeroblob(${bytes})`)
+
+    expect(await ended).toMatchObject([{ message: expect.stringContaining(outOfMemory), endsTransaction: true }])
+  })
 })
 
 describe('temporary disk space', () => {

@@ -14,6 +14,8 @@ export const sqliteValueBytesMax = 1_000_000_000
 
 /** SQLITE_TOOBIG */
 const tooBigCode = 18
+/** SQLITE_NOMEM */
+const noMemoryCode = 7
 
 export interface ResultSize {
   bytes: number
@@ -28,6 +30,7 @@ export interface ResultLimit {
   check(size: Readonly<ResultSize>): void
 }
 
+/** Ends a statement between its rows. SQLite sees no failure, so a write keeps its changes. */
 export class ResultRefused extends Error {
   /** SQLite's result code. */
   readonly errcode: number
@@ -43,6 +46,10 @@ export function resultTooLarge(bytesMax: number): ResultRefused {
     `the result is larger than ${bytesMax / 2 ** 20} MiB: select fewer columns, or read the rows in parts with LIMIT`,
     tooBigCode,
   )
+}
+
+export function resultOutOfMemory(): ResultRefused {
+  return new ResultRefused('out of memory', noMemoryCode)
 }
 
 /** Returns a limit that depends only on sizes. */

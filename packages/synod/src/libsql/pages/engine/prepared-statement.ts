@@ -1,5 +1,6 @@
 import { assert } from '../../../core/index.ts'
 import type { SqlValue } from '../../../sqlite/database.ts'
+import { resultOutOfMemory } from '../../sql/result-size.ts'
 import { outOfMemory, resultCode, type Pointer, type SqliteError } from './c-api.ts'
 import type { Instance } from './instance.ts'
 
@@ -133,7 +134,7 @@ export class PreparedStatement {
 
     // Thousands of columns can show one large value, which SQLite has only once.
     this.rowBytes += length
-    if (this.rowBytes > uncountedRowBytes && !instance.mayTake(this.rowBytes)) throw outOfMemory()
+    if (this.rowBytes > uncountedRowBytes && !instance.mayTake(this.rowBytes)) throw resultOutOfMemory()
 
     if (type === valueType.blob) return instance.bytesAt(start, length).slice()
     return instance.heap.toString('utf8', start, start + length)

@@ -95,6 +95,8 @@ export interface SentError {
   readonly message: string
   /** SQLite's result code, or 0. */
   readonly errcode: number
+  /** Whether it was a `ResultRefused`. */
+  readonly isResultRefused: boolean
   /** Only for a `StorageFailure`. */
   readonly storageCode?: StorageFailure['code']
 }

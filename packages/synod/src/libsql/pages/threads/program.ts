@@ -4,8 +4,8 @@ import { StorageFailure } from '../../../machine/contract/storage.ts'
 import type { SqlValue } from '../../../sqlite/database.ts'
 import { codeOf } from '../../../sqlite/node-sqlite.ts'
 import { free } from '../../sql/free.ts'
-import type { ResultSize } from '../../sql/result-size.ts'
-import { outOfMemory, verdict } from '../engine/c-api.ts'
+import { resultOutOfMemory, ResultRefused, type ResultSize } from '../../sql/result-size.ts'
+import { verdict } from '../engine/c-api.ts'
 import type { Engine } from '../engine/engine.ts'
 import type { Segment } from '../frames/segment.ts'
 import type { Reading } from '../frames/view.ts'
@@ -178,7 +178,7 @@ export class ThreadProgram {
     const keep = (slice: Slice): void => {
       slices.push(slice)
       this.keptRowBytes = slice.size.bytes + (rowCount + slice.size.blobs) * bytesPerObject
-      if (!this.mayUseMemory(engine.memoryBytes)) throw outOfMemory()
+      if (!this.mayUseMemory(engine.memoryBytes)) throw resultOutOfMemory()
     }
 
     const takeRow = (row: SqlValue[], size: ResultSize): void => {
@@ -245,7 +245,7 @@ function stateOf(db: LocalDatabase): ConnectionState {
 }
 
 function sentErrorOf(error: unknown): SentError {
-  const sent = { message: messageOf(error), errcode: codeOf(error) }
+  const sent = { message: messageOf(error), errcode: codeOf(error), isResultRefused: error instanceof ResultRefused }
   return error instanceof StorageFailure ? { ...sent, storageCode: error.code } : sent
 }
 

@@ -1,7 +1,7 @@
 import { present } from '../../../core/index.ts'
 import { StorageFailure } from '../../../machine/index.ts'
 import type { SqlValue } from '../../../sqlite/database.ts'
-import { sqliteValueBytesMax, type ResultLimit, type ResultSize } from '../../sql/result-size.ts'
+import { ResultRefused, sqliteValueBytesMax, type ResultLimit, type ResultSize } from '../../sql/result-size.ts'
 import { SqliteError, verdict } from '../engine/c-api.ts'
 import type { Authorizer } from '../engine/connection.ts'
 import type { CounterValues } from '../engine/counters.ts'
@@ -217,6 +217,7 @@ export class RemoteDatabase implements Database {
 
     if (error === undefined) return value
     if (error.storageCode !== undefined) throw new StorageFailure(error.message, { code: error.storageCode })
+    if (error.isResultRefused) throw new ResultRefused(error.message, error.errcode)
     throw new SqliteError(error.message, error.errcode)
   }
 
