@@ -68,6 +68,7 @@ function planAll(items: readonly unknown[]): WritePlan<SqlState> {
   return {
     assess: (state) => assessGroup(state, writes),
     isWithdrawn: () => writes.some((write) => write.isRunning === true && !isWanted(write)),
+    runningItem: () => writes.find((write) => write.isRunning === true),
     portable: portableOf(writes),
   }
 }

@@ -149,6 +149,27 @@ describe.each(['a', 'b'])('on member %s', (member) => {
   })
 })
 
+test('a transaction does not starve among clients that keep passing the time limit', async () => {
+  await withClients({}, async (cluster) => {
+    const { replicas, remoteAt } = cluster
+    const transactions = await startTransactions(cluster, 'a', ['first'])
+
+    const wanted = { isDone: false, tooSlow: 0 }
+    const keepTrying = async (): Promise<void> => {
+      while (!wanted.isDone && wanted.tooSlow < 10)
+        await transact(cluster, remoteAt('a'), 'slow', 1.2 * timeLimit).catch(() => wanted.tooSlow++)
+    }
+
+    const slowClients = [keepTrying()]
+    await replicas.sleep(100)
+    const quick = transact(cluster, remoteAt('a'), 'quick', 0).finally(() => (wanted.isDone = true))
+    await replicas.sleep(100)
+    await Promise.all([...transactions, ...slowClients, keepTrying(), quick])
+
+    expect(wanted.tooSlow).toBeLessThan(10)
+  })
+})
+
 test('a write does not wait for all the transactions of another member', async () => {
   await withClients({}, async (cluster) => {
     const transactions = await startTransactions(cluster, 'b', ['T1', 'T2', 'T3'])

@@ -6,6 +6,8 @@ interface Entry {
   readonly job: TransactionJob
   /** The value of `arrivals` once the job had joined the queue. */
   readonly arrival: number
+  /** The value of `arrivals` when `reorderAfterTimeLimit` first found it here. */
+  reorderedAt?: number
 }
 
 /**
@@ -17,6 +19,8 @@ interface Entry {
 export class JobQueue {
   /** How many jobs have ever joined the queue. */
   arrivals = 0
+  /** The `arrival` of the job that `shift` has last taken from a lane. */
+  private servedArrival = 0
   /** The jobs that have come back, and the single writes that have passed the transactions. These leave first. */
   private front = new Queue<TransactionJob>()
   /** Each of the other jobs is in one of these three lanes. */
@@ -55,7 +59,7 @@ export class JobQueue {
 
   shift(): void {
     if (this.front.length > 0) this.front.shift()
-    else this.oldestLane.shift()
+    else this.servedArrival = this.oldestLane.shift()?.arrival ?? 0
   }
 
   /** Puts these jobs ahead of all others. One that could not be sent to the leader is still here, and only moves. */
@@ -80,11 +84,19 @@ export class JobQueue {
     advance(unorderedWrites)
   }
 
-  /** Lets the unordered transactions that wait now leave in the opposite order of their arrival. */
-  putNewestTransactionsFirst(): void {
+  /**
+   * Called when a transaction has reached its time limit. If its client is lost, so are its other transactions that wait.
+   * Those of the other clients are likely to be newer, so the unordered ones then leave newest first.
+   */
+  reorderAfterTimeLimit(): void {
     const { lanes } = this
-    const newestFirst = [...lanes.unorderedTransactions].toSorted((a, b) => b.arrival - a.arrival)
-    lanes.unorderedTransactions = queueOf(newestFirst)
+    const oldestFirst = [...lanes.unorderedTransactions].toSorted((a, b) => a.arrival - b.arrival)
+
+    // A lost client adds no transaction. One that is only slow keeps doing so, and would starve the older ones.
+    const isClientAlive = oldestFirst.some(({ reorderedAt = Infinity }) => reorderedAt < this.servedArrival)
+    lanes.unorderedTransactions = queueOf(isClientAlive ? oldestFirst : oldestFirst.toReversed())
+
+    for (const entry of oldestFirst) entry.reorderedAt ??= this.arrivals
   }
 
   /** An iteration that has begun may still yield the removed jobs. */

@@ -103,6 +103,8 @@ export abstract class TransactionJob {
   forwardings = 0
   /** For how many milliseconds the job was open before it last had to wait. */
   openMs = 0
+  /** The last `runningItem` that the scheduler has seen, and for how long the job had been open when that first ran. */
+  timedWrite: { readonly item: unknown; readonly sinceMs: number } = { item: undefined, sinceMs: 0 }
   /** The run of the last attempt. */
   lastRun: RunOperation | undefined
   /** Whether the member has lost track of an attempt, which may have been applied, or may still be. */
@@ -187,6 +189,11 @@ export abstract class TransactionJob {
   /** Whether its caller has withdrawn that statement. A new attempt would leave it out. */
   get isRunningInVain(): boolean {
     return false
+  }
+
+  /** Stands for the write of a group to which that statement belongs. Undefined for any other job. */
+  get runningItem(): unknown {
+    return undefined
   }
 
   /** Whether the job may keep the scheduler waiting for its program. */

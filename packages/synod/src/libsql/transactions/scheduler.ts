@@ -292,8 +292,15 @@ export class Scheduler {
   }
 
   private stopWriteIfOverdue(job: TransactionJob, openMs: number): void {
+    // Each write of a group has the whole limit, which the leader must then allow again too.
+    const item = job.runningItem
+    if (item !== undefined && item !== job.timedWrite.item) {
+      job.timedWrite = { item, sinceMs: openMs }
+      if (this.lock.hasTimeLimit) this.lock.renew()
+    }
+
     const timeLimit = job instanceof GuestJob ? guestMs : (this.parts.timeLimits.statement ?? Infinity)
-    if (openMs >= timeLimit) this.stopOpen(slowStatement('write', timeLimit))
+    if (openMs - job.timedWrite.sinceMs >= timeLimit) this.stopOpen(slowStatement('write', timeLimit))
   }
 
   private stopTransactionIfOverdue(job: InteractiveJob<unknown>, openMs: number, now: number): void {
@@ -302,7 +309,7 @@ export class Scheduler {
 
     const delaysWriters = this.lock.isContended || this.next() !== undefined
     const timeLimit = delaysWriters ? contended : uncontended
-    if (openMs < timeLimit) return this.alarm.at(now + timeLimit - openMs)
+    if (openMs < timeLimit) return this.alarm.at(now + Math.ceil(timeLimit - openMs))
 
     const condition = timeLimit < uncontended ? ', and another writer waited' : ''
     const problem = `a transaction was rolled back, because it was open for more than ${timeLimit} ms${condition}`
@@ -311,9 +318,7 @@ export class Scheduler {
       'not its client, or raise `transactionTimeLimit`'
     this.parts.log.warn(problem, { began: job.origin.stack })
     job.abort(new Rejected(`${problem}: ${advice}`, { code: 'too-slow' }, job.origin))
-
-    // If its client is lost, so are its other transactions that wait. Those of the other clients are likely to be newer.
-    this.waiting.putNewestTransactionsFirst()
+    this.waiting.reorderAfterTimeLimit()
   }
 
   /** Ends the open job with this reason. Of a group, only the write that is running fails. */
@@ -329,6 +334,7 @@ export class Scheduler {
   private restartOpen(job: TransactionJob): void {
     job.forgetAwaited()
     job.openMs = 0
+    job.timedWrite = { item: undefined, sinceMs: 0 }
     this.open = undefined
     this.lock.renew()
     this.queueFirst([job])

@@ -59,6 +59,10 @@ export class SingleWrite<Change> extends TransactionJob {
     return this.isRunning && this.write.plan?.isWithdrawn() === true
   }
 
+  override get runningItem(): unknown {
+    return this.write.plan?.runningItem?.()
+  }
+
   /** The requests of other processes arrive in callbacks of their own, whereas a program's calls come in a row. */
   override get gathers(): boolean {
     return this.write.isGroup === true && !this.isOrdered

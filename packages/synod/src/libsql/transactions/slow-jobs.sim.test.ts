@@ -168,6 +168,18 @@ describe('the statement time limit', () => {
     })
   })
 
+  test('applies to each write of a group, which keeps the lock meanwhile', async () => {
+    await withClients({ statementTimeLimit }, async ({ on, until, threadStatements }) => {
+      const withinLimit = taking(0.7 * statementTimeLimit, `INSERT INTO items (name) VALUES (${slowOne})`)
+      const writes = Array.from({ length: 5 }, async () => on('b').execute(withinLimit))
+      await until(() => threadStatements.includes(withinLimit))
+
+      await Promise.all([...writes, on('c').execute(insert('waiting'))])
+
+      expect(threadStatements.filter((sql) => sql === withinLimit)).toHaveLength(writes.length)
+    })
+  })
+
   test('rolls a write back that delays nobody', async () => {
     await withClients({ statementTimeLimit }, async ({ on }) => {
       const slow = on('b').execute(slowWrite)

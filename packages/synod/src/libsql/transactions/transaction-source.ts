@@ -57,6 +57,8 @@ export interface WritePlan<State> {
   assess(state: State): WriteKind
   /** Whether the caller has withdrawn the statement that is running. The write then starts again, and must leave it out. */
   isWithdrawn(): boolean
+  /** Only for a group. Returns the item of the write that is running, if any. */
+  runningItem?(): unknown
   /** Needed for the portable kinds. */
   readonly portable?: Portable
 }
