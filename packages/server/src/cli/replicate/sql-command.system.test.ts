@@ -1,10 +1,10 @@
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { createClient } from 'synod/libsql'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { main, run, runCommandInProcess } from '../../../test/fixtures/processes.ts'
-import { rowsOf, sqlCluster, startSqlite } from '../../../test/fixtures/replicate/sql-cluster.ts'
+import { rowsOf, sqlCluster, startLibsql, startSqlite } from '../../../test/fixtures/replicate/sql-cluster.ts'
 import { Cluster, failure, longTimeout } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
 // `synod replicate sql` on clusters whose table `notes` has the rows 1 to 3. `cluster.run` runs the command at member a,
@@ -88,6 +88,31 @@ test('a query cannot write, reach a file, or run forever', async () => {
   expect(await cluster.run('sql', '--timeout=1ms', endlessQuery)).toMatchObject(failure(1, 'stopped after 1 ms'))
 
   expect(existsSync(other)).toBe(false)
+  expect(await idsAt(cluster)).toEqual([1, 2, 3])
+})
+
+test('with pages, a write may be recursive', async () => {
+  const cluster = await sqlCluster('libsql')
+  const fill = 'WITH c(n) AS (SELECT 4 UNION SELECT n + 1 FROM c WHERE n < 5) INSERT INTO notes (id) SELECT n FROM c'
+
+  expect(await cluster.run('sql', '--write', fill)).toMatchObject({ code: 0, stdout: '2 rows changed\n' })
+})
+
+test("a write delays none of the application's reads, and Ctrl-C stops it", async () => {
+  const cluster = await Cluster.withPortsFor(1)
+  const client = await startLibsql(cluster, 'a')
+  const status = async (): Promise<string> => (await cluster.run('status')).stdout
+  const script = `DELETE FROM notes; INSERT INTO notes (id) ${endlessQuery}`
+  const endpoints = `--endpoints=${cluster.clientAddress('a')}`
+  const command = spawn(process.execPath, [main, 'replicate', 'sql', '--write', script, endpoints, '--dial-timeout=5m'])
+  onTestFinished(() => void command.kill('SIGKILL'))
+  await expect.poll(status, longTimeout).toContain('INSERT INTO notes')
+
+  const { rows } = await client.execute('SELECT count(*) AS notes FROM notes')
+  expect(rows[0]?.['notes']).toBe(3)
+
+  command.kill('SIGINT')
+  await expect.poll(status, longTimeout).toContain('the write lock is free')
   expect(await idsAt(cluster)).toEqual([1, 2, 3])
 })
 

@@ -53,6 +53,13 @@ test('a query has exact values and a limit, and cannot write', async () => {
   expect(await commandAt(url, `${urlToken}x`)(counts)).toMatchObject(failure(1, 'the token is not valid'))
 })
 
+test('a write may be recursive', async () => {
+  const { url } = await servedBlog()
+  const fill = 'WITH c(n) AS (SELECT 3 UNION SELECT n + 1 FROM c WHERE n < 4) INSERT INTO users SELECT n FROM c'
+
+  expect(await commandAt(url)('--write', fill)).toMatchObject({ code: 0, stdout: '2 rows changed\n' })
+})
+
 test('a query does not wait for the write lock, and so ends no transaction', async () => {
   const { url, client } = await servedBlog()
   const transaction = await client.transaction('write')

@@ -184,8 +184,8 @@ export class Incarnation implements Claimant {
       log: this.log,
     })
     const running = { replicated, transactions, indexCheck }
-    scriptWriters.set(replicaOf(replicated), async (request) =>
-      transactions.writeForOperator((change) => runScriptIn(change, request)),
+    scriptWriters.set(replicaOf(replicated), async (request, signal) =>
+      transactions.writeForOperator((change) => runScriptIn(change, request), signal),
     )
 
     const statements = new ClusterStatements(replicaOf(replicated), transactions)

@@ -265,12 +265,19 @@ export class Transactions<State, Change> implements TransactionSource<State, Cha
 
   /**
    * Exclusive work would not see this write, so the write waits for it, as the program's other calls do. It counts as
-   * slow, because a migration may copy a large table.
+   * slow, because a migration may copy a large table, and the program's reads do not wait for it. Aborting the signal
+   * stops it, unless it has already run.
    */
-  async writeForOperator<Result>(work: (change: Change) => Eventual<Result>): Promise<Result> {
+  async writeForOperator<Result>(work: (change: Change) => Eventual<Result>, signal?: AbortSignal): Promise<Result> {
     const isAllowed = (): boolean => this.scheduler.exclusiveLimit === undefined
     while (!isAllowed() && this.replica.local.refusal === undefined) await this.until(isAllowed)
-    return this.write(work, { plan: { assess: () => 'slow', isWithdrawn: () => false } })
+
+    const isWithdrawn = (): boolean => signal?.aborted === true
+    const workIfWanted = (change: Change): Eventual<Result> => {
+      if (isWithdrawn()) throw new Rejected('the write was stopped, because its caller has gone', { code: 'aborted' })
+      return work(change)
+    }
+    return this.remote.write(workIfWanted, { plan: { assess: () => 'slow', isWithdrawn } })
   }
 
   begin(origin: Error): Promise<WriteTransaction<Change>> {

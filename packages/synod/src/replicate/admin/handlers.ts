@@ -98,11 +98,11 @@ function dataHandlers(replica: Replica): AdminHandlers {
       const limits = { limit: positiveField(fields, 'limit'), timeLimit: positiveField(fields, 'timeLimit') }
       return querySql(replica, { sql: stringField(fields, 'sql'), ...limits }, signal)
     },
-    write: async (input) => {
+    write: async (input, signal) => {
       const fields = fieldsOf(input)
       const request = { sql: stringField(fields, 'sql'), isDryRun: fields['isDryRun'] !== false }
 
-      const result = await writeSql(replica, request)
+      const result = await writeSql(replica, request, signal)
       if (!request.isDryRun) replica.parts.log.info('an administrator has changed the database', { ...result })
       return result
     },

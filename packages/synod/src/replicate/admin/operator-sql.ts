@@ -32,7 +32,7 @@ export async function querySql(replica: Replica, request: QueryRequest, signal: 
 }
 
 /** Runs statements as one transaction. However often the cluster retries that, it is applied at most once. */
-export async function writeSql(replica: Replica, request: WriteRequest): Promise<WriteResult> {
+export async function writeSql(replica: Replica, request: WriteRequest, signal: AbortSignal): Promise<WriteResult> {
   // This throws if the machine has no SQL.
   accessOf(replica)
 
@@ -42,7 +42,7 @@ export async function writeSql(replica: Replica, request: WriteRequest): Promise
 
   try {
     const writeScript = scriptWriters.get(replica)
-    return await (writeScript === undefined ? writeOnLeader(replica, request) : writeScript(request))
+    return await (writeScript === undefined ? writeOnLeader(replica, request) : writeScript(request, signal))
   } catch (error) {
     return resultOfDryRun(error)
   }

@@ -66,5 +66,8 @@ export function sqlAccessOf(storage: object): SqlAccess | undefined {
   return 'querySaved' in storage ? (storage as SqlAccess) : undefined
 }
 
+/** Aborting the signal stops the write, unless it has already run. */
+type ScriptWriter = (request: WriteRequest, signal: AbortSignal) => Promise<WriteResult>
+
 /** An operator's write is a command on the leader, unless the code that has started the replica adds a function here. */
-export const scriptWriters: WeakMap<Replica, (request: WriteRequest) => Promise<WriteResult>> = new WeakMap()
+export const scriptWriters: WeakMap<Replica, ScriptWriter> = new WeakMap()

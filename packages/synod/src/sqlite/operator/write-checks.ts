@@ -7,7 +7,7 @@ import { isReadOnly, verbOf } from '../statements/statement-kind.ts'
 import { foldCase, type Token } from '../statements/sql-tokens.ts'
 import { refuseParameters } from './parameters.ts'
 
-/** Throws if the statement would not do what it says, or might never end. */
+/** Throws if the statement would not do what it says. */
 export function checkStatement(sql: string, tokens: readonly Token[]): void {
   const verb = verbOf(tokens) ?? ''
   const hasWord = (wanted: string): boolean => tokens.some(({ word }) => word === wanted)
@@ -24,8 +24,11 @@ export function checkStatement(sql: string, tokens: readonly Token[]): void {
   if (isReadOnly(sql)) throw new Error('--write prints no rows: run this query without it')
   if (hasWord('RETURNING')) throw new Error('--write prints no rows: remove RETURNING')
   refuseParameters(tokens)
+}
 
-  // Nothing can interrupt a write. A definition does not run its query.
+/** For `sqlite()`, where nothing can interrupt a write. */
+export function refuseRecursion(tokens: readonly Token[]): void {
+  // A definition does not run its query.
   if (!isDefinition(tokens) && hasRecursion(tokens))
     throw new Error(
       'a recursive query might never end, and would then block the member: run it without --write, and list its ' +

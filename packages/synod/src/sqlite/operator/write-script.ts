@@ -10,7 +10,7 @@ import { kindOf, verbOf } from '../statements/statement-kind.ts'
 import { scanTokens } from '../statements/sql-tokens.ts'
 import { rowidCheckOf } from './rowid-check.ts'
 import { planOf, pragmaOf, withPlace, type ScriptPlan, type ScriptStatement } from './script-plan.ts'
-import { checkStatement } from './write-checks.ts'
+import { checkStatement, refuseRecursion } from './write-checks.ts'
 
 /** An open transaction. */
 export interface ScriptTarget {
@@ -91,6 +91,9 @@ export class ScriptRun {
     const tokens = [...scanTokens(sql)]
     const verb = verbOf(tokens)
     checkStatement(sql, tokens)
+
+    const canBeStopped = selectRow !== undefined
+    if (!canBeStopped) refuseRecursion(tokens)
 
     return andThen(this.target.execute(sql), (changed) => {
       const isWrite = kindOf(verb) === 'write'
