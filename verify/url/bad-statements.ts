@@ -54,7 +54,7 @@ const oversized = [
   `${allNumbers} SELECT zeroblob(100000) || n FROM numbers ORDER BY -n`,
   `${allNumbers} SELECT zeroblob(1000000) FROM numbers`,
   `SELECT length(max(${largeValues.join(', ')})) FROM items`,
-  `${allNumbers} SELECT length(group_concat(hex(zeroblob(100000)))) FROM numbers`,
+  `${numbers(5000)} SELECT length(group_concat(hex(zeroblob(100000)))) FROM numbers`,
   `${allNumbers} INSERT INTO items (value) SELECT zeroblob(1000000) FROM numbers`,
 ]
 
