@@ -33,6 +33,18 @@ describe('memory', () => {
     expect(threads.terminated).toBe(threads.started)
   })
 
+  test('a thread is replaced once its large texts amount to much garbage', async () => {
+    const threads = new HeldThreads()
+    const member = new PageMember(folder(), { memoryBytes })
+    const largeText = `SELECT hex(zeroblob(${10 * mebibyte}))`
+
+    await member.read(largeText)
+    const terminatedAfterOne = threads.terminated
+    await member.read(largeText)
+
+    expect([terminatedAfterOne, threads.terminated]).toEqual([0, 1])
+  })
+
   test('the copies of one value in many columns count', async () => {
     useHeldThreads()
     const member = new PageMember(folder(), { memoryBytes })

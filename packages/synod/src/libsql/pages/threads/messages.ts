@@ -111,4 +111,6 @@ export interface Response {
   readonly state: ConnectionState | undefined
   /** False if SQLite has become unusable on the thread, and has closed all connections. */
   readonly isSound: boolean
+  /** Whether only the end of the thread would soon free the memory of its large values. */
+  readonly hasMuchGarbage: boolean
 }

@@ -32,6 +32,8 @@ interface OpenConnection {
 /** Receiving a message blocks the member, so one has about this many bytes of rows at most. */
 const sliceBytes = 2 ** 18
 const smallBlobBytes = 1024
+/** V8 lets about 130 MiB of large values pile up in each thread before it collects them, and an idle one never does. */
+const garbageBytesMax = 32 * 2 ** 20
 /** For the same reason, the thread asks about any action once it has this many to report. */
 const actionsMax = 1000
 /** The memory that each row and each blob of a result take, besides their `ResultSize`. */
@@ -60,6 +62,8 @@ export class ThreadProgram {
   private borrowedBytes = 0
   /** The memory of the rows that the running statement has kept so far. */
   private keptRowBytes = 0
+  /** The size of all large arguments and texts that the thread has had. */
+  private garbageBytes = 0
 
   constructor(data: ThreadData, member: MemberLink) {
     this.data = data
@@ -85,7 +89,15 @@ export class ThreadProgram {
 
     const db = this.connections.get(request.connection)?.db
     const state = db?.isOpen === true ? stateOf(db) : undefined
-    return { type: 'response', ...outcome, actions: this.actions ?? [], state, isSound: this.engine.isSound }
+    const health = { isSound: this.engine.isSound, hasMuchGarbage: this.garbageBytes > garbageBytesMax }
+    return { type: 'response', ...outcome, actions: this.actions ?? [], state, ...health }
+  }
+
+  private noteGarbage(values: readonly SqlValue[]): void {
+    for (const value of values) {
+      const length = typeof value === 'string' || isBlob(value) ? value.length : 0
+      if (length > sliceBytes) this.garbageBytes += length
+    }
   }
 
   private mayUseMemory(engineBytes: number): boolean {
@@ -195,6 +207,7 @@ export class ThreadProgram {
       last = { rows: [], size: { ...size } }
     }
 
+    this.noteGarbage(execution.values)
     engine.stopWhen(() => Atomics.load(data.mustStop, 0) === 1)
     try {
       statement.runEach(execution, takeRow)
@@ -211,8 +224,10 @@ export class ThreadProgram {
 
   private send({ rows, size }: Slice, mayShareBuffers: boolean): void {
     // A large blob would stay in this thread's memory until its next garbage collection, unless it is moved or freed.
-    const largeBlobs = (rows.at(-1) ?? []).filter((value) => isBlob(value) && value.length > sliceBytes) as Uint8Array[]
+    const lastRow = rows.at(-1) ?? []
+    const largeBlobs = lastRow.filter((value) => isBlob(value) && value.length > sliceBytes) as Uint8Array[]
     const buffers = largeBlobs.map(({ buffer }) => buffer as ArrayBuffer)
+    this.noteGarbage(lastRow.filter((value) => !isBlob(value)))
 
     if (this.member.ask({ type: 'offer', size }) !== true) {
       for (const blob of largeBlobs) free(blob)

@@ -26,6 +26,7 @@ export class SqlThread implements Connector {
   private readonly mustStop: Int32Array
   private readonly slowLog: SlowLog
   private readonly availabilityOf: (bytes: number) => Availability
+  private hasMuchGarbage = false
   private lastConnection = 0
   private lastReading: Reading | undefined
 
@@ -44,7 +45,7 @@ export class SqlThread implements Connector {
 
   /** Whether it should be stopped once it is not needed, to free its memory. */
   get isBloated(): boolean {
-    return this.borrowedBytes > 0
+    return this.borrowedBytes > 0 || this.hasMuchGarbage
   }
 
   /** Raises `borrowedBytes` to this amount, unless that much is not left. */
@@ -105,6 +106,7 @@ export class SqlThread implements Connector {
 
   private noted(response: Response): Response {
     if (!response.isSound) this.stop()
+    this.hasMuchGarbage = response.hasMuchGarbage
     return response
   }
 
