@@ -36,6 +36,10 @@ export function Confirm({ label, confirmLabel, action, children }: ConfirmProps)
     setState('closed')
   }
 
+  const cancelAtEscape = ({ key }: KeyboardEvent): void => {
+    if (key === 'Escape') setState('closed')
+  }
+
   if (!isOpen)
     return (
       <button type="button" class="plain" ref={harmlessButton} onClick={() => setState('open')}>
@@ -49,7 +53,13 @@ export function Confirm({ label, confirmLabel, action, children }: ConfirmProps)
       <button type="button" class="plain danger" disabled={state === 'busy'} onClick={(event) => void confirm(event)}>
         {confirmLabel}
       </button>
-      <button type="button" class="plain" ref={harmlessButton} onClick={() => setState('closed')}>
+      <button
+        type="button"
+        class="plain"
+        ref={harmlessButton}
+        onClick={() => setState('closed')}
+        onKeyDown={cancelAtEscape}
+      >
         Cancel
       </button>
     </div>

@@ -6,7 +6,7 @@ import { shownKey, typedKey } from './key-text.ts'
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
 test('typing what is shown gives the same key', () => {
-  const texts = ['\\', 'x', 'ff', '\\xff', '\\u{', '41', '}', ' ', '\n', 'é', 'e\u0301', '🎉', '\ufeff']
+  const texts = ['\\', 'x', 'ff', '\\xff', '\\u{', '41', '}', ' ', '\n', 'é', 'e\u0301', '🎉', '\ufeff', '\u0430']
   const piece = fc.constantFrom(...texts.map(bytes), Uint8Array.of(0xff))
   const keys = fc.array(piece).map((pieces) => Uint8Array.from(pieces.flatMap((each) => [...each])))
 
@@ -27,6 +27,8 @@ test.each([
   [' a  b ', '\\u{20}a \\u{20}b\\u{20}'],
   ['a\u00a0b\u3164', 'a\\u{a0}b\\u{3164}'],
   ['e\u0301', 'e\\u{301}'],
+  // The Cyrillic U+0430 looks like the Latin letter a.
+  ['s\u0430me/мама', 's\\u{430}me/мама'],
 ])('the key %j is shown as %j', (key, shown) => {
   expect(shownKey(bytes(key))).toBe(shown)
 })

@@ -8,6 +8,8 @@ const escapePattern = /\\x([\dA-Fa-f]{2})|\\u\{([\dA-Fa-f]{1,6})\}/g
 const misleadingBackslash = new RegExp(`(?=${escapePattern.source})\\\\`, 'g')
 /** The characters that cannot be seen or told apart. That includes a space, unless it is alone between two others. */
 const invisible = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}]|^ | $|(?<= ) /gu
+/** Many of these look like Latin letters. */
+const greekOrCyrillic = /[\p{Script=Greek}\p{Script=Cyrillic}]/gu
 
 /** Writes a character as its code point, such as `\u{a}` for a line break. */
 function escaped(character: string): string {
@@ -19,6 +21,10 @@ function escapedByte(byte: string): string {
   return `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`
 }
 
+function withoutLookalikes(word: string): string {
+  return /\p{Script=Latin}/u.test(word) ? word.replaceAll(greekOrCyrillic, escaped) : word
+}
+
 /** Formats a key on one line. No two keys get the same text, and `typedKey` converts it back. */
 export function shownKey(key: Uint8Array): string {
   const text = textOf(key)
@@ -28,7 +34,11 @@ export function shownKey(key: Uint8Array): string {
     return binary.replaceAll(misleadingBackslash, escapedByte).replaceAll(/[^!-~]/g, escapedByte)
   }
 
-  const shown = text.replaceAll(misleadingBackslash, escaped).replaceAll(invisible, escaped)
+  const shown = text
+    .replaceAll(misleadingBackslash, escaped)
+    .replaceAll(/\p{L}+/gu, withoutLookalikes)
+    .replaceAll(invisible, escaped)
+
   // Unicode has several ways to write some letters, such as é. Only the usual one is shown as it is.
   return text === text.normalize() ? shown : shown.replaceAll(/[^ -~]/gu, escaped)
 }

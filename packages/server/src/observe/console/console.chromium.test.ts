@@ -172,6 +172,18 @@ describe.each(screens)('on $name', (screen) => {
   })
 })
 
+test('Escape withdraws the question whether to delete a key', async () => {
+  await put('spared', 'value')
+  const page = await open({ path: 'keys?key=spared' })
+  await page.getByRole('button', { name: 'Delete' }).click()
+  await page.getByRole('button', { name: 'Delete this key' }).waitFor()
+
+  await page.keyboard.press('Escape')
+
+  await expect.poll(async () => page.getByRole('button', { name: 'Delete this key' }).count()).toBe(0)
+  expect(await valueOf('spared')).toBe('value')
+})
+
 test('the question whether to delete a key is withdrawn when its value changes', async () => {
   await put('contested', 'seen')
   const page = await open({ path: 'keys?key=contested' })
