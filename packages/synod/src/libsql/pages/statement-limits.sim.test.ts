@@ -99,6 +99,16 @@ describe('memory', () => {
 
     expect(await ended).toMatchObject([{ message: expect.stringContaining(outOfMemory), endsTransaction: true }])
   })
+
+  test('so does a write that returns a text that is too long for JavaScript', async () => {
+    useHeldThreads()
+    const member = new PageMember(folder())
+    member.apply(member.propose('CREATE TABLE t (v)'))
+
+    const { ended } = member.beginSlow('INSERT INTO t VALUES (1) RETURNING CAST(zeroblob(540000000) AS TEXT)')
+
+    expect(await ended).toMatchObject([{ message: expect.stringContaining('substr()'), endsTransaction: true }])
+  })
 })
 
 describe('temporary disk space', () => {

@@ -1,7 +1,8 @@
+import { constants } from 'node:buffer'
 import { assert } from '../../../core/index.ts'
 import type { SqlValue } from '../../../sqlite/database.ts'
-import { resultOutOfMemory } from '../../sql/result-size.ts'
-import { outOfMemory, resultCode, type Pointer, type SqliteError } from './c-api.ts'
+import { resultOutOfMemory, ResultRefused } from '../../sql/result-size.ts'
+import { resultCode, type Pointer, type SqliteError } from './c-api.ts'
 import type { Instance } from './instance.ts'
 
 /** What a statement needs of its connection. */
@@ -22,6 +23,7 @@ const valueType = { integer: 1, float: 2, text: 3, blob: 4, null: 5 }
 const repreparationCounter = 5
 /** The copy of a larger row counts toward SQLite's memory. */
 const uncountedRowBytes = 2 ** 20
+const textTooLong = 'a text in the result is longer than JavaScript allows: select it in parts with substr()'
 
 /** `Connection.prepare` returns it. Its memory is freed only by its own `close`, or by that of its connection. */
 export class PreparedStatement {
@@ -130,13 +132,14 @@ export class PreparedStatement {
     // `sqlite3_column_text` may copy a text, only to add a zero byte. A blob of zeros is made here, which can fail.
     const length = c.sqlite3_column_bytes(pointer, column)
     const start = c.sqlite3_column_blob(pointer, column)
-    if (start === 0 && length > 0) throw outOfMemory()
+    if (start === 0 && length > 0) throw resultOutOfMemory()
 
     // Thousands of columns can show one large value, which SQLite has only once.
     this.rowBytes += length
     if (this.rowBytes > uncountedRowBytes && !instance.mayTake(this.rowBytes)) throw resultOutOfMemory()
 
     if (type === valueType.blob) return instance.bytesAt(start, length).slice()
+    if (length > constants.MAX_STRING_LENGTH) throw new ResultRefused(textTooLong, resultCode.tooBig)
     return instance.heap.toString('utf8', start, start + length)
   }
 
