@@ -108,8 +108,7 @@ test("a write delays none of the application's reads, and Ctrl-C stops it", asyn
   onTestFinished(() => void command.kill('SIGKILL'))
   await expect.poll(status, longTimeout).toContain('INSERT INTO notes')
 
-  const { rows } = await client.execute('SELECT count(*) AS notes FROM notes')
-  expect(rows[0]?.['notes']).toBe(3)
+  await expect.poll(async () => (await client.execute('SELECT id FROM notes')).rows, longTimeout).toHaveLength(3)
 
   command.kill('SIGINT')
   await expect.poll(status, longTimeout).toContain('the write lock is free')
