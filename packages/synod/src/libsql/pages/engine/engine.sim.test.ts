@@ -264,6 +264,17 @@ describe('stopping', () => {
     expect(() => database.query('SELECT count(*) FROM items')).toThrow(interrupted)
   })
 
+  test('an integrity check reads no further once it is stopped', () => {
+    const database = withItems(20_000)
+    database.value('SELECT 1 FROM items LIMIT 1')
+    const read = vi.spyOn(database.store.reader, 'read')
+    database.engine.stopWhen(() => true)
+
+    expect(() => database.query('PRAGMA quick_check')).toThrow(interrupted)
+
+    expect(read.mock.calls.length).toBeLessThan(100)
+  })
+
   test.each(['', 'BEGIN'])('a write has either failed or taken effect, wherever it is stopped, after "%s"', (begin) => {
     const database = withItems(300)
     database.exec('CREATE TABLE copies (id)')

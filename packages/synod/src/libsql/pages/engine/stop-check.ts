@@ -13,6 +13,7 @@ export class StopCheck {
   private readonly c: CApi
   /** The statement that is running, or 0 if none may be stopped. */
   private statement: Pointer = 0
+  private isReadOnly = false
   private hasStopped = false
   private reads = 0
 
@@ -26,7 +27,8 @@ export class StopCheck {
     if (this.mustStop === undefined) return run()
 
     // COMMIT and the other statements for transactions count as read-only, and have no columns. They are never stopped.
-    const isControl = c.sqlite3_stmt_readonly(statement) !== 0 && c.sqlite3_column_count(statement) === 0
+    this.isReadOnly = c.sqlite3_stmt_readonly(statement) !== 0
+    const isControl = this.isReadOnly && c.sqlite3_column_count(statement) === 0
     this.statement = isControl ? 0 : statement
     this.reads = 0
     this.hasStopped = false
@@ -48,9 +50,11 @@ export class StopCheck {
     if (this.hasStopped) throw new SqliteError('interrupted', resultCode.interrupt)
   }
 
-  /** Like `check`, before each read of a page. The rollback of a statement that was stopped may read too. */
+  /** Like `check`, before each read of a page. */
   checkBeforeRead(): void {
-    if (this.hasStopped || ++this.reads < readsPerCheck) return
+    // The rollback of a write may read too. An integrity check, however, would note one error and go on to its end.
+    const isDue = this.hasStopped ? this.isReadOnly : ++this.reads >= readsPerCheck
+    if (!isDue) return
 
     this.reads = 0
     this.check()
