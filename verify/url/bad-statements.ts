@@ -172,7 +172,8 @@ async function untilBackAtLevel(cluster: Cluster, node: string, before: Resource
 }
 
 function textOf({ threads, residentBytes, diskBytes: usedBytes }: Resources): string {
-  const [memory, disk] = [residentBytes, usedBytes].map((bytes) => Math.round(bytes / mebibyte))
+  const memory = Math.round(residentBytes / mebibyte)
+  const disk = Math.round(usedBytes / mebibyte)
   return `${threads} threads, ${memory} MiB of memory and ${disk} of disk`
 }
 

@@ -36,7 +36,8 @@ test('with local reads, a member that restarts is not ready either until it has 
   const port = await freePorts(3)
   const common = [`--members=a=127.0.0.1:${port},b=127.0.0.1:${port + 1}`, '--reads=local']
   const flagsOf = (name: string): string[] => [`--data=${newFolder()}`, `--node=${name}`, ...common]
-  const [a, b] = [flagsOf('a'), flagsOf('b')]
+  const a = flagsOf('a')
+  const b = flagsOf('b')
   const founders = [await serve(a, {}), await serve(b, {})]
   for (const founder of founders) await founder.said(/^http:/m)
   for (const founder of founders) await founder.kill()

@@ -49,7 +49,8 @@ test("at one member's client address, it shows and stops another member's write"
 
 test('at the URL, it shows and stops a query and a transaction, but not with a read-only token', async () => {
   const { url } = await servedAlone({ token, readOnlyToken })
-  const [command, readOnlyCommand] = [commandAt(url, token), commandAt(url, readOnlyToken)]
+  const command = commandAt(url, token)
+  const readOnlyCommand = commandAt(url, readOnlyToken)
   const query = remote(url, readOnlyToken)
     .execute(endless)
     .catch((error: unknown) => error)

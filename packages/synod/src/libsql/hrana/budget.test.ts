@@ -17,7 +17,9 @@ test('one share may have any size, and the others must fit together', () => {
 
 test('shares keep their size while they wait, and become exempt in their order', () => {
   const budget = new Budget(10)
-  const [exempt, first, second] = [shareOf(budget, 100), shareOf(budget, 5), shareOf(budget, 5)]
+  const exempt = shareOf(budget, 100)
+  const first = shareOf(budget, 5)
+  const second = shareOf(budget, 5)
   void budget.claim(first, 50)
   void budget.claim(second, 50)
   const whileWaiting = [first.bytes, second.bytes, budget.waiting]
@@ -31,7 +33,9 @@ test('shares keep their size while they wait, and become exempt in their order',
 test('a claim that fits passes an older one', () => {
   const budget = new Budget(10)
   shareOf(budget, 100)
-  const [holder, large, modest] = [shareOf(budget, 10), budget.newShare(), budget.newShare()]
+  const holder = shareOf(budget, 10)
+  const large = budget.newShare()
+  const modest = budget.newShare()
   void budget.claim(large, 50)
   void budget.claim(modest, 4)
 
@@ -54,7 +58,8 @@ test('a share is exempt until it has shrunk enough to fit', () => {
 
 test('a claim that is withdrawn gets nothing', async () => {
   const budget = new Budget(10)
-  const [exempt, gone] = [shareOf(budget, 100), budget.newShare()]
+  const exempt = shareOf(budget, 100)
+  const gone = budget.newShare()
   const claim = budget.claim(gone, 50)
 
   budget.withdrawClaim(gone)

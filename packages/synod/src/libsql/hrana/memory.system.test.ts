@@ -277,7 +277,9 @@ test('the statements of a transaction are limited, and its end frees the room', 
 
 test('read transactions share a limit on their statements, which a writer neither uses nor meets', async () => {
   const url = await servedWithLimits({ transactionBytes: 15_000 })
-  const [first, second, writer] = [new RawStream(url), new RawStream(url), new RawStream(url)]
+  const first = new RawStream(url)
+  const second = new RawStream(url)
+  const writer = new RawStream(url)
   const query = `SELECT length('${'a'.repeat(10_000)}')`
 
   // This transaction becomes the writer with its insert.

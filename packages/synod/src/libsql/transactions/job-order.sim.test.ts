@@ -58,7 +58,8 @@ describe.each([{ members: ['b'] }, { members: ['a', 'b', 'c'] }])(
       await withClients({}, async (cluster) => {
         const lost = await loseClient(cluster, members)
 
-        const [remote, embedded] = [cluster.remoteAt(member), cluster.on(member)]
+        const remote = cluster.remoteAt(member)
+        const embedded = cluster.on(member)
         const writes = [
           { client: remote, delay: 0.1 * timeLimit },
           { client: remote, delay: 0.9 * timeLimit },

@@ -42,7 +42,8 @@ test('files that grow at once on many threads all stop before the reserve', () =
 test('a large file leaves room for a small one', () => {
   const volume = smallVolume()
   volume.freeMebibytes = 40
-  const [growLarge, growSmall] = [growingFile(volume), growingFile(volume)]
+  const growLarge = growingFile(volume)
+  const growSmall = growingFile(volume)
 
   while (growLarge()) continue
 
