@@ -57,6 +57,8 @@ test.each([
 
 test('a connection closes a statement that it does not cache', () => {
   const { maker } = new PagePair()
+  // A new connection prepares statements of its own, and keeps them.
+  maker.select('SELECT 1')
   const countOpen = watchStatements()
 
   maker.select('PRAGMA user_version')
