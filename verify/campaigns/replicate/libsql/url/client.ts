@@ -145,7 +145,7 @@ export class StreamClient {
     const began = trial.now()
     trial.checks.count('URL: messages')
     this.note(`> (${this.access}) ${JSON.stringify({ ...json, baton: undefined })}`)
-    this.sizes.noteSent(message, this.baton !== null && decodeBaton(this.baton).isInTransaction)
+    this.sizes.noteSent(message, this.baton !== null && decodeBaton(this.baton).isInTransaction, this.isReadOnly)
 
     const delivery = { isRepeatable: this.isRepeatable(message), endsTransaction: this.endsTransaction(message), burst }
     const response = await balancer.send(request, delivery)

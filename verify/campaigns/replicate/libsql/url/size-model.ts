@@ -22,12 +22,16 @@ export class SizeModel {
   private transactionBytes = 0
   /** A result that is too large may abort its transaction, whose later statements then repeat the error. */
   private mayHaveAborted = false
+  /** A stream that a read-only token has opened has half the limit on a transaction, whichever token continues it. */
+  private mayHaveHalfLimit = false
 
   constructor(limits: Partial<Limits>) {
     this.limits = limits
   }
 
-  noteSent({ requests }: Message, isInTransaction: boolean): void {
+  noteSent({ requests }: Message, isInTransaction: boolean, isReadOnly: boolean): void {
+    this.mayHaveHalfLimit ||= isReadOnly
+
     if (!isInTransaction) {
       this.transactionBytes = 0
       this.mayHaveAborted = false
@@ -40,7 +44,8 @@ export class SizeModel {
   /** Whether the stream itself may have caused a `SQLITE_TOOBIG` with this message. */
   explains(message: string): boolean {
     const { responseBytes = Infinity, transactionBytes = Infinity } = this.limits
-    if (message.includes('the statements and arguments of')) return this.transactionBytes > transactionBytes
+    const transactionBytesMax = this.mayHaveHalfLimit ? transactionBytes / 2 : transactionBytes
+    if (message.includes('the statements and arguments of')) return this.transactionBytes > transactionBytesMax
 
     this.mayHaveAborted ||= this.resultBytes > responseBytes
     return message.includes('the result is larger') && this.mayHaveAborted
