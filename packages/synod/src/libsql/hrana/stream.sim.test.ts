@@ -19,6 +19,9 @@ test('one ROLLBACK ends a transaction that was aborted during the SAVEPOINT that
     const stream = new Stream(transactionsOf('a').remote, new SqlSession(), quota, firstBaton, false)
     const run = async (sql: string): Promise<unknown> => stream.execute(statementWithoutValues(sql))
 
+    // With this, even the SAVEPOINT runs on a thread, where it can take long.
+    await run('CREATE TEMP TABLE notes (text)')
+
     await expect(run(taking(6000, 'SAVEPOINT first'))).rejects.toThrow('open for more than 5000 ms')
     await expect(run(insert('inside'))).rejects.toThrow('open for more than 5000 ms')
     await run('ROLLBACK')
