@@ -13,7 +13,7 @@ import { assertOnlyNode20Api } from './node-api.ts'
 import { assertTypesResolve } from './package-types.ts'
 import { Project } from './project.ts'
 import { tryCrashes, tryLocks } from './runtimes.ts'
-import { tryServe } from './serve.ts'
+import { tryS3, tryServe } from './serve.ts'
 import { tryEsbuild, tryNext, tryUnbundled } from './threads.ts'
 
 // Goal: each documented installation works on each supported runtime, and leaves the user's Node.js alone. Method:
@@ -145,7 +145,14 @@ await check('the single executable with an empty PATH, with all commands', async
 await check('the single executable with an empty PATH, as a SQLite server', async (project) => {
   cpSync(built(artifacts.executable), join(project.folder, command))
   project.hasSystemPath = false
-  await tryServe(project)
+  await tryServe(project, { runsTypeScript: true })
+  await tryS3(project)
+})
+
+await check(`the tarballs on Node.js ${oldest}, as a SQLite server`, async (project) => {
+  project.path = [nodeOf(oldest)]
+  npmInstall(project, ...tarballs())
+  await tryServe(project, { runsTypeScript: false })
 })
 
 await check('the tarballs with pnpm', async (project) => {

@@ -10,12 +10,12 @@ import { freePorts } from '../../packages/server/test/fixtures/ports.ts'
 import { command, synod, type Expected } from './commands.ts'
 import type { Project } from './project.ts'
 
-// Goal: `synod replicate serve` and the commands that operate it lack nothing in the single executable.
-// Method: use everything that needs a thread, a child process, a user's module or an optional package. The test suite
-// checks the results in detail, on Node.js.
+// Goal: `synod replicate serve` and the commands that operate it lack nothing in the single executable, or on the
+// oldest Node.js. Method: use everything that needs a thread, a child process, a user's module or an optional package.
+// The test suite checks the results in detail, on the newest Node.js.
 
 const rowCount = 200_000
-/** It writes 40 MB, which fills the WAL beyond the size at which a thread checkpoints it. */
+/** It writes 40 MB, which is beyond the size at which a checkpoint is due. */
 const fill = `
   WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT ${rowCount})
   INSERT INTO items SELECT n, randomblob(200) FROM numbers`
@@ -29,17 +29,18 @@ interface Served {
   readonly endpoints: string
 }
 
-export async function tryServe(project: Project): Promise<void> {
+export async function tryServe(project: Project, { runsTypeScript }: { runsTypeScript: boolean }): Promise<void> {
   const archive = pathToFileURL(join(project.folder, 'archive')).href
   mkdirSync(new URL(archive))
   project.write('count.sql', countItems)
 
-  // The module has types, an import and a top-level await.
+  // The module has an import and a top-level await, and types where the runtime allows them.
+  const [options, cast] = runsTypeScript ? ['options.mts', 'as string'] : ['options.mjs', '']
   const build = fileURLToPath(import.meta.resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'))
   project.write('build.mjs', `export default ${JSON.stringify(build)}`)
-  project.write('options.mts', "export default { sqliteBuild: (await import('./build.mjs')).default as string }")
+  project.write(options, `export default { sqliteBuild: (await import('./build.mjs')).default ${cast} }`)
 
-  const first = ['--data=first', '--options=options.mts', `--archive=${archive}`, `--create=${today()}`]
+  const first = ['--data=first', `--options=${options}`, `--archive=${archive}`, `--create=${today()}`]
   await whileServing(project, first, async (member) => {
     await tryThreads(member)
     tryAdminCommands(project, member)
@@ -58,8 +59,6 @@ export async function tryServe(project: Project): Promise<void> {
   const copies = [...imports, ['--data=restored', `--archive=${archive}`, '--restore']]
   for (const flags of copies)
     await whileServing(project, flags, async ({ url }) => assert.match(await execute(url, countItems), hasAllItems))
-
-  await tryS3(project)
 }
 
 /** Runs a member until `use` has ended. It must not warn of a failure, such as that of a thread. */
@@ -97,6 +96,9 @@ async function tryThreads({ url }: Served): Promise<void> {
   await execute(url, fill)
   assert.match(await execute(url, countItems), hasAllItems)
 
+  // A large response frees its parts at once.
+  assert.match(await execute(url, 'SELECT zeroblob(1000000)'), /"base64":"A{1333334}"/)
+
   const metrics = await (await fetch(`${url}/metrics`)).text()
   assert.match(metrics, /^synod_sql_statements_total\{path="write_on_thread"\} [1-9]/m)
   assert.match(metrics, /^synod_sql_statements_total\{path="query_on_thread"\} [1-9]/m)
@@ -127,7 +129,7 @@ async function tryUrlCommands(project: Project, { url }: Served): Promise<void> 
 }
 
 /** Signing needs a package that is optional on Node.js. The server here refuses everything, so one request is enough. */
-async function tryS3(project: Project): Promise<void> {
+export async function tryS3(project: Project): Promise<void> {
   const signatures: string[] = []
   await using store = createServer((request, response) => {
     signatures.push(request.headers.authorization ?? '')
