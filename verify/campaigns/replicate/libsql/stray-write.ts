@@ -18,7 +18,10 @@ export async function writeBesideOwnTransaction(shared: EmbeddedCaller, id: stri
       const stray = await recordCall(caller, { id: `${id} write`, kind: 'stray write' }, strayProgram)
       const guarantee = 'a rejected or rolled back transaction leaves no trace'
       caller.checks.demand(guarantee, stray.outcome !== 'committed', () => JSON.stringify(stray))
-      return commit(transaction, attempt)
+
+      // Without a quorum, the write can time out first. The transaction is then still free to commit.
+      const hasFailedAlone = stray.reason !== 'aborted' && !transaction.closed
+      return hasFailedAlone ? 'abandoned' : commit(transaction, attempt)
     })
     await recordCall(caller, { id, kind: 'stray write' }, program)
   })
