@@ -222,6 +222,7 @@ test.for([
   ['many objects', `{"requests":[],"other":[${'{},'.repeat(100_000)}{}]}`, 413, 'give the member more memory'],
   ['many tokens', bodyOf(`SELECT 1 IN (${'1,'.repeat(100_000)}1)`), 413, 'give the member more memory'],
   ['deep nesting', `{"requests":[],"other":${'['.repeat(300)}${']'.repeat(300)}}`, 400, '256 levels'],
+  ['deep nesting behind a backslash', `{"other":["\\\\",${'['.repeat(300)}${']'.repeat(301)}}`, 400, '256 levels'],
   ['brackets in a text', bodyOf(`SELECT '\\"${'['.repeat(100_000)}'`), 200, '[[['],
 ] as const)('a request with %s is refused only if it cannot fit', async ([, body, status, message]) => {
   const url = await servedWithLimits({ requestCost: 4 * mebibyte })

@@ -1,4 +1,5 @@
 import { free } from '../sql/free.ts'
+import { LargeBody } from './large-body.ts'
 
 /** A piece of a response. */
 export type Part = string | Uint8Array
@@ -44,8 +45,12 @@ export class Output {
     if (this.chunks.length === 0) return last
 
     // The garbage collector would let the chunks of several responses pile up. A small one shares its buffer.
-    const bytes = Buffer.concat([...this.chunks, last])
-    for (const chunk of this.chunks) if (chunk.length > Buffer.poolSize) free(chunk)
-    return bytes
+    const chunks = [...this.chunks, last]
+    const body = new LargeBody(chunks.reduce((sum, { length }) => sum + length, 0))
+    for (const chunk of chunks) {
+      body.add(chunk)
+      if (chunk.length > Buffer.poolSize) free(chunk)
+    }
+    return body.bytes
   }
 }

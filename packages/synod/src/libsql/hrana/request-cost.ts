@@ -81,9 +81,12 @@ export function costOfJson(body: Uint8Array): number {
 
 /** Returns the position of the closing quote, or one behind the body. */
 function endOfString(body: Uint8Array, opening: number): number {
-  let at = opening + 1
-  while (at < body.length && body[at] !== quote) at += body[at] === backslash ? 2 : 1
-  return at
+  for (let at = body.indexOf(quote, opening + 1); at >= 0; at = body.indexOf(quote, at + 1)) {
+    let backslashes = 0
+    while (body[at - 1 - backslashes] === backslash) backslashes++
+    if (backslashes % 2 === 0) return at
+  }
+  return body.length
 }
 
 /** Returns what the SQL of a message adds to the cost of its JSON. */

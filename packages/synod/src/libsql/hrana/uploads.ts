@@ -8,6 +8,7 @@ import { HttpError } from './access.ts'
 import { peekBaton } from './baton.ts'
 import { withUrlPage } from './errors.ts'
 import { smallBodyBytes, type Exchange } from './exchange.ts'
+import { LargeBody } from './large-body.ts'
 import { inMebibytes, type Limits } from './limits.ts'
 
 /** A body that is not small. */
@@ -47,11 +48,12 @@ export class Uploads {
       const chunks: Uint8Array[] = []
       let length = 0
       let upload: Upload | undefined
+      let largeBody: LargeBody | undefined
 
       // The rest is read and dropped. If the connection were closed instead, the client would miss the response.
       const refuse = (error: HttpError): void => {
         request.off('data', collect).resume()
-        chunks.length = 0
+        largeBody = undefined
         if (upload !== undefined) this.forget(upload)
         reject(error)
       }
@@ -64,13 +66,15 @@ export class Uploads {
         if (length <= smallBodyBytes) return
 
         upload ??= this.begin(exchange, Buffer.concat(chunks), refuse)
+        largeBody ??= new LargeBody(requestBytes)
+        for (const part of chunks.splice(0)) largeBody.add(part)
         this.grow(upload, length)
       }
 
       request.on('data', collect)
       request.on('end', () => {
         if (upload !== undefined) this.complete(upload)
-        resolve(Buffer.concat(chunks.splice(0)))
+        resolve(largeBody?.bytes ?? Buffer.concat(chunks))
       })
       void ended.then(() => {
         if (upload !== undefined) this.forget(upload)

@@ -23,7 +23,7 @@ interface ThreadsParts {
 }
 
 /** A busy thread takes up to 40 % of this: for its cache of pages, its heap, and what the allocator keeps for it. */
-const memoryPerThread = 2 ** 30 / 3
+const memoryPerThread = 2 ** 30 / 2
 /** A statement that has not stopped within this time is inside a function or a sort, and ends with its thread. */
 const stoppingMsMax = 500
 
