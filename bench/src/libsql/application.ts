@@ -10,6 +10,7 @@ import { forkMember, stopMembers } from '../replicate/forked-members.ts'
 import type { Timing } from '../replicate/timed-calls.ts'
 import type { CallerSettings, Methods } from './caller-process.ts'
 import type { Sample } from './mix.ts'
+import { hasOptionCreate } from './clone.ts'
 import { placeMembers } from './placements.ts'
 import { remoteCall } from './remote-methods.ts'
 import { invoicesPerAccount, type Access, type WorkloadName } from './workloads.ts'
@@ -59,9 +60,10 @@ export class Application implements AsyncDisposable {
   ): Promise<Application> {
     const placements = await placeMembers(mkdtempSync(join(folder, 'url-')))
     const secret = randomUUID()
+    const consent = hasOptionCreate(library) && { create: today() }
 
     const starting = placements.map(async (place, index) => {
-      const placement = { ...place, secret, create: today(), http: { listen: `127.0.0.1:${ports[index]}`, token } }
+      const placement = { ...place, secret, ...consent, http: { listen: `127.0.0.1:${ports[index]}`, token } }
       return fork({ kind: 'client', placement, library })
     })
     return new Application(await Promise.all(starting))

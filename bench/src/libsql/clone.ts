@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { WrongOption } from '../options.ts'
@@ -14,4 +14,12 @@ export function libraryIn(clone: string): string {
   if (missing === undefined) return pathToFileURL(source).href
 
   throw new WrongOption(`--against: ${missing} is missing: name a clone of 0.3.0 or later, and run npm ci in it`)
+}
+
+/** Release 0.5.0 would refuse that option. `library` is `synod/libsql`, or a result of `libraryIn`. */
+export function hasOptionCreate(library: string): boolean {
+  if (!URL.canParse(library)) return true
+
+  const manual = new URL('../../../../docs/replicate/deploy.md', library)
+  return readFileSync(manual, 'utf8').includes('`create`')
 }
