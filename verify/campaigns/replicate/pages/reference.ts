@@ -144,9 +144,12 @@ function isCounted(sql: string): boolean {
   return /^(INSERT|REPLACE|UPDATE|DELETE|WITH)/.test(sql) && !sql.includes('RETURNING')
 }
 
-/** A plan depends on when a connection has loaded the statistics. */
+/**
+ * A plan depends on when a connection has loaded the statistics. ADD COLUMN has no rows, but reports the text of an
+ * internal check as a column, and that differs between versions of SQLite.
+ */
 function isComparable(sql: string): boolean {
-  return !/^(EXPLAIN|PRAGMA incremental_vacuum)/.test(sql)
+  return !/^(EXPLAIN|PRAGMA incremental_vacuum|ALTER TABLE \w+ ADD COLUMN)/.test(sql)
 }
 
 export function executeIn(db: DatabaseSync, { sql, values }: RandomStatement): Observed {
