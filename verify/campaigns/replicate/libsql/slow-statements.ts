@@ -18,8 +18,8 @@ const slowMs = 200
 const statementsPerSlowOne = { duringFaults: 20, afterward: 50 }
 /** One slow write in this many meets a fault. */
 const slowWritesPerFault = 2
-/** During the faults, an operator stops one write on a thread in this many. */
-const writesPerStop = { slow: 3, other: 40 }
+/** During the faults, an operator stops one write on a thread in this many. Few guests run there. */
+const writesPerStop = { slowOrGuest: 3, other: 40 }
 
 export const stopByOperator = 'an operator has stopped it'
 
@@ -73,8 +73,12 @@ export class SlowStatements {
   private async mayStopWithin(milliseconds: number): Promise<void> {
     const trial = this.trial()
     const { replicas, aimedFaults, checks } = trial
-    const rarity = milliseconds >= slowMs ? writesPerStop.slow : writesPerStop.other
-    if (!aimedFaults.isEnabled || replicas.choose(rarity) !== 0) return
+    const openJobOf = (member: string): unknown => trial.callerOf(member).transactions['scheduler']['open']
+
+    if (!aimedFaults.isEnabled) return
+    const hasGuest = replicas.members.some((member) => openJobOf(member) instanceof GuestJob)
+    const rarity = milliseconds >= slowMs || hasGuest ? writesPerStop.slowOrGuest : writesPerStop.other
+    if (replicas.choose(rarity) !== 0) return
 
     await replicas.sleep(replicas.choose(milliseconds + 2))
     if (!aimedFaults.isEnabled) return
