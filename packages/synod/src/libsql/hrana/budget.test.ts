@@ -68,3 +68,14 @@ test('a claim that is withdrawn gets nothing', async () => {
 
   expect([gone.bytes, budget.tryResize(budget.newShare(), 100)]).toEqual([0, true])
 })
+
+test('while claims wait, only a small share grows without one', () => {
+  const budget = new Budget(80)
+  const exempt = shareOf(budget, 100)
+  void budget.claim(budget.newShare(), 100)
+  const growing = budget.newShare()
+
+  const attempts = [budget.tryResize(growing, 10), budget.tryResize(growing, 11), budget.tryResize(exempt, 200)]
+
+  expect(attempts).toEqual([true, false, true])
+})

@@ -15,6 +15,9 @@ interface Claim {
   readonly grant: () => void
 }
 
+/** While claims wait, a share that has made none may grow to this part of the budget. */
+const partBesideClaims = 1 / 8
+
 export class Budget {
   /** All shares but the exempt one fit into this together, unless one has overdrawn it. */
   readonly size: number
@@ -50,9 +53,11 @@ export class Budget {
     this.grantClaims()
   }
 
-  /** Like `resize`, but returns false instead of overdrawing the budget. */
+  /** Like `resize`, but returns false instead of overdrawing the budget, or of taking much of it while claims wait. */
   tryResize(share: Share, bytes: number): boolean {
-    const isPossible = this.exempt === undefined || this.hasRoom(share, bytes)
+    // Otherwise each of many large queries would fill the budget, only to be stopped shortly before its end.
+    const mustClaim = this.waiting > 0 && share !== this.exempt && bytes > this.size * partBesideClaims
+    const isPossible = this.exempt === undefined || (this.hasRoom(share, bytes) && !mustClaim)
 
     if (isPossible) this.resize(share, bytes)
     return isPossible
