@@ -51,7 +51,7 @@ function limitInVersion2(directory: string): number {
   return Math.min(bytesIn(textOf(join(directory, 'memory.max'))), bytesIn(textOf(join(directory, 'memory.high'))))
 }
 
-/** Anything but a positive number, such as "max", means that there is no limit. */
+/** Anything but a positive number, such as "max", means "unlimited". */
 function bytesIn(text: string | undefined): number {
   return Number(text) || Infinity
 }

@@ -131,7 +131,7 @@ export class Streams {
     }
   }
 
-  /** Only the parsed message shows its budget and its cost. It is dropped if there is no room for it. */
+  /** Only the parsed message shows its budget and its cost. It is dropped if it does not fit. */
   private admit(
     endpoint: Endpoint,
     body: Uint8Array,

@@ -24,7 +24,7 @@ export class TransactionSize {
     this.quota = quota
   }
 
-  /** Throws a `LibsqlError` if there is no room. To wait could be in vain, because the others may stay open for long. */
+  /** Throws a `LibsqlError` if it does not fit. Waiting could be in vain, because the others may stay open for long. */
   add(statement: Statement, holdsWriteLock: boolean): void {
     if (statement === this.lastCounted) return
 

@@ -280,7 +280,7 @@ describe('a query fails for good', () => {
     const context = ownContext()
     const queryOnNewView = async (): Promise<unknown> =>
       maker.storage.state.openView(context, false).query(heldQuery, [])
-    const first = queryOnNewView().catch(() => undefined)
+    const first = queryOnNewView().catch((error: unknown) => error)
     await threads.reached()
     skipTime(400_000)
     const second = queryOnNewView().catch((error: unknown) => error)
@@ -293,7 +293,7 @@ describe('a query fails for good', () => {
 
     expect(threads.terminated).toBe(2)
     expect(await second).toMatchObject({ detail: { code: 'too-slow' } })
-    await first
+    expect(await first).toMatchObject({ detail: { code: 'too-slow' } })
   })
 
   test('but not for the time that earlier queries of its transaction have taken', async () => {
