@@ -60,7 +60,9 @@ function takePeakBytes(member: Member): number {
 export async function checkMemory(list: Checklist): Promise<void> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'synod-url-'))
   const listen = `127.0.0.1:${await freePorts(1)}`
-  const config = JSON.stringify({ data: folder.path, http: { listen, ...tokens } })
+  // On a slow machine, 40 large queries keep the threads busy for longer than the default.
+  const timeout = 600_000
+  const config = JSON.stringify({ data: folder.path, timeout, http: { listen, ...tokens } })
 
   const args = [...heapFlags, ...(await bundledLibraryFlags()), join(import.meta.dirname, 'member.ts'), config]
   const stdio = ['ignore', 'pipe', 'pipe', 'ipc'] as const
