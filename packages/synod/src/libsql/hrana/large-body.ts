@@ -1,6 +1,5 @@
 /** The compiler's library has no resizable buffers, because it declares them together with what Node.js 20 lacks. */
 type Resizable = ArrayBuffer & { resize(length: number): void }
-const ResizableBuffer = ArrayBuffer as new (length: number, options: { maxByteLength: number }) => Resizable
 
 /**
  * Collects the bytes of a large request or response. V8 takes a resizable buffer straight from the operating system, and
@@ -11,7 +10,7 @@ export class LargeBody {
 
   /** Only the bytes that are added take memory. */
   constructor(lengthMax: number) {
-    this.buffer = new ResizableBuffer(0, { maxByteLength: lengthMax })
+    this.buffer = Reflect.construct(ArrayBuffer, [0, { maxByteLength: lengthMax }]) as Resizable
   }
 
   add(chunk: Uint8Array): void {
