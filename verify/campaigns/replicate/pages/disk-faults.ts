@@ -44,11 +44,15 @@ function someWrites({ trial: { random } }: Host): number {
 }
 
 export function failSync(host: Host): void {
+  failSyncAfter(host, choose(host.trial.random, 5))
+}
+
+export function failSyncAfter(host: Host, successes: number): void {
   if (!host.mayMeet('failed syncs')) return
 
   host.damage = 'errors'
   host.noteFault('has a disk on which one of the next syncs fails')
-  host.volume.syncsBeforeFailure = choose(host.trial.random, 5)
+  host.volume.syncsBeforeFailure = successes
 }
 
 /** Lets each member's `writeFault` take effect. Returns a function that ends this. */

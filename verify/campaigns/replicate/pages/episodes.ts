@@ -7,7 +7,7 @@
 import { choose } from 'synod/internal/core'
 import { pick } from 'synod/internal/simulator'
 import { changeAllValues, changeAnyByte, changeValue, replaceDatabase } from './changed-bytes.ts'
-import { failSync, fillDisk, freeDisk, garbleWrite } from './disk-faults.ts'
+import { failSync, failSyncAfter, fillDisk, freeDisk, garbleWrite } from './disk-faults.ts'
 import type { Host } from './host.ts'
 import { beginOperatorQuery } from './operator-queries.ts'
 import type { Accident, PagesPlan } from './plan.ts'
@@ -16,6 +16,7 @@ import { act, crash, reopen, scheduleDeath, stop, sync } from './restarts.ts'
 import {
   beginCheckpoint,
   beginSync,
+  checkpointBesideSlowSyncs,
   commit,
   completeCheckpoints,
   copyPartly,
@@ -36,6 +37,7 @@ import {
   read,
   readSession,
   recover,
+  renameUndoLog,
   sceneOf,
   stagePart,
   startAgain,
@@ -58,9 +60,9 @@ import {
   type Script,
 } from './scripts.ts'
 import { beginSessionRead } from './session-reads.ts'
-import { finishSnapshot, readSnapshot, sendSnapshot } from './snapshots.ts'
+import { finishSnapshot, readSnapshot, receiveSnapshotInSteps, sendSnapshot } from './snapshots.ts'
 import type { Steps } from './steps.ts'
-import { discardDraft, failCalls } from './transactions.ts'
+import { catchUp, discardDraft, failCalls, send } from './transactions.ts'
 import { oneIn } from './trial.ts'
 
 /** The choices of an episode. Each fault has its own, because it needs other states, and shows in other ways. */
@@ -101,9 +103,9 @@ function repeated(recipe: Recipe, times: number): Recipe[] {
 }
 
 /** A recipe that occurs twice is chosen twice as often. */
-function recipesOf({ hasLargeTransactions, accidents, theme }: PagesPlan): readonly Recipe[] {
-  if (theme !== undefined) return [session]
-  if (hasLargeTransactions) return [stagedParts, stagedParts, largeCheckpoint]
+function recipesOf({ hasLargeTransactions, hasSmallCache, accidents, theme }: PagesPlan): readonly Recipe[] {
+  if (theme !== undefined) return hasSmallCache ? [...repeated(session, 15), largeRollback] : [session]
+  if (hasLargeTransactions) return [stagedParts, stagedParts, largeCheckpoint, partsUnderSync, partsUnderSync]
   if (accidents.length > 0) return accidents.flatMap((accident) => recipesOfAccidents[accident])
 
   return [
@@ -111,10 +113,12 @@ function recipesOf({ hasLargeTransactions, accidents, theme }: PagesPlan): reado
     closingUnderWrite,
     closingUnderSync,
     rivalDefinitions,
+    ownDefinition,
     obstructedCheckpoint,
     ...repeated(runningCheckpoint, 3),
     ...repeated(tornCheckpoint, 2),
     ...repeated(checkpointDuringSync, 2),
+    ...repeated(checkpointAheadOfSync, 3),
   ]
 }
 
@@ -153,7 +157,7 @@ const closingUnderSync: Recipe = {
   files: [idle, beginSync, beginCheckpoint],
   certainWork: [fallBehind, syncs],
   work: [],
-  faults: [sceneOf(reopen), takeSnapshot],
+  faults: [sceneOf(reopen), takeSnapshot, receiveSnapshotInSteps],
   consequences: [finishSyncs, finishSyncs, commits, losesPower],
 }
 
@@ -185,6 +189,18 @@ const rivalDefinitions: Recipe = {
   consequences: [finishWork],
 }
 
+function additionOfColumn({ trial }: Host): Script {
+  return scriptOf('single', [`ALTER TABLE prices ADD COLUMN added_${trial.log.entries.length} INTEGER`])
+}
+
+/** The member's own reader has prepared its queries for the earlier columns. */
+const ownDefinition: Recipe = {
+  files: [read],
+  work: [],
+  faults: [(host) => commit(host, additionOfColumn(host))],
+  consequences: [read],
+}
+
 /** A transaction that uses temporary objects is mostly undone, and its client goes on at once. */
 const session: Recipe = {
   files: [createTemporaryObjects, loseTemporaryObjects],
@@ -192,6 +208,21 @@ const session: Recipe = {
   work: [sceneOf(beginSessionRead)],
   faults: [sceneOf(discardDraft), sceneOf(failCalls), sceneOf(failCalls), isOvertaken, finishWork],
   consequences: [readSession, readSession, readSession, finishWork, finishReads],
+}
+
+/** A rollback needs the journals of both the main and the temporary database. */
+function* rollBackTwoJournals(host: Host): Steps {
+  const fill = insertPages(30).replace('INTO t', 'INTO bulky')
+  yield* commit(host, scriptOf('commit', ['CREATE TEMP TABLE bulky (v)', fill]))
+  yield* commit(host, scriptOf('rollback', [insertPages(12), "UPDATE bulky SET v = 'z' || substr(v, 2)"]))
+  yield* commit(host, scriptOf('commit', ['SELECT max(substr(v, 1, 1)) FROM bulky']))
+}
+
+const largeRollback: Recipe = {
+  files: [writeAsNewClient],
+  work: [],
+  faults: [rollBackTwoJournals],
+  consequences: [finishWork],
 }
 
 /** A large transaction is expensive, so a fault strikes one of the other members after each of its first parts. */
@@ -246,6 +277,38 @@ const checkpointDuringSync: Recipe = {
   certainWork: [finishSyncs, finishSyncs, syncs, finishCheckpoint, finishSyncs, finishSyncs],
   work: [],
   faults: [losesPower],
+  consequences: [read],
+}
+
+/** A checkpoint is due while the name of a new undo log is not durable yet. */
+const checkpointAheadOfSync: Recipe = {
+  files: [idle],
+  certainWork: [renameUndoLog],
+  work: [],
+  faults: [checkpointBesideSlowSyncs],
+  consequences: [losesPower],
+}
+
+/** A large transaction is applied and saved while a bookmark with its first part is being synced. */
+function* applyPartsUnderSync(host: Host, _hosts: readonly Host[], maker: Host): Steps {
+  yield* makePendingCommit(maker, largeScript(maker.trial.random))
+  act(maker, send)
+  act(host, () => catchUp(host, Infinity))
+  act(host, sync)
+
+  const slowSyncs = host.volume.syncs.splice(0)
+  yield* finishWork(maker)
+  yield* finishWork(host)
+  act(host, ({ member }) => member.save())
+  host.volume.syncs.unshift(...slowSyncs)
+}
+
+const partsUnderSync: Recipe = {
+  strikesAnyMember: true,
+  files: [applyPartsUnderSync],
+  certainWork: [finishSyncs, finishSyncs, finishSyncs, finishSyncs],
+  work: [],
+  faults: [crashes],
   consequences: [read],
 }
 
@@ -318,6 +381,14 @@ const lostCheckpoint: Recipe = {
   consequences: [losesPower],
 }
 
+const lostSnapshot: Recipe = {
+  files: [commits],
+  certainWork: [fallBehind, finishSyncs, finishSyncs, sceneOf((host) => failSyncAfter(host, 0))],
+  work: [],
+  faults: [receiveSnapshotInSteps],
+  consequences: [losesPower],
+}
+
 const fullDisk: Recipe = {
   files: anyFiles,
   work: [writeBesideSnapshot, syncs, leavesPending],
@@ -342,6 +413,6 @@ const recipesOfAccidents: Readonly<Record<Accident, readonly Recipe[]>> = {
     ...repeated(wrongFrame, 6),
     ...repeated(wrongJournal, 2),
   ],
-  'failed syncs': [failedSync, failedSync, lostCheckpoint],
+  'failed syncs': [failedSync, failedSync, failedSync, lostCheckpoint, lostSnapshot],
   'full disks': [fullDisk, brieflyFullDisk],
 }

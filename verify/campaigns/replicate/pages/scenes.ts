@@ -174,6 +174,24 @@ export function* beginSync(host: Host): Steps {
   act(host, sync)
 }
 
+/** A sync has renamed its new undo log, and waits for the directory. */
+export function* renameUndoLog(host: Host): Steps {
+  const currentLog = (): unknown => host.member.pageStorage['durable']?.['log']
+  const previousLog = currentLog()
+
+  yield* beginSync(host)
+  yield* repeatUntil(host, () => currentLog() !== previousLog, endSomeSync)
+}
+
+/** The syncs that are pending now take longer than a commit with its checkpoint. */
+export function* checkpointBesideSlowSyncs(host: Host): Steps {
+  const { syncs } = host.volume
+  const slowSyncs = syncs.splice(0)
+
+  yield* finishCheckpoint(host)
+  syncs.unshift(...slowSyncs)
+}
+
 export function* startSlowWrite(host: Host): Steps {
   const { random } = host.trial
   yield* startOnThread(host, { script: scriptOfLongValues(random), milliseconds: pick(random, [100, 6000]) })

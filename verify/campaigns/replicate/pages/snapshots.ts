@@ -1,6 +1,7 @@
-import { Malformed, messageOf } from 'synod/internal/core'
+import { Malformed, messageOf, type SnapshotSink } from 'synod/internal/core'
 import type { Host, OutgoingSnapshot } from './host.ts'
 import { act, restart, survives } from './restarts.ts'
+import type { Steps } from './steps.ts'
 import { chunksOf } from './storage-driver.ts'
 import { oneIn } from './trial.ts'
 
@@ -43,6 +44,24 @@ export function receiveSnapshot(host: Host, hosts: readonly Host[]): void {
   if (sender !== undefined) install(host, wholeSnapshotOf(sender))
 }
 
+/** Like `receiveSnapshot`, but the files are first synced in the background. */
+export function* receiveSnapshotInSteps(host: Host, hosts: readonly Host[]): Steps {
+  const sender = hosts.find((other) => maySend(other, host))
+  if (sender === undefined) return
+
+  const snapshot = wholeSnapshotOf(sender)
+  const { storage } = host.member
+  const sink = host.member.receive(snapshot.chunks, snapshot.index)
+
+  while (sink.prepare?.() === true) {
+    for (const end of host.volume.syncs.splice(0)) end()
+    yield
+  }
+
+  // The failure of another sync stops the member first.
+  act(host, () => host.member.storage === storage && install(host, snapshot, sink))
+}
+
 /** Like `receiveSnapshot`, in the other direction. */
 export function sendSnapshot(sender: Host, hosts: readonly Host[]): void {
   const receiver = hosts.findLast((other) => maySend(sender, other))
@@ -62,7 +81,7 @@ function wholeSnapshotOf(sender: Host): Snapshot {
   return { sender, index, chunks: chunksOf(storage.snapshot()) }
 }
 
-function install(host: Host, { sender, index, chunks }: Snapshot): void {
+function install(host: Host, { sender, index, chunks }: Snapshot, sink?: SnapshotSink): void {
   const { checks } = host.trial
   const guarantee = 'a complete snapshot is accepted'
   host.note(`installs the snapshot of ${sender.name} at index ${index}`)
@@ -70,7 +89,7 @@ function install(host: Host, { sender, index, chunks }: Snapshot): void {
   host.closings++
 
   try {
-    const isAlive = survives(host, () => host.member.install(chunks, index))
+    const isAlive = survives(host, () => host.member.install(chunks, index, sink))
     if (!isAlive) {
       host.noteFault('crashes while it installs')
       return restart(host)

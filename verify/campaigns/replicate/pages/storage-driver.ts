@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { present, type Logger, type SnapshotSource } from 'synod/internal/core'
+import { present, type Logger, type SnapshotSink, type SnapshotSource } from 'synod/internal/core'
 import { LibsqlStorage } from '../../../../packages/synod/src/libsql/storage/storage.ts'
 import { standaloneRules } from 'synod/internal/machine'
 import type { ChangeInputs, Draft, PageWrites, StorageFiles, WriteRecorder } from 'synod/internal/machine'
@@ -255,10 +255,13 @@ export class StorageDriver {
     for (let tick = 0; tick < 21; tick++) this.files.verify?.()
   }
 
-  install(chunks: readonly Uint8Array[], index: number): void {
+  receive(chunks: readonly Uint8Array[], index: number): SnapshotSink {
     const sink = this.storage.install(libsqlVersions.pages, { index, records: recordsAt(index) })
     for (const chunk of chunks) sink.write(chunk)
+    return sink
+  }
 
+  install(chunks: readonly Uint8Array[], index: number, sink: SnapshotSink = this.receive(chunks, index)): void {
     this.discard()
     sink.finish()
     this.index = index
