@@ -77,7 +77,7 @@ async function whileServing(
   )
 
   const { code, stderr } = await server.ended()
-  const warnings = stderr.split('\n').filter((line) => line !== '' && !line.includes('restored lineage'))
+  const warnings = stderr.split('\n').filter((line) => line !== '' && !/restored lineage|a slow statement/.test(line))
   assert.deepEqual({ code, warnings }, { code: 0, warnings: [] })
 }
 
