@@ -16,7 +16,8 @@ async function tryThreads(createClient, data) {
 
   const numbers = 'WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT 3000000) '
   const sum = numbers + 'SELECT sum(n) AS total FROM numbers'
-  const client = createClient({ data, log, setup: (db) => db.execute('CREATE TABLE sums (total)') })
+  const setup = (db) => db.execute('CREATE TABLE sums (total)')
+  const client = createClient({ data, log, setup, slowStatementTime: 600000 })
 
   // The first statement of each kind also waits for its thread to start.
   await client.execute('INSERT INTO sums ' + sum)
