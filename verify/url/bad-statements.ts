@@ -9,7 +9,7 @@ import { freePorts } from '../free-ports.ts'
 import { Cluster, nodes, portsOfCluster } from './cluster.ts'
 import { execute, numbers, pipelineOf } from './memory-loads.ts'
 import { heapFlags, mebibyte, memoryBytes } from './memory.ts'
-import { until } from './waiting.ts'
+import { timeLimitMs, until } from './waiting.ts'
 
 // Goal: a bad statement fails alone, and leaves nothing behind. Method: send 100 of each kind to three members that have
 // 1 GiB and a small disk, beside ordinary callers, and then compare each member's resources with those before.
@@ -83,9 +83,9 @@ function whyNoSmallDisk(): string | undefined {
 }
 
 /** Returns `served`, `gone`, or else the status or the code of an error. */
-async function send(cluster: Cluster, node: string, request: object, leavesAfterMs?: number): Promise<string> {
+async function send(cluster: Cluster, node: string, request: object, leavesAfterMs = timeLimitMs): Promise<string> {
   const headers = { authorization: `Bearer ${cluster.token}` }
-  const signal = leavesAfterMs === undefined ? null : AbortSignal.timeout(leavesAfterMs)
+  const signal = AbortSignal.timeout(leavesAfterMs)
 
   try {
     const url = `http://${cluster.httpAddressOf(node)}/v2/pipeline`
@@ -93,7 +93,7 @@ async function send(cluster: Cluster, node: string, request: object, leavesAfter
     const code = /"code":"(\w+)"/.exec(await response.text())?.[1]
     return response.ok ? (code ?? 'served') : `status ${response.status}`
   } catch (error) {
-    if (signal?.aborted === true) return 'gone'
+    if (signal.aborted) return 'gone'
     throw error
   }
 }
