@@ -145,14 +145,14 @@ await check('the single executable with an empty PATH, with all commands', async
 await check('the single executable with an empty PATH, as a SQLite server', async (project) => {
   cpSync(built(artifacts.executable), join(project.folder, command))
   project.hasSystemPath = false
-  await tryServe(project, { runsTypeScript: true })
+  await tryServe(project, { isOldestNode: false })
   await tryS3(project)
 })
 
 await check(`the tarballs on Node.js ${oldest}, as a SQLite server`, async (project) => {
   project.path = [nodeOf(oldest)]
   npmInstall(project, ...tarballs())
-  await tryServe(project, { runsTypeScript: false })
+  await tryServe(project, { isOldestNode: true })
 })
 
 await check('the tarballs with pnpm', async (project) => {

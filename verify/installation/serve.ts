@@ -29,13 +29,13 @@ interface Served {
   readonly endpoints: string
 }
 
-export async function tryServe(project: Project, { runsTypeScript }: { runsTypeScript: boolean }): Promise<void> {
+export async function tryServe(project: Project, { isOldestNode }: { isOldestNode: boolean }): Promise<void> {
   const archive = pathToFileURL(join(project.folder, 'archive')).href
   mkdirSync(new URL(archive))
   project.write('count.sql', countItems)
 
   // The module has an import and a top-level await, and types where the runtime allows them.
-  const [options, cast] = runsTypeScript ? ['options.mts', 'as string'] : ['options.mjs', '']
+  const [options, cast] = isOldestNode ? ['options.mjs', ''] : ['options.mts', 'as string']
   const build = fileURLToPath(import.meta.resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'))
   project.write('build.mjs', `export default ${JSON.stringify(build)}`)
   project.write(options, `export default { sqliteBuild: (await import('./build.mjs')).default ${cast} }`)
@@ -49,7 +49,8 @@ export async function tryServe(project: Project, { runsTypeScript }: { runsTypeS
 
   synod(project, `replicate archive verify ${archive}`, /Verified/)
   synod(project, `replicate archive restore ${archive} restored.db`, /restored\.db/)
-  synod(project, 'replicate sql --database restored.db --file count.sql', hasAllItems)
+  // That option needs node:sqlite.
+  if (!isOldestNode) synod(project, 'replicate sql --database restored.db --file count.sql', hasAllItems)
   synod(project, 'replicate backup stopped.backup --data first', /stopped\.backup/)
 
   const sources = ['exported.db', 'dump.sql.gz', 'saved.backup', 'first']

@@ -82,7 +82,9 @@ async function compareWithClone(schedule: Schedule, otherLibrary: string): Promi
     startSynod(running, folder, schedule),
     startSynod(running, folder, schedule, otherLibrary),
   ])
-  const otherSides = others.map((other) => ({ ...other, name: `other-${other.name}`, title: 'The other clone' }))
+  const otherSides = others.map(({ name, application, load }) =>
+    side(`other-${name}`, 'The other clone', application, load),
+  )
   const sides = ownSides.flatMap((own, index) => [own, ...otherSides.slice(index, index + 1)])
 
   await warmUp(sides, schedule)
